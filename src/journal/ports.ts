@@ -123,6 +123,8 @@ export interface PartitionLog {
   /** Records from here on may be of transactions that are not over: who wants certain ones ends here, and passes over those that were aborted. */
   readonly stableEnd: Offset;
   readonly transactions: PartitionTransactions;
+  /** Records below it are in sealed segments, where compaction reaches them. */
+  readonly sealedEnd: Offset;
   /** The offset the next record will get. */
   readonly nextOffset: Offset;
   /** Bytes of batches between logStart and highWatermark. */

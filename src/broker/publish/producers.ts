@@ -50,7 +50,7 @@ export function judgeProducer(log: PartitionLog, batch: RecordBatch, nowMs: numb
 }
 
 /** The batch was appended, in the commit that is open. */
-export function noteProducer(log: PartitionLog, batch: RecordBatch, { baseOffset }: OpenBatch, nowMs: number): void {
+export function noteProducer(log: PartitionLog, batch: RecordBatch, { baseOffset }: Pick<OpenBatch, 'baseOffset'>, nowMs: number): void {
   const table = log.group.table(TABLE);
   const key = keyOf(log, batch.producerId);
   const stored = table.get(key);
@@ -102,6 +102,20 @@ export function noteEpoch(log: PartitionLog, producerId: number, epoch: number, 
 export function isRemembered(log: PartitionLog, producerId: number, baseOffset: Offset): boolean {
   const stored = log.group.table(TABLE).get(keyOf(log, producerId));
   return stored !== undefined && (unpack(stored) as Row)[2].some((batch) => batch[2] === baseOffset);
+}
+
+/**
+ * Whether the log has a batch that its producer's row tells of, once all that was appended is durable or lost. The row may have reached the disk with a
+ * commit that followed a lost one, and the process may have ended before it was corrected. What was deleted or compacted since is believed.
+ */
+export function isInLog(log: PartitionLog, producerId: number, baseOffset: Offset): boolean {
+  if (baseOffset < log.logStart) return true;
+  let isThere = false;
+  log.read(baseOffset, 1, (batch) => {
+    isThere = batch.baseOffset === baseOffset && batch.producerId === producerId;
+    return false;
+  });
+  return isThere || (log.settings.isCompacted && baseOffset < log.sealedEnd);
 }
 
 /** Its commit was lost: who sends it again is heard. */

@@ -7,7 +7,7 @@ import type { QueueMessage } from '../ports.js';
 import { APPENDED } from './appended.js';
 import { handOutAppended, mayConcern } from './hand-out.js';
 import type { BatchRequest, StoredBatch } from './ports.js';
-import { forgetBatch, isRemembered, judgeProducer, noteProducer } from './producers.js';
+import { forgetBatch, isInLog, isRemembered, judgeProducer, noteProducer } from './producers.js';
 import { drop, settle } from './settle.js';
 
 /* Whole batches, as producers of other protocols send them: stored untouched but for their offsets, then indexed and delivered like any publish (hand-out.ts). */
@@ -59,9 +59,11 @@ function storeBatch(context: ShardContext, request: BatchRequest, done: (stored:
   const verdict = isNumbered ? judgeProducer(partition, view, context.nowMs) : null;
   if (verdict?.kind === 'again') {
     const { baseOffset } = verdict;
-    whenDurable(context, () =>
-      done(isRemembered(partition, producerId, baseOffset) ? { outcome: APPENDED.durable, baseOffset } : NOT_STORED),
-    );
+    whenDurable(context, () => {
+      const isStored = isRemembered(partition, producerId, baseOffset) && isInLog(partition, producerId, baseOffset);
+      if (!isStored) forgetBatch(partition, producerId, baseOffset);
+      done(isStored ? { outcome: APPENDED.durable, baseOffset } : NOT_STORED);
+    });
     return;
   }
   if (verdict !== null && verdict.kind !== 'next') {

@@ -56,6 +56,10 @@ export class Partition implements PartitionLog {
     return this.#transactions === null ? this.highWatermark : Math.min(this.#transactions.firstOpen, this.highWatermark);
   }
 
+  get sealedEnd(): Offset {
+    return this.unsealed[0]?.baseOffsets[0] ?? this.highWatermark;
+  }
+
   get transactions(): Transactions {
     this.#transactions ??= new Transactions(this.key, this.group);
     return this.#transactions;

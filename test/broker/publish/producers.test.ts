@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { forgetBatch, isRemembered, judgeProducer, noteEpoch, noteProducer } from '../../../src/broker/publish/producers.js';
+import { forgetBatch, isInLog, isRemembered, judgeProducer, noteEpoch, noteProducer } from '../../../src/broker/publish/producers.js';
 import { BatchView } from '../../../src/journal/batch/batch-view.js';
 import { BatchWriter } from '../../../src/journal/batch/batch-writer.js';
 import { AT } from '../../../src/journal/batch/layout.js';
@@ -43,6 +43,25 @@ test('producers: a batch that came again while its first commit was under way is
   forgetBatch(log, PRODUCER, batch.baseOffset);
   assert.equal(isRemembered(log, PRODUCER, batch.baseOffset), false);
   assert.deepEqual(judgeProducer(log, view, NOW_MS), { kind: 'next' }, 'sent once more, it is heard');
+});
+
+test('producers: a row that outlived the lost commit of its batch does not make the batch stored', async () => {
+  const rig = new JournalRig({ store: openMemoryStore(new MemoryDisk()) });
+  const log = rig.journal.partition(1, 0, SETTINGS);
+  const lost = batchOf(0, 0);
+  noteProducer(log, lost.view, { baseOffset: 0 }, NOW_MS);
+  await rig.settle();
+  assert.deepEqual(judgeProducer(log, lost.view, NOW_MS), { kind: 'again', baseOffset: 0 });
+  assert.equal(isInLog(log, PRODUCER, 0), false);
+
+  rig.append(1, 0, ['of somebody else, at the same offset']);
+  const { bytes } = batchOf(0, 1);
+  const { baseOffset } = log.appendBatch(bytes, 0, bytes.length, 1);
+  await rig.settle();
+  assert.deepEqual([isInLog(log, PRODUCER, 0), isInLog(log, PRODUCER, baseOffset)], [false, true]);
+
+  rig.journal.truncate(log.key, log.highWatermark);
+  assert.equal(isInLog(log, PRODUCER, baseOffset), true, 'it was, before it was deleted');
 });
 
 test('producers: with an epoch that a transaction brings, the sequence begins anew, and only of who is not known nobody knows where', () => {
