@@ -184,6 +184,11 @@ export abstract class Session {
   }
 
   /** Call after anything that `isReady` depends on has changed. */
+  /** What it gets with QoS 0 may have to wait behind what the log has for it (cursors/downgraded.ts). */
+  get hasDowngraded(): boolean {
+    return this.durable !== null && this.durable.downgraded !== null;
+  }
+
   updateReady(): void {
     this.isReady = this.slot >= 0 && !this.isCongested && (this.queue === null || this.queue.isEmpty);
   }

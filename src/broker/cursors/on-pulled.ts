@@ -12,6 +12,7 @@ import { routeOf } from '../publish/spread.js';
 import { type Way, wayOf } from '../routes/way.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import { mayReceive } from '../sessions/rights.js';
+import { isOfDowngraded } from './downgraded.js';
 import type { GroupCursor } from './group-cursor.js';
 import { mergeArrivals } from './merge.js';
 
@@ -139,7 +140,7 @@ class PulledRuns {
     const publishedQos = (frames[start] >> 1) & 3;
     const qos = receiver === null ? 0 : (Math.min(publishedQos, receiver.qos) as 0 | 1 | 2);
     // Unsubscribed meanwhile, or nothing that is kept: it does not concern the session any more.
-    if (receiver === null || qos === 0) return;
+    if (receiver === null || (qos === 0 && !isOfDowngraded(this.#context, this.#session, frames, start))) return;
     const memory = this.#memory;
     memory.use(count);
     const run = { ...describeRun(frames.subarray(start, this.#offset), count, 5, this.#context.nowMs), memory };

@@ -2,6 +2,7 @@ import { DROP } from '../../telemetry/metrics/drops.js';
 import type { FanOut } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { isOfDowngraded } from '../cursors/downgraded.js';
 import { keepArrival, PUSH, passesOver, takePush } from '../cursors/pull.js';
 import type { RunView } from '../messages/run-view.js';
 import type { Delivery } from '../messages/stored-run.js';
@@ -27,12 +28,13 @@ export function deliverByQueue(context: ShardContext, session: Session, way: Way
   const { run } = context;
   const qos = Math.min(run.qos, way.qos) as 0 | 1 | 2;
   if (qos === 0 && session.slot < 0) return;
-  if (qos === 0 && session.isCongested) {
+  const isKept = qos > 0 || isOfDowngraded(context, session, run.bytes, run.offset);
+  if (!isKept && session.isCongested) {
     dropFor(context, session, DROP.congested, run.count);
     return;
   }
   const { durable } = session;
-  const push = qos > 0 && durable !== null && run.logGroup >= 0 ? takePush(context, session, durable) : PUSH.taken;
+  const push = isKept && durable !== null && run.logGroup >= 0 ? takePush(context, session, durable) : PUSH.taken;
   if (push === PUSH.left) return;
   const delivery = deliveryOf(context, qos, way);
   if (durable !== null && push === PUSH.merged) {

@@ -4,6 +4,7 @@ import { COUNT } from '../../telemetry/metrics/slots.js';
 import { frameLength, framesLength } from '../../wire/frame/frame.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { dropDowngraded } from '../cursors/downgraded.js';
 import { pull } from '../cursors/pull.js';
 import { holdPublishes } from '../cursors/turn.js';
 import { drained, mayDrain } from '../flow/output.js';
@@ -22,7 +23,7 @@ const BLOCK_FRAMES_MAX = 256;
 
 /**
  * Sends what waits for a session, as far as its window and its connection allow. Called when either opens. Sends about a high mark's worth
- * at a time, so that a long queue is never all in the output; what is acknowledged or relieved brings the next part.
+ * at a time, so that a long queue is never all in the output; what is acknowledged or relieved brings the next part, or else a later turn.
  */
 export function drainSession(context: ShardContext, session: Session): void {
   const queue = session.queue;
@@ -38,9 +39,15 @@ export function drainSession(context: ShardContext, session: Session): void {
       budget -= sent;
       drained(context, session, left - queue.length, sent);
     }
+    // The socket may take all of it, and QoS 0 has no answer.
+    if (budget <= 0 && queue.peek() !== undefined && (session.outbound?.inFlight ?? 0) === 0) context.later(() => session.drain());
   }
   session.updateReady();
-  if (session.durable !== null) pull(context, session);
+  const { durable } = session;
+  if (durable !== null) {
+    pull(context, session);
+    if (durable.downgraded !== null && durable.isLive && session.isReady) dropDowngraded(context, durable);
+  }
   if (session.retainedReplays !== null) goOnWithRetained(context, session);
   if (session.replays !== null) goOnWithReplays(context, session);
   if (session.isReady && session.waiters !== null) releaseWaiters(context, session);

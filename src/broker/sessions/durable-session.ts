@@ -28,6 +28,8 @@ export class DurableSession {
   readonly filters: Map<string, Map<GroupId, Sequence>> = new Map();
   /** Filters that are being subscribed to: nobody knows yet from where on they count, and nothing that waits is theirs. */
   readonly opening: Set<string> = new Set();
+  /** Those of `filters` whose subscriptions have QoS 0 by now (cursors/downgraded.ts); null: none. */
+  downgraded: Set<string> | null = null;
   /** Filters of a session that has just moved here, until their logs are asked: it may be taken further before that. */
   coming: readonly (readonly [filter: string, since: readonly (readonly [GroupId, Sequence])[]])[] = [];
   /** Pulls under way: the ticket by owner. */
@@ -72,6 +74,11 @@ export class DurableSession {
       this.cursors.set(group, cursor);
     }
     return cursor;
+  }
+
+  downgrade(filter: string): void {
+    this.downgraded ??= new Set();
+    this.downgraded.add(filter);
   }
 
   /** What the owners of logs have to know of its filters. */

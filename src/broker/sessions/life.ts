@@ -2,6 +2,7 @@ import type { GroupId, Sequence } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { countBacklog } from '../cursors/backlog.js';
+import { dropDowngraded } from '../cursors/downgraded.js';
 import { forgetPulls } from '../cursors/pull.js';
 import { noteProgress, noteRecord } from '../cursors/turn.js';
 import type { ShardId, SubscribeRequest } from '../model.js';
@@ -31,10 +32,16 @@ export function isKept({ filter, options }: SubscribeRequest): boolean {
   return options.qos > 0 && !filter.startsWith('$share/');
 }
 
-/** Before the broker is asked for them: what waits for the session is not for those that are new. */
+/** Before the broker is asked for them: what waits for the session is not for those that are new, and still for those that are replaced. */
 export function announceFilters({ durable }: Session, requests: readonly SubscribeRequest[]): void {
   if (durable === null) return;
-  for (const request of requests) if (isKept(request) && !durable.filters.has(request.filter)) durable.opening.add(request.filter);
+  for (const request of requests) {
+    const { filter } = request;
+    if (!durable.filters.has(filter)) {
+      if (isKept(request)) durable.opening.add(filter);
+    } else if (isKept(request)) durable.downgraded?.delete(filter);
+    else durable.downgrade(filter);
+  }
 }
 
 /** After the broker has granted them: `done` when every log has an index for the filters, from now on, and shared subscriptions have their queues. */
@@ -57,7 +64,9 @@ export function addFilters(context: ShardContext, session: Session, requests: re
   for (const request of requests) {
     const { filter } = request;
     if (!isKept(request)) {
-      dropFilter(context, durable, filter);
+      // Several SUBSCRIBEs of one filter may be under way: the last one counts.
+      const isKeptStill = (now: SubscribeRequest): boolean => now.filter === filter && isKept(now);
+      if (durable.filters.has(filter) && !context.broker.subscriptionsOf(session).some(isKeptStill)) durable.downgrade(filter);
       continue;
     }
     if (durable.filters.has(filter)) continue;
@@ -78,6 +87,7 @@ export function addFilters(context: ShardContext, session: Session, requests: re
       settle();
     });
   }
+  if (session.slot < 0 || (durable.isLive && session.isReady)) dropDowngraded(context, durable);
   noteRecord(context, session);
   settle();
 }
@@ -125,6 +135,7 @@ export function relocateFilters(context: ShardContext): void {
 
 export function dropFilter(context: ShardContext, durable: DurableSession, filter: string): void {
   durable.opening.delete(filter);
+  durable.downgraded?.delete(filter);
   if (durable.filters.delete(filter)) context.broker.durable.remove(filter);
 }
 
@@ -133,6 +144,7 @@ export function onOffline(context: ShardContext, session: Session): void {
   const { durable } = session;
   if (durable === null) return;
   forgetPulls(context, durable);
+  dropDowngraded(context, durable);
   session.queue?.dropLogged(
     ({ group }) => !isShared(group),
     (places, from) => durable.giveBack(places, from),

@@ -32,7 +32,9 @@ export function deliverToAll(context: MqttContext, plan: MqttFanOut): void {
   for (const { group, own } of plan.special) {
     const session = group.sessions[0];
     if (group.noLocal && isOwn(context.shard, session, run)) continue;
-    deliverToOne(context, own !== null && session === run.session ? own : group);
+    const way = own !== null && session === run.session ? own : group;
+    if (session.hasDowngraded) deliverByQueue(context.shard, session, way);
+    else deliverToOne(context, way);
   }
 }
 

@@ -41,7 +41,7 @@ export class MqttFanOut implements FanOut {
     const special: SpecialReceiver[] = [];
     for (const receiver of receivers) {
       const session = receiver.subscriber;
-      if ((session.isSpecial && session.slot >= 0) || receiver.own !== null) {
+      if ((session.isSpecial && session.slot >= 0) || receiver.own !== null || session.hasDowngraded) {
         special.push({ group: groupOfOne(receiver), own: receiver.own === null ? null : groupOfOne(receiver.own) });
         continue;
       }

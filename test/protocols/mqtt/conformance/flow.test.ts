@@ -8,7 +8,7 @@ import { connectPacket, type Stage, startProving } from './prove.js';
 
 const RECEIVE_MAX = 20;
 const PACKET_MAX = 4096;
-const prove = startProving({ receive_max: RECEIVE_MAX, packet_bytes_max: PACKET_MAX });
+const prove = startProving({ receive_max: RECEIVE_MAX, packet_bytes_max: PACKET_MAX, output_high_mark: 4096, output_low_mark: 2048 });
 
 async function publish(stage: Stage, count: number, qos: 0 | 1 | 2, topic = stage.name('a')): Promise<void> {
   const publisher = await stage.connect();
@@ -363,3 +363,17 @@ prove('5.0: a Receive Maximum or Maximum Packet Size of 0 refuses CONNECT with 0
     await peer.refused(0x82, -1);
   }
 });
+
+prove(
+  '5.0 MQTT-3.3.1-9 | 3.1.1 MQTT-3.3.1-6: retained messages of QoS 0 all come, also more than the output takes at a time',
+  async (stage) => {
+    const publisher = await stage.connect();
+    const count = 24;
+    // Of two QoS by turns, so that they do not leave as one run.
+    for (let i = 0; i < count; i += 1)
+      await publisher.publish(stage.name(`long/${String(i).padStart(2, '0')}`), Buffer.alloc(800), { retain: true, qos: (i % 2) as 0 | 1 });
+    const peer = await stage.connect();
+    await peer.subscribe(stage.name('long/#'), { qos: 0 });
+    for (let i = 0; i < count; i += 1) assert.equal((await peer.message()).retain, true);
+  },
+);

@@ -168,3 +168,50 @@ prove('3.1.1 MQTT-3.1.2-7: a retained message is there after the session of its 
   await peer.subscribe(stage.name('a'));
   assert.equal((await peer.message()).payload.toString(), 'stays');
 });
+
+prove(
+  '5.0 MQTT-3.8.4-4 | 3.1.1 MQTT-3.8.4-3: a subscription that is replaced by one with QoS 0 gets all that waited, and new messages behind it',
+  async (stage) => {
+    const topics = ['a/1', 'a/2', 'a/3'].map((name) => stage.name(name));
+    const first = await stage.keep('sleeper');
+    await first.subscribe(stage.name('a/+'), { qos: 1 });
+    await first.leave();
+    const publisher = await stage.connect();
+    const publish = (from: number, to: number): void => {
+      for (let i = from; i < to; i += 1)
+        publisher.say({
+          cmd: 'publish',
+          qos: 1,
+          dup: false,
+          retain: false,
+          topic: topics[i % 3],
+          payload: String(i).padEnd(1000),
+          messageId: publisher.nextId(),
+        });
+    };
+    const [waited, all] = [3000, 3300];
+    publish(0, waited);
+    for (let i = 0; i < waited; i += 1) await publisher.hear('puback');
+
+    const peer = await stage.keep('sleeper', stage.version === 5 ? { properties: { receiveMaximum: 20 } } : {});
+    peer.say({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: stage.name('a/+'), qos: 0 }] });
+    const next = [0, 1, 2];
+    for (let heard = 0; heard < all; ) {
+      const packet = await peer.hearAny();
+      if (packet.cmd === 'suback') publish(waited, all);
+      if (packet.cmd !== 'publish') continue;
+      const number = Number(packet.payload.toString());
+      assert.equal(number, next[number % 3], 'in their order, each once');
+      next[number % 3] += 3;
+      heard += 1;
+      if (number >= waited) assert.equal(packet.qos, 0);
+      if (packet.qos === 1) peer.say({ cmd: 'puback', messageId: packet.messageId ?? 0 });
+    }
+    await peer.quiet();
+    await peer.leave();
+
+    for (let i = waited; i < all; i += 1) await publisher.hear('puback');
+    await publisher.publish(topics[0], 'not kept');
+    await (await stage.keep('sleeper')).quiet();
+  },
+);
