@@ -30,8 +30,8 @@ const USED = 2;
 const RETIRING = 3;
 
 const WINDOW = 16;
-/** Another thread writes ten words meanwhile. */
-const WRITING_LOOKS_MAX = 10_000;
+/** Another thread writes ten words meanwhile, but may have to wait for a core. */
+const WRITING_MS_MAX = 200;
 const TICKS_PER_SECOND = 10;
 /** The largest number that a token counter has to hold: a second's worth, and as much owed. */
 const RATE_MAX: number = 2 ** 30;
@@ -154,16 +154,18 @@ export class QuotaTable implements QuotaRows {
   }
 
   #find(low: number, high: number): number {
-    const cells = this.#cells;
-    for (let i = 0; i < WINDOW; i += 1) {
-      const row = this.#rowOf(low, i);
-      const at = row * this.#stride;
-      let state = Atomics.load(cells, at + STATE);
-      for (let looks = 0; state === WRITING && looks < WRITING_LOOKS_MAX; looks += 1) state = Atomics.load(cells, at + STATE);
-      if (state !== USED && state !== RETIRING) continue;
-      if (Atomics.load(cells, at + KEY_LOW) === low && Atomics.load(cells, at + KEY_HIGH) === high) return row;
-    }
+    for (let i = 0; i < WINDOW; i += 1) if (this.#isOf(this.#rowOf(low, i), low, high)) return this.#rowOf(low, i);
     return NO_ROW;
+  }
+
+  #isOf(row: number, low: number, high: number): boolean {
+    const cells = this.#cells;
+    const at = row * this.#stride;
+    if (Atomics.load(cells, at + STATE) === WRITING) Atomics.wait(cells, at + STATE, WRITING, WRITING_MS_MAX);
+    const state = Atomics.load(cells, at + STATE);
+    return (
+      (state === USED || state === RETIRING) && Atomics.load(cells, at + KEY_LOW) === low && Atomics.load(cells, at + KEY_HIGH) === high
+    );
   }
 
   /** Counts first and looks then: main counts before it frees. */
@@ -183,7 +185,11 @@ export class QuotaTable implements QuotaRows {
     for (let i = 0; i < WINDOW; i += 1) {
       const row = this.#rowOf(low, i);
       const at = row * this.#stride;
-      if (Atomics.compareExchange(cells, at + STATE, FREE, WRITING) !== FREE) continue;
+      if (Atomics.compareExchange(cells, at + STATE, FREE, WRITING) !== FREE) {
+        // Shards hear of a new limit at the same moment. With a row each, none would count what the others have.
+        if (this.#isOf(row, low, high) && this.#takeUp(row, low, high)) return row;
+        continue;
+      }
       Atomics.store(cells, at + KEY_LOW, low);
       Atomics.store(cells, at + KEY_HIGH, high);
       Atomics.store(cells, at + REFILLED, nowTick);
@@ -193,6 +199,7 @@ export class QuotaTable implements QuotaRows {
       }
       this.add(row, GAUGE.holds, 1);
       Atomics.store(cells, at + STATE, USED);
+      Atomics.notify(cells, at + STATE);
       return row;
     }
     return NO_ROW;

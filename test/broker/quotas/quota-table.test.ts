@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { test } from 'node:test';
+import { Worker } from 'node:worker_threads';
 import { SeededRandom } from '../../../src/base/random.js';
 import { GAUGE, METER, NO_ROW } from '../../../src/broker/quotas/ports.js';
 import { QuotaTable } from '../../../src/broker/quotas/quota-table.js';
@@ -86,4 +88,31 @@ test('quota table: counts as a map does, through any holds, releases and looks o
     if (some !== undefined)
       assert.equal(shards[0].sum(some.row, GAUGE.connections), counts.get(some.name), `seed ${seed}, step ${step}: ${some.name}`);
   }
+});
+
+test('quota table: shards that ask for a new name at the same moment get the same row', async () => {
+  const names = 2000;
+  const workerData = {
+    module: new URL('../../../src/broker/quotas/quota-table.js', import.meta.url).href,
+    memory: QuotaTable.memoryFor(names * 8, 2),
+    arrived: new Int32Array(new SharedArrayBuffer(4)),
+    names,
+  };
+  const program = `
+    const { parentPort, workerData: { module, memory, arrived, names, shard } } = require('node:worker_threads');
+    import(module).then(({ QuotaTable }) => {
+      const table = new QuotaTable(memory, 2, shard, 1);
+      const rows = [];
+      const giveUpMs = Date.now() + 1000; // Where the two do not have a core each.
+      for (let i = 0; i < names; i += 1) {
+        Atomics.add(arrived, 0, 1);
+        while (Atomics.load(arrived, 0) < 2 * (i + 1) && Date.now() < giveUpMs);
+        rows.push(table.hold('tenant ' + i, [${NO_RATES}], 0));
+      }
+      parentPort.postMessage(rows);
+    });`;
+  const [first, second] = await Promise.all(
+    [0, 1].map((shard) => once(new Worker(program, { eval: true, workerData: { ...workerData, shard } }), 'message')),
+  );
+  assert.deepEqual(first, second);
 });
