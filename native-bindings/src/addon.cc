@@ -30,7 +30,9 @@ napi_value checksumOf(napi_env env, napi_callback_info info) {
   size_t length = 0;
   const uint8_t* bytes = arguments.array<const uint8_t>(0, napi_uint8_array, length);
   uint32_t seed = static_cast<uint32_t>(arguments.integer(1, 0, UINT32_MAX));
-  return arguments.isGood() ? toNumber(env, checksum(bytes, length, seed)) : nullptr;
+  size_t to = arguments.has(3) ? static_cast<size_t>(arguments.integer(3, 0, static_cast<int64_t>(length))) : length;
+  size_t from = arguments.has(2) ? static_cast<size_t>(arguments.integer(2, 0, static_cast<int64_t>(to))) : 0;
+  return arguments.isGood() ? toNumber(env, checksum(bytes + from, to - from, seed)) : nullptr;
 }
 
 // The soft limit of open descriptors is set to the hard one; returns it.

@@ -115,8 +115,8 @@ export interface NativeBinding {
     onWritten: (errno: number) => void,
   ) => NativeFlushedFile;
   readonly layout: Readonly<Record<string, number>>;
-  /** CRC-32C of the bytes, continuing from `seed` (0 at the start). */
-  crc32c(bytes: Uint8Array, seed: number): number;
+  /** CRC-32C of the bytes, or of those from `from` to before `to`, continuing from `seed` (0 at the start). */
+  crc32c(bytes: Uint8Array, seed: number, from?: number, to?: number): number;
   /** The same without the processor's instruction. */
   crc32cByTable(bytes: Uint8Array, seed: number): number;
   /**

@@ -12,6 +12,6 @@ const fast = 'unavailable' in native ? null : native;
  * @param seed the checksum of what came before, to continue it; 0 to begin.
  */
 export function checksum(bytes: Uint8Array, from: number, to: number, seed = 0): number {
-  if (fast === null || to - from < NATIVE_BYTES_MIN) return crc32c(bytes, from, to, seed) >>> 0;
-  return fast.crc32c(bytes.subarray(from, to), seed) >>> 0;
+  if (fast === null || to - from < NATIVE_BYTES_MIN || to > bytes.length) return crc32c(bytes, from, to, seed) >>> 0;
+  return fast.crc32c(bytes, seed, from, to) >>> 0;
 }

@@ -40,6 +40,15 @@ test('crc32c: known values, by instruction and by table', () => {
   }
 });
 
+test('crc32c: long parts, which are summed in stripes, have the sum of the table, and none ends outside its bytes', () => {
+  const native = binding();
+  const bytes = Uint8Array.from({ length: 10_000 }, (_, i) => (i * i + (i >> 8)) & 0xff);
+  for (const length of [1535, 1536, 1537, 3072, 4607, 9990])
+    assert.equal(native.crc32c(bytes, 7, 3, 3 + length), native.crc32cByTable(bytes.subarray(3, 3 + length), 7), `${length} bytes`);
+  assert.throws(() => native.crc32c(bytes, 0, 0, bytes.length + 1), TypeError);
+  assert.throws(() => native.crc32c(bytes, 0, 2, 1), TypeError);
+});
+
 test('crc32c: any split gives the checksum of the whole, at any alignment', () => {
   const native = binding();
   const bytes = Uint8Array.from({ length: 300 }, (_, i) => (i * 151 + 7) & 0xff);
