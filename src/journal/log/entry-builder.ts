@@ -41,8 +41,8 @@ const SHORT_BYTES_MAX = 4096;
 const SHARED_BYTES = 15 * 4096;
 
 /** What an entry keeps from others: it may be in memory that is longer, or with others in one. */
-export function heldBytes({ length, buffer }: Uint8Array): number {
-  return buffer.byteLength === SHARED_BYTES ? length : buffer.byteLength;
+export function heldBytes({ byteLength }: ArrayBufferLike, length: number): number {
+  return byteLength === SHARED_BYTES ? length : byteLength;
 }
 
 /** Builds one entry after the other. The memory of a finished entry is its taker's. */

@@ -103,7 +103,7 @@ export class Segments {
   }
 
   isInMemory(group: number, index: number): boolean {
-    return this.#tail.find(group, index) !== null || this.#cache.has(`${group}.${index}`);
+    return this.#tail.has(group, index) || this.#cache.has(`${group}.${index}`);
   }
 
   /** An entry of a segment that takes the place of another. */

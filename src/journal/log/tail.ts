@@ -1,16 +1,18 @@
 import { assert } from '../../base/assert.js';
 import { type EntryMemory, heldBytes } from './entry-builder.js';
 
-const GONE: Uint8Array = new Uint8Array(0);
 /** Places at the front of a list that are used no more are given up from here on. */
 const FRONT_MAX = 1024;
 
-/** Entries of one group, by index. Those before `head` are gone. */
+/** Entries of one group, by index, in columns: a hundred thousand views would keep the garbage collector busy. Those before `head` are gone. */
 interface GroupTail {
-  /** Index of `entries[0]`. */
+  /** Index of the first row. */
   first: number;
   head: number;
-  entries: Uint8Array[];
+  /** Null: it is gone. */
+  memories: (ArrayBufferLike | null)[];
+  offsets: number[];
+  lengths: number[];
 }
 
 /*
@@ -37,16 +39,18 @@ export class Tail {
   }
 
   /** A new entry, which is not durable yet: the next of its group. */
-  add(group: number, index: number, entry: Uint8Array): void {
+  add(group: number, index: number, { buffer, byteOffset, length }: Uint8Array): void {
     let tail = this.#groups.get(group);
     if (tail === undefined) {
-      tail = { first: index, head: 0, entries: [] };
+      tail = { first: index, head: 0, memories: [], offsets: [], lengths: [] };
       this.#groups.set(group, tail);
     }
-    assert(tail.first + tail.entries.length === index, 'indexes of a group have no gaps');
-    tail.entries.push(entry);
+    assert(tail.first + tail.lengths.length === index, 'indexes of a group have no gaps');
+    tail.memories.push(buffer);
+    tail.offsets.push(byteOffset);
+    tail.lengths.push(length);
     this.#order.push(group);
-    this.bytes += heldBytes(entry);
+    this.bytes += heldBytes(buffer, length);
   }
 
   /** The oldest `count` entries of those that were under way are durable or lost. */
@@ -59,23 +63,25 @@ export class Tail {
   lose(group: number, index: number): void {
     const tail = this.#groups.get(group);
     assert(tail !== undefined, 'what is lost was added');
-    const at = index - tail.first;
-    this.#release(tail.entries[at]);
-    tail.entries[at] = GONE;
+    this.#release(tail, index - tail.first);
   }
 
   /** The entry was written again, with less in it: whoever wants it reads that. */
   forget(group: number, index: number): void {
-    if (this.find(group, index) !== null) this.lose(group, index);
+    if (this.has(group, index)) this.lose(group, index);
+  }
+
+  has(group: number, index: number): boolean {
+    const tail = this.#groups.get(group);
+    return tail !== undefined && memoryAt(tail, index - tail.first) !== null;
   }
 
   find(group: number, index: number): Uint8Array | null {
     const tail = this.#groups.get(group);
     if (tail === undefined) return null;
-    const at = index - tail.first;
-    if (at < tail.head || at >= tail.entries.length) return null;
-    const entry = tail.entries[at];
-    return entry === GONE ? null : entry;
+    const row = index - tail.first;
+    const memory = memoryAt(tail, row);
+    return memory === null ? null : new Uint8Array(memory, tail.offsets[row], tail.lengths[row]);
   }
 
   #dropFirst(): void {
@@ -83,12 +89,12 @@ export class Tail {
     assert(tail !== undefined, 'every entry is of a group');
     this.#front += 1;
     this.#settled -= 1;
-    const entry = tail.entries[tail.head];
-    tail.entries[tail.head] = GONE;
+    this.#release(tail, tail.head);
     tail.head += 1;
-    if (entry !== GONE) this.#release(entry);
-    if (tail.head > FRONT_MAX && tail.head * 2 > tail.entries.length) {
-      tail.entries = tail.entries.slice(tail.head);
+    if (tail.head > FRONT_MAX && tail.head * 2 > tail.lengths.length) {
+      tail.memories = tail.memories.slice(tail.head);
+      tail.offsets = tail.offsets.slice(tail.head);
+      tail.lengths = tail.lengths.slice(tail.head);
       tail.first += tail.head;
       tail.head = 0;
     }
@@ -98,8 +104,16 @@ export class Tail {
     }
   }
 
-  #release(entry: Uint8Array): void {
-    this.bytes -= heldBytes(entry);
-    if (heldBytes(entry) === entry.buffer.byteLength) this.#memory.give(new Uint8Array(entry.buffer));
+  #release(tail: GroupTail, row: number): void {
+    const memory = tail.memories[row];
+    if (memory === null) return;
+    tail.memories[row] = null;
+    const held = heldBytes(memory, tail.lengths[row]);
+    this.bytes -= held;
+    if (held === memory.byteLength) this.#memory.give(new Uint8Array(memory));
   }
+}
+
+function memoryAt({ head, memories }: GroupTail, row: number): ArrayBufferLike | null {
+  return row < head || row >= memories.length ? null : memories[row];
 }
