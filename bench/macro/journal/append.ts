@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { BatchWriter } from '../../../src/journal/batch/batch-writer.js';
 import type { Partition } from '../../../src/journal/log/partition.js';
 import type { ShardJournal } from '../../../src/journal/shard-journal.js';
-import { megabytesPerSecond, openBenchJournal, SETTINGS, warnOfMemory } from './bench-journal.js';
+import { median, megabytesPerSecond, openBenchJournal, SETTINGS, warnOfMemory } from './bench-journal.js';
 
 /*
   How much of the disk the journal gets out of it, beside one thread that writes chunks of the same size to a file and calls fdatasync after each:
@@ -20,24 +20,34 @@ const PARTITIONS = 16;
 /** What the journal may have under way or collect: publishers that are not held back. */
 const WINDOW_CHUNKS = 8;
 
-function median(values: readonly number[]): number {
-  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)];
+interface Cost {
+  readonly tookMs: number;
+  readonly cpuMs: number;
 }
 
-/** @returns milliseconds. */
-function writeRaw(directory: string, chunkBytes: number): number {
+/** @returns what tells the cost since now. */
+function beginCost(): () => Cost {
+  const before = process.cpuUsage();
+  const beganMs = performance.now();
+  return () => {
+    const { user, system } = process.cpuUsage(before);
+    return { tookMs: performance.now() - beganMs, cpuMs: (user + system) / 1000 };
+  };
+}
+
+function writeRaw(directory: string, chunkBytes: number): Cost {
   const path = join(directory, 'raw');
   const chunk = Buffer.alloc(chunkBytes, 0x61);
   const descriptor = openSync(path, 'w');
-  const beganMs = performance.now();
+  const costOf = beginCost();
   for (let written = 0; written < BYTES_PER_ROUND; written += chunkBytes) {
     writeSync(descriptor, chunk);
     fdatasyncSync(descriptor);
   }
-  const tookMs = performance.now() - beganMs;
+  const cost = costOf();
   closeSync(descriptor);
   rmSync(path);
-  return tookMs;
+  return cost;
 }
 
 type Put = (partition: Partition, chunkBytes: number) => void;
@@ -67,18 +77,12 @@ function batchPutter(chunkBytes: number): Put {
   return (partition) => partition.appendBatch(writer.bytes, 0, writer.length, records);
 }
 
-interface Cost {
-  readonly tookMs: number;
-  readonly cpuMs: number;
-}
-
 /** A turn appends one chunk and yields, as turns of the broker do; publishers are held back when much is under way. */
 async function appendAll(journal: ShardJournal, chunkBytes: number, put: Put): Promise<Cost> {
   const chunks = Math.floor(BYTES_PER_ROUND / chunkBytes);
   let wake: () => void = () => {};
   journal.onCommitted = () => wake();
-  const before = process.cpuUsage();
-  const beganMs = performance.now();
+  const costOf = beginCost();
   for (let sent = 0; sent < chunks; sent += 1) {
     put(journal.partition(STREAM, sent % PARTITIONS, SETTINGS), chunkBytes);
     journal.flush();
@@ -95,8 +99,14 @@ async function appendAll(journal: ShardJournal, chunkBytes: number, put: Put): P
       wake = resolve;
     });
   }
-  const { user, system } = process.cpuUsage(before);
-  return { tookMs: performance.now() - beganMs, cpuMs: (user + system) / 1000 };
+  return costOf();
+}
+
+/** Medians. */
+function textOf(costs: readonly Cost[], bare: readonly Cost[]): string {
+  const [tookMs, bareMs] = [costs, bare].map((all) => median(all.map((cost) => cost.tookMs)));
+  const cpu = (median(costs.map(({ cpuMs }) => cpuMs)) / 1000) * (2 ** 30 / BYTES_PER_ROUND);
+  return `${megabytesPerSecond(BYTES_PER_ROUND, tookMs)}, ${Math.round((bareMs / tookMs) * 100)} %, ${cpu.toFixed(1)} s of CPU for each GiB`;
 }
 
 async function main(): Promise<void> {
@@ -111,7 +121,7 @@ async function main(): Promise<void> {
         ['records', putRecords],
         ['batches', batchPutter(chunkBytes)],
       ];
-      const raw: number[] = [];
+      const raw: Cost[] = [];
       const costs = ways.map((): Cost[] => []);
       for (let round = 0; round < rounds; round += 1) {
         raw.push(writeRaw(directory, chunkBytes));
@@ -123,19 +133,8 @@ async function main(): Promise<void> {
           rmSync(lane, { recursive: true });
         }
       }
-      const bare = median(raw);
-      process.stdout.write(
-        `${String(chunkBytes / 1024).padStart(5)} KiB chunks   write+fdatasync ${megabytesPerSecond(BYTES_PER_ROUND, bare)}`,
-      );
-      for (const [i, [what]] of ways.entries()) {
-        const ours = median(costs[i].map(({ tookMs }) => tookMs));
-        const cpu = (median(costs[i].map(({ cpuMs }) => cpuMs)) / 1000) * (2 ** 30 / BYTES_PER_ROUND);
-        const share = Math.round((bare / ours) * 100);
-        process.stdout.write(
-          `   ${what} ${megabytesPerSecond(BYTES_PER_ROUND, ours)}, ${share} %, ${cpu.toFixed(1)} s of CPU for each GiB`,
-        );
-      }
-      process.stdout.write('\n');
+      const cells = [`write+fdatasync ${textOf(raw, raw)}`, ...ways.map(([what], i) => `${what} ${textOf(costs[i], raw)}`)];
+      process.stdout.write(`${String(chunkBytes / 1024).padStart(5)} KiB chunks   ${cells.join('   ')}\n`);
     }
   } finally {
     rmSync(directory, { recursive: true, force: true });

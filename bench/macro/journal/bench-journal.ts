@@ -41,3 +41,7 @@ export function warnOfMemory(directory: string): void {
 export function megabytesPerSecond(bytes: number, milliseconds: number): string {
   return `${(bytes / 1e6 / (milliseconds / 1000)).toFixed(0)} MB/s`;
 }
+
+export function median(values: readonly number[]): number {
+  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)];
+}

@@ -1,6 +1,6 @@
 import { closeSync, fdatasyncSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { warnOfMemory } from './bench-journal.js';
+import { median, warnOfMemory } from './bench-journal.js';
 import { cpuMsOf, NodeProcess } from './node-process.js';
 import { PlainClient, publishAll } from './plain-client.js';
 
@@ -51,8 +51,8 @@ async function start(dataPath: string, main?: string): Promise<{ readonly node: 
   return { node, publisher };
 }
 
-function median(costs: readonly Cost[], pick: (cost: Cost) => number): number {
-  return costs.map(pick).sort((a, b) => a - b)[Math.floor(costs.length / 2)];
+function medianOf(costs: readonly Cost[]): Cost {
+  return { us: median(costs.map(({ us }) => us)), cpuUs: median(costs.map(({ cpuUs }) => cpuUs)) };
 }
 
 async function main(): Promise<void> {
@@ -77,9 +77,10 @@ async function main(): Promise<void> {
       }
     }
     const [[, raw]] = rows;
+    const bare = medianOf(raw);
     for (const [name, costs] of rows) {
-      const [us, cpuUs] = [median(costs, (cost) => cost.us), median(costs, (cost) => cost.cpuUs)];
-      const ratios = `${(us / median(raw, (cost) => cost.us)).toFixed(2)} and ${(cpuUs / median(raw, (cost) => cost.cpuUs)).toFixed(2)} times`;
+      const { us, cpuUs } = medianOf(costs);
+      const ratios = `${(us / bare.us).toFixed(2)} and ${(cpuUs / bare.cpuUs).toFixed(2)} times`;
       process.stdout.write(`${name.padEnd(20)} ${us.toFixed(0).padStart(6)} us, ${cpuUs.toFixed(0).padStart(4)} us of CPU   ${ratios}\n`);
     }
   } finally {
