@@ -1,11 +1,15 @@
 // A file that mirrors memory: a part of it is written and flushed by another thread in one go, and JS hears of it once. With Node's own functions these are
 // two trips to another thread, and each costs as much as the flush.
+//
+// It is written past the page cache where the file system allows that: nobody reads it, and the cache doubles the CPU of a small write and flush.
 #include "flushed-file.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -18,6 +22,31 @@ namespace robust {
 namespace {
 
 constexpr napi_type_tag fileTag = {0x7d1f0c5b9e6a4832ull, 0xa90b3e57d4c81f26ull};
+
+// Of disks: what is written past the cache begins and ends on one, in the file and in memory.
+constexpr size_t blockBytes = 4096;
+// Of one write.
+constexpr size_t blocksBytes = 128 * blockBytes;
+
+int writeAll(int fd, const uint8_t* bytes, size_t count, size_t at) {
+  for (size_t done = 0; done < count;) {
+    ssize_t written = ::pwrite(fd, bytes + done, count - done, static_cast<off_t>(at + done));
+    if (written > 0) {
+      done += static_cast<size_t>(written);
+    } else if (written == 0 || errno != EINTR) {
+      return written == 0 ? EIO : errno;
+    }
+  }
+  return 0;
+}
+
+// Not by fstat: whoever asks for the times of a file makes its next write store new ones (Linux 6.13).
+bool isRemoved(int fd) {
+  struct statx about;
+  if (::syscall(SYS_statx, fd, "", AT_EMPTY_PATH, STATX_NLINK, &about) == 0) return about.stx_nlink == 0;
+  struct stat all;
+  return ::fstat(fd, &all) == 0 && all.st_nlink == 0;
+}
 
 class FlushedFile final : public Owned {
  public:
@@ -37,19 +66,14 @@ class FlushedFile final : public Owned {
 
   // Returns when it is on the disk, or with an error.
   int flush(size_t from, size_t count) {
-    for (size_t done = 0; done < count;) {
-      size_t at = from + done;
-      ssize_t written = ::pwrite(fd_, memory_ + at, count - done, static_cast<off_t>(at));
-      if (written > 0) {
-        done += static_cast<size_t>(written);
-      } else if (written == 0 || errno != EINTR) {
-        return written == 0 ? EIO : errno;
-      }
+    int error = blocks_ == nullptr ? EINVAL : writeBlocks(from, count);
+    if (error == EINVAL) {
+      useCache();
+      error = writeAll(fd_, memory_ + from, count, from);
     }
-    // Of a file that was removed nothing is left after a start.
-    struct stat about;
-    if (::fstat(fd_, &about) != 0 || ::fdatasync(fd_) != 0) return errno;
-    return about.st_nlink == 0 ? ENOENT : 0;
+    if (error != 0) return error;
+    if (::fdatasync(fd_) != 0) return errno;
+    return isRemoved(fd_) ? ENOENT : 0;  // Nothing is left of it after a start.
   }
 
  private:
@@ -57,7 +81,35 @@ class FlushedFile final : public Owned {
     if (work_ == nullptr) std::abort();
     uv_req_set_data(work_, this);
   }
-  ~FlushedFile() override { std::free(work_); }
+  ~FlushedFile() override {
+    std::free(work_);
+    std::free(blocks_);
+  }
+
+  void passCache() {
+    if (length_ % blockBytes != 0 || ::fcntl(fd_, F_SETFL, O_DIRECT) != 0) return;
+    blocks_ = static_cast<uint8_t*>(std::aligned_alloc(blockBytes, blocksBytes));
+    if (blocks_ == nullptr) ::fcntl(fd_, F_SETFL, 0);
+  }
+
+  void useCache() {
+    if (blocks_ == nullptr) return;
+    ::fcntl(fd_, F_SETFL, 0);
+    std::free(blocks_);
+    blocks_ = nullptr;
+  }
+
+  // With what is before and behind it in its first and last block. EINVAL: not on this file system.
+  int writeBlocks(size_t from, size_t count) {
+    size_t end = (from + count + blockBytes - 1) / blockBytes * blockBytes;
+    int error = 0;
+    for (size_t at = from - from % blockBytes; at < end && error == 0; at += blocksBytes) {
+      size_t part = std::min(end - at, blocksBytes);
+      std::memcpy(blocks_, memory_ + at, part);
+      error = writeAll(fd_, blocks_, part, at);
+    }
+    return error;
+  }
 
   void closeHandles() override {
     if (!isBusy_) release();
@@ -94,6 +146,8 @@ class FlushedFile final : public Owned {
   napi_ref callback_ = nullptr;
   const uint8_t* memory_ = nullptr;
   size_t length_ = 0;
+  // Aligned; null: the file is written by way of the cache.
+  uint8_t* blocks_ = nullptr;
   int fd_ = -1;
   size_t from_ = 0;
   size_t count_ = 0;
@@ -121,6 +175,7 @@ napi_value FlushedFile::construct(napi_env env, napi_callback_info info) {
   file->fd_ = fd;
   file->memory_ = memory;
   file->length_ = length;
+  file->passCache();
   if (napi_get_uv_event_loop(env, &file->loop_) != napi_ok || !file->bind(arguments.self(), fileTag)) {
     delete file;
     napi_throw_error(env, nullptr, "the file cannot be bound");

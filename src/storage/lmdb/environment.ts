@@ -49,3 +49,8 @@ export function writeBatch(environment: Environment, write: (put: (key: Buffer, 
     }),
   );
 }
+
+/** The same memory, as lmdb wants it. */
+export function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}

@@ -1,4 +1,4 @@
-import { closeSync, constants, fsyncSync, openSync, statfsSync, statSync, unlinkSync } from 'node:fs';
+import { close, closeSync, constants, fsyncSync, openSync, statfsSync, statSync, unlinkSync } from 'node:fs';
 
 export function isThere(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false }) !== undefined;
@@ -18,6 +18,21 @@ export function unlinkIfThere(path: string): void {
     unlinkSync(path);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+  }
+}
+
+/** Its name is gone at once, its blocks and pages soon. Another thread frees them: for a full segment that takes tens of milliseconds. */
+export function unlinkLong(path: string): void {
+  let descriptor = -1;
+  try {
+    descriptor = openSync(path, constants.O_RDONLY);
+  } catch {
+    // It is not there, or no descriptor is left: then this thread frees them.
+  }
+  try {
+    unlinkIfThere(path);
+  } finally {
+    if (descriptor >= 0) close(descriptor, () => {});
   }
 }
 

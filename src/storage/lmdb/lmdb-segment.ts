@@ -4,10 +4,10 @@ import { beginsWith } from '../sorted-rows.js';
 import type { WriteAheadLog } from '../wal/write-ahead-log.js';
 import { contentOf, isWhole, storedValue } from './checked-value.js';
 import { type EntryFile, isPlace } from './entry-file.js';
-import { type Environment, roomFor, writeBatch } from './environment.js';
+import { bufferOf, type Environment, roomFor, writeBatch } from './environment.js';
 import { corrupt } from './file-meta.js';
 import type { GrowingFile } from './growing-file.js';
-import { entryKey, footerKey, groupOf, INDEX_MAX, indexOf, isEntryKey, isFooterKey, SEALED_MARK } from './keys.js';
+import { entryKey, footerKey, groupOf, INDEX_MAX, indexOf, isEntryKey, isFooterKey, SEALED_MARK, writeEntryKey } from './keys.js';
 import type { WriteLine } from './write-line.js';
 
 const EMPTY = Buffer.alloc(0);
@@ -21,6 +21,7 @@ function roomOf(entries: readonly SegmentEntry[], rows: readonly Row[]): number 
   for (const [key, value] of rows) bytes += key.length + value.length;
   return roomFor(entries.length + rows.length, bytes);
 }
+
 const ownMemory = (length: number): Uint8Array => new Uint8Array(length);
 
 export interface LmdbSegmentOptions {
@@ -209,8 +210,9 @@ export class LmdbSegment implements WritableSegment {
   async #commit(entries: readonly SegmentEntry[], rows: readonly Row[]): Promise<void> {
     this.mustBeReadable();
     await writeBatch(this.#environment, (put) => {
-      for (const { group, index, bytes } of entries) put(entryKey(group, index), Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
-      for (const [key, value] of rows) put(key, value);
+      const key = entryKey(0, 0); // LMDB copies it at once.
+      for (const { group, index, bytes } of entries) put(writeEntryKey(key, group, index), bufferOf(bytes));
+      for (const row of rows) put(...row);
     });
   }
 

@@ -20,7 +20,7 @@ import { type Environment, openEnvironment } from './environment.js';
 import { checkLmdbFile, type FileRole, isSealedFile } from './file-check.js';
 import { corrupt } from './file-meta.js';
 import { decodeSums } from './file-sums.js';
-import { flush, freeBytesOf, isThere, sizeOf, unlinkIfThere } from './files.js';
+import { flush, freeBytesOf, isThere, sizeOf, unlinkIfThere, unlinkLong } from './files.js';
 import { GrowingFile } from './growing-file.js';
 import { segmentOfSums, sumsKey } from './keys.js';
 import { LmdbSegment } from './lmdb-segment.js';
@@ -183,7 +183,7 @@ class LmdbStore implements SegmentStore {
     this.#ahead?.drop(id);
     this.#forget(id);
     this.#names.delete(segmentName(id));
-    for (const path of [this.#pathOf(id), `${this.#pathOf(id)}-lock`, dataName(this.#pathOf(id))]) unlinkIfThere(path);
+    for (const path of [this.#pathOf(id), `${this.#pathOf(id)}-lock`, dataName(this.#pathOf(id))]) unlinkLong(path);
     // If it stays there, on a full disk, nothing comes of it: ids are not reused.
     if (this.#sums.has(id)) this.table.applyOwn(sumsKey(id), null, () => {});
     this.#sums.forget(id);

@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.js';
 import { type StateTableStore, type StoreDone, StoreError, type TableChange } from '../ports.js';
 import { beginsWith } from '../sorted-rows.js';
 import { contentOf, isWhole, storedValue } from './checked-value.js';
-import { type Environment, roomFor, writeBatch } from './environment.js';
+import { bufferOf, type Environment, roomFor, writeBatch } from './environment.js';
 import type { GrowingFile } from './growing-file.js';
 import { OWN_ROW } from './keys.js';
 import type { WriteLine } from './write-line.js';
@@ -61,10 +61,6 @@ export class LmdbTable implements StateTableStore {
       done,
     );
   }
-}
-
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 function checked(key: Uint8Array, stored: Uint8Array): Uint8Array {

@@ -1,5 +1,5 @@
-/** One look in so many milliseconds: the tick of a shard. */
-const STEPS_MAX = 500;
+/** Between two ticks: more than one client that waits for a fast disk can bring. */
+const STEPS_MAX = 1500;
 /** Beside those that lead to a write: pings, and whoever connects now and then. */
 const STEPS_SPARE = 10;
 

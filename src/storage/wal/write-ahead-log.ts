@@ -14,21 +14,17 @@ import {
   writeEntry,
   writeHead,
 } from './frame.js';
-import { HALF_BYTES, type HalfContent, readFrames } from './read-frames.js';
+import { Half, type Settle } from './half.js';
+import { HALF_BYTES, readFrames } from './read-frames.js';
 import type { SpareTime } from './spare-time.js';
 
 const NO_BYTES = new Uint8Array(0);
 /** What goes to the segments at a time: all of it is handed to LMDB in one turn. */
 const HALF_ENTRIES_MAX = 1024;
 /** More in one go is written elsewhere: to write it twice would cost more than it saves. */
-const APPEND_BYTES_MAX = HALF_BYTES / 4;
-/** And so is an entry that is longer, such as a whole batch of a producer. */
-const ENTRY_BYTES_MAX = 56 * 1024;
+const APPEND_BYTES_MAX = 32 * 1024;
 
 type Finish = (error: unknown) => void;
-
-/** Null: its entries are in their segments. */
-export type SettleDone = (error: Error | null) => void;
 
 interface Append {
   readonly position: number;
@@ -38,21 +34,9 @@ interface Append {
   readonly finish: Finish;
 }
 
-interface Half {
-  readonly from: number;
-  end: number;
-  /** Of the last frame. */
-  number: number;
-  /** Those that are not in their segments yet. It is used again when there are none. */
-  entries: PlacedEntry[];
-  /** Who is told when they are; null: they are not on their way. */
-  settling: SettleDone[] | null;
-}
-
 export interface WriteAheadLogOptions {
   readonly path: string;
-  /** Writes entries to their segment and flushes them. */
-  readonly settle: (segment: SegmentId, entries: readonly SegmentEntry[], done: SettleDone) => void;
+  readonly settle: Settle;
   /** Of the thread that appends; null: it never has any. */
   readonly spareTime: SpareTime | null;
 }
@@ -109,14 +93,7 @@ export class WriteAheadLog {
     this.#settled = settled;
     this.#salt = salt || randomInt(1, 2 ** 32);
     this.#order = new AppendOrder(this.#salt, answered, salt !== 0);
-    const halfOf = ({ number, end, entries }: HalfContent, from: number): Half => ({
-      from,
-      end,
-      number,
-      entries: [...entries],
-      settling: null,
-    });
-    this.#halves = [halfOf(halves[0], 0), halfOf(halves[1], HALF_BYTES)];
+    this.#halves = [new Half(this.#memory, 0, halves[0]), new Half(this.#memory, HALF_BYTES, halves[1])];
     this.#active = this.#halves[halves[1].number > halves[0].number ? 1 : 0];
     this.#file = openFlushedFile(path, this.#memory);
     if (salt === 0) this.#writeThrough();
@@ -134,15 +111,15 @@ export class WriteAheadLog {
   /** Entries that are not in their segment yet, in order of group and index. Their bytes are good until they are. */
   entriesOf(segment: SegmentId): readonly SegmentEntry[] {
     const entries: SegmentEntry[] = [];
-    for (const half of this.#halves) for (const entry of half.entries) if (entry.segment === segment) entries.push(this.#read(entry));
+    for (const half of this.#halves) for (const entry of half.entries) if (entry.segment === segment) entries.push(half.read(entry));
     return entries.sort((a, b) => a.group - b.group || a.index - b.index);
   }
 
   /** An entry that is not in its segment yet. Its bytes are good until it is. */
   find(segment: SegmentId, group: number, index: number): Uint8Array | undefined {
-    for (const { entries } of this.#halves)
-      for (const entry of entries)
-        if (entry.index === index && entry.group === group && entry.segment === segment) return this.#read(entry).bytes;
+    for (const half of this.#halves)
+      for (const entry of half.entries)
+        if (entry.index === index && entry.group === group && entry.segment === segment) return half.read(entry).bytes;
     return undefined;
   }
 
@@ -178,7 +155,6 @@ export class WriteAheadLog {
 
   /** What is too much for it is written elsewhere, and what says where is appended. */
   takes(entries: readonly SegmentEntry[]): boolean {
-    for (const { bytes } of entries) if (bytes.length > ENTRY_BYTES_MAX) return false;
     return placedBytes(entries) <= APPEND_BYTES_MAX;
   }
 
@@ -212,7 +188,8 @@ export class WriteAheadLog {
       this.#onIdle = resolve;
       this.#pump();
     });
-    for (const half of [this.#otherThan(this.#active), this.#active]) await new Promise((resolve) => this.#settle(half, resolve));
+    for (const half of [this.#otherThan(this.#active), this.#active])
+      await new Promise((resolve) => half.settle(this.#options.settle, this.#sealing, resolve));
     this.#file.close();
     if (this.#halves.every(({ entries }) => entries.length === 0)) rmSync(this.#options.path, { force: true });
   }
@@ -301,7 +278,7 @@ export class WriteAheadLog {
     const hasRoom = half.end + FRAME_HEAD_BYTES + bytes <= half.from + HALF_BYTES;
     if (hasRoom && half.entries.length < HALF_ENTRIES_MAX) return half;
     const other = this.#otherThan(half);
-    if (other.entries.length > 0 || other.settling !== null) {
+    if (other.entries.length > 0 || other.isSettling) {
       this.#makeRoom(other);
       return hasRoom ? half : null;
     }
@@ -320,7 +297,7 @@ export class WriteAheadLog {
 
   #makeRoom(half: Half): void {
     const hasMore = half.entries.some(({ segment }) => !this.#sealing.has(segment)); // Who seals the others tells when they are gone.
-    if (half.settling === null && hasMore) this.#settle(half, (error) => this.#onRoom(error));
+    if (!half.isSettling && hasMore) half.settle(this.#options.settle, this.#sealing, (error) => this.#onRoom(error));
   }
 
   #onRoom(error: Error | null): void {
@@ -341,42 +318,6 @@ export class WriteAheadLog {
       finish(error);
     }
     this.#order.advance();
-  }
-
-  #settle(half: Half, done: SettleDone): void {
-    if (half.settling !== null) {
-      half.settling.push(done);
-      return;
-    }
-    const handed = new Set(half.entries.filter(({ segment }) => !this.#sealing.has(segment)));
-    const bySegment = new Map<SegmentId, SegmentEntry[]>();
-    for (const entry of handed) {
-      const own = bySegment.get(entry.segment);
-      if (own === undefined) bySegment.set(entry.segment, [this.#read(entry)]);
-      else own.push(this.#read(entry));
-    }
-    let open = bySegment.size;
-    if (open === 0) {
-      done(null);
-      return;
-    }
-    half.settling = [done];
-    let fault: Error | null = null;
-    for (const [segment, entries] of bySegment)
-      this.#options.settle(segment, entries, (error) => {
-        open -= 1;
-        fault ??= error;
-        if (open > 0) return;
-        const waiting = half.settling ?? [];
-        half.settling = null;
-        // Whoever seals a segment has its entries in hand still, and may have had them when this began.
-        if (fault === null) half.entries = half.entries.filter((entry) => !handed.has(entry) || this.#sealing.has(entry.segment));
-        for (const tell of waiting) tell(fault);
-      });
-  }
-
-  #read({ group, index, from, length, bytes }: PlacedEntry): SegmentEntry {
-    return { group, index, bytes: bytes ?? this.#memory.subarray(from, from + length) };
   }
 }
 

@@ -35,7 +35,8 @@ async function run(
   return { code, answers: output.trim().split('\n'), errors };
 }
 
-for (const fault of ['fdatasync:error=EIO:when=3', 'fdatasync:error=EIO:when=6', 'pwrite64:error=EIO:when=5', 'pwrite64:error=EIO:when=6'])
+// A new write-ahead log takes up to four writes, before anything is answered.
+for (const fault of ['fdatasync:error=EIO:when=3', 'fdatasync:error=EIO:when=6', 'pwrite64:error=EIO:when=8', 'pwrite64:error=EIO:when=9'])
   test(`fault 6: LMDB on a disk that says ${fault} fails for good, and nobody is left without an answer`, {
     skip: noStrace,
   }, async (context) => {

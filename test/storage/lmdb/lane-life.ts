@@ -7,7 +7,8 @@ import { EntryFile } from '../../../src/storage/lmdb/entry-file.js';
 import { AHEAD_FILE, dataName, segmentName } from '../../../src/storage/lmdb/names.js';
 import type { SegmentEntry, SegmentId } from '../../../src/storage/ports.js';
 import type { LongCommit } from '../../../src/storage/wal/append-order.js';
-import { type SettleDone, WriteAheadLog } from '../../../src/storage/wal/write-ahead-log.js';
+import type { SettleDone } from '../../../src/storage/wal/half.js';
+import { WriteAheadLog } from '../../../src/storage/wal/write-ahead-log.js';
 
 const SECTOR_BYTES = 512;
 /** Of a long commit: see long-commits.ts. */

@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { SegmentEntry, SegmentId } from '../../../src/storage/ports.js';
 import type { LongCommit } from '../../../src/storage/wal/append-order.js';
+import type { SettleDone } from '../../../src/storage/wal/half.js';
 import { readFrames } from '../../../src/storage/wal/read-frames.js';
-import { type SettleDone, WriteAheadLog } from '../../../src/storage/wal/write-ahead-log.js';
+import { WriteAheadLog } from '../../../src/storage/wal/write-ahead-log.js';
 import { entryOf } from '../conformance/under-test.js';
 import { newDirectory } from '../lmdb/lane-directory.js';
 
