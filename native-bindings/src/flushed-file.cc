@@ -42,8 +42,10 @@ int writeAll(int fd, const uint8_t* bytes, size_t count, size_t at) {
 
 // Not by fstat: whoever asks for the times of a file makes its next write store new ones (Linux 6.13).
 bool isRemoved(int fd) {
+#ifdef STATX_NLINK
   struct statx about;
   if (::syscall(SYS_statx, fd, "", AT_EMPTY_PATH, STATX_NLINK, &about) == 0) return about.stx_nlink == 0;
+#endif
   struct stat all;
   return ::fstat(fd, &all) == 0 && all.st_nlink == 0;
 }
