@@ -7,6 +7,7 @@ import type { RunningNode } from '../../src/launcher/ports.js';
 import { connectClient, urlOf } from '../clients/running-broker.js';
 import { sharedBroker } from '../clients/shared-broker.js';
 import { connectOf } from '../clients/text-fields.js';
+import { countOf } from '../durability/run-options.js';
 import { Peer } from '../protocols/mqtt/conformance/peer.js';
 import { eventually } from '../resilience/deadline.js';
 import { NO_BROWSER, openDashboard } from './open-page.js';
@@ -15,7 +16,8 @@ import { type Strange, strangeTexts, wellFormed } from './strange-texts.js';
 
 /* Texts of strangers on the pages: each is there, as text, and nothing comes of it. `open-page.ts` fails the test by any error and any request to elsewhere. */
 
-const TEXTS = 2000;
+/** Whole batches of them; `.ci/run` takes 2,000. */
+const TEXTS = countOf('STRANGE_TEXTS', 400);
 const BATCH = 400;
 /** With the publisher, and some of the batch before. */
 const ROWS = 500;
@@ -66,7 +68,7 @@ async function connectAll(context: TestContext, broker: RunningNode, texts: read
   return drop;
 }
 
-test('dashboard: 2,000 strange texts are shown as text, and nothing comes of them', { skip: NO_BROWSER }, async (context) => {
+test(`dashboard: ${TEXTS} strange texts are shown as text, and nothing comes of them`, { skip: NO_BROWSER }, async (context) => {
   const broker = await sharedBroker('http.enabled=true', 'node.id=64');
   const publisher = await connectClient(context, urlOf(broker), { clientId: 'publisher' });
   const { page } = await openDashboard(context, broker);
@@ -124,7 +126,7 @@ test('dashboard: strange names of users, and comments on them, are shown as text
     });
     shown.push(...rows);
     assert.deepEqual(await intruders(page), []);
-    await page.getByRole('button', { name: 'Next page' }).press('Enter');
+    if (shown.length < TEXTS * 2) await page.getByRole('button', { name: 'Next page' }).press('Enter');
   }
   const there = new Set(shown);
   const missing = users.filter(
