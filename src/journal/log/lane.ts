@@ -157,6 +157,7 @@ export class Lane implements GroupHost {
 
   onTick(nowMs: number): void {
     for (const { tables } of this.groups) tables.onTick(nowMs);
+    this.segments.onTick(nowMs);
     const active = this.#active;
     if (active.bytes > 0 && nowMs - active.createdMs > this.#options.limits.segmentAgeMs) this.#rotate();
     for (const draining of this.#draining.slice()) this.#maybeSeal(draining);

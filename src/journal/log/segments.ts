@@ -7,6 +7,10 @@ import type { Tail } from './tail.js';
 
 /** Sealed segments that are open at a time: each has two descriptors and its address space. */
 const OPEN_MAX = 24;
+/** One that nobody read between two looks is closed: the pages that LMDB has mapped of it count as memory of the process. */
+const IDLE_LOOK_MS = 15_000;
+/** What a cached entry takes beside its memory: key, view and row of the map. */
+const CACHED_EXTRA_BYTES = 400;
 /** Entries that readers hold at a time: a visitor of records may look for others. */
 const IN_USE_MAX = 4;
 /** Of a report: it is about a footer, or the file. */
@@ -31,6 +35,9 @@ export class Segments {
   readonly #writable = new Map<SegmentId, WritableSegment>();
   /** Sealed; the one that was used last is the last. */
   readonly #open = new Map<SegmentId, ReadableSegment>();
+  /** Those of them that were used since the last look. */
+  readonly #used = new Set<SegmentId>();
+  #lookedMs = 0;
   readonly #cache = new Map<string, CachedEntry>();
   #cacheBytes = 0;
   /** Entries that could not be read as they were written. */
@@ -66,11 +73,23 @@ export class Segments {
     if (open !== undefined) {
       this.#open.delete(id);
       this.#open.set(id, open);
+      this.#used.add(id);
       return open;
     }
     const segment = this.#store.open(id);
     this.#keep(id, segment);
     return segment;
+  }
+
+  onTick(nowMs: number): void {
+    if (Math.abs(nowMs - this.#lookedMs) < IDLE_LOOK_MS) return;
+    this.#lookedMs = nowMs;
+    for (const [id, open] of this.#open) {
+      if (this.#used.has(id)) continue;
+      this.#open.delete(id);
+      open.close();
+    }
+    this.#used.clear();
   }
 
   /** The entry, good until the next call; null if it is gone or not as it was written. @throws StoreError busy. */
@@ -87,7 +106,7 @@ export class Segments {
     const bytes = this.#read(id, group, index);
     if (bytes === null) return null;
     this.#cache.set(key, { segment: id, group, index, bytes });
-    this.#cacheBytes += bytes.length;
+    this.#cacheBytes += cachedBytes(bytes);
     this.#shrink();
     return bytes;
   }
@@ -97,7 +116,7 @@ export class Segments {
     for (const [key, { bytes }] of this.#cache) {
       if (this.#cacheBytes <= this.#cacheBytesMax || this.#cache.size <= IN_USE_MAX) return;
       this.#cache.delete(key);
-      this.#cacheBytes -= bytes.length;
+      this.#cacheBytes -= cachedBytes(bytes);
       this.#memory.give(new Uint8Array(bytes.buffer));
     }
   }
@@ -118,7 +137,7 @@ export class Segments {
     for (const [key, { segment, bytes }] of this.#cache) {
       if (segment !== id) continue;
       this.#cache.delete(key);
-      this.#cacheBytes -= bytes.length;
+      this.#cacheBytes -= cachedBytes(bytes);
     }
     this.#store.remove(id);
   }
@@ -164,12 +183,17 @@ export class Segments {
 
   #keep(id: SegmentId, segment: ReadableSegment): void {
     this.#open.set(id, segment);
+    this.#used.add(id);
     for (const [oldest, open] of this.#open) {
       if (this.#open.size <= OPEN_MAX) return;
       this.#open.delete(oldest);
       open.close();
     }
   }
+}
+
+function cachedBytes({ buffer }: Uint8Array): number {
+  return buffer.byteLength + CACHED_EXTRA_BYTES;
 }
 
 /** The store cannot open a file now, and later it can. */

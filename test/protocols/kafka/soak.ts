@@ -16,7 +16,9 @@ import { batchOf, NO_ID, produceOf } from './requests.js';
   200 producers, 50 groups that come and go, topics that are made and deleted, and MQTT clients on the same stream, for as long as is said. Each producer counts, so
   whoever reads sees what is missing.
 
-    node dist/test/protocols/kafka/soak.js [--minutes 60]
+    node dist/test/protocols/kafka/soak.js [--minutes 60] [--set journal.x=y]...
+
+  Memory rises and falls with the active segments. Small ones (journal.segment_bytes=8MiB) show within the hour whether anything else makes it grow.
 */
 
 const PRODUCERS = 200;
@@ -238,8 +240,8 @@ export function slopeOf(samples: readonly number[]): number {
   return ((above / below) * 100 * 3_600_000) / SAMPLE_MS / mean;
 }
 
-export async function soak(minutes: number, say: (line: string) => void): Promise<SoakFindings> {
-  const broker = new DurableBroker({ settings: ['runtime.shards=2', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
+export async function soak(minutes: number, say: (line: string) => void, settings: readonly string[] = []): Promise<SoakFindings> {
+  const broker = new DurableBroker({ settings: ['runtime.shards=2', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', ...settings] });
   try {
     await broker.start();
     return await new Soak(broker).run(minutes * 60_000, say);
@@ -249,13 +251,13 @@ export async function soak(minutes: number, say: (line: string) => void): Promis
 }
 
 async function main(): Promise<void> {
-  const { values } = parseArgs({ options: { minutes: { type: 'string', default: '60' } } });
+  const { values } = parseArgs({ options: { minutes: { type: 'string', default: '60' }, set: { type: 'string', multiple: true } } });
   const {
     records,
     stallMs,
     faults,
     residentMiB: resident,
-  } = await soak(Number(values.minutes), (line) => process.stdout.write(`${line}\n`));
+  } = await soak(Number(values.minutes), (line) => process.stdout.write(`${line}\n`), values.set);
   for (const fault of faults.slice(0, 20)) process.stdout.write(`${fault}\n`);
   process.stdout.write(
     `${records} records, ${faults.length} faults, longest wait ${stallMs} ms, memory ${slopeOf(resident).toFixed(1)} % an hour\n`,

@@ -1,0 +1,34 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { openLmdbStore } from '../../../src/storage/lmdb/lmdb-store.js';
+import { newDirectory } from '../../storage/lmdb/lane-directory.js';
+import { JournalRig } from './rig.js';
+
+test('segments: a sealed one that nobody reads is no longer mapped, and is read again when somebody wants it', async (context) => {
+  const directory = newDirectory(context);
+  const rig = new JournalRig({
+    store: openLmdbStore({ directory, flushDeadlineMs: 60_000 }),
+    segmentBytes: 1 << 16,
+    tailBytes: 1,
+    cacheBytes: 1,
+  });
+  const isMapped = (): boolean => readFileSync('/proc/self/maps', 'utf8').includes(`${directory}/segment-0000000001.mdb`);
+  const values = Array.from({ length: 40 }, (_, number) => String(number).padEnd(4000));
+  try {
+    for (const value of values) {
+      rig.append(1, 0, [value]);
+      await rig.settle();
+    }
+    for (let seconds = 0; seconds < 60; seconds += 10) {
+      assert.deepEqual(rig.read(1, 0), values);
+      await rig.elapse(10_000);
+      assert.ok(isMapped(), 'it is in use');
+    }
+    for (let seconds = 0; seconds < 600 && isMapped(); seconds += 10) await rig.elapse(10_000);
+    assert.ok(!isMapped());
+    assert.deepEqual(rig.read(1, 0), values);
+  } finally {
+    await rig.journal.close();
+  }
+});
