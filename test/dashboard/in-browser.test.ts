@@ -4,13 +4,16 @@ import type { Page } from 'playwright-core';
 import { OPERATOR_ADD, OPERATOR_DELETE } from '../../src/admin/questions/operators.js';
 import { connectClient, connectInbox, urlOf } from '../clients/running-broker.js';
 import { sharedBroker } from '../clients/shared-broker.js';
+import { countOf } from '../durability/run-options.js';
 import { eventually } from '../resilience/deadline.js';
-import { flood } from './flood.js';
+import { connectCalm, flood } from './flood.js';
 import { accessFaults, NO_BROWSER, openDashboard } from './open-page.js';
 
 /* The dashboard in a browser: all its pages, and what people open it for, done as they do it. */
 
 const HTTP = 'http.enabled=true';
+/** Beside the one that floods; `.ci/run` takes 5,000. */
+const CALM_CLIENTS = countOf('CALM_CLIENTS', 20);
 
 /** Types into the one search field, and takes what it finds. */
 async function find(page: Page, text: string, kind: string): Promise<void> {
@@ -34,7 +37,7 @@ async function why(page: Page, clientId: string, topic: string): Promise<string>
 
 test('dashboard: the client that sends most stands first, and a ban keeps it out', { skip: NO_BROWSER }, async (context) => {
   const broker = await sharedBroker(HTTP);
-  for (let number = 0; number < 20; number += 1) await connectClient(context, urlOf(broker), { clientId: `calm-${number}` });
+  await connectCalm(context, broker, CALM_CLIENTS);
   const { isClosed } = await flood(context, broker, 'floods');
   const { page } = await openDashboard(context, broker);
   await page.getByRole('group', { name: 'Who sends most?' }).getByRole('link').first().press('Enter');
