@@ -21,7 +21,7 @@ prove(
     }
     peer.say({ cmd: 'puback', messageId: sent[0][0] });
     await peer.quiet();
-    peer.drop();
+    await peer.leave(); // Or the broker may send the next one before it knows that nobody is there.
     await publisher.publish(stage.name('a'), 'while away', { qos: 1 });
     const back = await stage.keep('client');
     for (const [messageId, payload, qos] of sent.slice(1)) {
