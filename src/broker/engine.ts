@@ -184,7 +184,7 @@ export class BrokerEngine {
   /** For operators: see inspection.ts. */
   async listSessions(ask: SessionsAsk): Promise<SessionsFound> {
     await this.context.survey.known(this.context);
-    return listSessions(this.context, ask);
+    return await listSessions(this.context, ask);
   }
 
   showSession(clientId: string): SessionDetails | null {

@@ -33,10 +33,12 @@ export interface ClientsFound {
 export function listClients(context: ShardContext, ask: ClientsAsk): ClientsFound {
   const first = new FirstKeys(ask.after, ask.limit, ask.afterValue);
   let total = 0;
-  for (const [key, session] of context.sessions) {
-    if (!isWanted(context, session, ask)) continue;
+  // Not by sessions: those that are away may be many more.
+  for (const connection of context.connections) {
+    const session = connection?.session ?? null;
+    if (session === null || session.connection !== connection || !isWanted(context, session, ask)) continue;
     total += 1;
-    first.offer(key, rankOf(context, session, ask.sort));
+    first.offer(session.key, rankOf(context, session, ask.sort));
   }
   const clients = first.keys.flatMap((key) => {
     const facts = showClient(context, { key });

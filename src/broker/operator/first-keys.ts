@@ -18,21 +18,24 @@ export class FirstKeys {
     this.#limit = limit;
   }
 
-  offer(key: string, value = 0): void {
-    if (value > this.#afterValue || (value === this.#afterValue && key <= this.#after)) return;
+  /** @returns whether it is among the first, for now. */
+  offer(key: string, value = 0): boolean {
+    if (value > this.#afterValue || (value === this.#afterValue && key <= this.#after)) return false;
     const { keys } = this;
     const values = this.#values;
     const last = keys.length - 1;
     if (keys.length === this.#limit) {
       this.isCut = true;
-      if (value < values[last] || (value === values[last] && key >= keys[last])) return;
+      if (value < values[last] || (value === values[last] && key >= keys[last])) return false;
     }
     const place = this.#placeOf(key, value);
     keys.splice(place, 0, key);
     values.splice(place, 0, value);
-    if (keys.length <= this.#limit) return;
-    keys.pop();
-    values.pop();
+    if (keys.length > this.#limit) {
+      keys.pop();
+      values.pop();
+    }
+    return true;
   }
 
   #placeOf(key: string, value: number): number {

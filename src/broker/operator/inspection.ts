@@ -17,6 +17,8 @@ import type { PlaceInOrder, SessionSort } from './ports.js';
 
 /** Who acknowledges sooner is not behind. */
 const SILENCE_MS = 1000;
+/** Sessions that are looked at in one turn. */
+const SESSIONS_STEP = 5000;
 /** The last time that a date can have. */
 const TIME_MS_MAX = 8.64e15;
 
@@ -96,16 +98,21 @@ export interface SessionsFound {
 }
 
 /** The first behind the place that match. */
-export function listSessions(context: ShardContext, { after, afterValue, limit, match, tenant, sort }: SessionsAsk): SessionsFound {
+export async function listSessions(context: ShardContext, ask: SessionsAsk): Promise<SessionsFound> {
+  const { after, afterValue, limit, match, tenant, sort } = ask;
   const first = new FirstKeys(after, limit, afterValue);
   let total = 0;
-  for (const [key, session] of context.sessions) {
+  let looks = 0;
+  for (const session of context.sessions.values()) {
+    looks += 1;
+    if (looks % SESSIONS_STEP === 0) await new Promise<void>((resolve) => context.later(resolve));
     if (match !== '' && !matchesGlob(match, session.clientId)) continue;
     if (tenant !== '' && !matchesGlob(tenant, session.tenant)) continue;
     total += 1;
-    first.offer(key, rankOf(context, session, sort));
+    first.offer(session.key, rankOf(context, session, sort));
   }
-  const sessions = first.keys.flatMap((key) => {
+  // One that ended and began again between two turns was met twice.
+  const sessions = [...new Set(first.keys)].flatMap((key) => {
     const session = context.sessions.get(key);
     return session === undefined ? [] : [{ ...summaryOf(context, session), rank: rankOf(context, session, sort) }];
   });

@@ -11,6 +11,8 @@ import { FirstKeys } from './first-keys.js';
 
 /** Of one page are looked at. */
 const SESSIONS_MAX = 10_000;
+/** Times the rows of a page: mostly that many are enough, and they are found much sooner. */
+const SESSIONS_FIRST_FACTOR = 4;
 
 export interface SubscriptionsAsk {
   /** Key of the last session that was seen, and its filter: only what is behind it. */
@@ -38,7 +40,13 @@ export interface SubscriptionPage {
 
 /** By session and filter. A page may have fewer than the limit and not be the last: only so many sessions are looked at. */
 export function listSubscriptions(context: ShardContext, ask: SubscriptionsAsk): SubscriptionPage {
-  const first = new FirstKeys(ask.afterFilter === '' ? ask.afterKey : '', SESSIONS_MAX);
+  const page = listAmong(context, ask, ask.limit * SESSIONS_FIRST_FACTOR);
+  return page.seenKey === null || page.subscriptions.length === ask.limit ? page : listAmong(context, ask, SESSIONS_MAX);
+}
+
+/** Those of the first so many sessions. */
+function listAmong(context: ShardContext, ask: SubscriptionsAsk, sessionsMax: number): SubscriptionPage {
+  const first = new FirstKeys(ask.afterFilter === '' ? ask.afterKey : '', Math.min(sessionsMax, SESSIONS_MAX));
   for (const [key, session] of context.sessions) {
     if (ask.afterFilter !== '' && key < ask.afterKey) continue;
     if (ask.match !== '' && !matchesGlob(ask.match, session.clientId)) continue;
