@@ -1,5 +1,10 @@
-import { open, type RootDatabase } from 'lmdb';
+import { allDbs, open, type RootDatabase } from 'lmdb';
 import { StoreError } from '../ports.js';
+
+declare module 'lmdb' {
+  /** Every database that was opened, also after its close. lmdb itself never looks at it. */
+  export const allDbs: Map<string, unknown>;
+}
 
 /** EMFILE, ENFILE. */
 const NO_DESCRIPTORS = /too many open files/i;
@@ -25,6 +30,8 @@ export function openEnvironment(path: string, mapSize: number): Environment {
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
     throw new StoreError(NO_DESCRIPTORS.test(why) ? 'busy' : 'corrupt', `LMDB cannot open ${path}: ${why}`, { cause });
+  } finally {
+    allDbs.clear(); // Or each segment would leave its buffers behind, 80 KiB and more.
   }
 }
 

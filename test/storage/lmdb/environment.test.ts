@@ -1,0 +1,26 @@
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { openEnvironment, writeBatch } from '../../../src/storage/lmdb/environment.js';
+import { eventually } from '../../resilience/deadline.js';
+import { newDirectory } from './lane-directory.js';
+
+async function openAndClose(path: string): Promise<WeakRef<object>> {
+  const environment = openEnvironment(path, 2 ** 20);
+  await writeBatch(environment, (put) => put(Buffer.from('key'), Buffer.from('value')));
+  await environment.close();
+  return new WeakRef(environment);
+}
+
+test('environment: nothing keeps one that was closed in memory', async (context) => {
+  const directory = newDirectory(context);
+  const first = await openAndClose(join(directory, 'first.mdb'));
+  await openAndClose(join(directory, 'second.mdb'));
+  setFlagsFromString('--expose-gc');
+  const collectGarbage: () => void = runInNewContext('gc');
+  await eventually('it is collected', () => {
+    collectGarbage();
+    return first.deref() === undefined;
+  });
+});
