@@ -15,6 +15,8 @@ import { FREE_PORTS } from './free-ports.js';
 */
 
 const OURS = fileURLToPath(new URL('../../../bin/robust-server', import.meta.url));
+/** Kafka's listener is off by default, and older builds do not know it. */
+const PORTS = FREE_PORTS.filter((setting) => !setting.startsWith('kafka.'));
 /** Of /proc/PID/stat. */
 const TICKS_PER_SECOND = 100;
 /** Memory is looked at when the start has settled. */
@@ -27,7 +29,7 @@ interface Start {
 }
 
 async function start(program: string, dataPath: string): Promise<Start> {
-  const settings = [...FREE_PORTS, `data_path=${dataPath}`].flatMap((setting) => ['--set', setting]);
+  const settings = [...PORTS, `data_path=${dataPath}`].flatMap((setting) => ['--set', setting]);
   const startedMs = performance.now();
   const child = spawn(process.execPath, [program, 'start', '--foreground', ...settings], { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
   const exit = once(child, 'exit');
