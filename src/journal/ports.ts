@@ -138,12 +138,12 @@ export interface PartitionLog {
   appendBatch(bytes: Uint8Array, from: number, to: number, recordCount: number, maxTimestampMs?: number): OpenBatch;
   /**
    * Committed batches from the one that contains `offset` on, whole, until `bytesMax` is passed (the first comes in any case) or `visit`
-   * returns false. The view is valid during the call of `visit`.
+   * returns false. The view is valid during the call of `visit`. @throws StoreError busy: ask again later.
    */
   read(offset: Offset, bytesMax: number, visit: (batch: BatchView) => boolean): ReadStatus;
   /** Brings what `read` would read into memory without blocking the thread. Never rejects. */
   prefetch(offset: Offset, bytesMax: number): Promise<void>;
-  /** The first record with this timestamp or a later one; null if there is none. */
+  /** The first record with this timestamp or a later one; null if there is none. @throws StoreError busy. */
   offsetForTimestamp(timestampMs: number): { readonly offset: Offset; readonly timestampMs: number } | null;
   /** Calls back once when highWatermark passes `offset`. @returns what takes the waiter away. */
   whenPast(offset: Offset, done: () => void): () => void;
@@ -154,13 +154,13 @@ export interface SequenceIndex {
   readonly key: string;
   /** Committed entries that can still be read. */
   readonly count: number;
-  /** How many of them are `from` or later: exact but for the sealed segment that `from` falls into, where they count as if they lay evenly. */
+  /** How many of them are `from` or later: exact but for the sealed segment that `from` falls into, where they count as if they lay evenly. @throws StoreError busy. */
   countFrom(from: Sequence): number;
   /** Last committed sequence; 0 if there was none. */
   readonly last: Sequence;
   /** The records `from` to `from + count - 1` of the batch, which is of the open commit, belong to this index. In rising order within a batch. */
   add(batch: OpenBatch, from: number, count: number): void;
-  /** Committed sequences >= `from` in rising order, at most `into.length`. @returns how many. */
+  /** Committed sequences >= `from` in rising order, at most `into.length`. @returns how many. @throws StoreError busy. */
   read(from: Sequence, into: Float64Array): number;
   /** Entries below are not wanted by anybody any more: they need not survive. */
   trim(below: Sequence): void;

@@ -65,6 +65,14 @@ export class MemorySegment {
     entries.indexes.splice(at, 0, entry.index);
     entries.bytes.splice(at, 0, copy);
   }
+
+  truncate(group: number, fromIndex: number): void {
+    const entries = this.groups.get(group);
+    if (entries === undefined) return;
+    const at = lowerIndex(entries.indexes, fromIndex);
+    entries.indexes.length = at;
+    for (const { length } of entries.bytes.splice(at)) this.#entryBytes -= length;
+  }
 }
 
 export class MemoryDisk {

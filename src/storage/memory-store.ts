@@ -2,6 +2,7 @@ import { assert } from '../base/assert.js';
 import { GROUP_MAX, INDEX_MAX, lowerIndex, MemoryDisk, MemorySegment } from './memory-disk.js';
 import {
   type ReadableSegment,
+  refusedBefore,
   type SegmentEntry,
   type SegmentId,
   type SegmentListing,
@@ -19,6 +20,9 @@ import { beginsWith, compareBytes, type SortedRows } from './sorted-rows.js';
 */
 
 interface Write {
+  readonly isAppend: boolean;
+  /** An append before it was refused. */
+  isRefused: boolean;
   /** For the check of the disk's size. */
   readonly bytes: number;
   readonly apply: () => void;
@@ -38,7 +42,15 @@ class WriteLine {
   }
 
   push(bytes: number, apply: () => void, done: StoreDone): void {
-    this.#writes.push({ bytes, apply, done });
+    this.#add({ isAppend: false, isRefused: false, bytes, apply, done });
+  }
+
+  append(bytes: number, apply: () => void, done: StoreDone): void {
+    this.#add({ isAppend: true, isRefused: this.#writes.some(({ isRefused }) => isRefused), bytes, apply, done });
+  }
+
+  #add(write: Write): void {
+    this.#writes.push(write);
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     setImmediate(() => this.#run());
@@ -59,18 +71,22 @@ class WriteLine {
   }
 
   #run(): void {
-    const writes = this.#writes.splice(0);
     this.#isScheduled = false;
-    for (const { bytes, apply, done } of writes) {
-      if (this.#disk.bytesUsed + bytes > this.#disk.bytesMax) {
-        done(new StoreError('disk-full', 'the memory disk has no room for the write'));
-        continue;
-      }
-      apply();
-      done(null);
+    for (let count = this.#writes.length; count > 0; count -= 1) {
+      const write = this.#writes.shift() as Write;
+      const refusal = this.#refusalOf(write);
+      if (refusal === null) write.apply();
+      else if (write.isAppend) for (const later of this.#writes) later.isRefused = later.isAppend;
+      write.done(refusal);
     }
     if (this.#writes.length > 0) return;
     for (const resolve of this.#waiting.splice(0)) resolve();
+  }
+
+  #refusalOf({ isRefused, bytes }: Write): StoreError | null {
+    if (isRefused) return refusedBefore();
+    const hasRoom = this.#disk.bytesUsed + bytes <= this.#disk.bytesMax;
+    return hasRoom ? null : new StoreError('disk-full', 'the memory disk has no room for the write');
   }
 }
 
@@ -104,13 +120,17 @@ class MemoryHandle implements WritableSegment {
       bytes += entry.bytes.length;
     }
     const segment = this.#segment;
-    this.#line.push(
+    this.#line.append(
       bytes,
       () => {
         for (const entry of entries) segment.put(entry);
       },
       done,
     );
+  }
+
+  truncate(group: number, fromIndex: number, done: StoreDone): void {
+    if (!this.#isRefused(done)) this.#line.push(0, () => this.#segment.truncate(group, fromIndex), done);
   }
 
   seal(footers: readonly (readonly [key: Uint8Array, value: Uint8Array])[], done: StoreDone): void {

@@ -38,6 +38,26 @@ export class StoreError extends Error {
   }
 }
 
+/** The store cannot open a file now, and later it can. */
+export function isBusy(error: unknown): boolean {
+  return error instanceof StoreError && error.fault === 'busy';
+}
+
+/** What `read` finds; `otherwise` if the store is busy. */
+export function unlessBusy<Found, Otherwise>(read: () => Found, otherwise: Otherwise): Found | Otherwise {
+  try {
+    return read();
+  } catch (error) {
+    if (!isBusy(error)) throw error;
+    return otherwise;
+  }
+}
+
+/** The answer to an append that follows one which was refused. */
+export function refusedBefore(): StoreError {
+  return new StoreError('disk-full', 'the disk had no room for an append before this one');
+}
+
 /** Called once. Null: everything is durable. */
 export type StoreDone = (error: StoreError | null) => void;
 
@@ -78,8 +98,15 @@ export interface WritableSegment extends ReadableSegment {
   /**
    * Writes all of the entries or none, and flushes. Several calls may be under way; they become durable in order, and `done` is called in
    * order, never before `append` has returned. `bytes` of the entries must stay unchanged until then.
+   *
+   * No append of a store is kept behind one that is not: a refusal goes on until all that were made meanwhile have their answer.
    */
   append(entries: readonly SegmentEntry[], done: StoreDone): void;
+  /**
+   * Removes the entries of a group from this index on, all or none, and flushes: others may take their indexes then. It is slow, and for a tail
+   * that a new leader replaces (Raft, section 5.3). No segment of the store is written until it is done.
+   */
+  truncate(group: number, fromIndex: number, done: StoreDone): void;
   /** Writes the footers and marks the segment as sealed, in one step. Nothing is appended after it. */
   seal(footers: readonly (readonly [key: Uint8Array, value: Uint8Array])[], done: StoreDone): void;
 }

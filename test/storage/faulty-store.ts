@@ -20,6 +20,9 @@ interface Write {
   /** Does the first `count` parts of it. */
   readonly startTorn: (count: number, done: StoreDone) => void;
   readonly done: StoreDone;
+  readonly isAppend?: boolean;
+  /** An append before it was. */
+  isRefused?: boolean;
 }
 
 interface PlannedFault {
@@ -164,7 +167,11 @@ export class FaultyStore implements SegmentStore {
           start: (answer) => inner.append(entries, answer),
           startTorn: (count, answer) => inner.append(entries.slice(0, count), answer),
           done,
+          isAppend: true,
+          isRefused: this.#waiting.some(({ isRefused }) => isRefused),
         }),
+      truncate: (group, fromIndex, done) =>
+        this.#push({ start: (answer) => inner.truncate(group, fromIndex, answer), startTorn: (_count, answer) => answer(null), done }),
       seal: (footers: Footers, done) =>
         this.#push({
           start: (answer) => inner.seal(footers, answer),
@@ -199,7 +206,7 @@ export class FaultyStore implements SegmentStore {
     this.writes += 1;
     const plan = this.#plans.get(this.writes);
     if (this.#failure !== null) this.#answer(write, this.#failure);
-    else if (this.#isFull) this.#answer(write, new StoreError('disk-full', 'no room'));
+    else if (this.#isFull || write.isRefused) this.#answer(write, new StoreError('disk-full', 'no room'));
     else if (plan === undefined) write.start((error) => this.#answer(write, error));
     else {
       const error = new StoreError(plan.fault, `write ${this.writes} fails as planned`);
@@ -209,7 +216,8 @@ export class FaultyStore implements SegmentStore {
     }
   }
 
-  #answer({ done }: Write, error: StoreError | null): void {
+  #answer({ done, isAppend }: Write, error: StoreError | null): void {
+    if (isAppend && error !== null) for (const later of this.#waiting) later.isRefused = later.isAppend === true;
     this.#isBusy = false;
     if (this.#isCrashed) return;
     done(error);

@@ -1,4 +1,4 @@
-import { StoreError } from '../../storage/ports.js';
+import { isBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import { onDelayed } from '../delayed/delay-run.js';
 import { onDelay } from '../delayed/serve-delay.js';
@@ -121,7 +121,7 @@ function isServed(context: ShardContext, serve: () => void): boolean {
     serve();
     return true;
   } catch (error) {
-    if (!(error instanceof StoreError && error.fault === 'busy')) throw error;
+    if (!isBusy(error)) throw error;
     context.pullAnswer.clear();
     return false;
   }

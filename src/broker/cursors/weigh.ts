@@ -1,5 +1,5 @@
 import type { GroupLog, RecordBatch, Sequence } from '../../journal/ports.js';
-import { StoreError } from '../../storage/ports.js';
+import { isBusy } from '../../storage/ports.js';
 import { contentLength } from '../../wire/frame/frame.js';
 import type { ShardContext } from '../context.js';
 import { isPlainRecord, messageOf, orderOf } from '../messages/record.js';
@@ -36,7 +36,7 @@ export function onWeighWaiting(context: ShardContext, from: ShardId, question: W
         left.shift();
       }
     } catch (error) {
-      if (!(error instanceof StoreError && error.fault === 'busy')) throw error; // No descriptor is left: read it later.
+      if (!isBusy(error)) throw error; // No descriptor is left: read it later.
     }
     context.later(step);
   };

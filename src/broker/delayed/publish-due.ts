@@ -1,4 +1,4 @@
-import { StoreError } from '../../storage/ports.js';
+import { isBusy } from '../../storage/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { TopicId } from '../../transport/ports.js';
@@ -89,7 +89,7 @@ function takeDue(context: ShardContext, group: DueMessages): DueMessage[] {
       return due.length < MESSAGES_MAX && bytes < BYTES_MAX && context.clock.monotonicMs() - startedMs < READ_MS_MAX;
     });
   } catch (error) {
-    if (!(error instanceof StoreError && error.fault === 'busy')) throw error; // What was taken goes its way; the rest is read later.
+    if (!isBusy(error)) throw error; // What was taken goes its way; the rest is read later.
   }
   return due;
 }

@@ -1,6 +1,6 @@
 import { matchesGlob } from '../../base/glob.js';
 import { plainFilter, tenantOfFilter } from '../../base/tenant-names.js';
-import { StoreError } from '../../storage/ports.js';
+import { isBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import type { QueueView } from '../shared/ports.js';
 import { parseShared } from '../topics/topic-syntax.js';
@@ -61,7 +61,7 @@ function oldestOf(context: ShardContext, { oldest }: QueueView): number {
         return false;
       });
     } catch (error) {
-      if (!(error instanceof StoreError && error.fault === 'busy')) throw error;
+      if (!isBusy(error)) throw error;
     }
   }
   return firstMs;

@@ -107,6 +107,7 @@ export function isRemembered(log: PartitionLog, producerId: number, baseOffset: 
 /**
  * Whether the log has a batch that its producer's row tells of, once all that was appended is durable or lost. The row may have reached the disk with a
  * commit that followed a lost one, and the process may have ended before it was corrected. What was deleted or compacted since is believed.
+ * @throws StoreError busy.
  */
 export function isInLog(log: PartitionLog, producerId: number, baseOffset: Offset): boolean {
   if (baseOffset < log.logStart) return true;

@@ -1,5 +1,6 @@
 import { BatchView } from '../../journal/batch/batch-view.js';
 import { eachRecord } from '../../journal/batch/each-record.js';
+import { unlessBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import { whenDurable } from '../cursors/turn.js';
 import type { ShardId } from '../model.js';
@@ -60,9 +61,10 @@ function storeBatch(context: ShardContext, request: BatchRequest, done: (stored:
   if (verdict?.kind === 'again') {
     const { baseOffset } = verdict;
     whenDurable(context, () => {
-      const isStored = isRemembered(partition, producerId, baseOffset) && isInLog(partition, producerId, baseOffset);
-      if (!isStored) forgetBatch(partition, producerId, baseOffset);
-      done(isStored ? { outcome: APPENDED.durable, baseOffset } : NOT_STORED);
+      const isStored =
+        isRemembered(partition, producerId, baseOffset) && unlessBusy(() => isInLog(partition, producerId, baseOffset), null);
+      if (isStored === false) forgetBatch(partition, producerId, baseOffset);
+      done(isStored === true ? { outcome: APPENDED.durable, baseOffset } : NOT_STORED);
     });
     return;
   }

@@ -1,7 +1,8 @@
 import { BatchView } from '../../journal/batch/batch-view.js';
 import { eachRecord } from '../../journal/batch/each-record.js';
 import { endMarker } from '../../journal/batch/end-marker.js';
-import type { Offset, PartitionLog } from '../../journal/ports.js';
+import type { Offset, PartitionLog, RecordBatch } from '../../journal/ports.js';
+import { unlessBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import { whenDurable } from '../cursors/turn.js';
 import { handOutStored, mayBeHeard, type RecordSource } from './hand-out.js';
@@ -86,15 +87,15 @@ export function endTransaction(
       open += 1;
       return release;
     };
-    const finish = (): void =>
-      mark(context, partition, { producerId, epoch }, isCommitted, (isDurable) => (isDurable ? release() : settle('later')));
+    const onMarked = (isDurable: boolean): void => (isDurable ? release() : settle('later'));
+    const finish = (): void => mark(context, partition, { producerId, epoch }, isCommitted, onMarked);
     if (isCommitted && known.first >= 0 && (known.isNoted || mayBeHeard(context, source)))
-      handOut(context, source, partition, producerId, known.first, awaitMore, finish);
+      handOut(context, source, partition, producerId, known.first, awaitMore, (isAll) => (isAll ? finish() : settle('later')));
     else finish();
   }
 }
 
-/** The records of the transaction, a piece in each turn. */
+/** The records of the transaction, a piece in each turn. @param done false: the rest cannot be read now. */
 function handOut(
   context: ShardContext,
   source: RecordSource,
@@ -102,18 +103,23 @@ function handOut(
   producerId: number,
   from: Offset,
   awaitMore: () => () => void,
-  done: () => void,
+  done: (isAll: boolean) => void,
 ): void {
   const batches: Uint8Array[] = [];
   let next = partition.highWatermark;
   let bytes = 0;
-  const status = partition.read(Math.max(from, partition.logStart), Number.POSITIVE_INFINITY, (batch) => {
+  const collect = (batch: RecordBatch): boolean => {
     bytes += batch.byteLength;
     if (batch.producerId === producerId && !batch.isControl) batches.push(batch.stored.slice()); // Whoever gets it may read the log, too.
     if (bytes < PIECE_BYTES) return true;
     next = batch.lastOffset + 1;
     return false;
-  });
+  };
+  const status = unlessBusy(() => partition.read(Math.max(from, partition.logStart), Number.POSITIVE_INFINITY, collect), 'busy');
+  if (status === 'busy') {
+    done(false);
+    return;
+  }
   if (status !== 'ok') next = partition.highWatermark; // What cannot be read nobody gets.
   for (const batch of batches) {
     view.reset(batch, 0, batch.length);
@@ -122,7 +128,7 @@ function handOut(
       return true;
     });
   }
-  if (next >= partition.highWatermark) done();
+  if (next >= partition.highWatermark) done(true);
   else context.later(() => handOut(context, source, partition, producerId, next, awaitMore, done));
 }
 

@@ -1,7 +1,7 @@
 import { matchesFilter } from '../../base/filter-match.js';
 import { eachRecord } from '../../journal/batch/each-record.js';
 import type { Offset, PartitionKey, PartitionLog, RecordBatch } from '../../journal/ports.js';
-import { StoreError } from '../../storage/ports.js';
+import { isBusy } from '../../storage/ports.js';
 import { FrameSink } from '../../wire/frame/frame-sink.js';
 import type { ShardContext } from '../context.js';
 import { messageOf, replayProperties } from '../messages/record.js';
@@ -78,7 +78,7 @@ function scan(context: ShardContext, { question, places, latest }: OpenReplay): 
     try {
       places.set(log.key, piece.read(log, start));
     } catch (error) {
-      if (!(error instanceof StoreError && error.fault === 'busy')) throw error; // No descriptor is left: read it later.
+      if (!isBusy(error)) throw error; // No descriptor is left: read it later.
       return false;
     }
     if ((places.get(log.key) ?? 0) < log.stableEnd) return false;
@@ -95,7 +95,7 @@ function readChosen(context: ShardContext, question: Question): boolean {
     try {
       piece.readOne(log, offset);
     } catch (error) {
-      if (!(error instanceof StoreError && error.fault === 'busy')) throw error;
+      if (!isBusy(error)) throw error;
       return false;
     }
   }

@@ -1,5 +1,5 @@
 import type { Logger } from '../../base/logger.js';
-import { type SegmentId, StoreError } from '../../storage/ports.js';
+import { isBusy, type SegmentId, StoreError } from '../../storage/ports.js';
 import type { Offset } from '../ports.js';
 import { dirtyEndOf } from './dirty-end.js';
 import type { Lane } from './lane.js';
@@ -9,7 +9,6 @@ import { readParts } from './record-footers.js';
 import { rewriteSegment } from './rewrite.js';
 import type { Sieve } from './rewritten-entry.js';
 import { oldestFirst } from './segment-order.js';
-import { isBusy } from './segments.js';
 
 /** Of a rewrite that could not begin. */
 const LATER = -1;

@@ -85,8 +85,8 @@ export class EntryBuilder implements BlockSink {
   }
 
   /** @returns the entry, in memory that is longer by what was taken too much: `subarray` of it. */
-  finish(commit: number, firstSequence: number, span: number): Uint8Array {
-    sealEntry(this.bytes, this.length, { place: this.place, commit, firstSequence, span, isRewritten: false });
+  finish(term: number, firstSequence: number, span: number): Uint8Array {
+    sealEntry(this.bytes, this.length, { place: this.place, term, firstSequence, span, isRewritten: false });
     const entry = this.bytes.subarray(0, this.length);
     if (this.length <= SHORT_BYTES_MAX) return this.#share(entry);
     this.bytes = NOTHING;

@@ -6,11 +6,11 @@ import type { EntryPlace } from '../keeper.js';
 
     0   magic u32 'RMQE'
     4   crc u32             CRC-32C of everything behind it
-    8   version u8          1
+    8   version u8          2
     9   kind u8             0: as it was committed; 1: written again, with what was left of it
     10  group u16
     12  index u48           of the entry in its group
-    18  commit u48
+    18  term u48            of the leader that wrote it (Raft). Version 1 has another number here, and counts as term 0
     24  first sequence u48  of its records, even if it has none
     30  span u32            sequences it takes
     34  length u32          of the entry, all of it
@@ -24,18 +24,19 @@ import type { EntryPlace } from '../keeper.js';
     14  a record batch of Kafka, version 2: the record with offset delta d has sequence `first + d`
 */
 export const ENTRY_MAGIC = 0x524d_5145;
-export const ENTRY_VERSION = 1;
+export const ENTRY_VERSION = 2;
 export const ENTRY_HEAD_BYTES = 38;
 export const BLOCK_HEAD_BYTES = 5;
 export const RECORDS_HEAD_BYTES = 14;
 
+const VERSION_WITHOUT_TERM = 1;
 const CRC_AT = 4;
 const CRC_FROM = 8;
 const TWO_TO_32 = 2 ** 32;
 
 export interface EntryHead {
   readonly place: EntryPlace;
-  readonly commit: number;
+  readonly term: number;
   readonly firstSequence: number;
   readonly span: number;
   readonly isRewritten: boolean;
@@ -49,7 +50,7 @@ export function sealEntry(bytes: Uint8Array, length: number, head: EntryHead): v
   bytes[10] = head.place.group >>> 8;
   bytes[11] = head.place.group & 0xff;
   writeU48(bytes, 12, head.place.index);
-  writeU48(bytes, 18, head.commit);
+  writeU48(bytes, 18, head.term);
   writeU48(bytes, 24, head.firstSequence);
   writeU32(bytes, 30, head.span);
   writeU32(bytes, 34, length);
@@ -64,15 +65,15 @@ export function checkEntry(bytes: Uint8Array, group: number, index: number): Ent
   if (readU32(bytes, 0) !== ENTRY_MAGIC) return 'not-an-entry';
   if (readU32(bytes, 34) !== bytes.length) return 'bad-length';
   if (readU32(bytes, CRC_AT) !== checksum(bytes, CRC_FROM, bytes.length)) return 'bad-checksum';
-  if (bytes[8] !== ENTRY_VERSION) return 'unknown-version';
+  if (bytes[8] !== ENTRY_VERSION && bytes[8] !== VERSION_WITHOUT_TERM) return 'unknown-version';
   if (((bytes[10] << 8) | bytes[11]) !== group || readU48(bytes, 12) !== index) return 'wrong-place';
   for (let at = ENTRY_HEAD_BYTES; at < bytes.length; at += BLOCK_HEAD_BYTES + readU32(bytes, at + 1))
     if (at + BLOCK_HEAD_BYTES > bytes.length || at + BLOCK_HEAD_BYTES + readU32(bytes, at + 1) > bytes.length) return 'bad-blocks';
   return null;
 }
 
-export function commitOf(bytes: Uint8Array): number {
-  return readU48(bytes, 18);
+export function termOf(bytes: Uint8Array): number {
+  return bytes[8] === VERSION_WITHOUT_TERM ? 0 : readU48(bytes, 18);
 }
 
 export function firstSequenceOf(bytes: Uint8Array): number {

@@ -53,6 +53,8 @@ export class Group implements GroupLog, RecordsOwner {
   readonly keepers: readonly BlockKeeper[];
   /** Of the entry that the next commit will write. */
   nextIndex = 1;
+  /** Of the entries that are written now. A group that has no copies on other nodes never has a second leader. */
+  readonly term = 1;
   readonly #host: GroupHost;
   readonly #partitions = new Map<PartitionKey, Partition>();
   /** Offsets that a partition may have had in a segment that was set aside. */

@@ -1,7 +1,14 @@
 import { assert } from '../../base/assert.js';
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
-import type { SegmentEntry, SegmentId, SegmentStore, StoreError, WritableSegment } from '../../storage/ports.js';
+import {
+  isBusy,
+  type SegmentEntry,
+  type SegmentId,
+  type SegmentStore,
+  type StoreError,
+  type WritableSegment,
+} from '../../storage/ports.js';
 import type { EntryPlace, FooterRow } from '../keeper.js';
 import type { CommitNumber, GroupId } from '../ports.js';
 import { ENTRY_HEAD_BYTES } from './entry.js';
@@ -10,7 +17,7 @@ import { Group, type GroupHost } from './group.js';
 import { type PendingBytes, Writers } from './pending-batch.js';
 import { recover } from './recovery.js';
 import { finishRewrite } from './rewrite.js';
-import { isBusy, Segments } from './segments.js';
+import { Segments } from './segments.js';
 import { Tail } from './tail.js';
 
 /** Bytes of an entry beside its batches, at most, as a first guess. */
@@ -63,7 +70,7 @@ interface OpenSegment {
   One store, one active segment, one flush for all its groups.
 
     turn:   append ... append | send: an entry per dirty group, one transaction | done: keepers hear of it, in order
-                                                                                | or lost: what must not be lost goes into the next
+                                                                                | or lost, with those behind it: what must not be lost goes into the next
     a full segment drains: what is under way lands, then its footers are written and it is sealed. The next one is in use meanwhile.
 */
 export class Lane implements GroupHost {
@@ -85,6 +92,8 @@ export class Lane implements GroupHost {
   #active: OpenSegment;
   #draining: OpenSegment[] = [];
   #flights: Flight[] = [];
+  /** Since the last that was durable, while more are under way. */
+  readonly #lost: Flight[] = [];
   #idLast: SegmentId;
 
   /** Opens what is there and reads what a start needs. @throws StoreError. */
@@ -200,7 +209,7 @@ export class Lane implements GroupHost {
     builder.start(place, ENTRY_SPARE_BYTES + group.records.pendingLength());
     for (const keeper of group.keepers) if (keeper.isDirty) keeper.collect(builder, commit);
     assert(builder.length > ENTRY_HEAD_BYTES, 'a dirty group has something to write');
-    return builder.finish(commit, first, group.records.nextAssigned - first);
+    return builder.finish(group.term, first, group.records.nextAssigned - first);
   }
 
   #onDone(error: StoreError | null): void {
@@ -208,20 +217,29 @@ export class Lane implements GroupHost {
     assert(flight !== undefined, 'the store answers once');
     const { commit, segment, groups, places } = flight;
     for (let i = 0; i < groups.length; i += 1) {
-      const { keepers, id } = groups[i];
-      for (const keeper of keepers) {
+      for (const keeper of groups[i].keepers) {
         if (error === null) keeper.onDurable(commit, places[i]);
         else keeper.onLost(commit);
       }
-      if (error === null) continue;
-      groups[i].onLost();
-      this.#tail.lose(id, places[i].index);
+      if (error !== null) groups[i].onLost();
     }
-    this.#tail.settle(groups.length);
+    if (error !== null) this.#takeBack(flight);
+    else {
+      assert(this.#lost.length === 0, 'nothing is kept behind what is lost');
+      this.#tail.settle(groups.length);
+    }
     this.pending.pendingBytes -= flight.recordBytes;
     segment.flights -= 1;
     this.#options.onDone(commit, error);
     if (segment !== this.#active) this.#maybeSeal(segment);
+  }
+
+  /** What is under way behind it is lost too. When all of that is back, the next entries get the same indexes: a log has no gaps. */
+  #takeBack(flight: Flight): void {
+    this.#lost.push(flight);
+    if (this.#flights.length > 0) return;
+    for (const { groups } of this.#lost.splice(0)) for (const group of groups) group.nextIndex -= 1;
+    this.#tail.takeBack();
   }
 
   #create(): OpenSegment {

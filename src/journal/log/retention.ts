@@ -1,9 +1,9 @@
 import type { Logger } from '../../base/logger.js';
+import { isBusy } from '../../storage/ports.js';
 import type { Offset } from '../ports.js';
 import { readU48, writeU48 } from './entry.js';
 import type { Lane } from './lane.js';
 import type { Partition } from './partition.js';
-import { isBusy } from './segments.js';
 
 /** Between two rounds over all partitions. */
 const ROUND_MS = 1000;

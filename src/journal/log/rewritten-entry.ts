@@ -8,7 +8,6 @@ import { partitionKeyOf } from '../partition-key.js';
 import type { Offset, PartitionKey } from '../ports.js';
 import {
   BLOCK_HEAD_BYTES,
-  commitOf,
   ENTRY_HEAD_BYTES,
   firstSequenceOf,
   forEachBlock,
@@ -16,6 +15,7 @@ import {
   readU32,
   sealEntry,
   spanOf,
+  termOf,
   writeU32,
 } from './entry.js';
 import type { LatestKeys } from './latest-keys.js';
@@ -43,7 +43,7 @@ const view = new BatchView();
 const writer = new BatchWriter();
 
 /*
-  An entry once more, with what is left of its records. Index, sequences and offsets are those it had; blocks of indexes are in the footers of
+  An entry once more, with what is left of its records. Index, term, sequences and offsets are those it had; blocks of indexes are in the footers of
   the segment, blocks of tables in their checkpoints.
 */
 
@@ -78,7 +78,7 @@ export function rewriteEntry(
     keep({ key, baseOffset, end, maxTimestamp, records: view.recordCount, bytes: batch.length });
   });
   if (length === ENTRY_HEAD_BYTES) return null;
-  const head = { place: { segment: 0, group, index }, commit: commitOf(bytes), firstSequence: firstSequenceOf(bytes), span: spanOf(bytes) };
+  const head = { place: { segment: 0, group, index }, term: termOf(bytes), firstSequence: firstSequenceOf(bytes), span: spanOf(bytes) };
   sealEntry(fresh, length, { ...head, isRewritten: true });
   return fresh.subarray(0, length);
 }

@@ -1,5 +1,5 @@
 import type { Logger } from '../../base/logger.js';
-import { type ReadableSegment, type SegmentId, type SegmentStore, StoreError, type WritableSegment } from '../../storage/ports.js';
+import { isBusy, type ReadableSegment, type SegmentId, type SegmentStore, StoreError, type WritableSegment } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import { checkEntry } from './entry.js';
 import type { EntryMemory } from './entry-builder.js';
@@ -194,9 +194,4 @@ export class Segments {
 
 function cachedBytes({ buffer }: Uint8Array): number {
   return buffer.byteLength + CACHED_EXTRA_BYTES;
-}
-
-/** The store cannot open a file now, and later it can. */
-export function isBusy(error: unknown): boolean {
-  return error instanceof StoreError && error.fault === 'busy';
 }

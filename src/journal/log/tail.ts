@@ -53,22 +53,26 @@ export class Tail {
     this.bytes += heldBytes(buffer, length);
   }
 
-  /** The oldest `count` entries of those that were under way are durable or lost. */
+  /** The oldest `count` entries of those that were under way are durable. */
   settle(count: number): void {
     this.#settled += count;
     while (this.bytes > this.#bytesMax && this.#settled > 0) this.#dropFirst();
   }
 
-  /** The entry does not exist. */
-  lose(group: number, index: number): void {
-    const tail = this.#groups.get(group);
-    assert(tail !== undefined, 'what is lost was added');
-    this.#release(tail, index - tail.first);
+  /** All that are not durable are lost: the next ones have their indexes. */
+  takeBack(): void {
+    for (const group of this.#order.splice(this.#front + this.#settled)) {
+      const tail = this.#tailOf(group);
+      this.#release(tail, tail.lengths.length - 1);
+      for (const column of [tail.memories, tail.offsets, tail.lengths]) column.pop();
+    }
   }
 
   /** The entry was written again, with less in it: whoever wants it reads that. */
   forget(group: number, index: number): void {
-    if (this.has(group, index)) this.lose(group, index);
+    if (!this.has(group, index)) return;
+    const tail = this.#tailOf(group);
+    this.#release(tail, index - tail.first);
   }
 
   has(group: number, index: number): boolean {
@@ -84,9 +88,14 @@ export class Tail {
     return memory === null ? null : new Uint8Array(memory, tail.offsets[row], tail.lengths[row]);
   }
 
-  #dropFirst(): void {
-    const tail = this.#groups.get(this.#order[this.#front]);
+  #tailOf(group: number): GroupTail {
+    const tail = this.#groups.get(group);
     assert(tail !== undefined, 'every entry is of a group');
+    return tail;
+  }
+
+  #dropFirst(): void {
+    const tail = this.#tailOf(this.#order[this.#front]);
     this.#front += 1;
     this.#settled -= 1;
     this.#release(tail, tail.head);

@@ -292,8 +292,9 @@ export class StateTables implements BlockKeeper {
     flight.index = index;
     flight.tables = this.#byNumber.length;
     this.#flights.push(flight);
-    if (this.#firstNeeded === 0) this.#firstNeeded = index;
-    if (this.#firstNeededNext === 0) this.#firstNeededNext = index;
+    // After a loss the rows may come in an earlier entry than they did.
+    this.#firstNeeded = Math.min(this.#firstNeeded || index, index);
+    this.#firstNeededNext = Math.min(this.#firstNeededNext || index, index);
   }
 
   /** The oldest flight is durable. */

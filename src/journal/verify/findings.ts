@@ -4,7 +4,7 @@ import type { GroupId } from '../ports.js';
 /**
  * file: LMDB's own pages, or a footer or row of the table. entry: its checksum or its form. footer: it tells of something that is not there.
  * sum: bytes of a sealed file differ from what was sealed. The rest is no damage by itself. unsummed: sealed, and its sums were not stored yet.
- * gap: indexes of a group that are in no segment; a full disk, a removed segment and one that was set aside leave some. again: the same
+ * gap: indexes of a group that are in no segment; a removed segment, one that was set aside and, before format 7, a full disk leave some. again: the same
  * index in two segments, as after one was set aside. quarantine: a file that was set aside before. no-table: the table is not there.
  */
 export type FindingKind = 'file' | 'entry' | 'footer' | 'sum' | 'unsummed' | 'gap' | 'again' | 'quarantine' | 'no-table';

@@ -1,7 +1,7 @@
 import { contentOf } from '../../storage/lmdb/checked-value.js';
 import { EntryFile } from '../../storage/lmdb/entry-file.js';
 import { LmdbFile } from '../../storage/lmdb/file-check.js';
-import { groupOf, indexOf, isEntryKey, isFooterKey } from '../../storage/lmdb/keys.js';
+import { groupOf, indexOf, isEntryKey, isFooterKey, isRemovedMark } from '../../storage/lmdb/keys.js';
 import { dataName } from '../../storage/lmdb/names.js';
 import { StoreError } from '../../storage/ports.js';
 import { checkEntry } from '../log/entry.js';
@@ -65,7 +65,7 @@ function readContent(file: LmdbFile, data: EntryFile, report: SegmentReport): Se
       extend(runs, group, index);
       entries += 1;
     } else if (isFooterKey(key)) footers.addFooter(new Uint8Array(key.subarray(1)), contentOf(node.value()));
-    else isSealed = true;
+    else if (!isRemovedMark(key)) isSealed = true;
     return true;
   });
   if (isSealed) footers.check((group, what) => report({ kind: 'footer', group, what }));

@@ -9,12 +9,19 @@ import { readJsonFile, writeJsonFile } from './json-file.js';
 /*
   data_path/journal/shape.json: groups, and the lanes they are in. It decides where a partition is, so it stays as it was when the directory was
   made; only lanes may be added. It belongs to the files beside it, not to the cluster.
+
+  It also has their format, which older versions refuse: they would take entries with a term for damaged ones, and go on without them.
 */
 
 const FILE = 'shape.json';
+const NO_ROOM = /^(ENOSPC|EDQUOT)$/;
 const LANE = /^lane-\d+$/;
 
-const SHAPE: z.ZodType<JournalShape> = z.strictObject({ groups: z.int().min(1), groupLanes: z.int().min(1), lanes: z.int().min(1) });
+/** See src/ARCHITECTURE.md. */
+const FORMAT = 7;
+
+const COUNT = z.int().min(1);
+const SHAPE = z.strictObject({ format: z.literal(FORMAT).optional(), groups: COUNT, groupLanes: COUNT, lanes: COUNT });
 
 /**
  * Reads the shape of the journal in the data directory, or makes it, and brings it up to the settings.
@@ -23,11 +30,21 @@ const SHAPE: z.ZodType<JournalShape> = z.strictObject({ groups: z.int().min(1), 
 export function openShape({ data_path, journal, runtime }: Settings, legacy: JournalShape | null): JournalShape {
   const directory = join(data_path, 'journal');
   const path = join(directory, FILE);
-  const known = readJsonFile(path, SHAPE) ?? legacy;
-  const shape = known ?? { groups: journal.groups, groupLanes: runtime.shards, lanes: runtime.shards };
-  const grown = { ...shape, lanes: Math.max(shape.lanes, runtime.shards) };
-  if (known === null || known === legacy || grown.lanes !== shape.lanes) writeJsonFile(path, grown);
-  return grown;
+  const stored = readJsonFile(path, SHAPE);
+  const { groups, groupLanes, lanes } = stored ?? legacy ?? { groups: journal.groups, groupLanes: runtime.shards, lanes: runtime.shards };
+  const shape = { groups, groupLanes, lanes: Math.max(lanes, runtime.shards) };
+  if (stored === null || shape.lanes !== lanes) writeJsonFile(path, { format: FORMAT, ...shape });
+  else if (stored.format === undefined) noteFormat(path, shape);
+  return shape;
+}
+
+/** A disk that is full opens all the same, and the next start notes it. */
+function noteFormat(path: string, shape: JournalShape): void {
+  try {
+    writeJsonFile(path, { format: FORMAT, ...shape });
+  } catch (error) {
+    if (!(error instanceof BrokerError && NO_ROOM.test(systemCodeOf(error.cause)))) throw error;
+  }
 }
 
 /** Whether there are records, which need their streams. */

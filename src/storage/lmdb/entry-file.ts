@@ -1,9 +1,10 @@
-import { closeSync, constants, openSync, read, readSync, rmSync, writev } from 'node:fs';
-import { type SegmentEntry, StoreError } from '../ports.js';
+import { closeSync, constants, read, readSync, rmSync, writev } from 'node:fs';
+import { isBusy, type SegmentEntry, StoreError } from '../ports.js';
 import type { LongCommit } from '../wal/append-order.js';
 import { corrupt } from './file-meta.js';
+import { openFile } from './files.js';
 import { GrowingFile } from './growing-file.js';
-import { headOf, isHeadAt, NO_HEAD, pageFrom } from './long-commits.js';
+import { eraseLongCommits, headOf, isHeadAt, NO_HEAD, pageFrom, readLongCommits } from './long-commits.js';
 
 /*
   Entries of long commits lie beside their segment, one after another, and are written once. The segment has their places instead:
@@ -60,7 +61,7 @@ export class EntryFile {
     try {
       this.#open(TO_WRITE);
     } catch (error) {
-      if (error instanceof StoreError && error.fault === 'busy') throw error;
+      if (isBusy(error)) throw error;
     }
   }
 
@@ -95,13 +96,24 @@ export class EntryFile {
           this.#end = pageFrom(at);
           writeAll(this.#descriptor, [head, ...entries.map(({ bytes }) => bytes)], from, finish);
         }),
-      amend: (order, done) =>
+      erase: (done) =>
         this.#use(done, (finish) => {
           // On a full disk there may be nothing, and no room for it either.
-          if (order === null && (from < 0 || !isHeadAt(this.#descriptor, from))) queueMicrotask(() => finish(null));
-          else writeAll(this.#descriptor, [order === null ? NO_HEAD : headOf(entries, order)], from, finish);
+          if (from < 0 || !isHeadAt(this.#descriptor, from)) queueMicrotask(() => finish(null));
+          else writeAll(this.#descriptor, [NO_HEAD], from, finish);
         }),
     };
+  }
+
+  /** No start takes these entries from here any more; their places in the segment stay good. @throws Error of the system. */
+  forget(salt: number, group: number, fromIndex: number): void {
+    if (this.isEmpty) return;
+    const { path } = this.#file;
+    const commits = readLongCommits(path, salt);
+    eraseLongCommits(
+      path,
+      commits.filter(({ entries }) => entries.some((entry) => entry.group === group && entry.index >= fromIndex)),
+    );
   }
 
   /** What is stored, or the entry that it is the place of. One that cannot be read has no bytes: whoever checks it says so. @throws StoreError busy. */
@@ -150,11 +162,9 @@ export class EntryFile {
     if (this.#isClosed) throw new StoreError('closed', 'the segment is closed');
     if (this.#descriptor >= 0) return;
     try {
-      this.#descriptor = openSync(this.#file.path, flags);
+      this.#descriptor = openFile(this.#file.path, flags);
     } catch (cause) {
-      const { code } = cause as NodeJS.ErrnoException;
-      const isBusy = code === 'EMFILE' || code === 'ENFILE';
-      throw new StoreError(isBusy ? 'busy' : 'corrupt', `cannot open ${this.#file.path}: ${String(cause)}`, { cause });
+      throw isBusy(cause) ? cause : new StoreError('corrupt', `cannot open ${this.#file.path}: ${String(cause)}`, { cause });
     }
   }
 

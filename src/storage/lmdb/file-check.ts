@@ -1,7 +1,8 @@
-import { closeSync, openSync } from 'node:fs';
+import { closeSync } from 'node:fs';
 import { isWhole } from './checked-value.js';
 import { corrupt, type FileMeta, readMeta } from './file-meta.js';
-import { isEntryKey, isFooterKey, SEALED_MARK } from './keys.js';
+import { openFile } from './files.js';
+import { isEntryKey, isFooterKey, isRemovedMark, SEALED_MARK } from './keys.js';
 import { BYTE_ORDER, type LeafNode, NUMBER_ORDER, PageTrees } from './page-tree.js';
 
 /*
@@ -20,11 +21,11 @@ export class LmdbFile {
   readonly meta: FileMeta | null;
   readonly #file: number;
 
-  /** @throws StoreError corrupt. */
+  /** @throws StoreError corrupt or busy. */
   constructor(path: string, role: FileRole) {
     this.path = path;
     this.role = role;
-    this.#file = openSync(path, 'r');
+    this.#file = openFile(path, 'r');
     try {
       this.meta = readMeta(path, this.#file, role === 'segment');
     } catch (error) {
@@ -74,7 +75,7 @@ export class LmdbFile {
   #checkRow(node: LeafNode): void {
     const { key } = node;
     if (this.role === 'segment') {
-      if (isEntryKey(key) || Buffer.compare(key, SEALED_MARK) === 0) return;
+      if (isEntryKey(key) || isRemovedMark(key) || Buffer.compare(key, SEALED_MARK) === 0) return;
       if (!isFooterKey(key)) throw corrupt(this.path, 'has a key of an unknown kind');
     }
     if (!isWhole(key, node.value())) throw corrupt(this.path, `a ${this.role === 'segment' ? 'footer' : 'row'} is not what was written`);

@@ -1,4 +1,5 @@
 import { close, closeSync, constants, fsyncSync, openSync, statfsSync, statSync, unlinkSync } from 'node:fs';
+import { StoreError } from '../ports.js';
 
 export function isThere(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false }) !== undefined;
@@ -43,5 +44,15 @@ export function flush(path: string): void {
     fsyncSync(descriptor);
   } finally {
     closeSync(descriptor);
+  }
+}
+
+/** @returns the descriptor. @throws StoreError busy if the process has none left; else Error of the system. */
+export function openFile(path: string, flags: number | string): number {
+  try {
+    return openSync(path, flags);
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    throw code === 'EMFILE' || code === 'ENFILE' ? new StoreError('busy', `cannot open ${path}: ${String(cause)}`, { cause }) : cause;
   }
 }

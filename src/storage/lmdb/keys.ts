@@ -5,7 +5,8 @@ import { assert } from '../../base/assert.js';
 
     entry    01 | group u16 big endian | index u48 big endian
     footer   02 | key of the footer, at most 64 bytes            value and checksum, see footer-value.ts
-    mark     03 | 'sealed'                                       written in the transaction of the footers
+    mark     03 | 'removed' | number u48                         one for each entry of a tail that was removed: a segment never has fewer keys than it had
+             03 | 'sealed'                                       written in the transaction of the footers
 */
 
 const KIND_ENTRY = 1;
@@ -18,6 +19,19 @@ export const FOOTER_KEY_BYTES_MAX = 64;
 export const ENTRY_KEY_BYTES = 9;
 
 export const SEALED_MARK: Buffer = Buffer.from([KIND_MARK, ...Buffer.from('sealed')]);
+
+const REMOVED = Buffer.from([KIND_MARK, ...Buffer.from('removed')]);
+
+/** @param number counts from 0 in the segment. */
+export function removedMark(number: number): Buffer {
+  const key = Buffer.concat([REMOVED], REMOVED.length + 6);
+  key.writeUIntBE(number, REMOVED.length, 6);
+  return key;
+}
+
+export function isRemovedMark(key: Uint8Array): boolean {
+  return key.length === REMOVED.length + 6 && REMOVED.equals(key.subarray(0, REMOVED.length));
+}
 
 /** Writes the key of an entry over `target`, which is `ENTRY_KEY_BYTES` long. */
 export function writeEntryKey(target: Buffer, group: number, index: number): Buffer {

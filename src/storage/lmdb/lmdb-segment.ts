@@ -7,7 +7,18 @@ import { type EntryFile, isPlace } from './entry-file.js';
 import { bufferOf, type Environment, roomFor, writeBatch } from './environment.js';
 import { corrupt } from './file-meta.js';
 import type { GrowingFile } from './growing-file.js';
-import { entryKey, footerKey, groupOf, INDEX_MAX, indexOf, isEntryKey, isFooterKey, SEALED_MARK, writeEntryKey } from './keys.js';
+import {
+  entryKey,
+  footerKey,
+  groupOf,
+  INDEX_MAX,
+  indexOf,
+  isEntryKey,
+  isFooterKey,
+  removedMark,
+  SEALED_MARK,
+  writeEntryKey,
+} from './keys.js';
 import type { WriteLine } from './write-line.js';
 
 const EMPTY = Buffer.alloc(0);
@@ -63,9 +74,15 @@ export class LmdbSegment implements WritableSegment {
   append(entries: readonly SegmentEntry[], done: StoreDone): void {
     assert(!this.#isSealing, 'nothing is appended to a sealed segment');
     const { ahead, line, data } = this.#options;
-    if (ahead === null || this.#isClosed) this.settle(entries, line, done);
-    else if (ahead.takes(entries)) line.begin(0, (finish) => ahead.append(this.id, entries, finish), done);
-    else line.begin(roomOf(entries, []), (finish) => ahead.appendLong(this.id, data.commitOf(entries), finish), done);
+    if (ahead === null || this.#isClosed) line.appendInTurn(roomOf(entries, []), () => this.#commit(entries, []), done);
+    else if (ahead.takes(entries)) line.append(0, (finish) => ahead.append(this.id, entries, finish), done);
+    else line.append(roomOf(entries, []), (finish) => ahead.appendLong(this.id, data.commitOf(entries), finish), done);
+  }
+
+  truncate(group: number, fromIndex: number, done: StoreDone): void {
+    const { line } = this.#options;
+    assert(!this.#isSealing && line.isIdle, 'an open segment is truncated, while no other is written');
+    line.push(roomFor(0, 0), () => this.#remove(group, fromIndex), done);
   }
 
   seal(footers: readonly (readonly [key: Uint8Array, value: Uint8Array])[], done: StoreDone): void {
@@ -213,6 +230,25 @@ export class LmdbSegment implements WritableSegment {
       const key = entryKey(0, 0); // LMDB copies it at once.
       for (const { group, index, bytes } of entries) put(writeEntryKey(key, group, index), bufferOf(bytes));
       for (const row of rows) put(...row);
+    });
+  }
+
+  /** First they are nowhere but in the file, so that one transaction decides. */
+  async #remove(group: number, fromIndex: number): Promise<void> {
+    const { ahead, data } = this.#options;
+    this.mustBeReadable();
+    if (ahead !== null) {
+      await ahead.drain();
+      data.forget(ahead.salt, group, fromIndex);
+    }
+    const environment = this.#environment;
+    const keys = [...environment.getKeys({ start: entryKey(group, fromIndex), end: entryKey(group, INDEX_MAX) })];
+    const before = environment.getKeysCount({ start: removedMark(0), end: SEALED_MARK });
+    await writeBatch(environment, (put) => {
+      for (const [i, key] of keys.entries()) {
+        put(key, null);
+        put(removedMark(before + i), EMPTY);
+      }
     });
   }
 

@@ -70,7 +70,7 @@ export function readLongCommits(path: string, salt: number): readonly PlacedLong
   }
 }
 
-/** Nobody was told of them, and what is written next may get their positions. @throws Error of the system. */
+/** No start finds them any more, and what is written next may get their positions. @throws Error of the system. */
 export function eraseLongCommits(path: string, commits: readonly PlacedLong[]): void {
   const descriptor = openSync(path, constants.O_RDWR | constants.O_DSYNC);
   try {

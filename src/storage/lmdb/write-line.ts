@@ -1,6 +1,12 @@
-import { type StoreDone, StoreError } from '../ports.js';
+import { refusedBefore, type StoreDone, StoreError } from '../ports.js';
+
+/** Starts a write. It calls `finish` when everything is flushed, or with an error. */
+type Start = (finish: (error: unknown) => void) => void;
 
 interface Write {
+  readonly isAppend: boolean;
+  /** An append that failed, or is behind one that did. */
+  isRefused: boolean;
   readonly startedMs: number;
   readonly bytes: number;
   readonly done: StoreDone;
@@ -26,7 +32,8 @@ export interface WriteLineOptions {
 
   After an error of the disk, or none at all within the deadline, nobody knows what is on it: everything under way and everything that follows
   fails with the same error, and nothing is tried again. Only a full disk is different: the transaction was undone as a whole. So a write for
-  which there is no room is not begun, and an error is a full disk only if LMDB says so, or there is no room indeed.
+  which there is no room is not begun, and an error is a full disk only if LMDB says so, or there is no room indeed. An append is
+  not begun either while one that was refused waits for its answer: the log would have a gap.
 */
 export class WriteLine {
   readonly #writes: Write[] = [];
@@ -39,6 +46,8 @@ export class WriteLine {
   #broken: StoreError | null = null;
   /** Since the last check. */
   #isUsed = false;
+  /** The last of `appendInTurn`. */
+  #transaction: Promise<unknown> = Promise.resolve();
 
   constructor(options: WriteLineOptions) {
     this.#options = options;
@@ -49,29 +58,26 @@ export class WriteLine {
    * @param write starts the write. Its promise resolves when everything is flushed.
    */
   push(bytes: number, write: () => Promise<unknown>, done: StoreDone): void {
-    this.begin(bytes, (finish) => write().then(() => finish(null), finish), done);
+    this.#begin(false, bytes, (finish) => write().then(() => finish(null), finish), done);
   }
 
-  /** Likewise. @param bytes 0: it needs no room that is not its own. @param write calls `finish` when everything is flushed, or with an error. */
-  begin(bytes: number, write: (finish: (error: unknown) => void) => void, done: StoreDone): void {
-    const entry: Write = { startedMs: performance.now(), bytes, done, isOver: false, error: null };
-    this.#writes.push(entry);
-    this.#isUsed = true;
-    this.#timer ??= setInterval(() => this.#watch(), WATCH_MS).unref();
-    const refusal = this.#failure ?? (bytes === 0 ? null : this.#roomFault(bytes));
-    if (refusal !== null) {
-      queueMicrotask(() => this.#finish(entry, refusal));
-      return;
-    }
-    const finish = (error: unknown): void => {
-      if (error === null) this.#finish(entry, null);
-      else void causeOf(error).then((cause) => this.#finish(entry, this.#storeErrorOf(cause, entry.bytes)));
+  /** @param bytes 0: it needs no room that is not its own. @param start keeps none behind one that it refuses. */
+  append(bytes: number, start: Start, done: StoreDone): void {
+    this.#begin(true, bytes, start, done);
+  }
+
+  /** An append that is a transaction. It begins when the one before it is flushed, or LMDB might keep it and not that one. */
+  appendInTurn(bytes: number, write: () => Promise<unknown>, done: StoreDone): void {
+    const isFirst = !this.#writes.some(({ isAppend }) => isAppend);
+    const start: Start = (finish) => {
+      this.#transaction = isFirst ? write() : this.#transaction.then(write, () => Promise.reject(refusedBefore()));
+      this.#transaction.then(() => finish(null), finish);
     };
-    try {
-      write(finish);
-    } catch (error) {
-      finish(error);
-    }
+    this.append(bytes, start, done);
+  }
+
+  get isIdle(): boolean {
+    return this.#writes.length === 0;
   }
 
   /** Resolves when nothing is under way, or it never will be over. */
@@ -84,6 +90,34 @@ export class WriteLine {
   close(): void {
     this.#rest();
     this.#failure ??= new StoreError('closed', 'the store is closed');
+  }
+
+  #begin(isAppend: boolean, bytes: number, start: Start, done: StoreDone): void {
+    const isRefused = isAppend && this.#writes.some((write) => write.isRefused);
+    const entry: Write = { isAppend, isRefused, startedMs: performance.now(), bytes, done, isOver: false, error: null };
+    this.#writes.push(entry);
+    this.#isUsed = true;
+    this.#timer ??= setInterval(() => this.#watch(), WATCH_MS).unref();
+    const finish = (error: unknown): void => {
+      if (error === null) {
+        this.#finish(entry, null);
+        return;
+      }
+      this.#refuseFrom(entry);
+      void causeOf(error).then((cause) => this.#finish(entry, this.#storeErrorOf(cause, bytes)));
+    };
+    const refusal = this.#failure ?? (isRefused ? refusedBefore() : this.#roomFault(bytes));
+    try {
+      if (refusal === null) start(finish);
+      else finish(refusal);
+    } catch (error) {
+      finish(error);
+    }
+  }
+
+  #refuseFrom(entry: Write): void {
+    if (!entry.isAppend || entry.isOver) return;
+    for (const write of this.#writes.slice(this.#writes.indexOf(entry))) write.isRefused = write.isAppend;
   }
 
   #finish(entry: Write, error: StoreError | null): void {
@@ -148,7 +182,7 @@ export class WriteLine {
 
   #roomFault(bytes: number): StoreError | null {
     try {
-      return this.#options.hasRoom(bytes) ? null : new StoreError('disk-full', 'the disk has no room for the write');
+      return bytes === 0 || this.#options.hasRoom(bytes) ? null : new StoreError('disk-full', 'the disk has no room for the write');
     } catch (cause) {
       return new StoreError('io-error', `cannot write: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
     }

@@ -1,4 +1,4 @@
-import type { SegmentEntry, SegmentId } from '../ports.js';
+import { refusedBefore, type SegmentEntry, type SegmentId } from '../ports.js';
 
 /** Where a long commit stands among all that is appended to the lane. */
 export interface Order {
@@ -16,8 +16,8 @@ type Written = (error: unknown) => void;
 export interface LongCommit {
   /** Writes and flushes it. */
   write(order: Order, done: Written): void;
-  /** Writes another order over its own; null: it is taken back. */
-  amend(order: Order | null, done: Written): void;
+  /** No start finds it any more. */
+  erase(done: Written): void;
   /** What stands for its entries in the segment, once it is written. */
   readonly places: readonly SegmentEntry[];
 }
@@ -27,11 +27,9 @@ interface Long {
   readonly position: number;
   readonly commit: LongCommit;
   readonly done: Written;
-  /** Null: it waits. */
-  order: Order | null;
   /** Null: it is on the disk. */
   outcome: unknown;
-  state: 'under way' | 'written' | 'amended';
+  state: 'waiting' | 'under way' | 'written' | 'gone';
 }
 
 /*
@@ -40,7 +38,7 @@ interface Long {
     position    5 short    6 long    7 long    8 short        6 says: all up to 4 were answered. 5 and 6 have to be there, or 7 does not count.
 
   Whoever reads them after a crash takes them up to the first that is not there: answers go out in order, so nobody was told of what follows it.
-  That is why an append that was refused, and so never will be there, is noted in what was written behind it before anybody hears of either.
+  An append that is refused takes those behind it along: what was written of them is erased before anybody hears of it.
 */
 export class AppendOrder {
   readonly #salt: number;
@@ -48,7 +46,8 @@ export class AppendOrder {
   /** Positions that have no answer yet, in order. */
   readonly #open = new Set<number>();
   readonly #longs: Long[] = [];
-  #lastRefused = 0;
+  /** The first of the refusals that go on now. */
+  #refused = Number.POSITIVE_INFINITY;
   /** The log has a salt that a start would find. */
   #isReady: boolean;
   #fault: Error | null = null;
@@ -74,12 +73,19 @@ export class AppendOrder {
   /** Before its answer is given. */
   end(position: number, isRefused: boolean): void {
     this.#open.delete(position);
-    if (isRefused) this.#lastRefused = Math.max(this.#lastRefused, position);
+    if (!isRefused) return;
+    const first = Math.min(this.#refused, position);
+    this.#refused = [...this.#open].some((open) => open > first) ? first : Number.POSITIVE_INFINITY;
+  }
+
+  /** Why it must not be kept; null if it may. */
+  refusalOf(position: number): Error | null {
+    return this.#fault ?? (position > this.#refused ? refusedBefore() : null);
   }
 
   /** @param done in order, and later in any case. */
   write(segment: SegmentId, position: number, commit: LongCommit, done: Written): void {
-    this.#longs.push({ segment, position, commit, done, order: null, outcome: null, state: 'under way' });
+    this.#longs.push({ segment, position, commit, done, outcome: null, state: 'waiting' });
     this.#beginWaiting(); // Answers to others come later: who appends is in the middle of something.
   }
 
@@ -93,7 +99,7 @@ export class AppendOrder {
   /** Answers those whose turn it is, and begins those that may. Not while anything is appended. */
   advance(): void {
     for (let first = this.#longs.at(0); first !== undefined && this.#isNext(first); first = this.#longs.at(0)) {
-      if (first.state === 'written' && !this.#isSound(first)) return;
+      if (first.state === 'written' && !this.#isKept(first)) return;
       this.#longs.shift();
       this.end(first.position, first.outcome !== null);
       first.done(first.outcome);
@@ -105,39 +111,40 @@ export class AppendOrder {
     if (!this.#isReady) return;
     for (const long of this.#longs) {
       if (long.segment !== this.#longs[0].segment) return; // One segment has to be enough to tell whether all are there: another may soon be sealed and gone.
-      if (long.order === null) this.#begin(long);
+      if (long.state === 'waiting') this.#begin(long);
     }
   }
 
   #isNext({ position, state }: Long): boolean {
     const [first] = this.#open;
-    return state !== 'under way' && first === position;
+    return (state === 'written' || state === 'gone') && first === position;
   }
 
   #begin(long: Long): void {
-    const [first] = this.#open;
-    long.order = { salt: this.#salt, position: long.position, answered: first - 1 };
-    if (this.#fault !== null) {
-      long.outcome = this.#fault;
-      long.state = 'amended'; // There is nothing to take back.
+    const { position, commit } = long;
+    long.outcome = this.refusalOf(position);
+    if (long.outcome !== null) {
+      long.state = 'gone';
       queueMicrotask(() => this.advance());
       return;
     }
-    long.commit.write(long.order, (error) => {
+    const [first] = this.#open;
+    long.state = 'under way';
+    commit.write({ salt: this.#salt, position, answered: first - 1 }, (error) => {
       long.outcome = error;
       long.state = 'written';
       this.advance();
     });
   }
 
-  /** If it is not as a start would have to find it, it is made so: until then nobody is answered. */
-  #isSound(long: Long): boolean {
-    const { order, position, outcome, commit } = long;
-    if (order === null || (outcome === null && this.#lastRefused <= order.answered)) return true;
+  /** Whether it stays. If not it is erased, and until then nobody is answered. */
+  #isKept(long: Long): boolean {
+    const refusal = long.outcome ?? this.refusalOf(long.position);
+    if (refusal === null) return true;
     long.state = 'under way';
-    commit.amend(outcome === null ? { ...order, answered: position - 1 } : null, (error) => {
-      long.outcome = error === null ? outcome : new Error('the order of a long commit could not be corrected', { cause: error });
-      long.state = 'amended';
+    long.commit.erase((error) => {
+      long.outcome = error === null ? refusal : new Error('a long commit that was refused could not be erased', { cause: error });
+      long.state = 'gone';
       this.advance();
     });
     return false;

@@ -63,19 +63,18 @@ export class WriteAheadLog {
   readonly earlierSalt: number;
   /** Appends up to this one are in that file, or in long commits. */
   readonly answered: number;
+  /** Of its frames and of long commits. */
+  readonly salt: number;
   readonly #order: AppendOrder;
   readonly #options: WriteAheadLogOptions;
   readonly #memory: Buffer;
   readonly #file: FlushedFile;
-  readonly #salt: number;
   readonly #halves: readonly [Half, Half];
   #active: Half;
   /** All frames up to this number are in their segments. */
   #settled: number;
   #waiting: Append[] = [];
   #isWriting = false;
-  /** Of a new file, which cannot be used then. */
-  #fault: Error | null = null;
   #onIdle: () => void = () => {};
   /** Segments that get their last entries together with their footers. */
   readonly #sealing = new Set<SegmentId>();
@@ -91,8 +90,8 @@ export class WriteAheadLog {
     this.earlierSalt = salt;
     this.answered = answered;
     this.#settled = settled;
-    this.#salt = salt || randomInt(1, 2 ** 32);
-    this.#order = new AppendOrder(this.#salt, answered, salt !== 0);
+    this.salt = salt || randomInt(1, 2 ** 32);
+    this.#order = new AppendOrder(this.salt, answered, salt !== 0);
     this.#halves = [new Half(this.#memory, 0, halves[0]), new Half(this.#memory, HALF_BYTES, halves[1])];
     this.#active = this.#halves[halves[1].number > halves[0].number ? 1 : 0];
     this.#file = openFlushedFile(path, this.#memory);
@@ -182,16 +181,35 @@ export class WriteAheadLog {
     for (const [segment, entries] of places) this.#keep(segment, entries);
   }
 
+  /** All entries are in their segments, and the file says so: no start takes one from it. Nothing is appended or sealed meanwhile. @throws Error. */
+  async drain(): Promise<void> {
+    const fault = await this.#settleAll();
+    if (fault !== null) throw fault;
+    this.#settled = this.#lastNumber;
+    await new Promise<void>((resolve, reject) => this.append(NO_SEGMENT, [], (error) => (error === null ? resolve() : reject(error))));
+  }
+
   /** Nothing is appended any more. What is still to be settled is; if that fails the next start does it. */
   async close(): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#onIdle = resolve;
       this.#pump();
     });
-    for (const half of [this.#otherThan(this.#active), this.#active])
-      await new Promise((resolve) => half.settle(this.#options.settle, this.#sealing, resolve));
+    await this.#settleAll();
     this.#file.close();
     if (this.#halves.every(({ entries }) => entries.length === 0)) rmSync(this.#options.path, { force: true });
+  }
+
+  get #lastNumber(): number {
+    return Math.max(this.#halves[0].number, this.#halves[1].number);
+  }
+
+  /** @returns why some entries are not in their segments; null if all are. */
+  async #settleAll(): Promise<Error | null> {
+    const faults: (Error | null)[] = [];
+    for (const half of [this.#otherThan(this.#active), this.#active])
+      faults.push(await new Promise((resolve) => half.settle(this.#options.settle, this.#sealing, resolve)));
+    return faults[0] ?? faults[1];
   }
 
   /** With a frame in each half, which says the salt: without it long commits are not found, and one may be damaged. */
@@ -199,12 +217,11 @@ export class WriteAheadLog {
     for (const half of this.#halves) {
       half.number = half === this.#active ? 2 : 1;
       half.end = writeAnswered(this.#memory, half.from + FRAME_HEAD_BYTES, 0);
-      writeHead(this.#memory, half.from, half.end, { salt: this.#salt, number: half.number, settled: 0 });
+      writeHead(this.#memory, half.from, half.end, { salt: this.salt, number: half.number, settled: 0 });
     }
     this.#isWriting = true;
     this.#file.write(0, this.#memory.length, false, (error) => {
       this.#isWriting = false;
-      this.#fault = error;
       this.#order.ready(error);
       this.#pump();
     });
@@ -228,7 +245,8 @@ export class WriteAheadLog {
         return;
       }
       if (next.entries === null) return;
-      if (this.#fault !== null) this.#refuse(this.#fault);
+      const refusal = this.#order.refusalOf(next.position);
+      if (refusal !== null) this.#refuse(refusal);
       else if (!this.#writeFrame(placedBytes(next.entries) + ENTRY_HEAD_BYTES)) return;
     }
   }
@@ -254,8 +272,8 @@ export class WriteAheadLog {
     }
     this.#waiting.splice(0, appends.length);
     end = writeAnswered(this.#memory, end, appends[appends.length - 1].position);
-    const number = Math.max(this.#halves[0].number, this.#halves[1].number) + 1;
-    writeHead(this.#memory, from, end, { salt: this.#salt, number, settled: this.#settled });
+    const number = this.#lastNumber + 1;
+    writeHead(this.#memory, from, end, { salt: this.salt, number, settled: this.#settled });
     this.#isWriting = true;
     const { spareTime } = this.#options;
     spareTime?.noteWrite();

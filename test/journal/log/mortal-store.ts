@@ -1,8 +1,10 @@
+import assert from 'node:assert/strict';
 import type { Random } from '../../../src/base/random.js';
 import type { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import {
   type ReadableSegment,
+  type SegmentEntry,
   type SegmentId,
   type SegmentListing,
   type SegmentStore,
@@ -15,7 +17,13 @@ import {
 interface Write {
   readonly start: (done: StoreDone) => void;
   readonly done: StoreDone;
+  /** Of an append. */
+  readonly entries?: readonly SegmentEntry[];
+  isRefused?: boolean;
 }
+
+/** In the head of an entry. */
+const IS_REWRITTEN_AT = 9;
 
 /** Writes that are done one after the other. */
 type Line = Write[];
@@ -30,6 +38,8 @@ export class MortalStore implements SegmentStore {
   readonly #inner: SegmentStore;
   readonly #random: Random;
   readonly #lines: readonly [segments: Line, table: Line] = [[], []];
+  /** By group. */
+  readonly #lastIndexes = new Map<number, number>();
   isFull = false;
   #isDead = false;
 
@@ -54,8 +64,9 @@ export class MortalStore implements SegmentStore {
     if (lines.length === 0) return;
     const write = lines[this.#random.below(lines.length)].shift();
     if (write === undefined) return;
-    if (this.isFull) write.done(new StoreError('disk-full', 'as the test wants it'));
-    else write.done(await written(write));
+    if (!this.isFull && !write.isRefused) return write.done(await this.#write(write));
+    if (write.entries !== undefined) for (const later of this.#lines[0]) later.isRefused = later.entries !== undefined;
+    write.done(new StoreError('disk-full', 'as the test wants it'));
   }
 
   /** The process ends. Some of what was under way is on the disk, though nobody was told. */
@@ -63,7 +74,7 @@ export class MortalStore implements SegmentStore {
     this.#isDead = true;
     for (const line of this.#lines) {
       const kept = this.isFull ? 0 : this.#random.below(line.length + 1);
-      for (const write of line.splice(0).slice(0, kept)) await written(write);
+      for (const write of line.splice(0).slice(0, kept)) if (!write.isRefused) await this.#write(write);
     }
     await this.#inner.close();
   }
@@ -108,6 +119,15 @@ export class MortalStore implements SegmentStore {
     await this.#inner.close();
   }
 
+  #write({ start, entries = [] }: Write): Promise<StoreError | null> {
+    for (const { group, index, bytes } of entries) {
+      if (bytes[IS_REWRITTEN_AT] === 1) continue;
+      assert.equal(index, (this.#lastIndexes.get(group) ?? index - 1) + 1, `group ${group} has no gap`);
+      this.#lastIndexes.set(group, index);
+    }
+    return new Promise((resolve) => start(resolve));
+  }
+
   #mustLive(): void {
     if (this.#isDead) throw new StoreError('closed', 'the process has ended');
   }
@@ -119,7 +139,9 @@ export class MortalStore implements SegmentStore {
       get bytes() {
         return inner.bytes;
       },
-      append: (entries, done) => line.push({ start: (answer) => inner.append(entries, answer), done }),
+      append: (entries, done) =>
+        line.push({ start: (answer) => inner.append(entries, answer), done, entries, isRefused: line.some(({ isRefused }) => isRefused) }),
+      truncate: (group, fromIndex, done) => line.push({ start: (answer) => inner.truncate(group, fromIndex, answer), done }),
       seal: (footers, done) => line.push({ start: (answer) => inner.seal(footers, answer), done }),
       read: (group, index, take) => inner.read(group, index, take),
       prefetch: (entries) => inner.prefetch(entries),
@@ -131,8 +153,4 @@ export class MortalStore implements SegmentStore {
       close: () => inner.close(),
     };
   }
-}
-
-function written({ start }: Write): Promise<StoreError | null> {
-  return new Promise((resolve) => start(resolve));
 }

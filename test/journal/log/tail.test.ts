@@ -20,16 +20,17 @@ test('tail: what small entries occupy counts, not what they say', () => {
   assert.equal(tail.find(0, 92)?.length, 20);
 });
 
-test('tail: the oldest durable entries go first, and a lost one leaves a hole', () => {
+test('tail: the oldest durable entries go first, and others take the indexes of lost ones', () => {
   const { tail, add } = setUp(1024);
   for (let index = 0; index < 4; index += 1) add(index, 500);
-  tail.lose(0, 3);
   tail.settle(2);
+  tail.takeBack();
+  assert.equal(tail.bytes, 0);
+  add(2, 400);
   assert.deepEqual(
-    [0, 1, 2, 3].map((index) => tail.find(0, index) !== null),
-    [false, true, true, false],
+    [0, 1, 2, 3].map((index) => tail.find(0, index)?.length),
+    [undefined, undefined, 400, undefined],
   );
-  assert.equal(tail.bytes, 1024);
 });
 
 test('tail: an entry that was written again is read from the disk, and what comes later stays', () => {

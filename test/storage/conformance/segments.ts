@@ -50,6 +50,24 @@ export function segmentConformance({ name, place }: StoreKind): void {
     await store.close();
   });
 
+  test(`${name}: the tail of a group is replaced, and the others keep theirs`, async (context) => {
+    const where = place(context);
+    let store = where.open();
+    const segment = store.create(1);
+    await append(segment, [entryOf(1, 1), entryOf(2, 1)]);
+    await append(segment, [entryOf(1, 2, 50_000), entryOf(2, 2)]);
+    await append(segment, [entryOf(1, 3), entryOf(0, 3)]);
+    assert.equal(await answerOf((done) => segment.truncate(1, 2, done)), null);
+    assert.deepEqual([entriesOf(segment), segment.lastIndexOf(1), segment.read(1, 2)], [['0.3', '1.1', '2.1', '2.2'], 1, null]);
+    await append(segment, [entryOf(1, 2, 10)]);
+    assert.equal(await answerOf((done) => segment.truncate(1, 9, done)), null, 'there is nothing to remove');
+    await store.close();
+    store = where.open();
+    const again = store.reopen(1);
+    assert.deepEqual([entriesOf(again), again.read(1, 2)?.length], [['0.3', '1.1', '1.2', '2.1', '2.2'], 10]);
+    await store.close();
+  });
+
   test(`${name}: a scan goes by group and index, from where it is told, and ends when it is told`, async (context) => {
     const store = place(context).open();
     const segment = store.create(1);

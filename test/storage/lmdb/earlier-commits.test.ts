@@ -96,13 +96,16 @@ class Lane {
   #check(life: LaneLife): void {
     const found = new Map([...life.segments.keys()].map((id) => [id, life.entriesOf(id)]));
     let isBehindGap = false;
-    for (const { segment, entries, answer } of this.#commits) {
+    const refused = new Set<readonly SegmentEntry[]>();
+    for (const { segment, entries, answer, follows } of this.#commits) {
       const there = entries.filter((entry) => found.get(segment)?.get(keyOf(entry))?.length === entry.bytes.length).length;
       const isThere = there === entries.length;
       const what = `${answer} ${keyOf(entries[0])} of segment ${segment}`;
       assert.ok(isThere || there === 0, `a part of ${what}`);
       if (answer !== 'none') assert.equal(isThere, answer === 'stored', what);
       else assert.ok(!isThere || !isBehindGap, `${what} is behind a gap`);
+      assert.ok(!isThere || !follows.some((before) => refused.has(before.entries)), `${what} is behind a refusal`);
+      if (answer === 'refused') refused.add(entries);
       isBehindGap ||= answer === 'none' && !isThere;
       if (isThere) for (const entry of entries) this.#expected.get(segment)?.set(keyOf(entry), entry.bytes);
     }

@@ -21,6 +21,8 @@ export interface Commit {
   readonly segment: SegmentId;
   readonly entries: readonly SegmentEntry[];
   answer: 'none' | 'stored' | 'refused';
+  /** Those before it that had no answer when it was appended. */
+  readonly follows: readonly Commit[];
 }
 
 /** A segment without LMDB: what is in it is on the disk. */
@@ -87,7 +89,7 @@ export class LaneLife {
   }
 
   append(segment: SegmentId, entries: readonly SegmentEntry[], isLong: boolean): void {
-    const commit: Commit = { segment, entries, answer: 'none' };
+    const commit: Commit = { segment, entries, answer: 'none', follows: this.commits.filter(({ answer }) => answer === 'none') };
     this.commits.push(commit);
     const finish = (error: unknown): void => {
       commit.answer = error === null ? 'stored' : 'refused';
@@ -156,7 +158,7 @@ export class LaneLife {
             whenFlushed((error) => done(fault === 'after' ? FULL : error)),
           );
       },
-      amend: (order, done) => commit.amend(order, whenFlushed(done)),
+      erase: (done) => commit.erase(whenFlushed(done)),
     };
   }
 

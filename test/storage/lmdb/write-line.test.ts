@@ -119,3 +119,32 @@ test('write line: EIO is a full disk if there is no room any more, and else the 
   assert.equal((await answerOf((done) => line.push(50, write(60), done)))?.fault, 'io-error');
   line.close();
 });
+
+test('write line: no append is begun behind one that was refused, until that has its answer', async () => {
+  const line = newLine(FOREVER_MS, (bytes) => bytes < 10);
+  let endSeal = (): void => {};
+  const sealing = (): Promise<void> =>
+    new Promise((resolve) => {
+      endSeal = resolve;
+    });
+  const seal = answerOf((done) => line.push(1, sealing, done));
+  const long = answerOf((done) => line.append(10, () => assert.fail('it has no room'), done));
+  await new Promise((resolve) => setImmediate(resolve));
+  const short = answerOf((done) => line.append(0, () => assert.fail('it would leave a gap'), done));
+  endSeal();
+  assert.deepEqual([await seal, (await long)?.fault, (await short)?.fault], [null, 'disk-full', 'disk-full']);
+  assert.equal(await answerOf((done) => line.append(0, (finish) => setImmediate(finish, null), done)), null);
+  line.close();
+});
+
+test('write line: an append that is a transaction waits for the one before it, and is refused with it', async () => {
+  const line = newLine();
+  const writes = [() => Promise.resolve(), () => Promise.reject(new Error('ENOSPC')), () => assert.fail('it would leave a gap')];
+  const answers = await Promise.all(writes.map((write) => answerOf((done) => line.appendInTurn(ROOM, write, done))));
+  assert.deepEqual(
+    answers.map((answer) => answer?.fault),
+    [undefined, 'disk-full', 'disk-full'],
+  );
+  assert.equal(await answerOf((done) => line.appendInTurn(ROOM, writes[0], done)), null);
+  line.close();
+});

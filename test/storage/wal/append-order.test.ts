@@ -26,9 +26,13 @@ class Disk {
         done(error);
       });
     };
-    const commit: LongCommit = { places: [], write, amend: write };
+    const commit: LongCommit = { places: [], write, erase: (done) => write(null, done) };
     this.order.write(segment, position, commit, (error) => this.answers.push([position, error]));
     return position;
+  }
+
+  get refused(): number[] {
+    return this.answers.filter(([, error]) => error !== null).map(([position]) => position);
   }
 
   isWriting(position: number): boolean {
@@ -80,7 +84,7 @@ test('append order: nobody is answered while something else is appended', () => 
   ]);
 });
 
-test('append order: what is behind a commit that found no room is there after a crash, and that one is not', () => {
+test('append order: a commit that found no room takes those behind it along, and no start finds one of them', () => {
   const disk = new Disk();
   const [first, second] = [disk.long(), disk.long()];
   disk.written(second);
@@ -89,12 +93,17 @@ test('append order: what is behind a commit that found no room is there after a 
   disk.written(first);
   assert.deepEqual(disk.answers, [[first, FULL]]);
   assert.deepEqual(disk.left(0), []);
+  const third = disk.long();
+  assert.ok(!disk.isWriting(third), 'it would say that the first was answered, and the second would count');
   disk.written(second);
-  assert.deepEqual(disk.answers[1], [second, null]);
-  assert.deepEqual(disk.left(0), [second]);
+  assert.deepEqual(disk.refused, [first, second, third]);
+  assert.equal(disk.heads.size, 0);
+  const later = disk.long();
+  disk.written(later);
+  assert.deepEqual([disk.answers[3], disk.left(0)], [[later, null], [later]]);
 });
 
-test('append order: what is behind a short one that was refused is there after a crash', () => {
+test('append order: what is behind a short one that was refused is erased before it is answered', () => {
   const disk = new Disk();
   const [short, long] = [disk.short(), disk.long()];
   disk.written(long);
@@ -102,8 +111,7 @@ test('append order: what is behind a short one that was refused is there after a
   disk.order.advance();
   assert.deepEqual(disk.answers, []);
   disk.written(long);
-  assert.deepEqual(disk.answers, [[long, null]]);
-  assert.deepEqual(disk.left(0), [long]);
+  assert.deepEqual([disk.refused, disk.left(short)], [[long], []]);
 });
 
 test('append order: a long commit of another segment waits, since the first may be sealed and gone when the second is looked at', () => {

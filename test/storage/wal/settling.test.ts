@@ -32,7 +32,7 @@ class Lane {
 
   appendLong(segment: SegmentId, entries: readonly SegmentEntry[]): Promise<unknown> {
     const write: LongCommit['write'] = (_order, done) => queueMicrotask(() => done(null));
-    return new Promise((resolve) => this.log.appendLong(segment, { write, amend: write, places: entries }, resolve));
+    return new Promise((resolve) => this.log.appendLong(segment, { write, erase: (done) => done(null), places: entries }, resolve));
   }
 }
 

@@ -1,5 +1,6 @@
 import { mayRead } from '../../../broker/streams/rights.js';
-import type { PartitionLog } from '../../../journal/ports.js';
+import type { PartitionLog, RecordBatch } from '../../../journal/ports.js';
+import { unlessBusy } from '../../../storage/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { ERROR } from '../error-codes.js';
 import { FETCH } from '../messages/records.js';
@@ -148,20 +149,18 @@ class Fetch {
     const isCommitted = this.#request.isolationLevel === COMMITTED;
     const { stableEnd } = log;
     let end = fetchOffset;
-    const status =
-      rest <= 0
-        ? 'ok'
-        : log.read(fetchOffset, Math.min(rest, partitionMaxBytes), ({ stored, recordCount, baseOffset, lastOffset }) => {
-            if (isCommitted && baseOffset >= stableEnd) return false;
-            end = lastOffset + 1;
-            if (recordCount === 0) return true; // Compaction left its offsets alone, and some clients never get past it.
-            gathered.add(stored);
-            this.#records += recordCount;
-            return true;
-          });
+    const gather = ({ stored, recordCount, baseOffset, lastOffset }: RecordBatch): boolean => {
+      if (isCommitted && baseOffset >= stableEnd) return false;
+      end = lastOffset + 1;
+      if (recordCount === 0) return true; // Compaction left its offsets alone, and some clients never get past it.
+      gathered.add(stored);
+      this.#records += recordCount;
+      return true;
+    };
+    const status = rest <= 0 ? 'ok' : unlessBusy(() => log.read(fetchOffset, Math.min(rest, partitionMaxBytes), gather), 'busy');
     if (status === 'out-of-range') return this.#refuse(partition, ERROR.offsetOutOfRange);
     const length = gathered.length - from;
-    if (status === 'corrupt' && length === 0) return this.#refuse(partition, ERROR.kafkaStorageError);
+    if (status !== 'ok' && length === 0) return this.#refuse(partition, ERROR.kafkaStorageError);
     this.#bytes += length;
     logs.push(log);
     const { highWatermark, logStart } = log;

@@ -1,5 +1,6 @@
 import { mayDescribe } from '../../../broker/streams/rights.js';
 import type { PartitionLog } from '../../../journal/ports.js';
+import { unlessBusy } from '../../../storage/ports.js';
 import { ERROR } from '../error-codes.js';
 import { LIST_OFFSETS } from '../messages/records.js';
 import { type Route, route, type Spread } from '../route.js';
@@ -33,9 +34,9 @@ export const listOffsetsRoute: Route = route(
       topics: topics.map(({ name, partitions }) => {
         const answerOf = ({ partitionIndex, timestamp }: (typeof partitions)[number]): Answer => {
           const log = localLog(kafka, client, kafka.topics.find(client.tenantName, name), partitionIndex, mayDescribe);
-          return typeof log === 'number'
-            ? { partitionIndex, errorCode: log }
-            : { partitionIndex, errorCode: ERROR.none, ...find(log, timestamp, isolationLevel === COMMITTED) };
+          if (typeof log === 'number') return { partitionIndex, errorCode: log };
+          const found = unlessBusy(() => find(log, timestamp, isolationLevel === COMMITTED), null);
+          return { partitionIndex, errorCode: found === null ? ERROR.kafkaStorageError : ERROR.none, ...found };
         };
         return { name, partitions: partitions.map(answerOf) };
       }),
