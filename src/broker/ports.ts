@@ -91,8 +91,16 @@ export interface Broker<S> {
   retain(topic: string, message: StoredMessage | null, done: (status: 'stored' | 'quota-exceeded') => void): void;
   /** The first page of the retained messages of this shard that match a filter, and where the next one is. */
   firstRetained(filter: string): { readonly messages: readonly StoredMessage[]; readonly next: RetainedPlace | null };
-  /** Further retained messages that match a filter: a page, maybe an empty one, and where the next one is. `done` may be called within. */
-  nextRetained(filter: string, place: RetainedPlace, done: (messages: readonly StoredMessage[], next: RetainedPlace | null) => void): void;
+  /**
+   * Further retained messages that match a filter: a page, maybe an empty one, and where the next one is. `done` may be called within.
+   * @param isWanted lets this shard leave out other topics, which is quicker.
+   */
+  nextRetained(
+    filter: string,
+    place: RetainedPlace,
+    done: (messages: readonly StoredMessage[], next: RetainedPlace | null) => void,
+    isWanted?: (topic: string) => boolean,
+  ): void;
   /** Set once by the engine: keeps a retained message of a topic that this shard owns, or that there is none; `done` when it is durable. */
   persistRetained: (topic: string, message: StoredMessage | null, done: (status: 'stored' | 'quota-exceeded') => void) => void;
   /** The tenant was deleted: its retained messages go, of this shard. */

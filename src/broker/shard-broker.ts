@@ -194,7 +194,7 @@ export class ShardBroker<S> implements Broker<S> {
 
   firstRetained: Broker<S>['firstRetained'] = (filter) => this.#retained.first(filter);
 
-  nextRetained: Broker<S>['nextRetained'] = (filter, place, done) => this.#retained.next(filter, place, done);
+  nextRetained: Broker<S>['nextRetained'] = (...question) => this.#retained.next(...question);
 
   forgetTenant: Broker<S>['forgetTenant'] = (tenant) => this.#retained.forgetTenant(tenant);
 

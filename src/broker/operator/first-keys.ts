@@ -18,15 +18,20 @@ export class FirstKeys {
     this.#limit = limit;
   }
 
+  /** Whether to offer it would change anything. */
+  wants(key: string, value = 0): boolean {
+    if (this.isCut && !this.#isBeforeLast(key, value)) return false;
+    return value < this.#afterValue || (value === this.#afterValue && key > this.#after);
+  }
+
   /** @returns whether it is among the first, for now. */
   offer(key: string, value = 0): boolean {
-    if (value > this.#afterValue || (value === this.#afterValue && key <= this.#after)) return false;
+    if (!this.wants(key, value)) return false;
     const { keys } = this;
     const values = this.#values;
-    const last = keys.length - 1;
     if (keys.length === this.#limit) {
       this.isCut = true;
-      if (value < values[last] || (value === values[last] && key >= keys[last])) return false;
+      if (!this.#isBeforeLast(key, value)) return false;
     }
     const place = this.#placeOf(key, value);
     keys.splice(place, 0, key);
@@ -36,6 +41,11 @@ export class FirstKeys {
       values.pop();
     }
     return true;
+  }
+
+  #isBeforeLast(key: string, value: number): boolean {
+    const last = this.keys.length - 1;
+    return value > this.#values[last] || (value === this.#values[last] && key < this.keys[last]);
   }
 
   #placeOf(key: string, value: number): number {

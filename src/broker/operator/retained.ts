@@ -32,9 +32,10 @@ export async function listRetained(
   { after, limit, filter }: RetainedAsk,
 ): Promise<{ readonly retained: readonly RetainedFacts[]; readonly isCut: boolean }> {
   const first = new FirstKeys(after, limit);
-  await forEachPage(context, filter, (messages) => {
+  const offer = (messages: readonly StoredMessage[]): void => {
     for (const { topic } of messages) first.offer(topic);
-  });
+  };
+  await forEachPage(context, filter, offer, (topic) => first.wants(topic));
   const retained = first.keys.flatMap((topic) => {
     const message = context.broker.firstRetained(topic).messages.at(0);
     return message === undefined ? [] : [factsOf(message)];
@@ -73,12 +74,17 @@ export async function deleteRetained(context: ShardContext, { filter }: { readon
 }
 
 /** Visits pages, each in a turn of the shard. */
-function forEachPage(context: ShardContext, filter: string, visit: (messages: readonly StoredMessage[]) => void): Promise<void> {
+function forEachPage(
+  context: ShardContext,
+  filter: string,
+  visit: (messages: readonly StoredMessage[]) => void,
+  isWanted?: (topic: string) => boolean,
+): Promise<void> {
   return new Promise((resolve) => {
     const take = (messages: readonly StoredMessage[], next: RetainedPlace | null): void => {
       visit(messages);
       if (next === null) resolve();
-      else context.later(() => context.broker.nextRetained(filter, next, take));
+      else context.later(() => context.broker.nextRetained(filter, next, take, isWanted));
     };
     const { messages, next } = context.broker.firstRetained(filter);
     take(messages, next);

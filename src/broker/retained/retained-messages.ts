@@ -1,5 +1,5 @@
 import { routingFilter, tenantOf } from '../../base/tenant-names.js';
-import type { RetainedPlace, ShardId, StoredMessage } from '../model.js';
+import type { ShardId, StoredMessage } from '../model.js';
 import type { PeerMessage } from '../peer-messages.js';
 import type { RetainedFound } from '../routes/subscribe-rounds.js';
 import { type RetainedLimits, RetainedStore } from './retained.js';
@@ -66,9 +66,7 @@ export class RetainedMessages {
     return this.#store.count === 0 ? NOTHING : this.#pages.first(filter);
   }
 
-  next(filter: string, place: RetainedPlace, done: (messages: readonly StoredMessage[], next: RetainedPlace | null) => void): void {
-    this.#pages.next(filter, place, done);
-  }
+  next: RetainedPages['next'] = (...question) => this.#pages.next(...question);
 
   /** Runs when everything that was published here so far is stored with its owners. */
   afterStored(to: ShardId, run: () => void): void {

@@ -1,5 +1,5 @@
 import type { RetainedPlace, ShardId, StoredMessage } from '../model.js';
-import type { RetainedStore } from './retained.js';
+import type { PageLimits, RetainedStore } from './retained.js';
 
 /** What one question brings at most, and how much of the store it looks at: about a millisecond. */
 const PAGE_MESSAGES = 256;
@@ -54,9 +54,9 @@ export class RetainedPages {
   }
 
   /** The page at a place. `done` may be called within. */
-  next(filter: string, place: RetainedPlace, done: Done): void {
+  next(filter: string, place: RetainedPlace, done: Done, isWanted?: PageLimits['isWanted']): void {
     if (place.shard === this.#links.self) {
-      const { messages, next } = this.#page(filter, place.epoch, place.node);
+      const { messages, next } = this.#page(filter, place.epoch, place.node, isWanted);
       done(messages, next);
       return;
     }
@@ -84,9 +84,14 @@ export class RetainedPages {
     this.#links.post(shard, { kind: 'retained-page', ticket, filter, epoch, node });
   }
 
-  #page(filter: string, epoch: number, node: number): { readonly messages: StoredMessage[]; readonly next: RetainedPlace | null } {
+  #page(
+    filter: string,
+    epoch: number,
+    node: number,
+    isWanted?: PageLimits['isWanted'],
+  ): { readonly messages: StoredMessage[]; readonly next: RetainedPlace | null } {
     const messages: StoredMessage[] = [];
-    const limits = { messages: PAGE_MESSAGES, bytes: PAGE_BYTES, nodes: PAGE_NODES };
+    const limits = { messages: PAGE_MESSAGES, bytes: PAGE_BYTES, nodes: PAGE_NODES, isWanted };
     const next = this.#store.page(filter, epoch === this.#epoch ? node : 0, this.#links.nowMs(), limits, messages);
     return { messages, next: next === 0 ? null : { shard: this.#links.self, epoch: this.#epoch, node: next } };
   }

@@ -32,6 +32,8 @@ export interface PageLimits {
   readonly bytes: number;
   /** Nodes of the tree that are looked at. */
   readonly nodes: number;
+  /** Asked of a topic before anything else, where there are many: others may be left out. */
+  readonly isWanted?: ((topic: string) => boolean) | undefined;
 }
 
 /**
@@ -195,7 +197,8 @@ export class RetainedStore {
     let node = Math.max(from, ROOT + 1);
     for (; node < end && into.length < limits.messages && bytes < limits.bytes; node += 1) {
       const message = tree.valueOf(node);
-      if (message === undefined || !isAlive(message, nowMs) || !matchesFilter(filter, message.topic)) continue;
+      if (message === undefined || limits.isWanted?.(message.topic) === false) continue;
+      if (!isAlive(message, nowMs) || !matchesFilter(filter, message.topic)) continue;
       into.push(message);
       bytes += message.frame.length;
     }
