@@ -1,4 +1,3 @@
-import { matchesGlob } from '../../base/glob.js';
 import { plainFilter } from '../../base/tenant-names.js';
 import type { GroupId, Sequence } from '../../journal/ports.js';
 import { CAUSE } from '../cause.js';
@@ -11,14 +10,13 @@ import type { DurableSession } from '../sessions/durable-session.js';
 import { endSession } from '../sessions/session-end.js';
 import { dropsNow } from './drops-now.js';
 import { FirstKeys } from './first-keys.js';
+import { forEachSession, type SessionPatterns } from './matching-sessions.js';
 import type { PlaceInOrder, SessionSort } from './ports.js';
 
 /* What an operator sees of the sessions of this shard, and the end of one by his hand. */
 
 /** Who acknowledges sooner is not behind. */
 const SILENCE_MS = 1000;
-/** Sessions that are looked at in one turn. */
-const SESSIONS_STEP = 5000;
 /** The last time that a date can have. */
 const TIME_MS_MAX = 8.64e15;
 
@@ -82,12 +80,9 @@ export interface SessionDetails extends SessionSummary {
   readonly counters: { readonly acknowledged: number; readonly received: number; readonly gap: number };
 }
 
-export interface SessionsAsk extends PlaceInOrder {
+export interface SessionsAsk extends PlaceInOrder, SessionPatterns {
   readonly sort: SessionSort;
   readonly limit: number;
-  /** Patterns with * and ?; empty: anything. */
-  readonly match: string;
-  readonly tenant: string;
 }
 
 export interface SessionsFound {
@@ -99,19 +94,13 @@ export interface SessionsFound {
 
 /** The first behind the place that match. */
 export async function listSessions(context: ShardContext, ask: SessionsAsk): Promise<SessionsFound> {
-  const { after, afterValue, limit, match, tenant, sort } = ask;
+  const { after, afterValue, limit, sort } = ask;
   const first = new FirstKeys(after, limit, afterValue);
   let total = 0;
-  let looks = 0;
-  for (const session of context.sessions.values()) {
-    looks += 1;
-    if (looks % SESSIONS_STEP === 0) await new Promise<void>((resolve) => context.later(resolve));
-    if (match !== '' && !matchesGlob(match, session.clientId)) continue;
-    if (tenant !== '' && !matchesGlob(tenant, session.tenant)) continue;
+  await forEachSession(context, ask, (session) => {
     total += 1;
     first.offer(session.key, rankOf(context, session, sort));
-  }
-  // One that ended and began again between two turns was met twice.
+  });
   const sessions = [...new Set(first.keys)].flatMap((key) => {
     const session = context.sessions.get(key);
     return session === undefined ? [] : [{ ...summaryOf(context, session), rank: rankOf(context, session, sort) }];

@@ -6,6 +6,7 @@ import type { SubscriptionOptions } from '../model.js';
 import { subscribeSession, unsubscribeSession } from '../sessions/subscribe.js';
 import { checkFilter, parseShared } from '../topics/topic-syntax.js';
 import { FirstKeys } from './first-keys.js';
+import { forEachSession, type SessionPatterns } from './matching-sessions.js';
 
 /* Subscriptions of the sessions of this shard, as operators see and change them. */
 
@@ -14,15 +15,13 @@ const SESSIONS_MAX = 10_000;
 /** Times the rows of a page: mostly that many are enough, and they are found much sooner. */
 const SESSIONS_FIRST_FACTOR = 4;
 
-export interface SubscriptionsAsk {
+export interface SubscriptionsAsk extends SessionPatterns {
   /** Key of the last session that was seen, and its filter: only what is behind it. */
   readonly afterKey: string;
   readonly afterFilter: string;
   readonly limit: number;
-  readonly match: string;
   readonly filter: string;
   readonly topic: string;
-  readonly tenant: string;
 }
 
 export interface SubscriptionFacts extends SubscriptionOptions {
@@ -39,22 +38,19 @@ export interface SubscriptionPage {
 }
 
 /** By session and filter. A page may have fewer than the limit and not be the last: only so many sessions are looked at. */
-export function listSubscriptions(context: ShardContext, ask: SubscriptionsAsk): SubscriptionPage {
-  const page = listAmong(context, ask, ask.limit * SESSIONS_FIRST_FACTOR);
-  return page.seenKey === null || page.subscriptions.length === ask.limit ? page : listAmong(context, ask, SESSIONS_MAX);
+export async function listSubscriptions(context: ShardContext, ask: SubscriptionsAsk): Promise<SubscriptionPage> {
+  const page = await listAmong(context, ask, ask.limit * SESSIONS_FIRST_FACTOR);
+  return page.seenKey === null || page.subscriptions.length === ask.limit ? page : await listAmong(context, ask, SESSIONS_MAX);
 }
 
 /** Those of the first so many sessions. */
-function listAmong(context: ShardContext, ask: SubscriptionsAsk, sessionsMax: number): SubscriptionPage {
+async function listAmong(context: ShardContext, ask: SubscriptionsAsk, sessionsMax: number): Promise<SubscriptionPage> {
   const first = new FirstKeys(ask.afterFilter === '' ? ask.afterKey : '', Math.min(sessionsMax, SESSIONS_MAX));
-  for (const [key, session] of context.sessions) {
-    if (ask.afterFilter !== '' && key < ask.afterKey) continue;
-    if (ask.match !== '' && !matchesGlob(ask.match, session.clientId)) continue;
-    if (ask.tenant !== '' && !matchesGlob(ask.tenant, session.tenant)) continue;
-    first.offer(key);
-  }
+  await forEachSession(context, ask, ({ key }) => {
+    if (ask.afterFilter === '' || key >= ask.afterKey) first.offer(key);
+  });
   const subscriptions: SubscriptionFacts[] = [];
-  for (const key of first.keys) {
+  for (const key of new Set(first.keys)) {
     const session = context.sessions.get(key);
     if (session === undefined) continue;
     const behind = key === ask.afterKey ? ask.afterFilter : '';

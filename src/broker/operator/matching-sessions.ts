@@ -1,0 +1,34 @@
+import { matchesGlob } from '../../base/glob.js';
+import { sessionKey } from '../../base/tenant-names.js';
+import type { Session } from '../clients/session.js';
+import type { ShardContext } from '../context.js';
+
+/** Of one turn. */
+const SESSIONS_STEP = 5000;
+const ONE_NAME = /^[^*?]+$/;
+
+export interface SessionPatterns {
+  /** Of client identifiers and of tenants, with * and ?; empty: anything. */
+  readonly match: string;
+  readonly tenant: string;
+}
+
+/** Visits the sessions of this shard that match, in several turns if there are many. One that ends and begins again meanwhile may be met twice. */
+export async function forEachSession(
+  context: ShardContext,
+  { match, tenant }: SessionPatterns,
+  visit: (session: Session) => void,
+): Promise<void> {
+  let looks = 0;
+  for (const session of candidatesOf(context, match, tenant)) {
+    looks += 1;
+    if (looks % SESSIONS_STEP === 0) await new Promise<void>((resolve) => context.later(resolve));
+    if ((match === '' || matchesGlob(match, session.clientId)) && (tenant === '' || matchesGlob(tenant, session.tenant))) visit(session);
+  }
+}
+
+function candidatesOf({ sessions }: ShardContext, match: string, tenant: string): Iterable<Session> {
+  if (!ONE_NAME.test(match) || !ONE_NAME.test(tenant)) return sessions.values();
+  const session = sessions.get(sessionKey(tenant, match));
+  return session === undefined ? [] : [session];
+}
