@@ -81,7 +81,7 @@ function optionsOf(element: HTMLElement, lines: readonly Line[], format: (value:
     legend: { live: true },
     scales: { y: { range: (_chart, _least, most) => [0, Math.max(most * 1.1, 1)] } },
     axes: [
-      { ...axis, size: 26, values: (_chart, seconds) => seconds.map((at) => timeOfDay(at * 1000).slice(0, 5)) },
+      { ...axis, size: 26, space: 70, values: (_chart, seconds) => timeLabels(seconds) },
       { ...axis, size: 76, values: (_chart, values) => values.map((value) => format(value)) },
     ],
     series: [
@@ -98,6 +98,12 @@ function optionsOf(element: HTMLElement, lines: readonly Line[], format: (value:
       ),
     ],
   };
+}
+
+/** With seconds where minutes would repeat. */
+function timeLabels(seconds: readonly number[]): string[] {
+  const times = seconds.map((at) => timeOfDay(at * 1000));
+  return seconds.every((at) => at % 60 === 0) ? times.map((time) => time.slice(0, 5)) : times;
 }
 
 /** A canvas does not know `light-dark()`: the browser says what it comes to here. */

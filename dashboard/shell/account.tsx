@@ -25,7 +25,7 @@ export function Account({ operator, onSignOut }: AccountProps): JSX.Element {
         onChange={(word) => takeTheme(THEMES.find((theme) => theme === word) ?? 'system')}
       />
       <p>
-        <bdi>{operator.name}</bdi> <span class="quiet">{t.shell.roles[operator.role]}</span>
+        <span class="quiet">{t.shell.signedIn}</span> <bdi>{operator.name}</bdi> <span class="quiet">({t.shell.roles[operator.role]})</span>
       </p>
       {operator.hasPassword && <OwnPassword name={operator.name} />}
       <button type="button" onClick={() => void signOut().then(onSignOut, () => {})}>

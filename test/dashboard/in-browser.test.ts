@@ -56,7 +56,7 @@ test('dashboard: why a client gets nothing is told in words, whatever the cause'
   const { client } = await connectInbox(context, urlOf(broker), { clientId: 'dash-1' });
   assert.match(await why(page, 'dash-1', 'news'), /does not get messages of this topic[\s\S]*no subscription/);
   await client.subscribeAsync('other/#', { qos: 1 });
-  assert.match(await why(page, 'dash-1', 'news'), /Its subscription does not match/);
+  assert.match(await why(page, 'dash-1', 'news'), /Its subscription does not match "news": it has "other\/#"/);
   await client.subscribeAsync('news', { qos: 1 });
   await page.getByText('The client gets messages of this topic.').waitFor();
   await client.endAsync();
@@ -64,6 +64,20 @@ test('dashboard: why a client gets nothing is told in words, whatever the cause'
   await hangs.subscribeAsync('news', { qos: 1 });
   await (await connectClient(context, urlOf(broker))).publishAsync('news', 'x', { qos: 1 });
   await eventually('it is seen that it acknowledges nothing', async () => /acknowledges none/.test(await why(page, 'hangs', 'news')));
+});
+
+test('dashboard: the page of a client that is away says what waits for it', { skip: NO_BROWSER }, async (context) => {
+  const broker = await sharedBroker(HTTP);
+  const kept = { clientId: 'billing', clean: false, protocolVersion: 5, properties: { sessionExpiryInterval: 7200 } } as const;
+  const away = await connectClient(context, urlOf(broker), kept);
+  await away.subscribeAsync('bills', { qos: 1 });
+  await away.endAsync();
+  const publisher = await connectClient(context, urlOf(broker));
+  for (const bill of ['a', 'b', 'c']) await publisher.publishAsync('bills', bill, { qos: 1 });
+  const { page } = await openDashboard(context, broker);
+  await page.getByRole('link', { name: 'billing' }).first().click();
+  await page.getByText('Ends', { exact: true }).waitFor();
+  assert.match((await page.locator('main').textContent()) ?? '', /Waiting3Behind by\d.*Endsin [12] h/);
 });
 
 test('dashboard: a new user with rights gets in, and may do what it was allowed', { skip: NO_BROWSER }, async (context) => {

@@ -35,7 +35,11 @@ export function ClientsPage({ query }: PlaceProps): JSX.Element {
           { name: t.clients.bytesOut, sort: 'bytesOutRate', isNumber: true, isExtra: true, cell: (row) => sizeRate(row.bytesOutRate) },
           { name: t.clients.queued, sort: 'queued', isNumber: true, cell: (row) => count(row.queued) },
           { name: t.clients.drops, sort: 'drops', isNumber: true, cell: (row) => count(row.drops) },
-          { name: t.clients.user, isExtra: true, cell: (row) => row.user && <ForeignText of={row.user} lengthMax={30} /> },
+          {
+            name: t.clients.user,
+            isExtra: true,
+            cell: (row) => (row.user === '' ? t.client.noUser : <ForeignText of={row.user} lengthMax={30} />),
+          },
           { name: t.clients.address, isExtra: true, cell: (row) => row.address },
           { name: t.clients.since, sort: 'connectedAtMs', isNumber: true, isExtra: true, cell: (row) => duration(now - row.connectedAtMs) },
         ]}

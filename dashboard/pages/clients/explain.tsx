@@ -41,7 +41,7 @@ export function Explain({ explained, topic, filters }: ExplainProps): JSX.Elemen
         {topic !== '' && explained !== null && (
           <div class="verdict" role="status">
             <Verdict verdict={explained.verdict} text={t.client.verdicts[explained.verdict]} sentences={explained.sentences} />
-            {explained.publishing && (
+            {explained.publishing && explained.publishing.verdict !== 'yes' && (
               <Verdict
                 verdict={explained.publishing.verdict}
                 text={t.client.publishing[explained.publishing.verdict]}

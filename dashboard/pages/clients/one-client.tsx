@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import type { BANS } from '../../../src/admin/questions/mqtt-access.js';
 import type { CLIENT_LIST } from '../../../src/admin/questions/mqtt-clients.js';
 import type { EXPLAIN } from '../../../src/admin/questions/mqtt-explain.js';
+import type { SESSIONS } from '../../../src/admin/questions/mqtt-sessions.js';
 import type { SUBSCRIPTION_LIST } from '../../../src/admin/questions/mqtt-subscriptions.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { ProblemNotice } from '../../parts/notice.js';
@@ -11,6 +12,7 @@ import type { PlaceProps } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 import { ClientActions } from './client-actions.js';
 import { ClientFacts } from './client-facts.js';
+import { ClientSession } from './client-session.js';
 import { ClientSubscriptions } from './client-subscriptions.js';
 import { Explain } from './explain.js';
 
@@ -30,14 +32,17 @@ export function ClientPage({ rest, query }: PlaceProps): JSX.Element {
   const state = explained.value?.session?.['state'];
   // Lists, for a client that leaves is missing there, and no error. An identifier may have signs that stand for others.
   const shown = useAnswer<typeof CLIENT_LIST>('/mqtt/clients', { tenant, match: clientId }, options);
+  const sessions = useAnswer<typeof SESSIONS>('/mqtt/sessions', { tenant, match: clientId }, options);
   const kept = useAnswer<typeof SUBSCRIPTION_LIST>('/mqtt/subscriptions', { tenant, match: clientId, limit: SUBSCRIPTIONS_MAX }, options);
   const bans = useAnswer<typeof BANS.list>('/mqtt/bans', { tenant, prefix: `client\0${clientId}`.slice(0, PREFIX_LENGTH_MAX) }, options);
   const client = shown.value?.items.find((row) => row.clientId === clientId) ?? null;
+  const session = sessions.value?.items.find((row) => row.clientId === clientId) ?? null;
   const subscriptions = kept.value?.items.filter((row) => row.clientId === clientId) ?? [];
   const isBanned = bans.value?.items.some(({ kind, value }) => kind === 'client' && value === clientId) ?? false;
   const again = (): void => {
     explained.again();
     shown.again();
+    sessions.again();
     kept.again();
     bans.again();
   };
@@ -64,6 +69,7 @@ export function ClientPage({ rest, query }: PlaceProps): JSX.Element {
       <ProblemNotice problem={explained.problem} />
       <Silent shards={explained.value?.silent} />
       <Explain explained={explained.value} topic={explained.isAsking ? '' : topic} filters={subscriptions.map(({ filter }) => filter)} />
+      {session !== null && (session.state === 'away' || session.behindMs !== null) && <ClientSession session={session} />}
       {client !== null && <ClientFacts client={client} />}
       {state !== undefined && <ClientSubscriptions subscriptions={subscriptions} />}
     </Page>

@@ -7,6 +7,7 @@ import { Page } from '../../parts/page.js';
 import { type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 import { ClientLink } from './client-link.js';
+import { waitingText } from './client-session.js';
 
 const AGAIN_MS = 5000;
 
@@ -38,7 +39,7 @@ export function SessionsPage({ query }: PlaceProps): JSX.Element {
             name: t.sessions.waiting,
             sort: 'queued',
             isNumber: true,
-            cell: (row) => (row.waitsMore ? t.sessions.more(count(row.waiting)) : count(row.waiting)),
+            cell: waitingText,
           },
           { name: t.sessions.inFlight, isNumber: true, isExtra: true, cell: (row) => count(row.inFlight) },
           { name: t.clients.drops, sort: 'drops', isNumber: true, cell: (row) => count(row.drops) },

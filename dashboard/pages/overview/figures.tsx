@@ -17,8 +17,8 @@ export interface FiguresProps {
 export function Figures({ now, hour, chosen, onChoose }: FiguresProps): JSX.Element {
   const rates = now?.rates;
   const figures: readonly (readonly [FigureName, title: string, value: string, about: string])[] = [
-    ['messages', t.overview.messages, rate(rates?.messagesIn), t.overview.inAndOut(rate(rates?.messagesOut))],
-    ['bytes', t.overview.bytes, sizeRate(rates?.bytesIn), t.overview.inAndOut(sizeRate(rates?.bytesOut))],
+    ['messages', t.overview.rate, rate(rates?.messagesIn), t.overview.inAndOut(rate(rates?.messagesOut))],
+    ['bytes', t.overview.bytesRate, sizeRate(rates?.bytesIn), t.overview.inAndOut(sizeRate(rates?.bytesOut))],
     ['connections', t.overview.connections, count(now?.totals.connections), t.overview.sessions(count(now?.totals.sessions))],
     ['drops', t.overview.drops, rate(rates?.drops), t.overview.dropsAbout],
     ['load', t.overview.load, cores(latestOf(hour?.series.cpu)), t.overview.memory(size(latestOf(hour?.series.memoryBytes)))],

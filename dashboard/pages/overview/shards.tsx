@@ -20,7 +20,7 @@ export function Shards({ shards }: { readonly shards: OverviewAnswer['shards'] |
             cell: ({ busy, isServing }) => (isServing ? share(busy) : <State tone="bad">{t.overview.notServing}</State>),
           },
           { name: t.overview.connections, isNumber: true, cell: ({ connections }) => count(connections) },
-          { name: t.overview.waiting, isNumber: true, cell: ({ outputBytes }) => size(outputBytes) },
+          { name: t.overview.unsent, isNumber: true, cell: ({ outputBytes }) => size(outputBytes) },
         ]}
       />
     </Box>

@@ -17,6 +17,9 @@ import type { TurnedAway } from './turned-away.js';
 
 /* Why a client does or does not get messages of a topic, and whether it can publish there: what this shard knows of it. findings.ts makes sentences of it. */
 
+/** Where no subscription matches, so many are named. */
+const FILTERS_NAMED = 3;
+
 export interface ExplainAsk {
   readonly tenant: string;
   readonly clientId: string;
@@ -46,6 +49,8 @@ export interface ExplainedSession {
   /** Milliseconds since the epoch; null: it is connected, or never ends. */
   readonly endsAtMs: number | null;
   readonly subscriptions: number;
+  /** Of the first few of them. */
+  readonly filters: readonly string[];
   readonly matching: readonly MatchingSubscription[];
   readonly refused: readonly RefusedFilter[];
   /** Whether the rules let it have messages of the topic, and which one decides, in words. */
@@ -135,6 +140,7 @@ function explained(context: ShardContext, session: Session, topic: string, group
     expirySeconds: expirySeconds === EXPIRY_NEVER ? null : expirySeconds,
     endsAtMs: session.connection === null && Number.isFinite(endsAtMs) ? endsAtMs : null,
     subscriptions: subscriptions.length,
+    filters: subscriptions.slice(0, FILTERS_NAMED).map(({ filter }) => plainFilter(filter)),
     matching,
     refused: refusedFilters(session, rights, topic),
     mayReceive: rights.mayReceive(topic),

@@ -41,11 +41,11 @@ export function findingsOf(ask: FindingsAsk): Findings {
     const none = `There is no session of "${clientId}": it never connected, or its session ended. No messages are kept for it.`;
     return { verdict: 'no', sentences: [...renamed, ...absence, none] };
   }
-  const { matching, subscriptions, refused } = session;
+  const { matching, refused } = session;
   const rivals = rivalSentences(ask, now);
   const entry = session.state === 'connected' ? rivals : absence;
   if (matching.length === 0) {
-    return { verdict: 'no', sentences: [...renamed, ...refused.map(refusedSentence), mismatchSentence(subscriptions, topic), ...entry] };
+    return { verdict: 'no', sentences: [...renamed, ...refused.map(refusedSentence), mismatchSentence(session, topic), ...entry] };
   }
   const matches = matching.map(matchSentence);
   if (!session.mayReceive)
@@ -100,11 +100,12 @@ function awayFindings(session: ExplainedSession, qosMax: number, log: FindingsAs
   return { verdict: 'later', sentences };
 }
 
-function mismatchSentence(subscriptions: number, topic: string): string {
+function mismatchSentence({ subscriptions, filters }: ExplainedSession, topic: string): string {
   if (subscriptions === 0) return 'It has no subscription.';
+  const named = filters.map((filter) => `"${filter}"`).join(', ') + (subscriptions > filters.length ? ' and others' : '');
   return subscriptions === 1
-    ? `Its subscription does not match "${topic}".`
-    : `None of its ${subscriptions} subscriptions matches "${topic}".`;
+    ? `Its subscription does not match "${topic}": it has ${named}.`
+    : `None of its ${subscriptions} subscriptions matches "${topic}": it has ${named}.`;
 }
 
 function matchSentence({ filter, qos }: MatchingSubscription): string {

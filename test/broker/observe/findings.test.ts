@@ -9,6 +9,7 @@ const SUBSCRIPTION: MatchingSubscription = {
 };
 const SESSION: ExplainedSession = {
   ...{ state: 'connected', isDurable: false, expirySeconds: 0, endsAtMs: null, subscriptions: 1, matching: [SUBSCRIPTION] },
+  filters: [SUBSCRIPTION.filter],
   ...{
     claimedAtMs: 0,
     idleMs: 0,
@@ -36,7 +37,7 @@ test('explain: the verdict follows what keeps messages from the client, the wors
   const cases: readonly (readonly [what: Partial<ExplainedSession> | null, verdict: Findings['verdict'], words: RegExp])[] = [
     [null, 'no', /no session/],
     [{ matching: [], subscriptions: 0 }, 'no', /has no subscription/],
-    [{ matching: [], subscriptions: 3 }, 'no', /None of its 3 subscriptions/],
+    [{ matching: [], subscriptions: 3, filters: ['x', 'y/#'] }, 'no', /None of its 3 subscriptions .* it has "x", "y\/#" and others/],
     [{ mayReceive: false, rule: 'rule "r" denies it' }, 'no', /rule "r" denies it/],
     [{}, 'yes', /nothing delays/],
     [{ matching: [{ ...SUBSCRIPTION, noLocal: true }] }, 'partly', /No Local/],
