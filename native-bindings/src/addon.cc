@@ -1,5 +1,6 @@
 // The module: three classes, some functions and the table of shared numbers.
 #include <fcntl.h>
+#include <malloc.h>
 #include <node_api.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -139,6 +140,14 @@ napi_value threadSlice(napi_env env, napi_callback_info info) {
   return arguments.isGood() ? toNumber(env, static_cast<double>(setThreadSlice(nanoseconds))) : nullptr;
 }
 
+// glibc by itself gives back only what is free at the end of a heap. Other C libraries need no help.
+napi_value releaseFreeMemory(napi_env, napi_callback_info) {
+#ifdef __GLIBC__
+  ::malloc_trim(0);
+#endif
+  return nullptr;
+}
+
 napi_value layoutTable(napi_env env) {
   napi_value table = nullptr;
   if (napi_create_object(env, &table) != napi_ok) return nullptr;
@@ -172,6 +181,7 @@ extern "C" __attribute__((visibility("default"))) napi_value napi_register_modul
   robust::defineFunction(env, exports, "argon2", robust::argon2Of);
   robust::defineFunction(env, exports, "writeRecords", robust::writeRecordsOf);
   robust::defineFunction(env, exports, "setThreadSlice", robust::threadSlice);
+  robust::defineFunction(env, exports, "releaseFreeMemory", robust::releaseFreeMemory);
   return exports;
 }
 

@@ -150,6 +150,8 @@ export interface NativeBinding {
    * @returns what is in force, 0 where the kernel has one slice for all (Linux before 6.12).
    */
   setThreadSlice(nanoseconds: number): number;
+  /** Gives the system the pages that any thread has freed. A thread that allocates waits while its own are looked at. */
+  releaseFreeMemory(): void;
 }
 
 export interface NativeUnavailable {
@@ -161,7 +163,7 @@ const BINARY = 'robustmq-napi8.node';
 const FUNCTIONS = [
   ...['Reactor', 'Acceptor', 'FlushedFile'],
   ...['crc32c', 'crc32cByTable', 'raiseDescriptorLimit', 'closeDescriptor', 'duplicateDescriptor'],
-  ...['endProcess', 'argon2', 'setThreadSlice', 'writeRecords'],
+  ...['endProcess', 'argon2', 'setThreadSlice', 'releaseFreeMemory', 'writeRecords'],
 ];
 
 /** The addon, or why there is none. Loading it again gives the same. */

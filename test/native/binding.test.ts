@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import { BrokerError } from '../../src/base/errors.js';
 import { checkLayout, loadNative, type NativeBinding } from '../../src/native/binding.js';
 import { LAYOUT } from '../../src/transport/native/layout.js';
+
+const HAS_GLIBC = 'glibcVersionRuntime' in (process.report.getReport() as { header: object }).header;
 
 function binding(): NativeBinding {
   const loaded = loadNative();
@@ -94,4 +98,20 @@ test('binding: a thread gets the slice that it asks for, where the kernel has on
   const isOwn = native.setThreadSlice(100_000) > 0;
   assert.equal(native.setThreadSlice(200_000), isOwn ? 200_000 : 0);
   assert.throws(() => native.setThreadSlice(99_999), TypeError);
+});
+
+test('binding: memory that was freed between what is in use goes back to the system', { skip: !HAS_GLIBC }, () => {
+  const script = `
+    const native = require(process.argv[1]);
+    const kept = Array.from({ length: 4000 }, () => Buffer.allocUnsafeSlow(60_000).fill(1));
+    for (const i of kept.keys()) if (i % 20 !== 19) kept[i] = null;
+    gc();
+    gc();
+    const before = process.memoryUsage.rss();
+    native.releaseFreeMemory();
+    console.log((before - process.memoryUsage.rss()) / 2 ** 20);`;
+  binding();
+  const addon = Object.keys(createRequire(import.meta.url).cache).find((path) => path.endsWith('napi8.node')) ?? '';
+  const said = execFileSync(process.execPath, ['--expose-gc', '--single-threaded-gc', '-e', script, addon], { encoding: 'utf8' });
+  assert.ok(Number.parseFloat(said) > 150, `${said.trim()} MiB of 217 that were freed`);
 });

@@ -1,5 +1,6 @@
 import type { Logger } from '../../base/logger.js';
 import type { ShardId } from '../../broker/model.js';
+import { loadNative } from '../../native/binding.js';
 import type { SettingsThread } from '../../settings/live-settings.js';
 import type { Settings } from '../../settings/schema.js';
 import type { SettingOrigins } from '../../settings/setting-rows.js';
@@ -25,6 +26,8 @@ import { untilShards } from './until-shards.js';
 const TICK_MS = 100;
 /** Ticks between two looks at the files of certificates. */
 const LOOK_TICKS = 30;
+/** Ticks between two returns of free memory to the system: else the process stays as large as it was at its busiest. */
+const RELEASE_TICKS = 150;
 /** Clients have this long to take their last messages before they are cut off. */
 const DRAIN_MS_MAX = 5000;
 /** A shard that was told to end and does not is ended. */
@@ -39,6 +42,7 @@ export class RunningNode {
   readonly #parts: NodeParts;
   readonly #timer: NodeJS.Timeout;
   readonly #onProcessExit = (): void => endInHaste(this.#parts.cells, this.#parts.supervisor, this.shardCount);
+  readonly #native = loadNative();
   #ticks = 0;
   #stopped: Promise<void> | null = null;
 
@@ -211,6 +215,7 @@ export class RunningNode {
     const { listeners, cells, log, quotas, supervisor, auth, watch } = this.#parts;
     this.#ticks += 1;
     if (this.#ticks % LOOK_TICKS === 0) listeners.certificates.look(Date.now());
+    if (this.#ticks % RELEASE_TICKS === 0 && !('unavailable' in this.#native)) this.#native.releaseFreeMemory();
     cells.logLevel = levelIndexOf(log);
     this.#watchDescriptors();
     quotas.tick();
