@@ -252,7 +252,7 @@ class LoadRun {
   }
 
   #sleepUntil(atUs: number): Promise<unknown> {
-    return this.#unlessStopped(delay(Math.max(0, (atUs - this.#clock.now()) / 1_000)));
+    return this.#unlessStopped(delay(Math.max(0, (atUs - this.#clock.now()) / 1_000), undefined, { signal: this.#stopped }));
   }
 
   /** Rejects as soon as the user interrupts or a thread dies. */

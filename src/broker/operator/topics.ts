@@ -45,7 +45,7 @@ export async function listTopics(
       const agoMs = (now - ticks[topic - from]) * MS_PER_TICK;
       if (agoMs > LATELY_MS) continue;
       const name = routes.nameOf(topic, transport.topicGenerations[topic]);
-      if (name !== null && matchesFilter(filter, name) && first.offer(name)) lastAtMs.set(name, context.nowMs - agoMs);
+      if (name !== null && first.wants(name) && matchesFilter(filter, name) && first.offer(name)) lastAtMs.set(name, context.nowMs - agoMs);
     }
     return count;
   };
