@@ -98,7 +98,7 @@ class LmdbStore implements SegmentStore {
   readonly #closing = new Set<Promise<void>>();
   /** Sealed segments do not change any more. */
   readonly #sealedBytes = new Map<SegmentId, number>();
-  /** Sealed segments that were checked since the process started: they are opened again without. */
+  /** Sealed segments that this process checked or wrote: they are opened again without a check, which reads all of a file. */
   readonly #checked = new Set<SegmentId>();
   readonly #sums: SealedSums;
   #closed: Promise<void> | null = null;
@@ -282,7 +282,10 @@ class LmdbStore implements SegmentStore {
       environment,
       line: this.#line,
       ahead: this.#ahead,
-      onSealed: () => this.#sums.want(id),
+      onSealed: () => {
+        this.#checked.add(id);
+        this.#sums.want(id);
+      },
       onClosed: () => this.#close(id),
     });
     this.#open.set(id, { environment, segment });
