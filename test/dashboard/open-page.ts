@@ -36,7 +36,11 @@ export interface OpenedPage {
 }
 
 /** Signed in by a link that works once. */
-export async function openDashboard(context: TestContext, broker: RunningNode, options: BrowserContextOptions = {}): Promise<OpenedPage> {
+export async function openDashboard(
+  context: TestContext,
+  broker: Pick<RunningNode, 'httpAddress' | 'dashboardUrl'>,
+  options: BrowserContextOptions = {},
+): Promise<OpenedPage> {
   // Tests run as root, where Chromium has no sandbox.
   browser ??= chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
   const opened = await (await browser).newContext({ viewport: { width: 1280, height: 900 }, reducedMotion: 'reduce', ...options });
