@@ -72,6 +72,10 @@ export function checkEntry(bytes: Uint8Array, group: number, index: number): Ent
   return null;
 }
 
+export function isRewritten(bytes: Uint8Array): boolean {
+  return bytes[9] === 1;
+}
+
 export function termOf(bytes: Uint8Array): number {
   return bytes[8] === VERSION_WITHOUT_TERM ? 0 : readU48(bytes, 18);
 }

@@ -3,6 +3,7 @@ import { type SegmentId, type SegmentStore, StoreError, type WritableSegment } f
 import { WireViolation } from '../../wire/violation.js';
 import { checkEntry } from './entry.js';
 import type { Group } from './group.js';
+import { isGivenUp } from './rewrite.js';
 import type { Segments } from './segments.js';
 
 /** Indexes, sequences and offsets that are left out where entries cannot be read: more than a segment has of any. */
@@ -20,9 +21,10 @@ export function recover(store: SegmentStore, segments: Segments, groups: readonl
   for (const { id, isSealed, isQuarantined } of store.list()) {
     if (isQuarantined) continue;
     try {
-      if (isSealed) loadSealed(id, segments, groups);
+      const segment = isSealed ? null : store.reopen(id);
+      if (segment === null) loadSealed(id, segments, groups);
+      else if (isGivenUp(segment)) store.remove(id);
       else {
-        const segment = store.reopen(id);
         replay(segment, segments, byId, damaged);
         unsealed.push(segment);
       }

@@ -2,7 +2,7 @@ import type { SegmentEntry, SegmentId, SegmentStore, StateTableStore, StoreDone,
 import { BLOCK, type FooterRow, footerPrefix } from '../keeper.js';
 import type { GroupId, PartitionKey } from '../ports.js';
 import { BatchRows, type SealedPart } from './batch-rows.js';
-import { checkEntry, firstSequenceOf, spanOf } from './entry.js';
+import { checkEntry, firstSequenceOf, isRewritten, spanOf } from './entry.js';
 import { EntryRows } from './entry-rows.js';
 import type { Group } from './group.js';
 import { batchFooters, entryFooters, partFooters } from './record-footers.js';
@@ -55,23 +55,36 @@ export function finishRewrite(store: SegmentStore): SegmentId {
   return Math.max(idLast, to);
 }
 
+/** Whether a segment that is not sealed is what was left of a rewrite that was given up: the write-ahead log may bring that back when its note is gone. */
+export function isGivenUp(segment: WritableSegment): boolean {
+  let isAllCopies = false;
+  segment.scan((group, index, bytes) => {
+    isAllCopies = checkEntry(bytes, group, index) === null && isRewritten(bytes);
+    return isAllCopies;
+  });
+  return isAllCopies;
+}
+
 /**
  * Writes the segment again. @returns the number of the new one, which the journal uses from now on; null if it could not be read or written: all
- * is as it was. Errors of the store fail the lane by themselves.
+ * is as it was. Errors of the store fail the lane by themselves. @throws StoreError busy, and all is as it was.
  */
 export async function rewriteSegment(tools: RewriteTools, from: SegmentId, to: SegmentId, sieve: Sieve): Promise<SegmentId | null> {
   const { store, segments, groups } = tools;
   const byId = new Map<GroupId, Kept>(groups.map((group) => [group.id, { group, entries: new EntryRows(), parts: new Map() }]));
   if (!(await applied(store.table, noteOf(from, to)))) return null;
   const target = store.create(to);
-  const isCopied = (await copyEntries(tools, from, target, byId, sieve)) && (await isSealed(target, footersOf(segments, from, to, byId)));
-  if (!isCopied) {
+  let isCopied = false;
+  try {
+    isCopied = (await copyEntries(tools, from, target, byId, sieve)) && (await isSealed(target, footersOf(segments, from, to, byId)));
+  } finally {
     target.close();
-    store.remove(to);
-    await deleteNote(store);
-    return null;
+    if (!isCopied) {
+      store.remove(to);
+      await deleteNote(store);
+    }
   }
-  target.close();
+  if (!isCopied) return null;
   for (const kept of byId.values()) replace(kept, segments, from, to);
   segments.remove(from);
   await deleteNote(store);

@@ -4,6 +4,7 @@ import { SeededRandom } from '../../../src/base/random.js';
 import type { PartitionSettings } from '../../../src/journal/ports.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
+import { StoreError } from '../../../src/storage/ports.js';
 import { FaultyStore } from '../../storage/faulty-store.js';
 import { JournalRig, SETTINGS } from './rig.js';
 
@@ -203,3 +204,31 @@ test(`compaction: a process that ends at any write of it leaves all that is want
   }
   assert.ok(rewrites > 40, `${rewrites} rewrites`);
 });
+
+for (const isBack of [false, true])
+  test(`compaction: nothing stays of a copy that is given up for want of a descriptor${isBack ? ', even if a crash brings it back' : ''}`, async () => {
+    const disk = new MemoryDisk();
+    const store = openMemoryStore(disk);
+    const rig = rigOn(disk, store);
+    put(rig, 0, 'once', 'stays');
+    await fill(rig, 400, 7, (i) => `value ${i} ${'x'.repeat(100)}`);
+    const before = readAll(rig, 0);
+    const unsealed = (): number => [...disk.segments.values()].filter(({ isSealed }) => !isSealed).length;
+    const [{ segments }] = rig.journal.lanes;
+    const { reader } = segments;
+    segments.reader = (id) => {
+      const copy = [...disk.segments.values()].at(-1);
+      if (unsealed() > 1 && copy !== undefined && copy.bytes > 0) throw new StoreError('busy', 'no descriptor is left');
+      return reader.call(segments, id);
+    };
+    if (isBack) store.remove = () => {};
+    await compact(rig);
+    assert.equal(unsealed() > 1, isBack);
+    await rig.journal.close();
+    disk.table.delete(Buffer.from('rewrite'));
+    const again = rigOn(disk);
+    assert.equal(unsealed(), 1);
+    const found = readAll(again, 0);
+    assert.deepEqual([found[0], ...found.slice(-7)], [before[0], ...before.slice(-7)]);
+    await again.journal.close();
+  });

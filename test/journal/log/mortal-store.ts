@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Random } from '../../../src/base/random.js';
+import { isRewritten } from '../../../src/journal/log/entry.js';
 import type { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import {
@@ -21,9 +22,6 @@ interface Write {
   readonly entries?: readonly SegmentEntry[];
   isRefused?: boolean;
 }
-
-/** In the head of an entry. */
-const IS_REWRITTEN_AT = 9;
 
 /** Writes that are done one after the other. */
 type Line = Write[];
@@ -121,7 +119,7 @@ export class MortalStore implements SegmentStore {
 
   #write({ start, entries = [] }: Write): Promise<StoreError | null> {
     for (const { group, index, bytes } of entries) {
-      if (bytes[IS_REWRITTEN_AT] === 1) continue;
+      if (isRewritten(bytes)) continue;
       assert.equal(index, (this.#lastIndexes.get(group) ?? index - 1) + 1, `group ${group} has no gap`);
       this.#lastIndexes.set(group, index);
     }
