@@ -96,17 +96,23 @@ export class LmdbSegment implements WritableSegment {
     const { ahead, line } = this.#options;
     ahead?.beginSeal(this.id);
     const entries = this.#ahead();
-    line.push(
-      roomOf(entries, rows),
-      () => this.#commit(entries, rows),
-      (error) => {
-        this.isSealed = error === null;
-        this.#isSealing = this.isSealed;
+    let isBegun = false;
+    // The log hears of it at once: the answer waits behind those to appends, which may wait for the room that these entries have.
+    const write = async (): Promise<void> => {
+      isBegun = true;
+      try {
+        await this.#commit(entries, rows);
+        this.isSealed = true;
+      } finally {
         ahead?.endSeal(this.id, this.isSealed);
-        if (this.isSealed) this.#options.onSealed();
-        done(error);
-      },
-    );
+      }
+    };
+    line.push(roomOf(entries, rows), write, (error) => {
+      this.#isSealing = this.isSealed;
+      if (error === null) this.#options.onSealed();
+      done(error);
+    });
+    if (!isBegun) queueMicrotask(() => ahead?.endSeal(this.id, false));
   }
 
   /** All of the entries or none. Those of the write-ahead log need not be there any more then. */

@@ -48,14 +48,13 @@ export class AppendOrder {
   readonly #longs: Long[] = [];
   /** The first of the refusals that go on now. */
   #refused = Number.POSITIVE_INFINITY;
-  /** The log has a salt that a start would find. */
-  #isReady: boolean;
+  /** The log is as a start would have to find it: it has a salt, and no frame that was refused. */
+  #isReady = true;
   #fault: Error | null = null;
 
-  constructor(salt: number, last: number, isReady: boolean) {
+  constructor(salt: number, last: number) {
     this.#salt = salt;
     this.#last = last;
-    this.#isReady = isReady;
   }
 
   /** Before anything is appended. */
@@ -89,7 +88,13 @@ export class AppendOrder {
     this.#beginWaiting(); // Answers to others come later: who appends is in the middle of something.
   }
 
-  /** @param fault the log cannot be used: nothing is written. */
+  /** No long commit begins until `ready`. */
+  hold(): void {
+    this.#isReady = false;
+    this.#fault = null;
+  }
+
+  /** @param fault the log cannot be used now: nothing is written. */
   ready(fault: Error | null): void {
     this.#isReady = true;
     this.#fault = fault;

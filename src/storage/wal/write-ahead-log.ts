@@ -39,6 +39,7 @@ export interface WriteAheadLogOptions {
   readonly settle: Settle;
   /** Of the thread that appends; null: it never has any. */
   readonly spareTime: SpareTime | null;
+  readonly openFile?: typeof openFlushedFile;
 }
 
 /*
@@ -75,13 +76,15 @@ export class WriteAheadLog {
   #settled: number;
   #waiting: Append[] = [];
   #isWriting = false;
+  /** A part of the file that has to be written before anything else is. Each append tries it again. */
+  #owed: { readonly from: number; readonly length: number } | null = null;
   #onIdle: () => void = () => {};
   /** Segments that get their last entries together with their footers. */
   readonly #sealing = new Set<SegmentId>();
 
   /** Goes on with what is there. @throws Error of the system, as on a disk without room for a new one. */
   constructor(options: WriteAheadLogOptions) {
-    const { path } = options;
+    const { path, openFile = openFlushedFile } = options;
     this.#options = options;
     this.#memory = Buffer.alloc(2 * HALF_BYTES);
     readInto(path, this.#memory);
@@ -91,10 +94,10 @@ export class WriteAheadLog {
     this.answered = answered;
     this.#settled = settled;
     this.salt = salt || randomInt(1, 2 ** 32);
-    this.#order = new AppendOrder(this.salt, answered, salt !== 0);
+    this.#order = new AppendOrder(this.salt, answered);
     this.#halves = [new Half(this.#memory, 0, halves[0]), new Half(this.#memory, HALF_BYTES, halves[1])];
     this.#active = this.#halves[halves[1].number > halves[0].number ? 1 : 0];
-    this.#file = openFlushedFile(path, this.#memory);
+    this.#file = openFile(path, this.#memory);
     if (salt === 0) this.#writeThrough();
   }
 
@@ -158,12 +161,14 @@ export class WriteAheadLog {
   }
 
   append(segment: SegmentId, entries: readonly SegmentEntry[], finish: Finish): void {
+    this.#writeOwed();
     this.#waiting.push({ position: this.#order.begin(), segment, entries, finish });
     this.#pump();
   }
 
   /** What is appended meanwhile follows it. */
   appendLong(segment: SegmentId, commit: LongCommit, finish: Finish): void {
+    this.#writeOwed();
     const append: Append = { position: this.#order.begin(), segment, entries: null, finish };
     this.#waiting.push(append);
     this.#order.write(segment, append.position, commit, (error) => {
@@ -219,9 +224,17 @@ export class WriteAheadLog {
       half.end = writeAnswered(this.#memory, half.from + FRAME_HEAD_BYTES, 0);
       writeHead(this.#memory, half.from, half.end, { salt: this.salt, number: half.number, settled: 0 });
     }
+    this.#owed = { from: 0, length: this.#memory.length };
+    this.#writeOwed();
+  }
+
+  #writeOwed(): void {
+    if (this.#owed === null || this.#isWriting) return;
     this.#isWriting = true;
-    this.#file.write(0, this.#memory.length, false, (error) => {
+    this.#order.hold();
+    this.#file.write(this.#owed.from, this.#owed.length, false, (error) => {
       this.#isWriting = false;
+      if (error === null) this.#owed = null;
       this.#order.ready(error);
       this.#pump();
     });
@@ -283,6 +296,10 @@ export class WriteAheadLog {
         half.end = end;
         half.number = number;
         for (const entry of placed) half.entries.push(entry);
+      } else {
+        // It may be on the disk all the same, and other entries will have the indexes of its own.
+        this.#memory.fill(0, from, from + FRAME_HEAD_BYTES);
+        this.#owed = { from, length: FRAME_HEAD_BYTES };
       }
       this.#answer(appends, error);
       this.#pump();

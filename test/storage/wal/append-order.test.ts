@@ -7,7 +7,7 @@ const FULL = new Error('ENOSPC');
 
 /** A disk that answers when it is told to. */
 class Disk {
-  readonly order = new AppendOrder(7, 0, true);
+  readonly order = new AppendOrder(7, 0);
   readonly answers: [number, unknown][] = [];
   /** What a start would find. */
   readonly heads = new Map<number, Order>();

@@ -2,15 +2,17 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { openLmdbStore } from '../../../src/storage/lmdb/lmdb-store.js';
 import type { SegmentEntry, SegmentId } from '../../../src/storage/ports.js';
 import type { LongCommit } from '../../../src/storage/wal/append-order.js';
 import type { SettleDone } from '../../../src/storage/wal/half.js';
-import { readFrames } from '../../../src/storage/wal/read-frames.js';
+import { HALF_BYTES, readFrames } from '../../../src/storage/wal/read-frames.js';
 import { WriteAheadLog } from '../../../src/storage/wal/write-ahead-log.js';
-import { entryOf } from '../conformance/under-test.js';
+import { append, entryOf, seal } from '../conformance/under-test.js';
 import { newDirectory } from '../lmdb/lane-directory.js';
 
 const HALF_ENTRIES = 1024;
+const ENTRY_BYTES = 30_000;
 
 /** A write-ahead log whose segments take their entries when they are told to. */
 class Lane {
@@ -87,4 +89,14 @@ test('settling: the salt of long commits is there whatever frame is torn', async
   after.fill(0, torn - 100, torn);
   assert.equal(readFrames(after).salt, salt);
   assert.notEqual(salt, 0);
+});
+
+test('settling: appends that wait for the room of a segment which is being sealed get it, though their answers come first', async (context) => {
+  const store = openLmdbStore({ directory: newDirectory(context), flushDeadlineMs: 8000 });
+  const [full, next] = [store.create(1), store.create(2)];
+  const halfFull = Math.floor(HALF_BYTES / ENTRY_BYTES);
+  for (let index = 1; index <= halfFull; index += 1) await append(full, [entryOf(1, index, ENTRY_BYTES)]);
+  const appends = Array.from({ length: 2 * halfFull }, (_, i) => append(next, [entryOf(2, i + 1, ENTRY_BYTES)]));
+  await Promise.all([...appends, seal(full)]);
+  await store.close();
 });
