@@ -66,6 +66,11 @@ export function sessionKey(tenant: string, clientId: string): string {
   return tenant === DEFAULT_TENANT ? clientId : `${tenant}${KEY_SEPARATOR}${clientId}`;
 }
 
+/** Whether an identifier has what only keys have: of the default tenant it would be that of another one. */
+export function isSessionKey(id: string): boolean {
+  return id.includes(KEY_SEPARATOR);
+}
+
 export function splitSessionKey(key: string): { readonly tenant: string; readonly clientId: string } {
   const at = key.indexOf(KEY_SEPARATOR);
   return at < 0 ? { tenant: DEFAULT_TENANT, clientId: key } : { tenant: key.slice(0, at), clientId: key.slice(at + 1) };

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import mqtt from 'mqtt';
+import { RETAINED_CLEAR, RETAINED_LIST, RETAINED_SHOW } from '../../src/admin/questions/mqtt-retained.js';
 import { TENANT_CLEAR, TENANTS } from '../../src/admin/questions/mqtt-rules.js';
+import { SESSION_DELETE, SESSION_SHOW } from '../../src/admin/questions/mqtt-sessions.js';
 import type { TenantQuotas } from '../../src/metadata/catalogue/resources.js';
 import type { RunningNode } from '../../src/runtime/main/node.js';
 import { eventually } from '../resilience/deadline.js';
@@ -179,5 +181,20 @@ test('tenants: one that stores as much as it may keeps nothing more until it may
       assert.ok(performance.now() < againMs, 'a larger quota counts');
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
+  });
+});
+
+test('tenants: no name that an operator gives for the default tenant leads into another', async (context) => {
+  await withSharedNode(async (node) => {
+    await putTenant(node, 'acme');
+    await (await enter(context, node, { clientId: 'dev', ...ACME })).publishAsync('a', 'secret', { qos: 1, retain: true });
+    for (const [{ name }, ask] of [
+      [RETAINED_LIST, { filter: '$tenant/#' }],
+      [RETAINED_SHOW, { topic: '$tenant/acme/a' }],
+      [RETAINED_CLEAR, { filter: '$tenant/#' }],
+      [SESSION_SHOW, { clientId: 'acme\0dev' }],
+      [SESSION_DELETE, { clientId: 'acme\0dev' }],
+    ] as const)
+      await assert.rejects(node.query({ verb: 'ask', question: name, ask: { ...ask, tenant: 'default' } }), /RMQ-1036/, name);
   });
 });

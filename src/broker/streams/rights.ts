@@ -1,5 +1,6 @@
 import type { Identity, Rights, RightsBook, Ruling } from '../../auth/ports.js';
 import type { NamedAction } from '../../base/access-actions.js';
+import { isSessionKey } from '../../base/tenant-names.js';
 import type { ShardContext } from '../context.js';
 import type { HeldTopics } from './held-topics.js';
 
@@ -29,6 +30,7 @@ function mayDo(
   name: string,
   otherwise: (verdict: 'closed' | 'open') => boolean,
 ): boolean {
+  if (isSessionKey(name)) return false; // It would be a group or a transactional id of another tenant.
   const { verdict } = client.rightsBy(rights).rulingOn(action, name);
   return verdict === 'allow' || (verdict !== 'deny' && otherwise(verdict));
 }

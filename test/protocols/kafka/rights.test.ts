@@ -83,6 +83,8 @@ test('kafka rights: groups are open to their tenant until a rule names groups, a
   await eventually('it may delete it', async () => (await erase()) !== NO_GROUP);
   for (const name of ['billing', 'cleaner']) await operator.erase(name);
   await eventually('they are open again', async () => (await commit(alice, 'orders')) === 0);
+  const ofOther = await alice.ask(DESCRIBE_GROUPS, 5, { groups: ['acme\0orders'], includeAuthorizedOperations: false });
+  assert.equal(ofOther.groups[0].errorCode, NO_GROUP, 'no name leads into another tenant');
   alice.close();
 });
 

@@ -1,5 +1,7 @@
 import type { AnyQuestion } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
+import { isRoutingName, isSessionKey } from '../../../base/tenant-names.js';
+import { parseShared } from '../../../broker/topics/topic-syntax.js';
 import { ABOUT_ANSWERS } from './about-answers.js';
 import { ACCESS_ANSWERS } from './access-answer.js';
 import type { Answerer, AskedNode } from './answerer.js';
@@ -70,7 +72,19 @@ export async function answerQuestion(node: AskedNode, name: string, ask: unknown
     });
   const checked = known.question.asks.safeParse(ask);
   if (!checked.success) throw new BrokerError('RMQ-1036', `(${checked.error.issues.map(issueText).join('; ')})`);
+  mustBePlain(checked.data);
   return await known.answer(node, checked.data);
+}
+
+/** Names by which the broker keeps tenants apart would lead from the default one into the others. @throws BrokerError RMQ-1036. */
+function mustBePlain(ask: unknown): void {
+  for (const [field, said] of Object.entries(ask ?? {})) {
+    if (typeof said !== 'string') continue;
+    if ((field === 'clientId' || field === 'group') && isSessionKey(said))
+      throw new BrokerError('RMQ-1036', `(${field}: must not contain U+0000)`);
+    if ((field === 'topic' || field === 'filter') && isRoutingName(parseShared(said)?.filter ?? said))
+      throw new BrokerError('RMQ-1036', `(${field}: $tenant is reserved; name the tenant instead)`);
+  }
 }
 
 function issueText({ path, message }: { readonly path: readonly PropertyKey[]; readonly message: string }): string {
