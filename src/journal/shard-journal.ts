@@ -192,7 +192,7 @@ export class ShardJournal implements Journal {
     const flights = commits.length;
     if (flights >= FLIGHTS_MAX || (flights > 0 && this.#pending.pendingBytes < OVERLAP_BYTES)) return;
     if (this.#mayWait()) return;
-    this.#send();
+    this.#send(this.#isStoreFull);
   }
 
   /** Whoever waits for what was appended before the store was full is told by a commit that fails. What nobody waits for waits for room. */
@@ -212,7 +212,8 @@ export class ShardJournal implements Journal {
     return true;
   }
 
-  #send(): void {
+  /** @param isRefused what follows a lost commit is not written: a producer's batch would stand behind one that is missing. */
+  #send(isRefused = false): void {
     const commit: Commit = { number: this.openCommit, lanes: 0, sentMs: 0, why: null };
     let isDirty = false;
     for (const lane of this.#lanes) if (lane.isDirty) isDirty = true;
@@ -223,7 +224,7 @@ export class ShardJournal implements Journal {
     this.#pending.isAwaited = false;
     const nowMs = this.#options.clock.monotonicMs();
     for (const lane of this.#lanes) {
-      if (!lane.send(commit.number)) continue;
+      if (!lane.send(commit.number, isRefused)) continue;
       commit.lanes += 1;
       if (lane.store.kind !== 'memory') commit.sentMs = nowMs;
     }

@@ -91,20 +91,7 @@ export function writeLateProgress(context: ShardContext): void {
 export function onRowsCommitted(context: ShardContext, commit: number, isLost: boolean): void {
   const { heldSends, afterCommit } = context;
   if (isLost) {
-    const next = context.journal.openCommit;
-    for (let i = 0; i < heldSends.length && heldSends[i].commit <= commit; i += 1) heldSends[i] = { ...heldSends[i], commit: next };
-    const lost: (() => void)[] = [];
-    for (let i = 0; i < afterCommit.length && afterCommit[i].commit <= commit; ) {
-      const waiting = afterCommit[i];
-      if (waiting.lost === null) {
-        afterCommit[i] = { ...waiting, commit: next };
-        i += 1;
-      } else {
-        lost.push(waiting.lost);
-        afterCommit.splice(i, 1);
-      }
-    }
-    for (const tell of lost) tell();
+    onLost(context, commit);
     return;
   }
   let count = 0;
@@ -113,6 +100,19 @@ export function onRowsCommitted(context: ShardContext, commit: number, isLost: b
   count = 0;
   while (count < afterCommit.length && afterCommit[count].commit <= commit) count += 1;
   for (const { done } of afterCommit.splice(0, count)) done();
+}
+
+/** Several in a row may be lost: those who wait on stand before those of the next. */
+function onLost({ heldSends, afterCommit, journal }: ShardContext, commit: number): void {
+  const next = journal.openCommit;
+  for (const [i, held] of heldSends.entries()) if (held.commit <= commit) heldSends[i] = { ...held, commit: next };
+  const lost: (() => void)[] = [];
+  for (const waiting of afterCommit.splice(0)) {
+    if (waiting.commit > commit) afterCommit.push(waiting);
+    else if (waiting.commit === commit && waiting.lost !== null) lost.push(waiting.lost);
+    else afterCommit.push({ commit: next, done: waiting.done, lost: null });
+  }
+  for (const tell of lost) tell();
 }
 
 function sendHeld({ session, connection, publishes, releases }: HeldSends): void {

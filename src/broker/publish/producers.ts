@@ -119,14 +119,17 @@ export function isInLog(log: PartitionLog, producerId: number, baseOffset: Offse
   return isThere || (log.settings.isCompacted && baseOffset < log.sealedEnd);
 }
 
-/** Its commit was lost: who sends it again is heard. */
+/** Its commit was lost, and so are those of the batches behind it: it is the next that is heard. */
 export function forgetBatch(log: PartitionLog, producerId: number, baseOffset: Offset): void {
   const table = log.group.table(TABLE);
   const key = keyOf(log, producerId);
   const stored = table.get(key);
   if (stored === undefined) return;
   const [epoch, usedMs, batches] = unpack(stored) as Row;
-  table.put(key, pack([epoch, usedMs, batches.filter((batch) => batch[2] !== baseOffset)] satisfies Row));
+  const at = batches.findIndex((batch) => batch[2] === baseOffset);
+  if (at < 0) return;
+  const before: readonly Batch[] = at > 0 ? batches.slice(0, at) : [[-1, batches[0][0] - 1, -1]];
+  table.put(key, pack([epoch, usedMs, before] satisfies Row));
 }
 
 function forgetSilent(table: StateTable, nowMs: number): void {

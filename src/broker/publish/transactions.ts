@@ -78,19 +78,20 @@ export function endTransaction(
       ending.delete(key);
       done(outcome);
     };
+    // The marker comes last: once it is durable, nobody hands out again what a crash took.
+    const finish = (): void =>
+      mark(context, partition, { producerId, epoch }, isCommitted, (isDurable) => settle(isDurable ? 'done' : 'later'));
     let open = 1;
     const release = (): void => {
       open -= 1;
-      if (open === 0) settle('done');
+      if (open === 0) finish();
     };
     const awaitMore = (): (() => void) => {
       open += 1;
       return release;
     };
-    const onMarked = (isDurable: boolean): void => (isDurable ? release() : settle('later'));
-    const finish = (): void => mark(context, partition, { producerId, epoch }, isCommitted, onMarked);
     if (isCommitted && known.first >= 0 && (known.isNoted || mayBeHeard(context, source)))
-      handOut(context, source, partition, producerId, known.first, awaitMore, (isAll) => (isAll ? finish() : settle('later')));
+      handOut(context, source, partition, producerId, known.first, awaitMore, (isAll) => (isAll ? release() : settle('later')));
     else finish();
   }
 }

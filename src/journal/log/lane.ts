@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import {
   isBusy,
+  refusedBefore,
   type SegmentEntry,
   type SegmentId,
   type SegmentStore,
@@ -94,6 +95,8 @@ export class Lane implements GroupHost {
   #flights: Flight[] = [];
   /** Since the last that was durable, while more are under way. */
   readonly #lost: Flight[] = [];
+  /** The commit that came back last. */
+  #wasLost = false;
   #idLast: SegmentId;
 
   /** Opens what is there and reads what a start needs. @throws StoreError. */
@@ -136,8 +139,11 @@ export class Lane implements GroupHost {
     return this.#flights.length === 0;
   }
 
-  /** Closes the commit here: everything dirty goes to the store. @returns false if there was nothing. */
-  send(commit: CommitNumber): boolean {
+  /**
+   * Closes the commit here: everything dirty goes to the store. @returns false if there was nothing.
+   * @param isRefused it is lost without a try, if the last one of this lane was. Nothing is under way.
+   */
+  send(commit: CommitNumber, isRefused: boolean): boolean {
     const entries: SegmentEntry[] = [];
     const groups: Group[] = [];
     const places: EntryPlace[] = [];
@@ -159,7 +165,8 @@ export class Lane implements GroupHost {
     if (entries.length === 0) return false;
     this.#flights.push({ commit, segment: active, groups, places, recordBytes });
     active.flights += 1;
-    active.segment.append(entries, (error) => this.#onDone(error));
+    if (isRefused && this.#wasLost) queueMicrotask(() => this.#onDone(refusedBefore()));
+    else active.segment.append(entries, (error) => this.#onDone(error));
     if (active.bytes >= this.#options.limits.segmentBytes) this.#rotate();
     return true;
   }
@@ -223,6 +230,7 @@ export class Lane implements GroupHost {
       }
       if (error !== null) groups[i].onLost();
     }
+    this.#wasLost = error !== null;
     if (error !== null) this.#takeBack(flight);
     else {
       assert(this.#lost.length === 0, 'nothing is kept behind what is lost');

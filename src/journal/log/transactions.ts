@@ -43,8 +43,11 @@ export class Transactions implements PartitionTransactions {
 
   wrote(producerId: number, offset: Offset, isNoted: boolean): void {
     const known = this.open.get(producerId);
-    if (known === undefined || (known.first >= 0 && (known.isNoted || !isNoted))) return;
-    this.#setOpen(producerId, { epoch: known.epoch, first: known.first < 0 ? offset : known.first, isNoted: known.isNoted || isNoted });
+    if (known === undefined) return;
+    // Offsets of a lost commit may be given again after a start.
+    const first = known.first < 0 ? offset : Math.min(known.first, offset);
+    if (first !== known.first || (isNoted && !known.isNoted))
+      this.#setOpen(producerId, { epoch: known.epoch, first, isNoted: known.isNoted || isNoted });
   }
 
   end(producerId: number, marker: Offset, isCommitted: boolean): void {

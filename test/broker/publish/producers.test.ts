@@ -72,3 +72,13 @@ test('producers: with an epoch that a transaction brings, the sequence begins an
   noteEpoch(log, PRODUCER, 4, NOW_MS);
   assert.deepEqual([kindOf(4, 1), kindOf(4, 0), kindOf(3, 0)], ['out-of-order', 'next', 'fenced']);
 });
+
+test('producers: when its first batches are lost, none is heard before the first of them', () => {
+  const log = openLog();
+  for (const sequence of [5, 6]) noteProducer(log, batchOf(0, sequence).view, { baseOffset: sequence }, NOW_MS);
+  for (const baseOffset of [5, 6]) forgetBatch(log, PRODUCER, baseOffset);
+  assert.deepEqual(
+    [7, 6, 5].map((sequence) => judgeProducer(log, batchOf(0, sequence).view, NOW_MS).kind),
+    ['out-of-order', 'out-of-order', 'next'],
+  );
+});
