@@ -51,6 +51,17 @@ export class StagedOffsets {
     this.#put(group, producerId, [epoch, nowMs, []]);
   }
 
+  /** These were committed without a transaction: what was staged before does not take them back. */
+  overtake(group: string, offsets: readonly StagedOffset[]): void {
+    const table = this.#tableOf(group);
+    for (const [key, stored] of table.entries()) {
+      if (!key.startsWith(group + SEPARATOR)) continue;
+      const [epoch, usedMs, staged] = unpack(stored) as Row;
+      const left = staged.filter(([topicId, partition]) => !offsets.some((it) => it.topicId === topicId && it.partition === partition));
+      if (left.length < staged.length) table.put(key, pack([epoch, usedMs, left] satisfies Row));
+    }
+  }
+
   /** Offsets that may change by transactions that are not over: topic id, a space, partition. */
   stagedOf(group: string): ReadonlySet<string> {
     const found = new Set<string>();

@@ -206,5 +206,8 @@ test('kafka admin: a fetch session is told what is new, and one that is not know
   assert.equal((await next(3)).errorCode, 71);
   const unknown = await client.ask(FETCH, 11, { ...fetchOf('followed', 0, 0), topics: [], sessionId: 7, sessionEpoch: 1 });
   assert.equal(unknown.errorCode, 70);
+  const [{ partitions: one, ...topic }] = both;
+  const tooMany = Array.from({ length: 200_000 }, (_, partition) => ({ ...one[0], partition }));
+  assert.equal((await next(4, [{ ...topic, partitions: tooMany }])).errorCode, 70, 'a session does not grow without end');
   client.close();
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import mqtt from 'mqtt';
-import { OFFSET_FETCH } from '../../../src/protocols/kafka/messages/offsets.js';
+import { OFFSET_COMMIT, OFFSET_FETCH } from '../../../src/protocols/kafka/messages/offsets.js';
 import { LIST_OFFSETS, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
 import {
@@ -213,6 +213,24 @@ test('transactions: over kill -9 an open one goes on, and offsets of groups come
   assert.equal(await producer.end(false), 0);
   await crash();
   assert.deepEqual([(await committedOf('chain', 1)).values, await offsetOf(true)], [['one'], [7, 0]]);
+
+  assert.equal(await commitOffset(8), 0);
+  const later = [
+    {
+      name: 'chain',
+      topicId: NO_ID,
+      partitions: [{ partitionIndex: 0, committedOffset: 9, committedLeaderEpoch: -1, committedMetadata: '' }],
+    },
+  ];
+  await client.ask(OFFSET_COMMIT, 8, {
+    groupId: 'links',
+    generationIdOrMemberEpoch: -1,
+    memberId: '',
+    groupInstanceId: null,
+    topics: later,
+  });
+  assert.equal(await producer.end(true), 0);
+  assert.deepEqual(await offsetOf(true), [9, 0], 'what was committed later stays');
 });
 
 test('transactions: offsets that come before the group was added, or when it is over, are refused, and not left to the next one', async () => {

@@ -1,4 +1,4 @@
-import { ERROR } from '../error-codes.js';
+import { ERROR, type ErrorCode } from '../error-codes.js';
 import { FETCH } from '../messages/records.js';
 import { type Exchange, type Route, route } from '../route.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
@@ -55,14 +55,20 @@ export class FetchSessions {
         return;
       }
       const session = this.#sessions.get(sessionId);
-      const errorCode = session === undefined ? ERROR.fetchSessionIdNotFound : ERROR.invalidFetchSessionEpoch;
-      if (session === undefined || session.epoch !== sessionEpoch) {
+      const refuse = (errorCode: ErrorCode): void =>
         exchange.answer({ throttleTimeMs: 0, errorCode, sessionId: NO_SESSION, responses: [] });
+      if (session === undefined || session.epoch !== sessionEpoch) {
+        refuse(session === undefined ? ERROR.fetchSessionIdNotFound : ERROR.invalidFetchSessionEpoch);
         return;
       }
       session.epoch = sessionEpoch === EPOCH_LAST ? 1 : sessionEpoch + 1;
       session.usedMs = exchange.kafka.broker.nowMs;
       this.#update(session, request);
+      if (this.#partitions > PARTITIONS_MAX) {
+        this.#end(sessionId);
+        refuse(ERROR.fetchSessionIdNotFound);
+        return;
+      }
       serve({ ...request, topics: topicsOf(session), forgottenTopicsData: [] }, this.#telling(exchange, session, false));
     });
   }

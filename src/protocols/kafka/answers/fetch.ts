@@ -12,6 +12,8 @@ import { LEADER_EPOCH } from './metadata.js';
 
 /** An answer is no longer, but for a first batch that is. */
 const ANSWER_BYTES_MAX = 8 * 2 ** 20;
+/** Who wants to wait longer gets an empty answer and asks again: other shards do not hear that a client has left. */
+const WAIT_MS_MAX = 30_000;
 /** From this version on topics are named by their ids. */
 const FETCH_BY_ID = 13;
 const NONE = -1;
@@ -93,7 +95,7 @@ class Fetch {
     this.#request = request;
     this.#exchange = exchange;
     this.#waiting = waiting;
-    this.untilMs = exchange.kafka.broker.clock.monotonicMs() + request.maxWaitMs;
+    this.untilMs = exchange.kafka.broker.clock.monotonicMs() + Math.min(request.maxWaitMs, WAIT_MS_MAX);
     exchange.onHurry = () => {
       if (!this.#waiting.has(this)) return;
       this.untilMs = 0;

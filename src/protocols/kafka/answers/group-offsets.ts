@@ -119,13 +119,12 @@ export function offsetRoutes(coordinator: Coordinator): readonly Route[] {
         const group = sessionKey(client.tenantName, request.groupId);
         const isAllowed = mayUseGroup(kafka.broker, client, request.groupId);
         const fault = isAllowed ? faultOfCommit(coordinator, group, request, version >= SAYS_EPOCH) : ERROR.groupAuthorizationFailed;
-        let isStored = false;
-        const answers = takeOffsets(kafka, client, request.topics, fault, (offset) => {
-          offsets.commit(group, offset.topicId, offset.partition, offset.place, kafka.broker.nowMs);
-          isStored = true;
-        });
+        const taken: StagedOffset[] = [];
+        const answers = takeOffsets(kafka, client, request.topics, fault, (offset) => taken.push(offset));
+        for (const { topicId, partition, place } of taken) offsets.commit(group, topicId, partition, place, kafka.broker.nowMs);
+        if (taken.length > 0) coordinator.transactions.overtake(group, taken);
         const reply = (): void => answer({ throttleTimeMs: 0, topics: answers });
-        if (isStored) whenDurable(kafka.broker, reply);
+        if (taken.length > 0) whenDurable(kafka.broker, reply);
         else reply();
       },
       toGroup(),
