@@ -61,3 +61,25 @@ export class FirstKeys {
     return low;
   }
 }
+
+/**
+ * A page of rows that are looked for over several turns. What was found may be gone by the end, and a short page would be taken for the last: so more
+ * are found than it has.
+ * @param rowOf null: it is gone.
+ */
+export async function firstRows<Row>(
+  limit: number,
+  find: (limit: number) => Promise<FirstKeys>,
+  rowOf: (key: string) => Row | null,
+): Promise<{ readonly rows: readonly Row[]; readonly isCut: boolean }> {
+  for (;;) {
+    const { keys, isCut } = await find(2 * limit);
+    const rows: Row[] = [];
+    for (const key of new Set(keys)) {
+      const row = rowOf(key);
+      if (row !== null && rows.length === limit) return { rows, isCut: true };
+      if (row !== null) rows.push(row);
+    }
+    if (!isCut || rows.length === limit) return { rows, isCut };
+  }
+}

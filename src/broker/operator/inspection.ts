@@ -9,7 +9,7 @@ import type { ShardId, SubscribeRequest } from '../model.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import { endSession } from '../sessions/session-end.js';
 import { dropsNow } from './drops-now.js';
-import { FirstKeys } from './first-keys.js';
+import { FirstKeys, firstRows } from './first-keys.js';
 import { forEachSession, type SessionPatterns } from './matching-sessions.js';
 import type { PlaceInOrder, SessionSort } from './ports.js';
 
@@ -95,17 +95,21 @@ export interface SessionsFound {
 /** The first behind the place that match. */
 export async function listSessions(context: ShardContext, ask: SessionsAsk): Promise<SessionsFound> {
   const { after, afterValue, limit, sort } = ask;
-  const first = new FirstKeys(after, limit, afterValue);
   let total = 0;
-  await forEachSession(context, ask, (session) => {
-    total += 1;
-    first.offer(session.key, rankOf(context, session, sort));
-  });
-  const sessions = [...new Set(first.keys)].flatMap((key) => {
+  const find = async (count: number): Promise<FirstKeys> => {
+    const first = new FirstKeys(after, count, afterValue);
+    total = 0;
+    await forEachSession(context, ask, (session) => {
+      total += 1;
+      first.offer(session.key, rankOf(context, session, sort));
+    });
+    return first;
+  };
+  const { rows } = await firstRows(limit, find, (key) => {
     const session = context.sessions.get(key);
-    return session === undefined ? [] : [{ ...summaryOf(context, session), rank: rankOf(context, session, sort) }];
+    return session === undefined ? null : { ...summaryOf(context, session), rank: rankOf(context, session, sort) };
   });
-  return { sessions, total };
+  return { sessions: rows, total };
 }
 
 function rankOf(context: ShardContext, session: Session, sort: SessionSort): number {

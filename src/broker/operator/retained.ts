@@ -1,7 +1,7 @@
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import type { ShardContext } from '../context.js';
 import type { RetainedPlace, StoredMessage } from '../model.js';
-import { FirstKeys } from './first-keys.js';
+import { FirstKeys, firstRows } from './first-keys.js';
 
 /*
   Retained messages whose topics this shard owns, as operators see and delete them. Topics and filters are routing names (base/tenant-names.ts). What
@@ -31,16 +31,19 @@ export async function listRetained(
   context: ShardContext,
   { after, limit, filter }: RetainedAsk,
 ): Promise<{ readonly retained: readonly RetainedFacts[]; readonly isCut: boolean }> {
-  const first = new FirstKeys(after, limit);
-  const offer = (messages: readonly StoredMessage[]): void => {
-    for (const { topic } of messages) first.offer(topic);
+  const find = async (count: number): Promise<FirstKeys> => {
+    const first = new FirstKeys(after, count);
+    const offer = (messages: readonly StoredMessage[]): void => {
+      for (const { topic } of messages) first.offer(topic);
+    };
+    await forEachPage(context, filter, offer, (topic) => first.wants(topic));
+    return first;
   };
-  await forEachPage(context, filter, offer, (topic) => first.wants(topic));
-  const retained = first.keys.flatMap((topic) => {
+  const { rows, isCut } = await firstRows(limit, find, (topic) => {
     const message = context.broker.firstRetained(topic).messages.at(0);
-    return message === undefined ? [] : [factsOf(message)];
+    return message === undefined ? null : factsOf(message);
   });
-  return { retained, isCut: first.isCut };
+  return { retained: rows, isCut };
 }
 
 /** Null: this shard has none of this topic. */

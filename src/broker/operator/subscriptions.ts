@@ -1,19 +1,15 @@
 import { matchesFilter } from '../../base/filter-match.js';
 import { matchesGlob } from '../../base/glob.js';
 import { isRoutingName, plainFilter, routingFilter, sessionKey } from '../../base/tenant-names.js';
+import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import type { SubscriptionOptions } from '../model.js';
+import type { SubscribeRequest, SubscriptionOptions } from '../model.js';
 import { subscribeSession, unsubscribeSession } from '../sessions/subscribe.js';
 import { checkFilter, parseShared } from '../topics/topic-syntax.js';
 import { FirstKeys } from './first-keys.js';
 import { forEachSession, type SessionPatterns } from './matching-sessions.js';
 
 /* Subscriptions of the sessions of this shard, as operators see and change them. */
-
-/** Of one page are looked at. */
-const SESSIONS_MAX = 10_000;
-/** Times the rows of a page: mostly that many are enough, and they are found much sooner. */
-const SESSIONS_FIRST_FACTOR = 4;
 
 export interface SubscriptionsAsk extends SessionPatterns {
   /** Key of the last session that was seen, and its filter: only what is behind it. */
@@ -37,34 +33,30 @@ export interface SubscriptionPage {
   readonly seenKey: string | null;
 }
 
-/** By session and filter. A page may have fewer than the limit and not be the last: only so many sessions are looked at. */
+/** By session and filter. */
 export async function listSubscriptions(context: ShardContext, ask: SubscriptionsAsk): Promise<SubscriptionPage> {
-  const page = await listAmong(context, ask, ask.limit * SESSIONS_FIRST_FACTOR);
-  return page.seenKey === null || page.subscriptions.length === ask.limit ? page : await listAmong(context, ask, SESSIONS_MAX);
-}
-
-/** Those of the first so many sessions. */
-async function listAmong(context: ShardContext, ask: SubscriptionsAsk, sessionsMax: number): Promise<SubscriptionPage> {
-  const first = new FirstKeys(ask.afterFilter === '' ? ask.afterKey : '', Math.min(sessionsMax, SESSIONS_MAX));
-  await forEachSession(context, ask, ({ key }) => {
-    if (ask.afterFilter === '' || key >= ask.afterKey) first.offer(key);
+  const first = new FirstKeys(ask.afterFilter === '' ? ask.afterKey : '', ask.limit);
+  await forEachSession(context, ask, (session) => {
+    const { key } = session;
+    if (key >= ask.afterKey && first.wants(key) && wantedOf(context, session, ask).length > 0) first.offer(key);
   });
   const subscriptions: SubscriptionFacts[] = [];
   for (const key of new Set(first.keys)) {
     const session = context.sessions.get(key);
     if (session === undefined) continue;
-    const behind = key === ask.afterKey ? ask.afterFilter : '';
-    const found = context.broker
-      .subscriptionsOf(session)
-      .map(({ filter, options }) => ({ filter: plainFilter(filter), options }))
-      .filter(({ filter }) => filter > behind && isWanted(filter, ask))
-      .sort((left, right) => (left.filter < right.filter ? -1 : 1));
-    for (const { filter, options } of found) {
+    for (const { filter, options } of wantedOf(context, session, ask).sort((left, right) => (left.filter < right.filter ? -1 : 1)))
       subscriptions.push({ key, clientId: session.clientId, tenant: session.tenant, filter, ...options });
-    }
     if (subscriptions.length > ask.limit) return { subscriptions: subscriptions.slice(0, ask.limit), seenKey: key };
   }
   return { subscriptions, seenKey: first.isCut ? (first.keys.at(-1) ?? null) : null };
+}
+
+function wantedOf(context: ShardContext, session: Session, ask: SubscriptionsAsk): SubscribeRequest[] {
+  const behind = session.key === ask.afterKey ? ask.afterFilter : '';
+  return context.broker
+    .subscriptionsOf(session)
+    .map(({ filter, options }) => ({ filter: plainFilter(filter), options }))
+    .filter(({ filter }) => filter > behind && isWanted(filter, ask));
 }
 
 function isWanted(filter: string, ask: SubscriptionsAsk): boolean {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { matchesFilter } from '../../../src/base/filter-match.js';
-import { FirstKeys } from '../../../src/broker/operator/first-keys.js';
+import { FirstKeys, firstRows } from '../../../src/broker/operator/first-keys.js';
 
 test('first keys: the same as sorting all, from where on and as many as wanted', () => {
   fc.assert(
@@ -48,4 +48,18 @@ test('filter matches: as the specification has it', () => {
   const no = ['a/b a/c', 'a/+ a', 'a/+ a/b/c', '# $SYS/x', '+/x $SYS/x', 'a/b a/b/c', 'a/b/c a/b', 'a/+/# a', '/+ a'];
   for (const [filter, topic] of yes.map((pair) => pair.split(' '))) assert.ok(matchesFilter(filter, topic), `${filter} ${topic}`);
   for (const [filter, topic] of no.map((pair) => pair.split(' '))) assert.ok(!matchesFilter(filter, topic), `${filter} ${topic}`);
+});
+
+test('first rows: a page is full although what was found is gone meanwhile, unless it is the last', async () => {
+  const all = new Set('abcdefgh');
+  const going = ['abc', 'f'];
+  const find = async (limit: number): Promise<FirstKeys> => {
+    const first = new FirstKeys('', limit);
+    for (const key of all) first.offer(key);
+    for (const key of going.shift() ?? '') all.delete(key);
+    return first;
+  };
+  const rowOf = (key: string): string | null => (all.has(key) ? key : null);
+  assert.deepEqual(await firstRows(2, find, rowOf), { rows: ['d', 'e'], isCut: true });
+  assert.deepEqual(await firstRows(4, find, rowOf), { rows: ['d', 'e', 'g', 'h'], isCut: false });
 });
