@@ -117,6 +117,25 @@ test('dashboard: records are found by their text, and new ones come by themselve
   await page.getByText('"again": "needle 7."').waitFor();
 });
 
+test('dashboard: records that are shown follow each other, however far one goes back and forth', { skip: NO_BROWSER }, async (context) => {
+  const broker = await sharedBroker(HTTP);
+  const client = await connectClient(context, urlOf(broker));
+  await Promise.all(Array.from({ length: 600 }, (_, number) => client.publishAsync('many', `row ${number}.`, { qos: 1 })));
+  const { page } = await openDashboard(context, broker);
+  await page.goto(`http://${broker.httpAddress}/dashboard/#/streams/default/mqtt?key=many`);
+  const step = async (name: string, shown: number): Promise<void> => {
+    await page.getByRole('button', { name, disabled: false }).click();
+    await page.getByText(`row ${shown}.`).waitFor();
+  };
+  for (let oldest = 500; oldest >= 0; oldest -= 50) await step('Older', oldest);
+  await step('Newer', 549);
+  const rows = (await page.getByText(/^row \d+\.$/).allTextContents()).map((text) => Number.parseInt(text.slice(4), 10));
+  assert.deepEqual(
+    rows,
+    Array.from({ length: 500 }, (_, i) => 549 - i),
+  );
+});
+
 test('dashboard: a message is followed to each of its receivers', { skip: NO_BROWSER }, async (context) => {
   const broker = await sharedBroker(HTTP);
   for (const clientId of ['near', 'far'])

@@ -68,7 +68,11 @@ export function ClientPage({ rest, query }: PlaceProps): JSX.Element {
     <Page title={clientId || t.parts.emptyText} about={about} actions={actions}>
       <ProblemNotice problem={explained.problem} />
       <Silent shards={explained.value?.silent} />
-      <Explain explained={explained.value} topic={explained.isAsking ? '' : topic} filters={subscriptions.map(({ filter }) => filter)} />
+      <Explain
+        explained={explained.value}
+        topic={explained.isAsking || explained.problem !== null ? '' : topic}
+        filters={subscriptions.map(({ filter }) => filter)}
+      />
       {session !== null && (session.state === 'away' || session.behindMs !== null) && <ClientSession session={session} />}
       {client !== null && <ClientFacts client={client} />}
       {state !== undefined && <ClientSubscriptions subscriptions={subscriptions} />}

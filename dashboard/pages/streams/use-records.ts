@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { RecordPage, RecordRow } from '../../../src/admin/questions/stream-records.js';
 import { get, Problem, part } from '../../api/ask.js';
+import { type Direction, RecordWindow } from './record-window.js';
 
 /*
   Records of a stream, in both directions. An answer ends after a second, whatever it has found: a search goes on by itself until a page is full, and says how far
@@ -35,16 +36,7 @@ export interface RecordsControl extends Records {
   readonly stop: () => void;
 }
 
-type Direction = 'older' | 'newer';
-
-interface Places {
-  next: string;
-  previous: string | null;
-}
-
 const ROWS = 50;
-/** More would slow the page: those at the other end go. */
-const ROWS_MAX = 500;
 const TAIL_MS = 1000;
 const NONE: Records = { rows: [], scanned: 0, isBusy: true, hasOlder: false, problem: null, silent: [] };
 
@@ -55,7 +47,7 @@ const NONE: Records = { rows: [], scanned: 0, isBusy: true, hasOlder: false, pro
  */
 export function useRecords(wish: RecordsWish | null, isTailing: boolean, answersMax: number = Number.POSITIVE_INFINITY): RecordsControl {
   const [records, setRecords] = useState<Records>(NONE);
-  const places = useRef<Places>({ next: '', previous: null });
+  const shown = useRef(new RecordWindow());
   const asking = useRef<AbortController | null>(null);
   const key = JSON.stringify(wish);
 
@@ -67,9 +59,10 @@ export function useRecords(wish: RecordsWish | null, isTailing: boolean, answers
     asking.current = stop;
     setRecords((before) => ({ ...before, isBusy: true, problem: null }));
     try {
-      await readPages(wish, direction, answersMax, places.current, stop.signal, (page, towards) =>
-        setRecords((before) => withPage(before, page, towards, places.current.previous !== null)),
-      );
+      await readPages(wish, direction, answersMax, shown.current, stop.signal, ({ scanned, silent }) => {
+        const { rows, previous } = shown.current;
+        setRecords((before) => ({ ...before, rows, scanned: before.scanned + scanned, hasOlder: previous !== null, silent }));
+      });
     } catch (error) {
       if (stop.signal.aborted) return;
       setRecords((before) => ({ ...before, problem: error instanceof Problem ? error : new Problem(1, String(error)) }));
@@ -81,14 +74,14 @@ export function useRecords(wish: RecordsWish | null, isTailing: boolean, answers
 
   useEffect(() => {
     setRecords(NONE);
-    places.current = { next: '', previous: null };
+    shown.current = new RecordWindow();
     void read(null);
     return () => asking.current?.abort();
   }, [key]);
   useEffect(() => {
     if (!isTailing) return;
     const timer = setInterval(() => {
-      if (!document.hidden && asking.current === null && places.current.next !== '') void read('newer');
+      if (!document.hidden && asking.current === null && shown.current.next !== '') void read('newer');
     }, TAIL_MS);
     return () => clearInterval(timer);
   }, [key, isTailing]);
@@ -106,26 +99,20 @@ async function readPages(
   { name, from, ...fields }: RecordsWish,
   direction: Direction | null,
   answersMax: number,
-  places: Places,
+  shown: RecordWindow,
   signal: AbortSignal,
-  onPage: (page: RecordPage, towards: Direction) => void,
+  onPage: (page: RecordPage) => void,
 ): Promise<void> {
   const towards = direction ?? (from === 'latest' ? 'older' : 'newer');
   let found = 0;
   for (let answers = 1; ; answers += 1) {
     const isFirst = direction === null && answers === 1;
-    const place = isFirst ? { from } : towards === 'older' ? { before: places.previous } : { after: places.next };
+    const place = isFirst ? { from } : towards === 'older' ? { before: shown.previous } : { after: shown.next };
     const page = await get<RecordPage>(`/streams/${part(name)}/records`, { ...fields, ...place, limit: ROWS }, signal);
     if (signal.aborted) return;
-    if (isFirst || towards === 'newer') places.next = page.next;
-    if (isFirst || towards === 'older') places.previous = page.previous;
+    shown.add(page, towards);
     found += page.items.length;
-    onPage(page, towards);
+    onPage(page);
     if (found >= ROWS || answers >= answersMax || (towards === 'older' ? page.previous === null : page.isEnd)) return;
   }
-}
-
-function withPage(before: Records, page: RecordPage, towards: Direction, hasOlder: boolean): Records {
-  const rows = towards === 'older' ? [...page.items, ...before.rows].slice(0, ROWS_MAX) : [...before.rows, ...page.items].slice(-ROWS_MAX);
-  return { ...before, rows, scanned: before.scanned + page.scanned, hasOlder, silent: page.silent };
 }
