@@ -91,6 +91,7 @@ export async function openAdminApp({
   };
   if (server !== null)
     options.serverFactory = (onRequest) => {
+      server.requestTimeout = REQUEST_MS_MAX; // Fastify sets it on servers of its own alone.
       onRequests(onRequest);
       return server;
     };
@@ -145,9 +146,11 @@ export async function openAdminApp({
       method: http.method,
       url,
       config: { needs },
-      handler: async ({ params, query, body, caller }) => {
+      handler: async ({ params, query, body, raw, ip, caller: before }) => {
+        const caller = before === null ? null : callers.stillOf(raw, ip, before); // A body may come long after its headers.
         if (caller === null) throw notAuthenticated();
-        return await access.ask(question.name, askOfCaller(askOf(route, params, query, body), needs, caller), caller.by);
+        checkNeed(needs, caller);
+        return await access.ask(question.name, askOfCaller(question.name, askOf(route, params, query, body), needs, caller), caller.by);
       },
     });
   }
@@ -161,7 +164,7 @@ export async function openAdminApp({
 function addHealth(app: FastifyInstance, access: AdminAccess): void {
   const add = (url: string, look: (isVerbose: boolean, name: string) => HealthAnswer): void => {
     app.get<{ Params: { name?: string }; Querystring: { verbose?: string } }>(url, TO_ANYBODY, async (request, reply: FastifyReply) => {
-      const isVerbose = request.query.verbose !== undefined && request.caller !== null;
+      const isVerbose = request.query.verbose !== undefined && request.caller?.tenant === null;
       const { status, body } = look(isVerbose, request.params.name ?? '');
       return reply.code(status).send(body);
     });

@@ -98,7 +98,7 @@ export function addEvents(app: FastifyInstance<Server>, { events, callers, log }
 function askOf({ headers, query }: FastifyRequest, caller: Caller): EventsAsk {
   const last = headers['last-event-id']; // Browsers say it when they connect again.
   const after = typeof last === 'string' ? { after: last.slice(0, AFTER_LENGTH_MAX) } : {};
-  const asked = EVENTS_READ.asks.safeParse({ ...askOfCaller(query as object, NEEDS, caller), ...after });
+  const asked = EVENTS_READ.asks.safeParse({ ...askOfCaller('events', query as object, NEEDS, caller), ...after });
   if (asked.success) return asked.data;
   throw new BrokerError('RMQ-1036', `(${asked.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`).join('; ')})`);
 }

@@ -37,7 +37,15 @@ const LOOKS_OF_ADMINS: ReadonlySet<string> = new Set(['operator-list', 'token-li
 /** Without a field `tenant`, and without anything of a single client, topic or tenant. */
 const TELLS_NO_ROWS: ReadonlySet<string> = new Set(['overview', 'rates']);
 /** Their field `tenant` is part of what they write, or does not keep others out. */
-const OF_ALL_TENANTS: ReadonlySet<string> = new Set(['operator-add', 'operator-change', 'token-add', 'mqtt-trace-start']);
+const OF_ALL_TENANTS: ReadonlySet<string> = new Set([
+  'operator-add',
+  'operator-change',
+  'token-add',
+  'mqtt-trace-start',
+  'auth-source-test',
+]);
+/** Of the default tenant, and has the retained messages of all. */
+const RETAINED_STREAM = 'mqtt.retained';
 
 export function needOf({ name, http }: AnyQuestion, hasTenant: boolean): Need {
   const isLook = http?.method === 'GET' && LOOKS.test(name) && !LOOKS_OF_ADMINS.has(name);
@@ -53,15 +61,20 @@ export function checkNeed({ role, tenant }: Need, caller: Caller): void {
     throw new BrokerError('RMQ-1040', `(this needs the role ${role}, and ${caller.name} has the role ${caller.role})`, {
       cure: `Sign in as an operator with the role ${role}, or ask an admin for it`,
     });
-  if (caller.tenant !== null && tenant === 'none')
-    throw new BrokerError('RMQ-1040', `(this is about all tenants, and ${caller.name} is of tenant "${caller.tenant}")`, {
-      cure: `Sign in as an operator of all tenants with the role ${role}`,
-    });
+  if (caller.tenant !== null && tenant === 'none') throw aboutAll(role, caller);
+}
+
+function aboutAll(role: Role, { name, tenant }: Caller): BrokerError {
+  return new BrokerError('RMQ-1040', `(this is about all tenants, and ${name} is of tenant "${tenant}")`, {
+    cure: `Sign in as an operator of all tenants with the role ${role}`,
+  });
 }
 
 /** What is asked, of the caller's tenant. @throws BrokerError RMQ-1040 if he names another. */
-export function askOfCaller(ask: object, { tenant: need }: Need, { tenant, name }: Caller): object {
-  if (tenant === null || need !== 'own') return ask;
+export function askOfCaller(question: string, ask: object, need: Need, caller: Caller): object {
+  const { tenant, name } = caller;
+  if (tenant === null || need.tenant !== 'own') return ask;
+  if (question.startsWith('stream-') && 'name' in ask && ask.name === RETAINED_STREAM) throw aboutAll(need.role, caller);
   const wanted = 'tenant' in ask ? ask.tenant : undefined;
   if (wanted !== undefined && wanted !== '' && wanted !== tenant)
     throw new BrokerError('RMQ-1040', `(${name} is of tenant "${tenant}", and this is about another)`, {

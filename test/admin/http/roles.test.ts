@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
+import { PassThrough } from 'node:stream';
 import { after, test } from 'node:test';
 import type { FastifyInstance, InjectOptions } from 'fastify';
 import { AccessToken } from '../../../src/admin/http/access-token.js';
 import { openAdminApp } from '../../../src/admin/http/app.js';
 import type { Role } from '../../../src/admin/questions/operators.js';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
+import { RETAINED } from '../../../src/broker/streams/definition.js';
 import { memorySessions, StubAccess } from './stub-access.js';
 
 /* Walks through every operation that the API describes, so that one that is new is looked at, too. */
@@ -122,6 +124,26 @@ test('roles: an operator of one tenant asks for that one alone, and is refused w
     if (hasTenant) assert.deepEqual(await ask({ method, headers: { cookie, ...OURS }, ...other }), [403, false], name);
   }
   for (const name of ['mqtt-client-list', 'mqtt-user-put', 'mqtt-explain']) assert.equal(asked.get(name), 'acme');
-  for (const name of ['operator-add', 'operator-change', 'token-add', 'mqtt-tenant-put']) assert.ok(!asked.has(name), name);
+  for (const name of ['operator-add', 'operator-change', 'token-add', 'mqtt-tenant-put', 'auth-source-test'])
+    assert.ok(!asked.has(name), name);
   assert.equal((await app.inject({ url: '/metrics', headers: { cookie } })).statusCode, 403, 'it has names of other tenants');
+});
+
+test('roles: the stream with the retained messages of all tenants is not for an operator of the default one', async () => {
+  const cookie = await signedIn('dora', 'admin', 'default');
+  for (const { method, url, name } of operations.filter(({ url }) => url.includes('/streams/x'))) {
+    const asked = { method, headers: { cookie, ...OURS } };
+    assert.deepEqual(await ask({ ...asked, url: url.replace('/x', `/${RETAINED}`) }), [403, false], name);
+    assert.deepEqual(await ask({ ...asked, url }), [200, true], name);
+  }
+});
+
+test('roles: who is deleted between the headers of a request and its body is refused', async () => {
+  const cookie = await signedIn('gone', 'admin');
+  const payload = new PassThrough();
+  const outcome = ask({ method: 'POST', url: '/api/v1/tokens', headers: { cookie, 'content-type': 'application/json', ...OURS }, payload });
+  await new Promise((resolve) => setTimeout(resolve, 50));
+  access.grants.delete('gone');
+  payload.end('{}');
+  assert.deepEqual(await outcome, [401, false]);
 });
