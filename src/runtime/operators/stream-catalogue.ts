@@ -8,7 +8,7 @@ import type { Command, CommandOutcome } from '../../metadata/catalogue/commands.
 import { type StreamWish, TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
 import type { StreamDefaults } from '../../metadata/grpc/ports.js';
 import { faultsOfStream, STREAM_SCHEMA, type StreamChanges, type StreamSettings } from '../../settings/journal-schema.js';
-import type { StreamChange } from '../shard/stream-requests.js';
+import type { ConfigChange, StreamChange } from '../shard/stream-requests.js';
 import { definitionOf, type ThreadCatalogue } from '../threads/thread-catalogue.js';
 
 const LEVELS_MAX = 65_535;
@@ -20,6 +20,7 @@ export type Propose = (commands: readonly Command[]) => Promise<readonly Command
 export class StreamCatalogue {
   readonly #catalogue: ThreadCatalogue;
   readonly #propose: Propose;
+  #altering: Promise<unknown> = Promise.resolve();
 
   constructor(catalogue: ThreadCatalogue, propose: Propose) {
     this.#catalogue = catalogue;
@@ -82,13 +83,19 @@ export class StreamCatalogue {
     }
   }
 
-  /** What is not said stays. @throws BrokerError RMQ-1022, RMQ-1023, RMQ-1029. */
-  async alter(
+  /** What is not said stays, so one change follows the other. @throws BrokerError RMQ-1022, RMQ-1023, RMQ-1029. */
+  alter(
     name: string,
     changes: StreamChanges,
-    topicConfigs?: StreamDefinition['topicConfigs'],
+    configs: readonly ConfigChange[] = [],
     tenant: string = TENANT_DEFAULT,
   ): Promise<StreamDefinition> {
+    const altered = this.#altering.then(() => this.#alter(name, changes, configs, tenant));
+    this.#altering = altered.catch(() => {});
+    return altered;
+  }
+
+  async #alter(name: string, changes: StreamChanges, configs: readonly ConfigChange[], tenant: string): Promise<StreamDefinition> {
     const stream = this.find(name, tenant);
     if (stream === undefined) throw new BrokerError('RMQ-1023', `(stream "${name}")`);
     if (stream.origin === 'settings') throw refusal(name, 'the settings file says what it is like');
@@ -97,7 +104,9 @@ export class StreamCatalogue {
     const [fault] = faultsOfStream(wanted);
     if (fault !== undefined) throw refusal(name, fault);
     checkBindings(wanted);
-    const wish = { ...wishOf(wanted, stream.origin, tenant), topicConfigs: topicConfigs ?? stream.topicConfigs };
+    const values = new Map([...stream.topicConfigs, ...configs].map((config) => [config.name, config.value]));
+    const topicConfigs = [...values].flatMap(([key, value]) => (value === null ? [] : [{ name: key, value }]));
+    const wish = { ...wishOf(wanted, stream.origin, tenant), topicConfigs };
     await this.#change({ kind: 'change-stream', stream: wish, expected: null }, name);
     return this.find(name, tenant) ?? stream;
   }

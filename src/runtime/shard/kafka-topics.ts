@@ -69,7 +69,9 @@ export class StreamTopics implements KafkaTopics {
   }
 
   alter(tenant: string, wish: TopicWish, done: (fault: string | null) => void): void {
-    this.#change(tenant, { kind: 'alter', ...saidOf(wish) }, done);
+    const topic = this.find(tenant, wish.name);
+    if (topic === null) done(`there is no topic "${wish.name}"`);
+    else this.#change(tenant, changeOf(topic, wish), done);
   }
 
   delete(tenant: string, name: string, done: (fault: string | null) => void): void {
@@ -107,4 +109,24 @@ export class StreamTopics implements KafkaTopics {
 function saidOf({ name, partitionCount, retentionMs, retentionBytes, isCompacted, tombstoneMs, topicConfigs }: TopicWish) {
   const limits = { retention_time: retentionMs, retention_bytes: retentionBytes };
   return { name, partitions: partitionCount, ...limits, compact: isCompacted, tombstone_time: tombstoneMs, topicConfigs };
+}
+
+/** What the wish has that the topic has not, as this shard knows it. */
+function changeOf({ settings, topicConfigs: before }: KafkaTopic, wish: TopicWish): StreamChange {
+  const other = <Value>(wanted: Value | undefined, now: Value): Value | undefined => (wanted === now ? undefined : wanted);
+  const { topicConfigs: after = before } = wish;
+  const isIn = (configs: typeof before, name: string, value?: string): boolean =>
+    configs.some((config) => config.name === name && (value === undefined || config.value === value));
+  return {
+    ...{ kind: 'alter', name: wish.name, partitions: wish.partitionCount },
+    ...{
+      retention_time: other(wish.retentionMs, settings.retention.timeMs),
+      retention_bytes: other(wish.retentionBytes, settings.retention.bytes),
+    },
+    ...{ compact: other(wish.isCompacted, settings.isCompacted), tombstone_time: other(wish.tombstoneMs, settings.tombstoneMs) },
+    topicConfigs: [
+      ...after.filter(({ name, value }) => !isIn(before, name, value)),
+      ...before.filter(({ name }) => !isIn(after, name)).map(({ name }) => ({ name, value: null })),
+    ],
+  };
 }

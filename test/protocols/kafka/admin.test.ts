@@ -2,10 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BatchView } from '../../../src/journal/batch/batch-view.js';
 import { AT, CODEC } from '../../../src/journal/batch/layout.js';
+import { wishOfChange } from '../../../src/protocols/kafka/answers/topic-settings.js';
 import { DESCRIBE_CLUSTER, LIST_PARTITION_REASSIGNMENTS } from '../../../src/protocols/kafka/messages/cluster.js';
 import { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from '../../../src/protocols/kafka/messages/configs.js';
 import { DELETE_RECORDS, FETCH, OFFSET_FOR_LEADER_EPOCH, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_PARTITIONS, CREATE_TOPICS, METADATA } from '../../../src/protocols/kafka/messages/topics.js';
+import type { KafkaTopic } from '../../../src/protocols/kafka/ports.js';
 import { crc32c } from '../../../src/wire/crc32c.js';
 import { listenerOf } from '../../runtime/listener-rig.js';
 import { sharedNode } from '../../runtime/shared-node.js';
@@ -210,4 +212,28 @@ test('kafka admin: a fetch session is told what is new, and one that is not know
   const tooMany = Array.from({ length: 200_000 }, (_, partition) => ({ ...one[0], partition }));
   assert.equal((await next(4, [{ ...topic, partitions: tooMany }])).errorCode, 70, 'a session does not grow without end');
   client.close();
+});
+
+test('kafka admin: changes of one topic that are made at the same time all hold', async () => {
+  const wanted = { 'retention.ms': '-1', 'max.message.bytes': '5000', 'delete.retention.ms': '1000' };
+  const client = await withTopic();
+  await Promise.all(
+    Object.entries(wanted).map(([name, value]) => {
+      const resources = [{ resourceType: TOPIC, resourceName: 'kept', configs: [{ name, value, configOperation: 0 }] }];
+      return client.ask(INCREMENTAL_ALTER_CONFIGS, 1, { resources, validateOnly: false });
+    }),
+  );
+  assert.deepEqual(await settingsOf(client, Object.keys(wanted)), wanted);
+  client.close();
+});
+
+test('kafka admin: the retention that an operator gave a compacted topic outlives a change of another setting', () => {
+  for (const [policy, timeMs] of [
+    ['compact,delete', 0],
+    ['compact', 5000],
+  ] as const) {
+    const settings = { isCompacted: true, retention: { timeMs, bytes: 0, records: 0 }, tombstoneMs: 1, flush: 'commit' };
+    const topic = { settings, topicConfigs: [{ name: 'cleanup.policy', value: policy }] } as unknown as KafkaTopic;
+    assert.equal(wishOfChange(topic, [{ name: 'delete.retention.ms', value: '7' }]).retentionMs, timeMs, policy);
+  }
 });

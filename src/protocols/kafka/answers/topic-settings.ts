@@ -138,18 +138,21 @@ export interface ShownSetting {
 export function showSettings(topic: KafkaTopic): readonly ShownSetting[] {
   const said = new Map(topic.topicConfigs.map(({ name, value }: TopicConfig) => [name, value]));
   return [...SETTINGS].map(([name, { type, usual }]) => {
-    const value = ofStream(topic, name, said.get(name)) ?? said.get(name) ?? usual;
+    const value = ofStream(topic, name, said.get('cleanup.policy') ?? '') ?? said.get(name) ?? usual;
     return { name, value, type, isUsual: value === usual && !said.has(name) };
   });
 }
 
-/** As the stream has it now, whoever changed it. Undefined: it has no word for it. */
-function ofStream({ settings }: KafkaTopic, name: string, said: string | undefined): string | undefined {
+/** As the stream has it now, whoever changed it. Undefined: it has no word for it. @param policy as it was said last. */
+function ofStream({ settings }: KafkaTopic, name: string, policy: string): string | undefined {
   const { isCompacted, retention, tombstoneMs } = settings;
-  const limitOf = (limit: number): string | undefined => (limit > 0 ? String(limit) : isCompacted ? undefined : NO_LIMIT);
+  const saysBoth = policy.includes('compact') && policy.includes('delete');
+  const deletes = !isCompacted || saysBoth || retention.timeMs > 0 || retention.bytes > 0;
+  const limitOf = (limit: number): string | undefined => (limit > 0 ? String(limit) : deletes ? NO_LIMIT : undefined);
   switch (name) {
     case 'cleanup.policy':
-      return isCompacted ? (said?.includes('compact') ? said : 'compact') : 'delete';
+      if (!isCompacted) return 'delete';
+      return saysBoth ? policy : deletes ? 'compact,delete' : 'compact';
     case 'retention.ms':
       return limitOf(retention.timeMs);
     case 'retention.bytes':
