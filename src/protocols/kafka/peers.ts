@@ -4,6 +4,7 @@ import { sessionKey } from '../../base/tenant-names.js';
 import type { ProtocolPeer } from '../../broker/clients/protocol.js';
 import { homeOfGroup } from '../../broker/groups/group-offsets.js';
 import type { ShardId } from '../../broker/model.js';
+import { WireViolation } from '../../wire/violation.js';
 import { type Client, KnownRights, tenantOf } from './client.js';
 import type { Exchange, KafkaContext, Places, Route } from './route.js';
 import type { Draft, Fields } from './wire/fields.js';
@@ -145,7 +146,7 @@ export class Peers implements ProtocolPeer {
         if (asked === undefined) return;
         const { route, version, settle } = asked;
         const { response } = message;
-        settle(response === null ? null : (route.api.readResponse(new KafkaReader(response, 0, response.length), version) as Response));
+        settle(response === null ? null : (readOrNull(response, (reader) => route.api.readResponse(reader, version)) as Response | null));
       }
     }
   }
@@ -194,7 +195,9 @@ export class Peers implements ProtocolPeer {
       },
     };
     this.#open.set(id, { from, client, exchange });
-    route.serve(route.api.readRequest(new KafkaReader(request, 0, request.length), version), exchange);
+    const asked = readOrNull(request, (reader) => route.api.readRequest(reader, version));
+    if (asked === null) answer(null);
+    else route.serve(asked, exchange);
   }
 
   #placesFor({ tenantName }: Client): Places {
@@ -210,5 +213,15 @@ export class Peers implements ProtocolPeer {
         return (isThere ? topics.logOf(tenantName, topic, partition) : null)?.owner ?? self;
       },
     };
+  }
+}
+
+/** Null: a client made us write what its version cannot say, such as too long a text. That ends its connection, not this shard. */
+function readOrNull(bytes: Uint8Array, read: (reader: KafkaReader) => object): object | null {
+  try {
+    return read(new KafkaReader(bytes, 0, bytes.length));
+  } catch (error) {
+    if (!(error instanceof WireViolation)) throw error;
+    return null;
   }
 }

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { CONSUMER_GROUP_HEARTBEAT } from '../../../src/protocols/kafka/messages/consumer-groups.js';
-import { DELETE_GROUPS, DESCRIBE_GROUPS, LIST_GROUPS } from '../../../src/protocols/kafka/messages/groups.js';
+import { DELETE_GROUPS, DESCRIBE_GROUPS, HEARTBEAT, LIST_GROUPS } from '../../../src/protocols/kafka/messages/groups.js';
 import { OFFSET_COMMIT, OFFSET_FETCH } from '../../../src/protocols/kafka/messages/offsets.js';
 import { FETCH, LIST_OFFSETS, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { METADATA } from '../../../src/protocols/kafka/messages/topics.js';
@@ -190,4 +192,22 @@ test('kafka shards: members of a group go on when the shard that assigns their p
       again.close();
     }
   });
+});
+
+test('kafka shards: a text that grows too long on its way to another shard ends its connection, and no other', async () => {
+  const witnesses = await Promise.all([0, 1, 2].map(() => KafkaClient.connect(port)));
+  for (let attempt = 0; attempt < 6; attempt += 1) {
+    const groupId = Buffer.alloc(11_000 + attempt, 0xff);
+    const frame = Buffer.concat([Buffer.alloc(16), groupId, Buffer.alloc(6)]);
+    frame.writeInt32BE(frame.length - 4, 0);
+    frame.writeInt16BE(HEARTBEAT.definition.key, 4);
+    frame.writeInt16BE(groupId.length, 14);
+    const socket = connect(port, '127.0.0.1').resume();
+    socket.write(frame);
+    await once(socket, 'close');
+  }
+  for (const witness of witnesses) {
+    assert.equal((await witness.ask(METADATA, 12, metadataOf([TOPIC]))).topics[0].errorCode, 0);
+    witness.close();
+  }
 });

@@ -70,11 +70,13 @@ function faultOfForm(request: Request, version: number): Refusal | null {
 }
 
 /** The group that a heartbeat is for, if there is one of this kind, or may be. */
-function groupFor({ groups, consumers }: Coordinator, key: string, { memberEpoch }: Request): ConsumerGroup | Refusal {
+function groupFor(coordinator: Coordinator, key: string, { memberEpoch }: Request): ConsumerGroup | Refusal {
+  const { groups, consumers } = coordinator;
   const group = consumers.get(key);
   if (group !== undefined) return group;
   if ((groups.get(key)?.members.size ?? 0) > 0) return new Refusal(ERROR.groupIdNotFound, 'the group has members of the classic protocol');
   if (memberEpoch !== JOINS) return new Refusal(ERROR.groupIdNotFound, 'there is no such group');
+  if (!coordinator.hasRoomFor(key)) return new Refusal(ERROR.coordinatorNotAvailable, 'there are too many groups');
   groups.delete(key);
   return consumers.open(key);
 }

@@ -40,7 +40,11 @@ export function faultOfCommit(
   const group = coordinator.groups.get(groupKey);
   const isEmpty = group === undefined || group.members.size === 0;
   if (generation < 0) return isEmpty ? ERROR.none : ERROR.unknownMemberId;
-  if (isEmpty) return group === undefined && saysEpoch ? ERROR.groupIdNotFound : ERROR.illegalGeneration;
+  // Members of before a start join again when they hear of their generation.
+  if (isEmpty)
+    return group === undefined && saysEpoch && coordinator.offsets.topicsOf(groupKey).length === 0
+      ? ERROR.groupIdNotFound
+      : ERROR.illegalGeneration;
   const fault = group.faultOf({ memberId, instanceId, generation });
   return fault === ERROR.none && group.state === 'CompletingRebalance' ? ERROR.rebalanceInProgress : fault;
 }

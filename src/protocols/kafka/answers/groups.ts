@@ -78,6 +78,7 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
         else if (!mayUseGroup(kafka.broker, client, groupId)) reply(refused(ERROR.groupAuthorizationFailed, memberId));
         else if (sessionTimeoutMs < SESSION_MS_MIN || sessionTimeoutMs > SESSION_MS_MAX)
           reply(refused(ERROR.invalidSessionTimeout, memberId));
+        else if (!coordinator.hasRoomFor(sessionKey(client.tenantName, groupId))) reply(refused(ERROR.coordinatorNotAvailable, memberId));
         else {
           const group = coordinator.open(sessionKey(client.tenantName, groupId));
           if (group === null) reply(refused(ERROR.inconsistentGroupProtocol, ''));

@@ -3,6 +3,12 @@ import { type GroupProtocol, type JoinAnswer, type JoinRequest, Member, NOTHING,
 
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable';
 
+/** With those who have an id and are to join with it. */
+const MEMBERS_MAX = 4096;
+/** Of one member. */
+const PROTOCOLS_MAX = 32;
+const METADATA_BYTES_MAX = 2 ** 20;
+
 export interface GroupOptions {
   /** Between the first member and the first generation: others may come (group.initial.rebalance.delay.ms). */
   readonly firstDelayMs: number;
@@ -124,6 +130,9 @@ export class ClassicGroup {
     if (memberId !== '' && known !== undefined && known.id !== memberId) return ERROR.fencedInstanceId;
     if (memberId !== '' && !this.members.has(memberId) && !this.#promised.has(memberId)) return ERROR.unknownMemberId;
     if (protocolType === '' || protocols.length === 0) return ERROR.inconsistentGroupProtocol;
+    if (protocols.length > PROTOCOLS_MAX || protocols.some(({ metadata }) => metadata.length > METADATA_BYTES_MAX))
+      return ERROR.invalidRequest;
+    if (memberId === '' && known === undefined && this.members.size + this.#promised.size >= MEMBERS_MAX) return ERROR.groupMaxSizeReached;
     const others = [...this.members.values()].filter((member) => member.id !== memberId && member !== known);
     if (others.length === 0) return ERROR.none;
     const isOfAll = ({ name }: GroupProtocol): boolean =>

@@ -81,6 +81,10 @@ export class ConsumerGroups {
     return this.#groups.values();
   }
 
+  get size(): number {
+    return this.#groups.size;
+  }
+
   /** Existing or new. */
   open(id: string): ConsumerGroup {
     return this.#groups.get(id) ?? this.#add(id, 0);

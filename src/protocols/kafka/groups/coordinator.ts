@@ -16,6 +16,10 @@ const OFFSETS_MS_MAX = 7 * 86_400_000;
 const EXPIRY_EVERY_MS = 600_000;
 /** Members that were there when the process ended come back within. */
 const RETURN_MS = 3_600_000;
+/** Of a shard, with members or waiting for one. */
+const GROUPS_MAX = 100_000;
+/** In the id of a member. */
+const CLIENT_ID_LENGTH_MAX = 256;
 
 /** The groups of this shard, and how far they are. */
 export class Coordinator implements GroupsOfBroker {
@@ -71,6 +75,11 @@ export class Coordinator implements GroupsOfBroker {
     return hasOffsets || group !== undefined;
   }
 
+  /** Whether somebody can join it, as far as the number of groups goes. */
+  hasRoomFor(id: string): boolean {
+    return this.groups.size + this.consumers.size < GROUPS_MAX || this.find(id) !== undefined;
+  }
+
   /** Existing or new, of the classic protocol; null: it has members of the other. */
   open(id: string): ClassicGroup | null {
     let group = this.groups.get(id);
@@ -82,7 +91,7 @@ export class Coordinator implements GroupsOfBroker {
       const digits = (): string => random.nextU32().toString(16).padStart(8, '0');
       group = new ClassicGroup(id, {
         firstDelayMs: FIRST_DELAY_MS,
-        newMemberId: (clientId) => `${clientId}-${digits()}${digits()}${digits()}${digits()}`,
+        newMemberId: (clientId) => `${clientId.slice(0, CLIENT_ID_LENGTH_MAX)}-${digits()}${digits()}${digits()}${digits()}`,
       });
       this.groups.set(id, group);
     }

@@ -1,6 +1,9 @@
 import { WireReader } from '../../../wire/reader.js';
 import { WireViolation } from '../../../wire/violation.js';
 
+/** In any version: each can be written in each. */
+const TEXT_BYTES_MAX = 0x7fff;
+
 const TWO_TO_32 = 2 ** 32;
 const UVARINT_BYTES_MAX = 5;
 const UUID_BYTES = 16;
@@ -58,7 +61,10 @@ export class KafkaReader extends WireReader {
 
   readText(length: number): string {
     const at = this.skip(length);
-    return this.#buffer().toString('utf8', at, at + length);
+    const text = this.#buffer().toString('utf8', at, at + length);
+    // A byte that is no UTF-8 becomes three.
+    if (3 * length > TEXT_BYTES_MAX && Buffer.byteLength(text) > TEXT_BYTES_MAX) throw new WireViolation('a text is too long');
+    return text;
   }
 
   /** A view: good as long as the frame is. */

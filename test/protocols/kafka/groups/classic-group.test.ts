@@ -205,3 +205,13 @@ test('kafka group: who asks twice for its part has two answers', () => {
   rig.sync('c-1', { 'c-2': 'two' });
   assert.equal(textOf(second), 'two');
 });
+
+test('classic group: its members, and what each may say, have limits', () => {
+  const rig = new Rig();
+  const many = Array.from({ length: 33 }, (_, i) => ({ name: `p${i}`, metadata: Buffer.alloc(0) }));
+  for (const protocols of [many, [{ name: 'range', metadata: Buffer.alloc(2 ** 20 + 1) }]])
+    assert.equal(rig.join('', { protocols }).answer?.errorCode, 42);
+  const ids = Array.from({ length: 4096 }, () => rig.join('', { takesIdFirst: true }).answer?.memberId ?? '');
+  assert.equal(rig.join('', { takesIdFirst: true }).answer?.errorCode, 81);
+  assert.equal(rig.join(ids[0]).answer, null, 'who has an id gets in');
+});
