@@ -182,7 +182,8 @@ test('transactions: over kill -9 an open one goes on, and offsets of groups come
   const commitOffset = async (committedOffset: number): Promise<number> => {
     const { producerId, epoch: producerEpoch } = producer;
     const id = { transactionalId: 'chain', producerId, producerEpoch, groupId: 'links' };
-    assert.equal((await client.ask(ADD_OFFSETS_TO_TXN, 3, id)).errorCode, 0);
+    // After a start the one before may have to be ended once more: clients ask again.
+    await eventually('the group is added', async () => (await client.ask(ADD_OFFSETS_TO_TXN, 3, id)).errorCode === 0);
     const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: null }];
     return (await client.ask(TXN_OFFSET_COMMIT, 3, { ...id, topics: [{ name: 'chain', topicId: NO_ID, partitions }] })).topics[0]
       .partitions[0].errorCode;
