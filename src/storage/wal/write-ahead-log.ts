@@ -174,7 +174,7 @@ export class WriteAheadLog {
     this.#order.write(segment, append.position, commit, (error) => {
       this.#waiting.splice(this.#waiting.indexOf(append), 1);
       if (error === null) this.#keep(segment, commit.places);
-      if (this.#active.entries.length >= HALF_ENTRIES_MAX && !this.#isWriting) this.#halfFor(0);
+      if (this.#active.entries.length >= HALF_ENTRIES_MAX && !this.#isWriting && this.#owed === null) this.#halfFor(0);
       finish(error);
       this.#pump();
     });
@@ -296,18 +296,14 @@ export class WriteAheadLog {
         half.end = end;
         half.number = number;
         for (const entry of placed) half.entries.push(entry);
-      } else {
-        // It may be on the disk all the same, and other entries will have the indexes of its own.
-        this.#memory.fill(0, from, from + FRAME_HEAD_BYTES);
-        this.#owed = { from, length: FRAME_HEAD_BYTES };
-      }
+      } else this.#oweErasure(from); // It may be on the disk all the same, and other entries will have the indexes of its own.
       this.#answer(appends, error);
       this.#pump();
     });
     return true;
   }
 
-  /** Where the next frame goes; null if it has to wait until one half is settled. */
+  /** Where the next frame goes; null if it has to wait until one half is settled, and free. */
   #halfFor(bytes: number): Half | null {
     const half = this.#active;
     const hasRoom = half.end + FRAME_HEAD_BYTES + bytes <= half.from + HALF_BYTES;
@@ -326,8 +322,17 @@ export class WriteAheadLog {
     this.#settled = Math.max(this.#settled, other.number);
     other.end = other.from;
     this.#active = other;
+    // Else a frame that is torn over the old ones could leave the first of them and a later one, as if one between them were damaged.
+    this.#oweErasure(other.from);
+    this.#writeOwed();
     this.#makeRoom(half);
-    return other;
+    return null;
+  }
+
+  /** No start is to find the frame that begins here. */
+  #oweErasure(from: number): void {
+    this.#memory.fill(0, from, from + FRAME_HEAD_BYTES);
+    this.#owed = { from, length: FRAME_HEAD_BYTES };
   }
 
   #makeRoom(half: Half): void {

@@ -7,6 +7,7 @@ import { EntryFile } from '../../../src/storage/lmdb/entry-file.js';
 import { AHEAD_FILE, dataName, segmentName } from '../../../src/storage/lmdb/names.js';
 import type { SegmentEntry, SegmentId } from '../../../src/storage/ports.js';
 import type { LongCommit } from '../../../src/storage/wal/append-order.js';
+import { type FlushedFile, openFlushedFile } from '../../../src/storage/wal/flushed-file.js';
 import type { SettleDone } from '../../../src/storage/wal/half.js';
 import { WriteAheadLog } from '../../../src/storage/wal/write-ahead-log.js';
 
@@ -54,8 +55,6 @@ export class LaneLife {
   readonly #data = new Map<SegmentId, EntryFile>();
   /** As it was before the start, until `begin`. */
   #flushed: Map<string, Buffer>;
-  /** In this turn. */
-  #isNoted = false;
 
   /** @param directory is empty. */
   constructor(directory: string, { segments, files }: Left, random: SeededRandom) {
@@ -64,7 +63,12 @@ export class LaneLife {
     this.segments = segments;
     for (const [name, bytes] of files) writeFileSync(join(directory, name), bytes);
     const settle = (id: SegmentId, entries: readonly SegmentEntry[], done: SettleDone): void => this.#settle(id, entries, done);
-    this.ahead = new WriteAheadLog({ path: join(directory, AHEAD_FILE), settle, spareTime: null });
+    this.ahead = new WriteAheadLog({
+      path: join(directory, AHEAD_FILE),
+      settle,
+      spareTime: null,
+      openFile: (...given) => this.#watched(openFlushedFile(...given)),
+    });
     assert.ok(!this.ahead.isDamaged, 'nothing is damaged');
     const isOver = (id: SegmentId): boolean => segments.get(id)?.isSealed !== false;
     this.ahead.forget(isOver);
@@ -93,7 +97,6 @@ export class LaneLife {
     this.commits.push(commit);
     const finish = (error: unknown): void => {
       commit.answer = error === null ? 'stored' : 'refused';
-      if (error === null) this.#noteFrames();
     };
     if (isLong) this.ahead.appendLong(segment, this.#longCommit(segment, entries), finish);
     else this.ahead.append(segment, entries, finish);
@@ -162,14 +165,16 @@ export class LaneLife {
     };
   }
 
-  /** No frame is being written now. */
-  #noteFrames(): void {
-    if (this.#isNoted) return;
-    this.#flushed.set(AHEAD_FILE, readFileSync(join(this.#directory, AHEAD_FILE)));
-    this.#isNoted = true;
-    queueMicrotask(() => {
-      this.#isNoted = false;
-    });
+  /** The file of the log is on the disk whenever a write is over. */
+  #watched(file: FlushedFile): FlushedFile {
+    return {
+      write: (from, length, mayBlock, done) =>
+        file.write(from, length, mayBlock, (error) => {
+          this.#flushed.set(AHEAD_FILE, readFileSync(join(this.#directory, AHEAD_FILE)));
+          done(error);
+        }),
+      close: () => file.close(),
+    };
   }
 
   /** A long commit is on the disk: from its head to the end of its last entry. */

@@ -4,12 +4,13 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { LongCommit } from '../../../src/storage/wal/append-order.js';
 import { openFlushedFile } from '../../../src/storage/wal/flushed-file.js';
-import { readFrames } from '../../../src/storage/wal/read-frames.js';
+import { HALF_BYTES, readFrames } from '../../../src/storage/wal/read-frames.js';
 import { WriteAheadLog } from '../../../src/storage/wal/write-ahead-log.js';
 import { entryOf } from '../conformance/under-test.js';
 import { newDirectory } from '../lmdb/lane-directory.js';
 
 const FULL = new Error('ENOSPC');
+const SECTOR_BYTES = 512;
 
 /** A write-ahead log on a file system that copies on write: while it is full a flush fails, and what was written may be there all the same. */
 function openLog(context: TestContext, disk: { isFull: boolean }) {
@@ -61,4 +62,28 @@ test('refused frames: a new log that found no room is used when there is some', 
   assert.deepEqual([await short(1), await long()], [FULL, FULL]);
   disk.isFull = false;
   assert.deepEqual([await short(1), await long()], [null, null]);
+});
+
+test('frames: one that is torn over those of an earlier use of its half is no damage, though its first sector is missing', async (context) => {
+  const path = join(newDirectory(context), 'log');
+  const damaged: number[] = [];
+  const log = new WriteAheadLog({
+    ...{ path, spareTime: null },
+    settle: (_segment, _entries, done) => done(null),
+    openFile: (...given) => {
+      const file = openFlushedFile(...given);
+      const write: typeof file.write = (from, length, mayBlock, done) => {
+        if (from % HALF_BYTES === 0 && length > SECTOR_BYTES && length < HALF_BYTES) {
+          const torn = readFileSync(path);
+          torn.set(given[1].subarray(from + SECTOR_BYTES, from + length), from + SECTOR_BYTES);
+          damaged.push(Number(readFrames(torn).isDamaged));
+        }
+        file.write(from, length, mayBlock, done);
+      };
+      return { write, close: () => file.close() };
+    },
+  });
+  for (let index = 1; index <= 80; index += 1) await new Promise((resolve) => log.append(1, [entryOf(1, index, 30_000)], resolve));
+  await log.close();
+  assert.deepEqual(damaged, [0, 0]);
 });
