@@ -82,6 +82,7 @@ const NO_JOURNAL: Journal = {
     find: unused,
   },
   ...{
+    lend: unused,
     deletePartition: unused,
     truncate: unused,
     trim: unused,

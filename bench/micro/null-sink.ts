@@ -4,6 +4,7 @@ import type { CommandSink } from '../../src/transport/ports.js';
 export const nullSink: CommandSink = {
   send: () => undefined,
   sendCopy: () => undefined,
+  sendParts: () => undefined,
   buildBlock: () => 0,
   buildBlockCopy: () => 0,
   sendBlock: () => undefined,

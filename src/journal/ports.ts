@@ -204,6 +204,12 @@ export interface GroupLog {
  */
 export type JournalState = 'writable' | 'full' | 'failed';
 
+/** See `Journal.lend`. */
+export interface Loan {
+  /** So much was brought from the store that the reader should stop: short batches may lie in long entries, among those of others. */
+  readonly isSpent: boolean;
+}
+
 export interface Journal {
   readonly state: JournalState;
   /** This shard's, ascending. */
@@ -222,6 +228,8 @@ export interface Journal {
   partition(stream: StreamId, partition: number, settings: PartitionSettings): PartitionLog;
   /** Partition that is known (has data or was opened); undefined else. */
   find(key: PartitionKey): PartitionLog | undefined;
+  /** The bytes of all batches that are read within `use` stay where they are until it returns. */
+  lend(use: (loan: Loan) => void): void;
   /** Forgets a partition and its records. */
   deletePartition(key: PartitionKey): void;
   /** Records before `below`, which is not behind the end, are gone for all readers, durably with the open commit. */

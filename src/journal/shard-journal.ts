@@ -11,13 +11,15 @@ import type { PendingBytes } from './log/pending-batch.js';
 import { Retention } from './log/retention.js';
 import { partitionKeyOf, partitionOf, streamOf } from './partition-key.js';
 import { groupOf, isMemoryGroup, isSessionGroup, type JournalShape, shardOf } from './placement.js';
-import type { CommitNumber, GroupId, Journal, JournalState, Offset, PartitionKey, PartitionSettings, StreamId } from './ports.js';
+import type { CommitNumber, GroupId, Journal, JournalState, Loan, Offset, PartitionKey, PartitionSettings, StreamId } from './ports.js';
 
 /** A second commit may be under way only when so much waits: below, waiting for the first costs less than a flush of its own. */
 const OVERLAP_BYTES = 128 * 1024;
 const FLIGHTS_MAX = 4;
 /** So much is flushed without waiting for the interval. */
 const INTERVAL_BYTES_MAX = 1024 * 1024;
+/** Memory of the entries that one loan brings from the store: some milliseconds of the thread. */
+const LOAN_BYTES = 16 * 1024 * 1024;
 const FREE_SPACE_MS = 1000;
 /** And each time that a fast disk has taken such a part of the least: what is left must be enough to go on as a full one. */
 const FREE_SPACE_PART = 8;
@@ -168,6 +170,22 @@ export class ShardJournal implements Journal {
 
   find(key: PartitionKey): Partition | undefined {
     return this.#byId.get(this.#groupOfKey(key))?.find(key);
+  }
+
+  lend(use: (loan: Loan) => void): void {
+    const lanes = this.#lanes;
+    const loadedBytes = (): number => lanes.reduce((sum, { segments }) => sum + segments.loadedBytes, 0);
+    const spentAt = loadedBytes() + LOAN_BYTES;
+    for (const { segments } of lanes) segments.hold();
+    try {
+      use({
+        get isSpent() {
+          return loadedBytes() >= spentAt;
+        },
+      });
+    } finally {
+      for (const { segments } of lanes) segments.letGo();
+    }
   }
 
   deletePartition(key: PartitionKey): void {

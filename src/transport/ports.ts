@@ -106,12 +106,17 @@ export interface BlockShape {
   readonly duplicate: 0 | 1;
 }
 
-/** Appends commands. None of these allocates. Sessions, timers and ring readers share one sink per transport. */
+/** Appends commands. None but `sendParts` allocates. Sessions, timers and ring readers share one sink per transport. */
 export interface CommandSink {
   /** `length` bytes of `space` to one connection. */
   send(connection: ConnectionId, space: SpaceId, offset: number, length: number): void;
   /** Copies the bytes to the scratch and sends them. For answers that are not on the hot path. */
   sendCopy(connection: ConnectionId, bytes: Uint8Array): void;
+  /**
+   * Like `sendCopy` of each, for what is long and no MQTT. Long parts may be written at once, with all that was sent before: then only what the
+   * kernel does not take is copied.
+   */
+  sendParts(connection: ConnectionId, parts: readonly Uint8Array[]): void;
   /**
    * Encodes a run of PUBLISH frames once for a class of receivers. The run is `count` contiguous frames in `space`, encoded as
    * MQTT `sourceVersion` with full topics. A v5 receiver gets the source's properties without a topic alias or subscription

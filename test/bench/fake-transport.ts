@@ -44,6 +44,7 @@ export class FakeTransport implements Transport {
       this.connections[connection].output.push(Buffer.from(bytes.subarray(offset, offset + length)));
     },
     sendCopy: (connection, bytes) => void this.connections[connection].output.push(Buffer.from(bytes)),
+    sendParts: (connection, parts) => void this.connections[connection].output.push(Buffer.concat(parts)),
     ackRun: (connection, firstByte, reasonCode, space, offset, count) =>
       this.#note(connection, `ackRun ${firstByte} ${reasonCode} ${space} ${offset} ${count}`),
     ackRange: (connection, firstByte, firstPacketId, count) => this.#note(connection, `ackRange ${firstByte} ${firstPacketId} ${count}`),

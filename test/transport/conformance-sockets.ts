@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
@@ -27,6 +28,25 @@ export function socketConformance(name: string, create: CreateUnderTest): void {
       assert.ok(transport.counters[COUNTER.bytesIn] >= message.length);
       assert.ok(transport.counters[COUNTER.bytesOut] >= message.length);
       assert.ok(transport.counters[COUNTER.writes] >= 1);
+    });
+  });
+
+  test(`${name}: parts arrive in their place, though their memory is written again before the socket took them`, async () => {
+    await withTransport(create, {}, async (underTest) => {
+      const meeting = await Meeting.open(underTest, { highMarkBytes: 64 * MIB, outputBytesMax: 64 * MIB });
+      const { socket, connection } = await meeting.dial();
+      const { commands } = underTest.transport;
+      const expected: Buffer[] = [];
+      for (const lengths of [[10, 0, 9000], [3, 70_000, 5, 12 * MIB, 9000], [70_000]]) {
+        const parts = lengths.map((length) => randomBytes(length));
+        expected.push(PINGREQ, Buffer.concat(parts));
+        commands.sendCopy(connection, PINGREQ);
+        commands.sendParts(connection, parts);
+        for (const part of parts) part.fill(0);
+      }
+      underTest.transport.submit();
+      const whole = Buffer.concat(expected);
+      assert.ok((await meeting.read(socket, whole.length)).equals(whole));
     });
   });
 

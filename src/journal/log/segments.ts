@@ -40,6 +40,10 @@ export class Segments {
   #lookedMs = 0;
   readonly #cache = new Map<string, CachedEntry>();
   #cacheBytes = 0;
+  /** Readers for whom nothing leaves the cache. */
+  #holds = 0;
+  /** Memory of all entries that were read from the store, since the start. */
+  loadedBytes = 0;
   /** Entries that could not be read as they were written. */
   corruptEntries = 0;
   readonly #reported = new Set<string>();
@@ -107,12 +111,24 @@ export class Segments {
     if (bytes === null) return null;
     this.#cache.set(key, { segment: id, group, index, bytes });
     this.#cacheBytes += cachedBytes(bytes);
+    this.loadedBytes += cachedBytes(bytes);
     this.#shrink();
     return bytes;
   }
 
+  /** Entries stay good until `letGo`. */
+  hold(): void {
+    this.#holds += 1;
+  }
+
+  letGo(): void {
+    this.#holds -= 1;
+    this.#shrink();
+  }
+
   /** The oldest go. The latest ones may be in use by who asked for them, and by who asked within that. */
   #shrink(): void {
+    if (this.#holds > 0) return;
     for (const [key, { bytes }] of this.#cache) {
       if (this.#cacheBytes <= this.#cacheBytesMax || this.#cache.size <= IN_USE_MAX) return;
       this.#cache.delete(key);

@@ -86,10 +86,10 @@ export class KafkaConnection extends Connection implements Client {
       return;
     }
     this.#places.shift();
-    for (const part of parts ?? []) this.#commands.sendCopy(this.id, part);
+    if (parts !== null) this.#commands.sendParts(this.id, parts);
     for (let next = this.#places.at(0); next?.bytes !== undefined; next = this.#places.at(0)) {
       this.#places.shift();
-      if (next.bytes !== null) this.#commands.sendCopy(this.id, next.bytes);
+      if (next.bytes !== null) this.#commands.sendParts(this.id, [next.bytes]);
     }
     if (!this.#isFull || this.#places.length * 2 > UNANSWERED_MAX) return;
     this.#isFull = false;

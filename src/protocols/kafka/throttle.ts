@@ -36,6 +36,6 @@ export function meterResponse(
   if (key === PRODUCE.definition.key) return waitMs === 0 ? response : { ...response, throttleTimeMs: waitMs };
   if (key !== FETCH.definition.key) return response;
   const { responses } = response as ResponseOf<typeof FETCH>;
-  const records = responses.flatMap(({ partitions }) => partitions.map((partition) => partition.records ?? null));
+  const records = responses.flatMap(({ partitions }) => partitions.flatMap((partition) => partition.records ?? []));
   return { ...response, throttleTimeMs: meterBatches(context, connection, 'out', records) };
 }

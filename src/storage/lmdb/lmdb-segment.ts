@@ -142,7 +142,7 @@ export class LmdbSegment implements WritableSegment {
 
   async prefetch(entries: readonly { readonly group: number; readonly index: number }[]): Promise<void> {
     try {
-      this.mustBeReadable();
+      this.mustBeWhole();
       const keys = entries.map(({ group, index }) => entryKey(group, index));
       await this.#environment.prefetch(keys);
       if (this.#options.data.isEmpty) return;
@@ -231,7 +231,7 @@ export class LmdbSegment implements WritableSegment {
   }
 
   async #commit(entries: readonly SegmentEntry[], rows: readonly Row[]): Promise<void> {
-    this.mustBeReadable();
+    this.mustBeWhole();
     await writeBatch(this.#environment, (put) => {
       const key = entryKey(0, 0); // LMDB copies it at once.
       for (const { group, index, bytes } of entries) put(writeEntryKey(key, group, index), bufferOf(bytes));
@@ -242,7 +242,7 @@ export class LmdbSegment implements WritableSegment {
   /** First they are nowhere but in the file, so that one transaction decides. */
   async #remove(group: number, fromIndex: number): Promise<void> {
     const { ahead, data } = this.#options;
-    this.mustBeReadable();
+    this.mustBeWhole();
     if (ahead !== null) {
       await ahead.drain();
       data.forget(ahead.salt, group, fromIndex);
@@ -265,7 +265,7 @@ export class LmdbSegment implements WritableSegment {
 
   /** @throws StoreError if LMDB cannot read it; what a visitor throws passes through. */
   #reading<Result>(read: (environment: Environment) => Result): Result {
-    this.mustBeReadable();
+    this.#mustBeMapped(); // What is missing of the other file is found by who reads there.
     try {
       return read(this.#environment);
     } catch (error) {
@@ -275,10 +275,14 @@ export class LmdbSegment implements WritableSegment {
   }
 
   /** @throws StoreError. */
-  mustBeReadable(): void {
+  mustBeWhole(): void {
+    this.#mustBeMapped();
+    this.#options.data.mustBeWhole();
+  }
+
+  #mustBeMapped(): void {
     if (this.#isClosed) throw new StoreError('closed', 'the segment is closed');
     this.#options.file.mustBeWhole();
-    this.#options.data.mustBeWhole();
   }
 
   #whole(key: Uint8Array, stored: Uint8Array): Uint8Array {

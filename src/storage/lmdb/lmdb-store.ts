@@ -303,7 +303,7 @@ class LmdbStore implements SegmentStore {
 
   /** What is appended goes to another file first: whether its segment is still whole is looked at beside it. */
   #checkActive(): void {
-    for (const { segment } of this.#open.values()) if (!segment.isSealed) segment.mustBeReadable();
+    for (const { segment } of this.#open.values()) if (!segment.isSealed) segment.mustBeWhole();
   }
 
   /** Goes on with what an earlier process left there. */

@@ -3,6 +3,10 @@ import type { NativeReactor } from '../../native/binding.js';
 import { type BlockId, type BlockShape, type CommandSink, type ConnectionId, type ListId, SPACE_SCRATCH, type SpaceId } from '../ports.js';
 import { COMMAND, COMMAND_INTS } from './layout.js';
 
+/** Below these, a copy costs less than a write before the end of the turn, and than a space of its own. */
+const AT_ONCE_BYTES_MIN = 64 * 1024;
+const IN_PLACE_BYTES_MIN = 8 * 1024;
+
 /**
  * Appends command rows and scratch bytes for the reactor. When one of the two is full in the middle of a turn the reactor
  * executes what is there: for full rows that is all; for a full scratch it also writes, so that nothing refers to it any more.
@@ -58,6 +62,26 @@ export class NativeCommandSink implements CommandSink {
       this.#scratch.set(length === bytes.length ? bytes : bytes.subarray(from, from + length), offset);
       this.send(connection, SPACE_SCRATCH, offset, length);
     }
+  }
+
+  sendParts(connection: ConnectionId, parts: readonly Uint8Array[]): void {
+    let length = 0;
+    for (const part of parts) length += part.length;
+    if (length < AT_ONCE_BYTES_MIN) {
+      for (const part of parts) this.sendCopy(connection, part);
+      return;
+    }
+    const spaces: SpaceId[] = [];
+    for (const part of parts) {
+      const space = part.length < IN_PLACE_BYTES_MIN ? undefined : this.#reactor.registerSpace(part);
+      if (space === undefined) this.sendCopy(connection, part);
+      else {
+        spaces.push(space);
+        this.send(connection, space, 0, part.length);
+      }
+    }
+    this.#drain(true);
+    for (const space of spaces) this.#reactor.unregisterSpace(space);
   }
 
   buildBlock(

@@ -49,6 +49,10 @@ export class NodeCommandSink implements CommandSink {
     reactor.counters[COUNTER.framesOut] += 1;
   }
 
+  sendParts(connection: ConnectionId, parts: readonly Uint8Array[]): void {
+    for (const part of parts) this.sendCopy(connection, part);
+  }
+
   buildBlock(
     space: SpaceId,
     offset: number,

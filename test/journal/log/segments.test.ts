@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { openLmdbStore } from '../../../src/storage/lmdb/lmdb-store.js';
+import { MemoryDisk } from '../../../src/storage/memory-disk.js';
+import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import { newDirectory } from '../../storage/lmdb/lane-directory.js';
-import { JournalRig } from './rig.js';
+import { JournalRig, SETTINGS } from './rig.js';
 
 test('segments: a sealed one that nobody reads is no longer mapped, and is read again when somebody wants it', async (context) => {
   const directory = newDirectory(context);
@@ -31,4 +33,26 @@ test('segments: a sealed one that nobody reads is no longer mapped, and is read 
   } finally {
     await rig.journal.close();
   }
+});
+
+test('segments: batches that are lent stay as they are, and the loan is spent when many long entries were read for them', async () => {
+  const rig = new JournalRig({
+    store: openMemoryStore(new MemoryDisk()),
+    groupCount: 1,
+    segmentBytes: 1 << 30,
+    tailBytes: 1,
+    cacheBytes: 1,
+  });
+  for (let number = 0; number < 200; number += 1) {
+    rig.append(1, 0, [`quiet ${number}.`]);
+    rig.append(2, 0, ['x'.repeat(200_000)]);
+    await rig.settle();
+  }
+  rig.journal.lend((loan) => {
+    const batches: Uint8Array[] = [];
+    rig.journal.partition(1, 0, SETTINGS).read(0, 1 << 20, ({ stored }) => batches.push(stored) > 0 && !loan.isSpent);
+    assert.equal(batches.length, 64);
+    for (const [number, batch] of batches.entries()) assert.ok(Buffer.from(batch).includes(`quiet ${number}.`));
+  });
+  rig.journal.lend((loan) => assert.ok(!loan.isSpent));
 });

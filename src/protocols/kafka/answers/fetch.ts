@@ -1,5 +1,5 @@
 import { mayRead } from '../../../broker/streams/rights.js';
-import type { PartitionLog, RecordBatch } from '../../../journal/ports.js';
+import type { Loan, PartitionLog, RecordBatch } from '../../../journal/ports.js';
 import { unlessBusy } from '../../../storage/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { ERROR } from '../error-codes.js';
@@ -55,29 +55,6 @@ export class WaitingFetches {
   }
 }
 
-/** Records of an answer, which is written before the next one is made: one memory for all. */
-class Gathered {
-  length = 0;
-  #bytes: Uint8Array = new Uint8Array(2 ** 16);
-
-  add(part: Uint8Array): void {
-    const end = this.length + part.length;
-    if (end > this.#bytes.length) {
-      const grown = new Uint8Array(Math.max(end, this.#bytes.length * 2));
-      grown.set(this.#bytes.subarray(0, this.length));
-      this.#bytes = grown;
-    }
-    this.#bytes.set(part, this.length);
-    this.length = end;
-  }
-
-  from(start: number): Uint8Array {
-    return this.#bytes.subarray(start, this.length);
-  }
-}
-
-const gathered = new Gathered();
-
 /** One request, answered when there is enough, something is wrong, or its time is over. */
 class Fetch {
   untilMs: number;
@@ -106,16 +83,19 @@ class Fetch {
   serve(): void {
     for (const unwait of this.#unwait.splice(0)) unwait();
     this.#waiting.delete(this);
-    if (this.#exchange.client.isClosing) return;
+    if (!this.#exchange.client.isClosing) this.#exchange.kafka.broker.journal.lend((loan) => this.#answerOrWait(loan));
+  }
+
+  /** Batches go from the journal's memory to the socket. */
+  #answerOrWait(loan: Loan): void {
     this.#bytes = 0;
     this.#records = 0;
-    gathered.length = 0;
     const logs: PartitionLog[] = [];
     const responses = this.#request.topics.map(({ topic, topicId, partitions }) => {
-      return { topic, topicId, partitions: partitions.map((wanted) => this.#read(topic, topicId, wanted, logs)) };
+      return { topic, topicId, partitions: partitions.map((wanted) => this.#read(topic, topicId, wanted, loan, logs)) };
     });
     const isOver = this.#exchange.kafka.broker.clock.monotonicMs() >= this.untilMs;
-    if (this.#hasError || this.#bytes >= this.#request.minBytes || isOver) {
+    if (this.#hasError || this.#bytes >= this.#request.minBytes || isOver || loan.isSpent) {
       this.#exchange.kafka.broker.counts[COUNT.kafkaRecordsSent] += this.#records;
       this.#exchange.answer({ throttleTimeMs: 0, errorCode: ERROR.none, responses });
       return;
@@ -138,6 +118,7 @@ class Fetch {
     name: string,
     topicId: string,
     { partition, fetchOffset, currentLeaderEpoch, partitionMaxBytes }: Wanted,
+    loan: Loan,
     logs: PartitionLog[],
   ): Answer {
     const { kafka, client, version } = this.#exchange;
@@ -147,23 +128,24 @@ class Fetch {
     if (typeof log === 'number') return this.#refuse(partition, log);
     if (currentLeaderEpoch > LEADER_EPOCH) return this.#refuse(partition, ERROR.unknownLeaderEpoch);
     const rest = Math.min(this.#request.maxBytes, ANSWER_BYTES_MAX) - this.#bytes;
-    const from = gathered.length;
     const isCommitted = this.#request.isolationLevel === COMMITTED;
     const { stableEnd } = log;
+    const batches: Uint8Array[] = [];
     let end = fetchOffset;
     const gather = ({ stored, recordCount, baseOffset, lastOffset }: RecordBatch): boolean => {
       if (isCommitted && baseOffset >= stableEnd) return false;
       end = lastOffset + 1;
       if (recordCount === 0) return true; // Compaction left its offsets alone, and some clients never get past it.
-      gathered.add(stored);
+      batches.push(stored);
+      this.#bytes += stored.length;
       this.#records += recordCount;
-      return true;
+      return !loan.isSpent;
     };
-    const status = rest <= 0 ? 'ok' : unlessBusy(() => log.read(fetchOffset, Math.min(rest, partitionMaxBytes), gather), 'busy');
+    const isFull = rest <= 0 || (loan.isSpent && this.#bytes > 0);
+    const status = isFull ? 'ok' : unlessBusy(() => log.read(fetchOffset, Math.min(rest, partitionMaxBytes), gather), 'busy');
     if (status === 'out-of-range') return this.#refuse(partition, ERROR.offsetOutOfRange);
-    const length = gathered.length - from;
-    if (status !== 'ok' && length === 0) return this.#refuse(partition, ERROR.kafkaStorageError);
-    this.#bytes += length;
+    const hasRecords = batches.length > 0;
+    if (status !== 'ok' && !hasRecords) return this.#refuse(partition, ERROR.kafkaStorageError);
     logs.push(log);
     const { highWatermark, logStart } = log;
     return {
@@ -172,8 +154,8 @@ class Fetch {
       highWatermark,
       lastStableOffset: stableEnd,
       logStartOffset: logStart,
-      abortedTransactions: isCommitted && length > 0 ? abortedOf(log, fetchOffset, end) : null,
-      records: this.#exchange.isKept ? gathered.from(from).slice() : gathered.from(from),
+      abortedTransactions: isCommitted && hasRecords ? abortedOf(log, fetchOffset, end) : null,
+      records: this.#exchange.isKept ? Buffer.concat(batches) : batches,
     };
   }
 

@@ -1,5 +1,5 @@
 import { WireViolation } from '../../../wire/violation.js';
-import type { ScalarName } from './fields.js';
+import type { Parts, ScalarName } from './fields.js';
 import type { KafkaReader } from './kafka-reader.js';
 import type { KafkaWriter } from './kafka-writer.js';
 
@@ -52,9 +52,16 @@ function bytesCodec(lengths: Lengths, mayBeNull: boolean): Codec {
       const length = readLength(reader, lengths, mayBeNull);
       return length === NULL ? null : reader.readBytes(length);
     },
-    write: (writer, value: Uint8Array | null) => {
-      lengths.write(writer, value === null ? NULL : value.length);
-      if (value !== null) writer.writeBytes(value);
+    write: (writer, value: Uint8Array | Parts | null) => {
+      if (value === null) {
+        lengths.write(writer, NULL);
+        return;
+      }
+      const parts = value instanceof Uint8Array ? [value] : value;
+      let length = 0;
+      for (const part of parts) length += part.length;
+      lengths.write(writer, length);
+      for (const part of parts) writer.writeBytes(part);
     },
   };
 }

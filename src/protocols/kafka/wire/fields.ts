@@ -88,5 +88,9 @@ type Given<F> = F extends { readonly list: infer E }
       ? Draft<E>
       : F extends { readonly maybeOne: infer E }
         ? Draft<E> | null
-        : Value<F>;
+        : F extends 'maybeBytes'
+          ? Value<F> | Parts
+          : Value<F>;
+/** Bytes that are written one behind the other, as if they were one. */
+export type Parts = readonly Uint8Array[];
 type ElementGiven<E> = E extends ScalarName ? Scalars[E] : Draft<E>;

@@ -42,6 +42,10 @@ export class TracingCommands implements CommandSink {
     this.#sink.sendCopy(connection, bytes);
   }
 
+  sendParts(connection: ConnectionId, parts: readonly Uint8Array[]): void {
+    this.#sink.sendParts(connection, parts);
+  }
+
   buildBlock(
     space: SpaceId,
     offset: number,
