@@ -83,7 +83,6 @@ const NO_JOURNAL: Journal = {
   },
   ...{
     lend: unused,
-    deletePartition: unused,
     truncate: unused,
     trim: unused,
     openCommit: 1,

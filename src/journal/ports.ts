@@ -230,8 +230,6 @@ export interface Journal {
   find(key: PartitionKey): PartitionLog | undefined;
   /** The bytes of all batches that are read within `use` stay where they are until it returns. */
   lend(use: (loan: Loan) => void): void;
-  /** Forgets a partition and its records. */
-  deletePartition(key: PartitionKey): void;
   /** Records before `below`, which is not behind the end, are gone for all readers, durably with the open commit. */
   truncate(key: PartitionKey, below: Offset): void;
   /** Records before `below` are not wanted by anybody: segments of the partition that have no others may go. */

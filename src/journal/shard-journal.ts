@@ -3,6 +3,7 @@ import type { Clock } from '../base/clock.js';
 import type { Logger } from '../base/logger.js';
 import type { SegmentStore, StoreError } from '../storage/ports.js';
 import { Compaction } from './log/compaction.js';
+import { DeletedStreams } from './log/deleted-streams.js';
 import { EarlyClosing } from './log/early-closing.js';
 import type { Group } from './log/group.js';
 import { Lane, type LaneLimits } from './log/lane.js';
@@ -45,6 +46,8 @@ export interface ShardJournalOptions {
   readonly intervalFlushMs: number;
   /** With less the journal is full. */
   readonly freeSpaceMin: number;
+  /** For good: its number is never used again. Without it, none is. */
+  readonly isDeleted?: (stream: StreamId) => boolean;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -85,6 +88,7 @@ export class ShardJournal implements Journal {
   readonly #earlyClosing: EarlyClosing;
   readonly #retention: Retention;
   readonly #compaction: Compaction;
+  readonly #deleted: DeletedStreams;
   #commits: Commit[] = [];
   #nextFreeSpaceMs = 0;
   #sentSinceLook = 0;
@@ -97,7 +101,7 @@ export class ShardJournal implements Journal {
 
   /** Opens what is there. @throws StoreError. */
   constructor(options: ShardJournalOptions) {
-    const { lanes, shape, clock, log } = options;
+    const { lanes, shape, isDeleted = () => false, clock, log } = options;
     this.#options = options;
     this.shape = shape;
     this.#lanes = lanes.map(({ store, groups, limits }) => {
@@ -120,6 +124,8 @@ export class ShardJournal implements Journal {
     this.#earlyClosing = new EarlyClosing(this.#lanes);
     this.#retention = new Retention(this.#lanes, log);
     this.#compaction = new Compaction(this.#lanes, () => clock.nowMs(), log);
+    this.#deleted = new DeletedStreams(this.groups, isDeleted);
+    this.#deleted.sweep();
   }
 
   get pendingBytes(): number {
@@ -165,7 +171,15 @@ export class ShardJournal implements Journal {
   partition(stream: StreamId, partition: number, settings: PartitionSettings): Partition {
     const group = this.#byId.get(this.groupOf(stream, partition));
     assert(group !== undefined, 'a partition is opened on the shard that owns its group');
-    return group.partition(partitionKeyOf(stream, partition), settings);
+    const key = partitionKeyOf(stream, partition);
+    const known = group.find(key);
+    if (known !== undefined) {
+      known.settings = settings;
+      return known;
+    }
+    const opened = group.open(key, settings);
+    this.#deleted.onOpened(opened);
+    return opened;
   }
 
   find(key: PartitionKey): Partition | undefined {
@@ -188,9 +202,9 @@ export class ShardJournal implements Journal {
     }
   }
 
-  deletePartition(key: PartitionKey): void {
-    const partition = this.find(key);
-    if (partition !== undefined) this.#retention.truncate(partition, partition.nextOffset);
+  /** `isDeleted` is true of more streams than before. */
+  onStreamsDeleted(): void {
+    this.#deleted.sweep();
   }
 
   truncate(key: PartitionKey, below: Offset): void {
@@ -256,6 +270,7 @@ export class ShardJournal implements Journal {
       this.#watchSpace();
     }
     for (const lane of this.#lanes) lane.onTick(nowMs);
+    this.#deleted.onTick();
     this.#retention.onTick(nowMs);
     if (this.state !== 'writable') return;
     this.#earlyClosing.onTick(nowMs);

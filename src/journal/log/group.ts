@@ -124,12 +124,8 @@ export class Group implements GroupLog, RecordsOwner {
     return this.#partitions.get(key);
   }
 
-  partition(key: PartitionKey, settings: PartitionSettings): Partition {
-    const known = this.#partitions.get(key);
-    if (known !== undefined) {
-      known.settings = settings;
-      return known;
-    }
+  /** One that it has not got. */
+  open(key: PartitionKey, settings: PartitionSettings): Partition {
     const partition = new Partition(key, this, settings);
     partition.nextOffset = this.#lostOffsets;
     this.#partitions.set(key, partition);
@@ -137,7 +133,11 @@ export class Group implements GroupLog, RecordsOwner {
   }
 
   partitionFor(key: PartitionKey): Partition {
-    return this.#partitions.get(key) ?? this.partition(key, UNKNOWN_SETTINGS);
+    return this.#partitions.get(key) ?? this.open(key, UNKNOWN_SETTINGS);
+  }
+
+  drop(key: PartitionKey): void {
+    this.#partitions.delete(key);
   }
 
   takeWriter(): BatchWriter {

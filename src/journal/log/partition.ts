@@ -203,6 +203,13 @@ export class Partition implements PartitionLog {
     });
   }
 
+  /** Its stream was deleted, and nothing is under way to it. */
+  forgetAll(): void {
+    this.startAt(this.nextOffset);
+    this.forgetDeleted();
+    this.#transactions?.forgetAll();
+  }
+
   /** The rows of the segment are in its footers. */
   seal(segment: number): void {
     const at = this.unsealed.findIndex((rows) => rows.segment === segment);

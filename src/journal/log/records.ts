@@ -82,6 +82,11 @@ export class Records implements BlockKeeper {
     return this.#pending;
   }
 
+  /** Batches that are neither durable nor lost. */
+  underWay(): readonly PendingBatch[] {
+    return [...this.#flights.flatMap(({ batches }) => batches), ...this.#pending];
+  }
+
   add(batch: PendingBatch): void {
     this.#pending.push(batch);
   }

@@ -100,6 +100,11 @@ export class Retention {
   }
 }
 
+/** The partition is no more. */
+export function forgetStart({ group, key }: Partition): void {
+  group.table(STARTS_TABLE).delete(String(key));
+}
+
 /** Where the partition begins by its limits: behind whole segments. @param seesOpen those that are not sealed count too, if all there has expired. */
 function startOf(partition: Partition, nowMs: number, seesOpen: boolean): Offset {
   const { timeMs, bytes: bytesMax, records: recordsMax } = partition.settings.retention;

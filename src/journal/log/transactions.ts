@@ -85,6 +85,12 @@ export class Transactions implements PartitionTransactions {
     this.#aborted = this.#aborted.filter(({ last }) => last >= offset);
   }
 
+  forgetAll(): void {
+    this.forgetBelow(Number.POSITIVE_INFINITY);
+    for (const producerId of this.open.keys()) this.#tables.table(OPEN_TABLE).delete(`${this.#key}.${producerId}`);
+    this.open.clear();
+  }
+
   restoreOpen(producerId: number, value: Uint8Array): void {
     this.open.set(producerId, { epoch: (value[0] << 8) | value[1], first: readU48(value, 2) - 1, isNoted: value[8] === 1 });
   }

@@ -2,7 +2,7 @@ import { METER, METERS_COUNT, type TenantLimits } from '../../broker/quotas/port
 import type { TenantFacts } from '../../broker/tenants/tenants.js';
 import { NO_QUOTAS, type TenantQuotas } from '../../metadata/catalogue/resources.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
-import { applySettings, forgetStreams } from './journal-parts.js';
+import { applySettings } from './journal-parts.js';
 import type { ShardParts } from './parts.js';
 import type { Turns } from './turns.js';
 
@@ -22,14 +22,14 @@ export function followCatalogue(parts: ShardParts, catalogue: ThreadCatalogue, t
   catalogue.onMqttRules = takeTopicRules;
   catalogue.onClientQuotas = () => turns.run(takeClientQuotas);
   catalogue.onAccess = () => turns.run(() => access.commit());
-  catalogue.onStreams = (streams, deleted) =>
+  catalogue.onStreams = (streams, wereSomeDeleted) =>
     turns.run(() => {
       resolver.update(streams);
       applySettings(journal, streams);
       broker.onStreamsChanged();
       takeTenants();
       engine.onStreamsChanged();
-      forgetStreams(journal, deleted);
+      if (wereSomeDeleted) journal.onStreamsDeleted();
     });
 }
 

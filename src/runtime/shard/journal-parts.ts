@@ -24,6 +24,7 @@ const MEMORY_SEGMENT_BYTES = 8 * 2 ** 20;
 /** The journal of this shard, opened. @throws BrokerError RMQ-1018. */
 export function openJournal(
   { settings, shard, peers, shape }: ShardHandOver,
+  isDeleted: (stream: StreamId) => boolean,
   clock: Clock,
   log: Logger,
   spareTime: SpareTime,
@@ -52,7 +53,7 @@ export function openJournal(
       lanes.push({ store: openMemoryStore(), groups: memoryGroups, limits: { ...limits, segmentBytes: MEMORY_SEGMENT_BYTES } });
     }
     const { interval_flush: intervalFlushMs, free_space_min: freeSpaceMin } = journal;
-    return new ShardJournal({ lanes, shape, shardCount, intervalFlushMs, freeSpaceMin, clock, log });
+    return new ShardJournal({ lanes, shape, shardCount, intervalFlushMs, freeSpaceMin, isDeleted, clock, log });
   } catch (error) {
     if (error instanceof StoreError) throw new BrokerError('RMQ-1018', `(${error.message})`, { cause: error });
     throw error;
@@ -117,13 +118,4 @@ export function applySettings(journal: ShardJournal, streams: readonly StreamDef
       const stream = byId.get(streamOf(partition.key));
       if (stream !== undefined) partition.settings = stream.settings;
     }
-}
-
-/** Records of streams that were deleted, as far as they are of this shard. */
-export function forgetStreams(journal: ShardJournal, streams: readonly StreamId[]): void {
-  if (streams.length === 0) return;
-  const deleted = new Set(streams);
-  for (const group of journal.groups)
-    for (const { key, logStart, nextOffset } of group.partitions())
-      if (logStart < nextOffset && deleted.has(streamOf(key))) journal.deletePartition(key);
 }

@@ -95,7 +95,7 @@ export function buildShard(
   const clock = new SystemClock();
   const transport = openTransport(handOver);
   const spareTime = new SpareTime();
-  const journal = openJournal(handOver, clock, log, spareTime);
+  const journal = openJournal(handOver, (stream) => catalogue.isDeleted(stream), clock, log, spareTime);
   const resolver = new StreamResolver(journal, catalogue.streams);
   applySettings(journal, catalogue.streams);
   const base: BaseParts = {

@@ -5,7 +5,6 @@ import { answerOf, faultOf } from './answers.js';
 import { ShardBridges } from './bridges.js';
 import { followCatalogue } from './catalogue-changes.js';
 import { setGauges } from './gauges.js';
-import { forgetStreams } from './journal-parts.js';
 import { ShardListeners } from './listeners.js';
 import type { ShardHandOver, ShardNotice, ShardOrder } from './orders.js';
 import { buildShard, ENGINES, type OpenProtocol, type ShardParts } from './parts.js';
@@ -93,18 +92,13 @@ export class Shard {
   }
 
   async #start(): Promise<void> {
-    const { engine, journal } = this.#parts;
+    const { engine } = this.#parts;
     this.#beat();
     this.#turns.start();
     this.#timer = setInterval(() => this.#onTick(), TICK_MS);
     await this.#listeners.start();
     this.#turns.workRings();
-    await new Promise<void>((resolve) =>
-      this.#turns.run(() => {
-        forgetStreams(journal, this.#catalogue.deleted);
-        engine.start(resolve);
-      }),
-    );
+    await new Promise<void>((resolve) => this.#turns.run(() => engine.start(resolve)));
   }
 
   #openListeners(): ShardListeners {

@@ -13,8 +13,8 @@ const RULES_MAX = 1_000_000;
 
 /** The catalogue on a thread of its own: a copy that follows by deltas, and what the broker makes of it. */
 export class ThreadCatalogue {
-  /** Streams changed: all there are, and those that were deleted since the last time. */
-  onStreams: (streams: readonly StreamDefinition[], deleted: readonly StreamId[]) => void = () => {};
+  /** Streams changed: all there are, and whether some were deleted since the last time. */
+  onStreams: (streams: readonly StreamDefinition[], wereSomeDeleted: boolean) => void = () => {};
   /** A tenant came, changed or went. */
   onTenants: () => void = () => {};
   /** Rules of access or bans changed, after each of them was told to those that follow. */
@@ -25,7 +25,7 @@ export class ThreadCatalogue {
   onClientQuotas: () => void = () => {};
   readonly #view = new CatalogueView();
   #streams: readonly StreamDefinition[] = [];
-  #deletedNow: StreamId[] = [];
+  #wereSomeDeleted = false;
   #hasNewStreams = false;
   #hasNewTenants = false;
   #hasNewAccess = false;
@@ -50,9 +50,9 @@ export class ThreadCatalogue {
     this.#view.onChange('client-quota', () => {
       this.#hasNewClientQuotas = true;
     });
-    this.#view.onChange('deleted-stream', (change) => {
+    this.#view.onChange('deleted-stream', () => {
       this.#hasNewStreams = true;
-      if (change !== 'reset' && change.record !== null) this.#deletedNow.push(change.record.id);
+      this.#wereSomeDeleted = true;
     });
   }
 
@@ -87,9 +87,8 @@ export class ThreadCatalogue {
     return this.reader.list('client-quota', { limit: RULES_MAX });
   }
 
-  /** Numbers of streams that are no more. */
-  get deleted(): readonly StreamId[] {
-    return this.reader.deletedStreams;
+  isDeleted(id: StreamId): boolean {
+    return this.reader.get('deleted-stream', { id }) !== null;
   }
 
   /** Finds a stream of the default tenant. */
@@ -105,7 +104,6 @@ export class ThreadCatalogue {
   /** All of it. */
   load(chunks: readonly Uint8Array[]): void {
     this.#view.load(chunks);
-    this.#deletedNow = [...this.reader.deletedStreams]; // Some may have been deleted before this copy began.
     this.#maybeTell();
   }
 
@@ -136,10 +134,10 @@ export class ThreadCatalogue {
 
   #tellStreams(): void {
     this.#hasNewStreams = false;
-    const deleted = this.#deletedNow;
-    this.#deletedNow = [];
+    const wereSomeDeleted = this.#wereSomeDeleted;
+    this.#wereSomeDeleted = false;
     this.#streams = this.reader.list('stream', { limit: STREAMS_MAX }).map(definitionOf);
-    this.onStreams(this.#streams, deleted);
+    this.onStreams(this.#streams, wereSomeDeleted);
   }
 }
 

@@ -196,7 +196,7 @@ test('fault 5: prefetch in a segment that became shorter does not reject', async
 
 test('fault 5: a tick with a segment that became shorter goes on', async (context) => {
   const rig = await shortened(context);
-  for (const key of rig.ledger.committed.keys()) rig.journal.deletePartition(rig.journal.partition(1, key, SETTINGS).key);
+  for (const key of rig.ledger.committed.keys()) rig.empty(1, key);
   for (let second = 0; second < 5; second += 1) {
     rig.clock.advance(1100);
     rig.journal.onTick(rig.clock.nowMs());

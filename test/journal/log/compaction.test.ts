@@ -155,7 +155,7 @@ test('compaction: what is left of a mostly deleted segment moves, and keeps offs
   };
   const texts = valuesOf(group);
   assert.equal(texts.length, 30);
-  rig.journal.deletePartition(rig.journal.partition(STREAM, 0, SETTINGS).key);
+  rig.empty(STREAM, 0);
   await compact(rig);
   assert.ok(rig.journal.lanes[0].segmentsRewritten > 3);
   assert.deepEqual(readAll(rig, small, SETTINGS), before);

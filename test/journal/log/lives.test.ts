@@ -138,8 +138,7 @@ class History {
     const log = journal.partition(STREAM, number, this.#partitions[number].settings);
     const isAll = this.#random.below(2) === 0;
     const offset = isAll ? log.nextOffset : log.logStart + this.#random.below(log.highWatermark - log.logStart + 1);
-    if (isAll) journal.deletePartition(log.key);
-    else journal.truncate(log.key, offset);
+    journal.truncate(log.key, offset);
     this.#partitions[number].truncations.push({ step: this.#step, offset });
   }
 

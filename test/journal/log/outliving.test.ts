@@ -75,7 +75,7 @@ test('journal: what was deleted stays until a crash could not bring it back, and
   const removed = rig.journal.lanes[0].segmentsRemoved;
   assert.ok(removed > 0);
   store.isFull = true;
-  rig.journal.deletePartition(log.key);
+  rig.empty(STREAM, 0);
   for (let i = 0; i < 5; i += 1) await tick();
   assert.equal(rig.journal.lanes[0].segmentsRemoved, removed);
   await store.kill();

@@ -19,6 +19,8 @@ export interface JournalRigOptions {
   readonly tailBytes?: number;
   readonly cacheBytes?: number;
   readonly freeSpaceMin?: number;
+  /** Streams. */
+  readonly deleted?: ReadonlySet<number>;
 }
 
 /** A journal of one lane whose commits the test waits for. */
@@ -35,6 +37,7 @@ export class JournalRig {
     tailBytes = 1 << 16,
     cacheBytes = 1 << 16,
     freeSpaceMin = 0,
+    deleted = new Set(),
   }: JournalRigOptions) {
     const shape = { groups: groupCount, groupLanes: 1, lanes: 1 };
     this.journal = new ShardJournal({
@@ -43,6 +46,7 @@ export class JournalRig {
       shardCount: 1,
       intervalFlushMs: 50,
       freeSpaceMin,
+      isDeleted: (stream) => deleted.has(stream),
       clock: this.clock,
       log: SILENT_LOGGER,
     });
@@ -65,6 +69,12 @@ export class JournalRig {
       batch.added(1);
     }
     return first;
+  }
+
+  /** The partition begins behind all that it has. */
+  empty(stream: number, partition: number): void {
+    const { key, nextOffset } = this.journal.partition(stream, partition, SETTINGS);
+    this.journal.truncate(key, nextOffset);
   }
 
   /** Everything that was appended is durable or lost. */

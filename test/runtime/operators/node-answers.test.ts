@@ -70,7 +70,7 @@ test('node answers: shards hear of a stream before the operator hears that it is
   assert.ok(isKnown);
   assert.ok('definition' in made);
   await answers.answer({ verb: 'stream-delete', name: 'orders' });
-  assert.deepEqual([one.deltas.length, one.copy.deleted], [2, [3]]);
+  assert.deepEqual([one.deltas.length, one.copy.reader.deletedStreams], [2, [3]]);
 });
 
 test('node answers: what is asked of the cluster goes to the metadata service', async () => {

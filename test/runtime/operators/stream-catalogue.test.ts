@@ -24,11 +24,11 @@ test('streams: one that a command made is in every copy, and its number is not u
   assert.deepEqual([made.id, made.origin, made.partitions], [3, 'command', 3]);
   assert.equal((await streams.delete('orders')).id, 3);
   assert.equal((await streams.create(stream({ name: 'orders' }))).id, 4);
-  assert.deepEqual(copy.deleted, [3], 'shards that were down learn of it');
+  assert.deepEqual([copy.isDeleted(3), copy.isDeleted(4)], [true, false], 'shards that were down learn of it');
   assert.deepEqual(told, [
-    [['mqtt', 'mqtt.retained', 'orders'], []],
-    [['mqtt', 'mqtt.retained'], [3]],
-    [['mqtt', 'mqtt.retained', 'orders'], []],
+    [['mqtt', 'mqtt.retained', 'orders'], false],
+    [['mqtt', 'mqtt.retained'], true],
+    [['mqtt', 'mqtt.retained', 'orders'], false],
   ]);
 });
 
@@ -102,7 +102,7 @@ test('legacy: streams of a directory without a catalogue keep their numbers, and
       [5, 'orders'],
     ],
   );
-  assert.deepEqual(one.copy.deleted, [3, 4, 6]);
+  assert.deepEqual(one.copy.reader.deletedStreams, [3, 4, 6]);
   assert.equal((await one.streams.create(stream({ name: 'next' }))).id, 7);
   setLegacyStreamsAside(path);
   assert.equal(readLegacyStreams(path), null);
