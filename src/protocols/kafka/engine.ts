@@ -144,7 +144,7 @@ export class KafkaEngine implements ProtocolEngine {
   onTick(): void {
     const { clock, nowMs: epochMs } = this.#context.broker;
     this.#transactions.onTick(epochMs); // Whether anybody is connected or not: what is left open keeps readers of every protocol waiting.
-    if (!this.#isUsed && !this.#peers.wereAsked) return;
+    if (!this.#isUsed && !this.#peers.wereAsked && !this.#coordinator.hasGroups) return;
     const nowMs = clock.monotonicMs();
     for (const [connection, untilMs] of this.#strangers) {
       if (untilMs > nowMs) break; // They are in the order in which they came.

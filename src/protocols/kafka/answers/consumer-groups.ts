@@ -77,7 +77,7 @@ function groupFor(coordinator: Coordinator, key: string, { memberEpoch }: Reques
   if ((groups.get(key)?.members.size ?? 0) > 0) return new Refusal(ERROR.groupIdNotFound, 'the group has members of the classic protocol');
   if (memberEpoch !== JOINS) return new Refusal(ERROR.groupIdNotFound, 'there is no such group');
   if (!coordinator.hasRoomFor(key)) return new Refusal(ERROR.coordinatorNotAvailable, 'there are too many groups');
-  groups.delete(key);
+  groups.forget(key);
   return consumers.open(key);
 }
 

@@ -40,7 +40,7 @@ export function faultOfCommit(
   const group = coordinator.groups.get(groupKey);
   const isEmpty = group === undefined || group.members.size === 0;
   if (generation < 0) return isEmpty ? ERROR.none : ERROR.unknownMemberId;
-  // Members of before a start join again when they hear of their generation.
+  // Members whose sessions are over join again when they hear of their generation.
   if (isEmpty)
     return group === undefined && saysEpoch && coordinator.offsets.topicsOf(groupKey).length === 0
       ? ERROR.groupIdNotFound

@@ -68,6 +68,7 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
       JOIN_GROUP,
       (request, { kafka, client, version, clientId, answer }) => {
         const { groupId, sessionTimeoutMs, rebalanceTimeoutMs, memberId, groupInstanceId: instanceId, protocolType } = request;
+        const key = sessionKey(client.tenantName, groupId);
         const reply = ({ errorCode, generation, protocol, leader, skipsAssignment, members, ...rest }: JoinAnswer): void =>
           answer({
             ...{ throttleTimeMs: 0, errorCode, generationId: generation, leader, skipAssignment: skipsAssignment, memberId: rest.memberId },
@@ -78,9 +79,9 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
         else if (!mayUseGroup(kafka.broker, client, groupId)) reply(refused(ERROR.groupAuthorizationFailed, memberId));
         else if (sessionTimeoutMs < SESSION_MS_MIN || sessionTimeoutMs > SESSION_MS_MAX)
           reply(refused(ERROR.invalidSessionTimeout, memberId));
-        else if (!coordinator.hasRoomFor(sessionKey(client.tenantName, groupId))) reply(refused(ERROR.coordinatorNotAvailable, memberId));
+        else if (!coordinator.hasRoomFor(key)) reply(refused(ERROR.coordinatorNotAvailable, memberId));
         else {
-          const group = coordinator.open(sessionKey(client.tenantName, groupId));
+          const group = coordinator.open(key);
           if (group === null) reply(refused(ERROR.inconsistentGroupProtocol, ''));
           group?.join(
             {
@@ -90,7 +91,7 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
               ...{ takesIdFirst: version >= TAKES_ID_FIRST, knowsSkipping: version >= KNOWS_SKIPPING },
             },
             kafka.broker.clock.monotonicMs(),
-            reply,
+            (joined) => groups.whenStored(key, () => reply(joined)),
           );
         }
       },
@@ -99,7 +100,8 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
     route(
       SYNC_GROUP,
       ({ groupId, generationId, memberId, groupInstanceId, protocolType, protocolName, assignments }, { kafka, client, answer }) => {
-        const group = groups.get(sessionKey(client.tenantName, groupId));
+        const key = sessionKey(client.tenantName, groupId);
+        const group = groups.get(key);
         const reply = ({ errorCode, protocolType: type, protocol, assignment }: ReturnType<typeof unsynced>): void =>
           answer({ throttleTimeMs: 0, errorCode, protocolType: type, protocolName: protocol, assignment });
         const isOther = (said: string | null, ours: string | null): boolean => said !== null && said !== ours;
@@ -112,7 +114,7 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
             { memberId, instanceId: groupInstanceId, generation: generationId },
             assignments,
             kafka.broker.clock.monotonicMs(),
-            reply,
+            (synced) => groups.whenStored(key, () => reply(synced)),
           );
       },
       toGroup(),
@@ -135,14 +137,13 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
         const key = sessionKey(client.tenantName, groupId);
         const leave = (id: string, instanceId: string | null): ErrorCode =>
           groups.get(key)?.leave(id, instanceId, kafka.broker.clock.monotonicMs()) ?? coordinator.consumers.leave(key, id, instanceId);
-        if (!mayUseGroup(kafka.broker, client, groupId))
+        if (!mayUseGroup(kafka.broker, client, groupId)) {
           answer({ throttleTimeMs: 0, errorCode: ERROR.groupAuthorizationFailed, members: [] });
-        else if (version < LEAVES_TOGETHER) answer({ throttleTimeMs: 0, errorCode: leave(memberId, null), members: [] });
-        else
-          answer({
-            ...{ throttleTimeMs: 0, errorCode: ERROR.none },
-            members: members.map((member) => ({ ...member, errorCode: leave(member.memberId, member.groupInstanceId) })),
-          });
+          return;
+        }
+        const errorCode = version < LEAVES_TOGETHER ? leave(memberId, null) : ERROR.none;
+        const left = members.map((member) => ({ ...member, errorCode: leave(member.memberId, member.groupInstanceId) }));
+        groups.whenStored(key, () => answer({ throttleTimeMs: 0, errorCode, members: left }));
       },
       toGroup(),
     ),

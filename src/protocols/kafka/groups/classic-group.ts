@@ -1,5 +1,5 @@
 import { ERROR, type ErrorCode } from '../error-codes.js';
-import { type GroupProtocol, type JoinAnswer, type JoinRequest, Member, NOTHING, type SyncAnswer } from './member.js';
+import { type GroupProtocol, type JoinAnswer, type JoinRequest, Member, type MemberRow, NOTHING, type SyncAnswer } from './member.js';
 
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable';
 
@@ -13,6 +13,17 @@ export interface GroupOptions {
   /** Between the first member and the first generation: others may come (group.initial.rebalance.delay.ms). */
   readonly firstDelayMs: number;
   readonly newMemberId: (clientId: string) => string;
+  /** The members have agreed, or none is left. It comes before any of them is answered. */
+  readonly onSettled: (generation: Generation) => void;
+}
+
+/** What members have agreed on. */
+export interface Generation {
+  readonly number: number;
+  readonly protocolType: string | null;
+  readonly protocol: string | null;
+  readonly leader: string | null;
+  readonly members: readonly MemberRow[];
 }
 
 /*
@@ -50,6 +61,22 @@ export class ClassicGroup {
     return this.members.size === 0 && this.#promised.size === 0;
   }
 
+  /** After a start. Who is not heard of within its session is gone, as ever. */
+  restore({ number, protocolType, protocol, leader, members }: Generation, nowMs: number): void {
+    this.state = 'Stable';
+    this.generation = number;
+    this.protocolType = protocolType;
+    this.protocol = protocol;
+    this.leader = leader;
+    for (const row of members) {
+      const member = new Member(row.id, row);
+      member.assignment = row.assignment;
+      member.keepAlive(nowMs);
+      member.isPresumed = true;
+      this.members.set(row.id, member);
+    }
+  }
+
   join(request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): void {
     const { memberId, instanceId } = request;
     const fault = this.#faultOfJoin(request);
@@ -78,13 +105,14 @@ export class ClassicGroup {
     else {
       member.onSynced?.(unsynced(ERROR.rebalanceInProgress)); // As for joining: answers behind it must not wait for ever.
       member.onSynced = answer;
-      member.aliveUntilMs = nowMs + member.sessionTimeoutMs;
+      member.keepAlive(nowMs);
       if (memberId !== this.leader) return;
       for (const { memberId: id, assignment } of assignments) {
         const assigned = this.members.get(id);
         if (assigned !== undefined) assigned.assignment = Uint8Array.from(assignment);
       }
       this.state = 'Stable';
+      this.#settle();
       for (const waiting of this.members.values()) this.#answerSync(waiting, this.#synced(waiting), nowMs);
     }
   }
@@ -93,7 +121,7 @@ export class ClassicGroup {
     const fault = this.faultOf(place);
     const member = this.members.get(place.memberId);
     if (fault !== ERROR.none || member === undefined) return fault;
-    member.aliveUntilMs = nowMs + member.sessionTimeoutMs;
+    member.keepAlive(nowMs);
     return this.state === 'PreparingRebalance' ? ERROR.rebalanceInProgress : ERROR.none;
   }
 
@@ -110,7 +138,7 @@ export class ClassicGroup {
   /** Whether a member may speak for this generation. */
   faultOf({ memberId, instanceId, generation }: MemberPlace): ErrorCode {
     const known = instanceId === null ? undefined : this.#static(instanceId);
-    if (known !== undefined && known.id !== memberId) return ERROR.fencedInstanceId;
+    if (known !== undefined && known.id !== memberId) return faultOfOther(known);
     if (!this.members.has(memberId)) return ERROR.unknownMemberId;
     return generation === this.generation ? ERROR.none : ERROR.illegalGeneration;
   }
@@ -127,7 +155,7 @@ export class ClassicGroup {
 
   #faultOfJoin({ memberId, instanceId, protocolType, protocols }: JoinRequest): ErrorCode {
     const known = instanceId === null ? undefined : this.#static(instanceId);
-    if (memberId !== '' && known !== undefined && known.id !== memberId) return ERROR.fencedInstanceId;
+    if (memberId !== '' && known !== undefined && known.id !== memberId) return faultOfOther(known);
     if (memberId !== '' && !this.members.has(memberId) && !this.#promised.has(memberId)) return ERROR.unknownMemberId;
     if (protocolType === '' || protocols.length === 0) return ERROR.inconsistentGroupProtocol;
     if (protocols.length > PROTOCOLS_MAX || protocols.some(({ metadata }) => metadata.length > METADATA_BYTES_MAX))
@@ -155,7 +183,7 @@ export class ClassicGroup {
     const isSame = member.offers(request.protocols);
     const mayKeep = this.state === 'CompletingRebalance' || (this.state === 'Stable' && member.id !== this.leader);
     if (mayKeep && isSame) {
-      member.aliveUntilMs = nowMs + member.sessionTimeoutMs;
+      member.keepAlive(nowMs);
       answer(this.#joined(member));
       return;
     }
@@ -178,11 +206,12 @@ export class ClassicGroup {
     this.#letGo(known, ERROR.fencedInstanceId);
     const member = new Member(id, request);
     member.assignment = known.assignment;
-    member.aliveUntilMs = nowMs + member.sessionTimeoutMs;
+    member.keepAlive(nowMs);
     this.members.set(id, member);
     const wasLeader = this.leader === known.id;
     if (wasLeader) this.leader = id;
     if (this.state === 'Stable' && known.offers(request.protocols)) {
+      this.#settle();
       // An older client must not take itself for the leader: it would assign anew, and nobody would ask for it.
       const skips = wasLeader && request.knowsSkipping;
       answer({ ...this.#joined(member), skipsAssignment: skips, ...(wasLeader && !skips ? { leader: known.id, members: [] } : {}) });
@@ -224,6 +253,7 @@ export class ClassicGroup {
       this.state = 'Empty';
       this.protocol = null;
       this.leader = null;
+      this.#settle();
       return;
     }
     if (!here.some(({ id }) => id === this.leader)) this.leader = here[0].id;
@@ -233,9 +263,14 @@ export class ClassicGroup {
     for (const member of here) {
       const answer = member.onJoined;
       member.onJoined = null;
-      member.aliveUntilMs = nowMs + member.sessionTimeoutMs;
+      member.keepAlive(nowMs);
       answer?.(this.#joined(member));
     }
+  }
+
+  #settle(): void {
+    const { generation: number, protocolType, protocol, leader } = this;
+    this.#options.onSettled({ number, protocolType, protocol, leader, members: [...this.members.values()].map(({ row }) => row) });
   }
 
   /** Each votes for the first of its own that all have. */
@@ -267,7 +302,7 @@ export class ClassicGroup {
     const { onSynced } = member;
     if (onSynced === null) return;
     member.onSynced = null;
-    member.aliveUntilMs = nowMs + member.sessionTimeoutMs;
+    member.keepAlive(nowMs);
     onSynced(answer);
   }
 
@@ -303,6 +338,11 @@ export class ClassicGroup {
   #synced({ assignment }: Member): SyncAnswer {
     return { errorCode: ERROR.none, protocolType: this.protocolType, protocol: this.protocol, assignment };
   }
+}
+
+/** For who has the instance id of a member, and not its id. To be fenced ends a client; one that is not known joins again. */
+function faultOfOther({ isPresumed }: Member): ErrorCode {
+  return isPresumed ? ERROR.unknownMemberId : ERROR.fencedInstanceId;
 }
 
 /** Who speaks. */

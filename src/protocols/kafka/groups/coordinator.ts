@@ -4,29 +4,27 @@ import { GroupOffsets } from '../../../broker/groups/group-offsets.js';
 import type { ConsumerGroups as GroupsOfBroker, GroupView } from '../../../broker/groups/ports.js';
 import { StagedOffsets } from '../../../broker/groups/staged-offsets.js';
 import type { KafkaTopics } from '../ports.js';
-import { ClassicGroup } from './classic-group.js';
+import type { ClassicGroup } from './classic-group.js';
+import { ClassicGroups } from './classic-groups.js';
 import type { ConsumerGroup } from './consumer-group.js';
 import { ConsumerGroups } from './consumer-groups.js';
 import { EMPTY_GROUP, viewOfClassic, viewOfConsumers } from './group-views.js';
 import { TopicPatterns } from './topic-patterns.js';
 
-/** As Kafka's `group.initial.rebalance.delay.ms` and `offsets.retention.minutes`. */
-const FIRST_DELAY_MS = 3000;
+/** As Kafka's `offsets.retention.minutes`. */
 const OFFSETS_MS_MAX = 7 * 86_400_000;
 const EXPIRY_EVERY_MS = 600_000;
 /** Members that were there when the process ended come back within. */
 const RETURN_MS = 3_600_000;
 /** Of a shard, with members or waiting for one. */
 const GROUPS_MAX = 100_000;
-/** In the id of a member. */
-const CLIENT_ID_LENGTH_MAX = 256;
 
 /** The groups of this shard, and how far they are. */
 export class Coordinator implements GroupsOfBroker {
   readonly offsets: GroupOffsets;
   readonly transactions: StagedOffsets;
   /** Those of the classic protocol. A group is of one protocol at a time; without members it may change. */
-  readonly groups: Map<string, ClassicGroup> = new Map();
+  readonly groups: ClassicGroups;
   readonly patterns: TopicPatterns;
   readonly #context: ShardContext;
   readonly topics: KafkaTopics;
@@ -37,6 +35,7 @@ export class Coordinator implements GroupsOfBroker {
     this.#expireAtMs = context.clock.monotonicMs() + RETURN_MS;
     this.#context = context;
     this.topics = topics;
+    this.groups = new ClassicGroups(context);
     this.offsets = new GroupOffsets(context.journal);
     this.transactions = new StagedOffsets(context.journal, this.offsets);
     this.patterns = new TopicPatterns(topics);
@@ -46,6 +45,11 @@ export class Coordinator implements GroupsOfBroker {
   get consumers(): ConsumerGroups {
     this.#consumers ??= new ConsumerGroups(this.#context.journal, this.topics, this.#context.clock.monotonicMs());
     return this.#consumers;
+  }
+
+  /** Some may have members of before the start, whose sessions end whether a client comes or not. */
+  get hasGroups(): boolean {
+    return this.groups.size > 0 || (this.#consumers?.size ?? 0) > 0;
   }
 
   /** Of either protocol, with members or without. */
@@ -82,30 +86,17 @@ export class Coordinator implements GroupsOfBroker {
 
   /** Existing or new, of the classic protocol; null: it has members of the other. */
   open(id: string): ClassicGroup | null {
-    let group = this.groups.get(id);
-    if (group === undefined) {
-      const other = this.consumers.get(id);
-      if (other !== undefined && other.members.size > 0) return null;
-      if (other !== undefined) this.consumers.forget(other);
-      const { random } = this.#context;
-      const digits = (): string => random.nextU32().toString(16).padStart(8, '0');
-      group = new ClassicGroup(id, {
-        firstDelayMs: FIRST_DELAY_MS,
-        newMemberId: (clientId) => `${clientId.slice(0, CLIENT_ID_LENGTH_MAX)}-${digits()}${digits()}${digits()}${digits()}`,
-      });
-      this.groups.set(id, group);
-    }
-    return group;
+    const other = this.consumers.get(id);
+    if (other !== undefined && other.members.size > 0) return null;
+    if (other !== undefined) this.consumers.forget(other);
+    return this.groups.open(id);
   }
 
   /** Sessions of members go by the clock that nobody sets; offsets outlive the process, and go by the time of day. */
   onTick(): void {
     const { clock, nowMs: epochMs } = this.#context;
     const nowMs = clock.monotonicMs();
-    for (const group of this.groups.values()) {
-      group.onTick(nowMs);
-      if (group.isForgotten) this.groups.delete(group.id);
-    }
+    this.groups.onTick(nowMs);
     const { consumers } = this;
     consumers.onTick(nowMs);
     this.patterns.onTick(nowMs);

@@ -40,6 +40,14 @@ export interface SyncAnswer {
   readonly assignment: Uint8Array;
 }
 
+/** A member, as it is stored. */
+export interface MemberRow extends MemberFacts {
+  readonly id: string;
+  readonly assignment: Uint8Array;
+}
+
+type MemberFacts = Pick<JoinRequest, 'instanceId' | 'clientId' | 'clientHost' | 'sessionTimeoutMs' | 'rebalanceTimeoutMs' | 'protocols'>;
+
 export const NOTHING: Uint8Array = new Uint8Array(0);
 
 /** One member of a classic group. */
@@ -54,12 +62,14 @@ export class Member {
   assignment: Uint8Array = NOTHING;
   /** It is gone if nothing is heard of it until then. */
   aliveUntilMs = 0;
+  /** It was stored, and nothing was heard of it since the start. A static one may have got another id in between. */
+  isPresumed = false;
   /** It waits for the others. */
   onJoined: ((answer: JoinAnswer) => void) | null = null;
   /** It waits for the leader. */
   onSynced: ((answer: SyncAnswer) => void) | null = null;
 
-  constructor(id: string, request: JoinRequest) {
+  constructor(id: string, request: MemberFacts) {
     this.id = id;
     this.instanceId = request.instanceId;
     this.clientId = request.clientId;
@@ -71,6 +81,16 @@ export class Member {
 
   get isWaiting(): boolean {
     return this.onJoined !== null || this.onSynced !== null;
+  }
+
+  get row(): MemberRow {
+    const { id, instanceId, clientId, clientHost, sessionTimeoutMs, rebalanceTimeoutMs, protocols, assignment } = this;
+    return { id, instanceId, clientId, clientHost, sessionTimeoutMs, rebalanceTimeoutMs, protocols, assignment };
+  }
+
+  keepAlive(nowMs: number): void {
+    this.aliveUntilMs = nowMs + this.sessionTimeoutMs;
+    this.isPresumed = false;
   }
 
   update({ sessionTimeoutMs, rebalanceTimeoutMs, protocols }: JoinRequest): void {

@@ -16,6 +16,7 @@ class Rig {
   constructor() {
     this.group = new ClassicGroup('g', {
       firstDelayMs: FIRST_DELAY_MS,
+      onSettled: () => {},
       newMemberId: (clientId) => {
         this.#ids += 1;
         return `${clientId}-${this.#ids}`;

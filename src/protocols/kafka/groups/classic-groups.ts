@@ -1,0 +1,125 @@
+import { pack, unpack } from 'msgpackr';
+import { assert } from '../../../base/assert.js';
+import type { ShardContext } from '../../../broker/context.js';
+import { whenDurable } from '../../../broker/cursors/turn.js';
+import { homeOfGroup } from '../../../broker/groups/group-offsets.js';
+import type { StateTable } from '../../../journal/ports.js';
+import { ClassicGroup, type Generation } from './classic-group.js';
+
+/*
+  Classic groups outlive the broker as they last agreed, so that members keep their partitions and nobody else gets them meanwhile:
+
+    classic-group    group (by sessionKey of tenant-names.ts) -> its generation, with what each member offered and got
+*/
+const TABLE = 'classic-group';
+/** A group that says more is not stored: after a start its members join again. Kafka refuses one above 1 MiB. */
+const GENERATION_BYTES_MAX = 8 * 2 ** 20;
+/** As Kafka's `group.initial.rebalance.delay.ms`. */
+const FIRST_DELAY_MS = 3000;
+/** In the id of a member. */
+const CLIENT_ID_LENGTH_MAX = 256;
+
+/** Of this shard, by sessionKey of tenant-names.ts. One without members is none. */
+export class ClassicGroups {
+  readonly #context: ShardContext;
+  readonly #groups = new Map<string, ClassicGroup>();
+  /** Answers that wait for the last row of their group. */
+  readonly #held = new Map<string, (() => void)[]>();
+
+  /** Reads what is stored. Sessions of the members begin now. */
+  constructor(context: ShardContext) {
+    this.#context = context;
+    const nowMs = context.clock.monotonicMs();
+    for (const home of context.journal.groups)
+      for (const [id, stored] of home.table(TABLE).entries()) this.open(id).restore(generationOf(stored), nowMs);
+  }
+
+  get size(): number {
+    return this.#groups.size;
+  }
+
+  get(id: string): ClassicGroup | undefined {
+    return this.#groups.get(id);
+  }
+
+  has(id: string): boolean {
+    return this.#groups.has(id);
+  }
+
+  keys(): Iterable<string> {
+    return this.#groups.keys();
+  }
+
+  /** Existing or new. */
+  open(id: string): ClassicGroup {
+    const known = this.#groups.get(id);
+    if (known !== undefined) return known;
+    const { random } = this.#context;
+    const digits = (): string => random.nextU32().toString(16).padStart(8, '0');
+    const group = new ClassicGroup(id, {
+      firstDelayMs: FIRST_DELAY_MS,
+      newMemberId: (clientId) => `${clientId.slice(0, CLIENT_ID_LENGTH_MAX)}-${digits()}${digits()}${digits()}${digits()}`,
+      onSettled: (generation) => this.#store(id, generation),
+    });
+    this.#groups.set(id, group);
+    return group;
+  }
+
+  /** It has no members. */
+  forget(id: string): void {
+    if (this.#groups.delete(id)) this.#tableOf(id).delete(id);
+  }
+
+  /** Members hear of what a crash cannot take back. On a full disk they hear at once: reading goes on. */
+  whenStored(id: string, answer: () => void): void {
+    const held = this.#held.get(id);
+    if (held === undefined) answer();
+    else held.push(answer);
+  }
+
+  onTick(nowMs: number): void {
+    if (this.#context.journal.state !== 'writable') for (const [id, held] of this.#held) this.#release(id, held);
+    for (const group of this.#groups.values()) {
+      group.onTick(nowMs);
+      if (group.isForgotten) this.forget(group.id);
+    }
+  }
+
+  #store(id: string, generation: Generation): void {
+    const table = this.#tableOf(id);
+    if (generation.members.length > 0 && bytesOf(generation) <= GENERATION_BYTES_MAX) table.put(id, pack(generation));
+    else if (table.get(id) !== undefined) table.delete(id);
+    else return;
+    const held = this.#held.get(id)?.splice(0) ?? [];
+    this.#held.set(id, held);
+    const release = (): void => this.#release(id, held);
+    whenDurable(this.#context, release, release);
+  }
+
+  #release(id: string, held: (() => void)[]): void {
+    if (this.#held.get(id) === held) this.#held.delete(id);
+    for (const answer of held.splice(0)) answer();
+  }
+
+  #tableOf(id: string): StateTable {
+    const { journal } = this.#context;
+    const home = journal.group(homeOfGroup(journal, id));
+    assert(home !== undefined, 'a group is asked about where it is');
+    return home.table(TABLE);
+  }
+}
+
+/** Its bytes are views of a copy: the table moves its own. */
+function generationOf(stored: Uint8Array): Generation {
+  return unpack(new Uint8Array(stored)) as Generation;
+}
+
+/** About. */
+function bytesOf({ members }: Generation): number {
+  let bytes = 0;
+  for (const { id, instanceId, clientId, protocols, assignment } of members) {
+    bytes += id.length + (instanceId?.length ?? 0) + clientId.length + assignment.length;
+    for (const { name, metadata } of protocols) bytes += name.length + metadata.length;
+  }
+  return bytes;
+}
