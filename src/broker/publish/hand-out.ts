@@ -11,6 +11,7 @@ import type { Route } from '../ports.js';
 import { planOf } from '../routes/compile-plan.js';
 import type { Tenant } from '../tenants/tenants.js';
 import { stage } from './answer-run.js';
+import { APPENDED, type Appended } from './appended.js';
 import { copyTarget } from './copies.js';
 import { logFrame } from './log-publish.js';
 import type { BatchRequest } from './ports.js';
@@ -26,6 +27,9 @@ import { retainLast, routeOf, spread, takeFrame } from './spread.js';
 
 /** Of which topics the records of a batch may be, and the stream and partition that they lie in. */
 export type RecordSource = Pick<BatchRequest, 'tenant' | 'target' | 'topics'>;
+
+/** The answer to a producer waits for one thing more, until what is returned is called: with what became of it, if it is a copy. */
+export type AwaitMore = () => (outcome?: Appended) => void;
 
 interface Taken {
   readonly tenant: Tenant<Session>;
@@ -58,16 +62,31 @@ export function mayBeHeard(context: ShardContext, { tenant, topics }: RecordSour
   return topic >= 0 && isWanted(context, routeOf(context, context.tenantOf(tenant), topic));
 }
 
-/**
- * The record that `view` is at, of a batch that was appended in this turn: to whom it concerns, when that is durable.
- * @param awaitMore the acknowledgement of the batch waits for one thing more, until what is returned is called.
- */
+/** Calls `done` when all that `begin` made it wait for is over, and `begin` has called `end`: with a refusal, if there was one. */
+export function awaitAll(
+  begin: (awaitMore: AwaitMore, end: (outcome?: Appended) => void) => void,
+  done: (outcome: Appended) => void,
+): void {
+  let open = 1;
+  let worst: Appended = APPENDED.durable;
+  const end = (outcome: Appended = APPENDED.durable): void => {
+    if (outcome !== APPENDED.durable) worst = outcome;
+    open -= 1;
+    if (open === 0) done(worst);
+  };
+  begin(() => {
+    open += 1;
+    return end;
+  }, end);
+}
+
+/** The record that `view` is at, of a batch that was appended in this turn: to whom it concerns, when that is durable. */
 export function handOutAppended(
   context: ShardContext,
   source: RecordSource,
   batch: OpenBatch,
   view: RecordBatch,
-  awaitMore: () => () => void,
+  awaitMore: AwaitMore,
 ): void {
   const { index } = view;
   const taken = take(context, source, view, awaitMore);
@@ -98,11 +117,18 @@ export function handOutAppended(
 }
 
 /** Likewise a record that has been durable for some time, and may be seen from now on. */
-export function handOutStored(context: ShardContext, source: RecordSource, view: RecordBatch, awaitMore: () => () => void): void {
+export function handOutStored(context: ShardContext, source: RecordSource, view: RecordBatch, awaitMore: AwaitMore): void {
   const taken = take(context, source, view, awaitMore);
   if (taken === null || !isWanted(context, taken.route)) return;
   if (needsCopy(context, taken.route)) copy(context, taken, awaitMore());
   else spread(context, null, taken.topic, taken.route);
+}
+
+/** Of a record that was handed out before: what other shards were to store of it, which they may not have. */
+export function handOutAgain(context: ShardContext, source: RecordSource, view: RecordBatch, awaitMore: AwaitMore): void {
+  const taken = take(context, source, view, awaitMore);
+  if (taken !== null && taken.route.log?.owner !== context.broker.shard && needsCopy(context, taken.route))
+    copy(context, taken, awaitMore());
 }
 
 /** Puts the record into `context.run`, and retains it if it says so. @returns null if it is no message of a topic whose log is in this stream. */
@@ -110,7 +136,7 @@ function take(
   context: ShardContext,
   { tenant: name, target, topics }: RecordSource,
   view: RecordBatch,
-  awaitMore: () => () => void,
+  awaitMore: AwaitMore,
 ): Taken | null {
   const tenant = context.tenantOf(name);
   const named = topicOf(view);
@@ -140,7 +166,7 @@ function needsCopy({ broker }: ShardContext, { log, durable, isUnheard }: Route<
   return log !== null && (log.owner === broker.shard ? durable.length > 0 : !isUnheard);
 }
 
-function copy(context: ShardContext, { tenant, route: { log }, frame }: Taken, done: () => void): void {
+function copy(context: ShardContext, { tenant, route: { log }, frame }: Taken, done: (outcome: Appended) => void): void {
   if (log === null) return;
   const topicBytes = topicBytesOf(frame, 0);
   const topic = takeFrame(context, null, topicBytes, frame, 5);

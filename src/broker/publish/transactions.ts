@@ -5,7 +5,8 @@ import type { Offset, PartitionLog, RecordBatch } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import { whenDurable } from '../cursors/turn.js';
-import { handOutStored, mayBeHeard, type RecordSource } from './hand-out.js';
+import { APPENDED, type Appended } from './appended.js';
+import { type AwaitMore, awaitAll, handOutStored, mayBeHeard, type RecordSource } from './hand-out.js';
 import { epochOf, noteEpoch } from './producers.js';
 
 /*
@@ -81,30 +82,24 @@ export function endTransaction(
     // The marker comes last: once it is durable, nobody hands out again what a crash took.
     const finish = (): void =>
       mark(context, partition, { producerId, epoch }, isCommitted, (isDurable) => settle(isDurable ? 'done' : 'later'));
-    let open = 1;
-    const release = (): void => {
-      open -= 1;
-      if (open === 0) finish();
-    };
-    const awaitMore = (): (() => void) => {
-      open += 1;
-      return release;
-    };
     if (isCommitted && known.first >= 0 && (known.isNoted || mayBeHeard(context, source)))
-      handOut(context, source, partition, producerId, known.first, awaitMore, (isAll) => (isAll ? release() : settle('later')));
+      awaitAll(
+        (awaitMore, end) => handOut(context, source, partition, producerId, known.first, awaitMore, end),
+        (outcome) => (outcome === APPENDED.durable ? finish() : settle('later')),
+      );
     else finish();
   }
 }
 
-/** The records of the transaction, a piece in each turn. @param done false: the rest cannot be read now. */
+/** The records of the transaction, a piece in each turn. @param done failed: the rest cannot be read now. */
 function handOut(
   context: ShardContext,
   source: RecordSource,
   partition: PartitionLog,
   producerId: number,
   from: Offset,
-  awaitMore: () => () => void,
-  done: (isAll: boolean) => void,
+  awaitMore: AwaitMore,
+  done: (outcome: Appended) => void,
 ): void {
   const batches: Uint8Array[] = [];
   let next = partition.highWatermark;
@@ -118,7 +113,7 @@ function handOut(
   };
   const status = unlessBusy(() => partition.read(Math.max(from, partition.logStart), Number.POSITIVE_INFINITY, collect), 'busy');
   if (status === 'busy') {
-    done(false);
+    done(APPENDED.failed);
     return;
   }
   if (status !== 'ok') next = partition.highWatermark; // What cannot be read nobody gets.
@@ -129,7 +124,7 @@ function handOut(
       return true;
     });
   }
-  if (next >= partition.highWatermark) done(true);
+  if (next >= partition.highWatermark) done(APPENDED.durable);
   else context.later(() => handOut(context, source, partition, producerId, next, awaitMore, done));
 }
 

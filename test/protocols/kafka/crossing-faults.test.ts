@@ -1,0 +1,119 @@
+import assert from 'node:assert/strict';
+import { cpSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import mqtt from 'mqtt';
+import { ERROR } from '../../../src/protocols/kafka/error-codes.js';
+import { PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
+import { CREATE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
+import { DurableBroker } from '../../durability/durable-broker.js';
+import { mountSmall } from '../../durability/mounts.js';
+import { countOf } from '../../durability/run-options.js';
+import { eventually } from '../../resilience/deadline.js';
+import { KafkaClient } from './kafka-client.js';
+import { readPartition } from './read-partition.js';
+import { batchOf, numbered, produceOf } from './requests.js';
+
+/* A record is durable on the shard of its partition before its copy for MQTT sessions is on that of their topic. Much can happen in between. */
+
+const KILLS = countOf('KAFKA_KILLS', 3);
+const TOPIC = 'orders';
+const PARTITIONS = 12;
+/** Of each life. */
+const ANSWERS = 300;
+const KAFKA = ['kafka.tcp.enabled=true', 'kafka.tcp.port=0'];
+const SESSION = { clientId: 'away', clean: false, protocolVersion: 5, properties: { sessionExpiryInterval: 3600 } } as const;
+
+/** An idempotent producer for each partition of a topic, and a session that is away. */
+class Crossing {
+  readonly acknowledged = new Array<number>(PARTITIONS).fill(0);
+  readonly #broker: DurableBroker;
+
+  constructor(context: TestContext, broker: DurableBroker) {
+    this.#broker = broker;
+    context.after(() => broker.dispose());
+  }
+
+  get total(): number {
+    return this.acknowledged.reduce((sum, count) => sum + count);
+  }
+
+  async start(): Promise<void> {
+    await this.#broker.start();
+    const topic = { name: TOPIC, numPartitions: PARTITIONS, replicationFactor: 1, assignments: [], configs: [] };
+    await (await this.connect()).ask(CREATE_TOPICS, 4, { topics: [topic], timeoutMs: 30_000, validateOnly: false });
+    const client = await mqtt.connectAsync(this.#broker.url, SESSION);
+    await client.subscribeAsync(TOPIC, { qos: 1 });
+    await client.endAsync();
+  }
+
+  connect(): Promise<KafkaClient> {
+    return KafkaClient.connect(this.#broker.portOf('kafka.tcp'));
+  }
+
+  /** The first record that was not acknowledged. @returns whether it is now. */
+  async send(client: KafkaClient, partition: number): Promise<boolean> {
+    const sequence = this.acknowledged[partition];
+    const records = numbered(batchOf(`${partition} ${sequence}`), 1 + partition, 0, sequence);
+    const [{ errorCode }] = (await client.ask(PRODUCE, 9, produceOf(TOPIC, partition, records))).responses[0].partitionResponses;
+    if (errorCode === ERROR.none) this.acknowledged[partition] += 1;
+    return errorCode === ERROR.none;
+  }
+
+  async assertAllArrive(): Promise<void> {
+    const client = await this.connect();
+    const missing = new Set<string>();
+    for (const partition of this.acknowledged.keys()) {
+      await eventually('it is taken', () => this.send(client, partition));
+      const { values } = await readPartition(client, TOPIC, partition);
+      assert.equal(values.length, this.acknowledged[partition], 'the log has each once');
+      for (const value of values) missing.add(value);
+    }
+    const back = mqtt.connect(this.#broker.url, SESSION).on('message', (_topic, payload) => missing.delete(payload.toString()));
+    await eventually('all have come', () => missing.size === 0).catch(() => {}); // Said below, with their names.
+    await back.endAsync(true);
+    assert.deepEqual([...missing], []);
+  }
+}
+
+test('crossing: a session gets every record that a producer was told is stored, also over kill -9', async (context) => {
+  const broker = new DurableBroker({ settings: ['runtime.shards=3', ...KAFKA] });
+  const crossing = new Crossing(context, broker);
+  await crossing.start();
+  for (let kill = 0; kill < KILLS; kill += 1) {
+    const enough = crossing.total + ANSWERS;
+    const producing = Promise.allSettled(
+      crossing.acknowledged.map(async (_, partition) => {
+        for (const client = await crossing.connect(); ; ) await crossing.send(client, partition);
+      }),
+    );
+    await eventually('there is a load', () => crossing.total >= enough);
+    await broker.kill();
+    await producing;
+    await broker.start();
+  }
+  await crossing.assertAllArrive();
+});
+
+for (const lane of [0, 1])
+  test(`crossing: a session gets every record that a producer was told is stored, also while the disk of shard ${lane} is full`, {
+    skip: process.getuid?.() === 0 ? false : 'needs root: it mounts file systems',
+  }, async (context) => {
+    const broker = new DurableBroker({ settings: ['runtime.shards=2', 'journal.free_space_min=64MiB', ...KAFKA] });
+    const crossing = new Crossing(context, broker);
+    const mount = mountSmall(context, 128);
+    await crossing.start();
+    await broker.stop();
+    const directory = join(broker.dataPath, 'journal', `lane-${lane}`);
+    cpSync(directory, mount, { recursive: true });
+    rmSync(directory, { recursive: true });
+    symlinkSync(mount, directory);
+    await broker.start();
+    const client = await crossing.connect();
+    const sendAll = (): Promise<boolean[]> => Promise.all(crossing.acknowledged.map((_, partition) => crossing.send(client, partition)));
+    writeFileSync(join(mount, 'filler'), Buffer.alloc(70 * 2 ** 20));
+    await eventually('some are refused', async () => (await sendAll()).includes(false));
+    await sendAll();
+    rmSync(join(mount, 'filler'));
+    await crossing.assertAllArrive();
+  });
