@@ -142,7 +142,8 @@ class Fetch {
       return !loan.isSpent;
     };
     const isFull = rest <= 0 || (loan.isSpent && this.#bytes > 0);
-    const status = isFull ? 'ok' : unlessBusy(() => log.read(fetchOffset, Math.min(rest, partitionMaxBytes), gather), 'busy');
+    const isHeldUp = isCommitted && fetchOffset === stableEnd && fetchOffset >= log.logStart;
+    const status = isFull || isHeldUp ? 'ok' : unlessBusy(() => log.read(fetchOffset, Math.min(rest, partitionMaxBytes), gather), 'busy');
     if (status === 'out-of-range') return this.#refuse(partition, ERROR.offsetOutOfRange);
     const hasRecords = batches.length > 0;
     if (status !== 'ok' && !hasRecords) return this.#refuse(partition, ERROR.kafkaStorageError);
