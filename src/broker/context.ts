@@ -41,7 +41,7 @@ import {
   type RunLinks,
 } from './ports.js';
 import { CommitTimes } from './publish/commit-times.js';
-import type { StoredBatch } from './publish/ports.js';
+import type { Copy, StoredBatch } from './publish/ports.js';
 import { Staging } from './publish/staging.js';
 import { ClientQuotas } from './quotas/client-quotas.js';
 import type { NodeQuotas } from './quotas/ports.js';
@@ -217,6 +217,9 @@ export class ShardContext {
   readonly delays: Map<number, SentDelay> = new Map();
   /** Whole batches on their way to the owners of their partitions, by ticket. */
   readonly sentBatches: Map<number, { readonly owner: ShardId; readonly done: (stored: StoredBatch) => void }> = new Map();
+  /** In their order; the first may be under way (publish/store-copy.ts). */
+  readonly refusedCopies: Copy[] = [];
+  isRetryingCopy = false;
   /** Transactions whose records are being handed out, by partition key and producer id. */
   readonly endingTransactions: Set<string> = new Set();
   /** Replays that owners of logs are asked for, by ticket; and those that others ask the logs of this shard for. */

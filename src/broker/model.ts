@@ -84,3 +84,6 @@ export interface RetainedPlace {
 
 /** Groups with the sequence that their next record gets at least. */
 export type GroupPositions = readonly (readonly [group: GroupId, next: Sequence])[];
+
+/** What became of a retained message. not-stored: the disk is full; subscribers get it until the node ends. */
+export type RetainStatus = 'stored' | 'quota-exceeded' | 'not-stored';

@@ -1,5 +1,5 @@
 import type { DurableFilterMessage } from './cursors/durable-filters.js';
-import type { RetainedPlace, ShardId, StoredMessage } from './model.js';
+import type { RetainedPlace, RetainStatus, ShardId, StoredMessage } from './model.js';
 import type { ClaimOutcome, QueueMessage } from './ports.js';
 import type { PageMessage } from './retained/retained-pages.js';
 import type { ExclusiveMessage } from './sessions/exclusive-topics.js';
@@ -27,7 +27,7 @@ export type PeerMessage =
   /** Of groups by the receiver's number: how many members of the sender are free, and how many messages they have in hand. */
   | { readonly kind: 'shared-loads'; readonly loads: readonly (readonly [group: number, free: number, load: number])[] }
   | { readonly kind: 'retain'; readonly ticket: number; readonly topic: string; readonly message: StoredMessage | null }
-  | { readonly kind: 'retained'; readonly ticket: number; readonly status: 'stored' | 'quota-exceeded' }
+  | { readonly kind: 'retained'; readonly ticket: number; readonly status: RetainStatus }
   | { readonly kind: 'claim'; readonly ticket: number; readonly clientId: string; readonly owner: string; readonly discard: boolean }
   | {
       readonly kind: 'surrender';

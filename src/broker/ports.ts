@@ -15,6 +15,7 @@ import type {
   LogTarget,
   Receiver,
   RetainedPlace,
+  RetainStatus,
   ShardId,
   StoredMessage,
   SubscribeRequest,
@@ -56,6 +57,8 @@ export interface Route<S> {
   readonly shared: readonly SharedGroup<S>[];
   /** It is certain that nobody of this node has a matching subscription. */
   readonly isUnheard: boolean;
+  /** The log is of another shard, and a queue there reads the topic, with members or without. */
+  readonly isQueued: boolean;
   /** Null: messages of this topic are only passed on. */
   readonly log: LogTarget | null;
   /** Durable filters that match, if the log is of this shard: their indexes get every record. */
@@ -88,7 +91,7 @@ export interface Broker<S> {
   /** Set once by the engine: so many subscriptions of the filter were added, or taken away. */
   onSubscribed: (filter: string, amount: number) => void;
   /** Stores (or with an empty payload: null, removes) the retained message of a topic; `done('stored')` when its owner has it. */
-  retain(topic: string, message: StoredMessage | null, done: (status: 'stored' | 'quota-exceeded') => void): void;
+  retain(topic: string, message: StoredMessage | null, done: (status: RetainStatus) => void): void;
   /** The first page of the retained messages of this shard that match a filter, and where the next one is. */
   firstRetained(filter: string): { readonly messages: readonly StoredMessage[]; readonly next: RetainedPlace | null };
   /**
@@ -102,7 +105,7 @@ export interface Broker<S> {
     isWanted?: (topic: string) => boolean,
   ): void;
   /** Set once by the engine: keeps a retained message of a topic that this shard owns, or that there is none; `done` when it is durable. */
-  persistRetained: (topic: string, message: StoredMessage | null, done: (status: 'stored' | 'quota-exceeded') => void) => void;
+  persistRetained: (topic: string, message: StoredMessage | null, done: (status: RetainStatus) => void) => void;
   /** The tenant was deleted: its retained messages go, of this shard. */
   forgetTenant(tenant: string): void;
   /** At the start: a retained message that this shard has kept. */

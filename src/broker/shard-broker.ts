@@ -2,11 +2,20 @@ import { assert } from '../base/assert.js';
 import { SILENT_LOGGER } from '../base/logger.js';
 import { plainName, tenantOf } from '../base/tenant-names.js';
 import { DurableFilters } from './cursors/durable-filters.js';
-import type { LogTarget, Receiver, RetainedPlace, ShardId, StoredMessage, SubscribeRequest, SubscribeResult } from './model.js';
+import type {
+  LogTarget,
+  Receiver,
+  RetainedPlace,
+  RetainStatus,
+  ShardId,
+  StoredMessage,
+  SubscribeRequest,
+  SubscribeResult,
+} from './model.js';
 import type { PeerMessage } from './peer-messages.js';
 import type { Broker, PeerLinks, QueueMessage, Route } from './ports.js';
 import { RetainedMessages } from './retained/retained-messages.js';
-import type { RetainStatus } from './retained/retained-relay.js';
+import { Announcements } from './routes/announcements.js';
 import { Interest } from './routes/interest.js';
 import { ownerOf } from './routes/level-hash.js';
 import { NO_ANSWER, type RetainedFound, SubscribeOrder, SubscribeRounds } from './routes/subscribe-rounds.js';
@@ -38,6 +47,7 @@ export class ShardBroker<S> implements Broker<S> {
   readonly #links: PeerLinks;
   readonly #groups: SharedGroups<S>;
   readonly #subscriptions: Subscriptions<S>;
+  readonly #announcements: Announcements<S>;
   readonly #interest: Interest;
   readonly #retained: RetainedMessages;
   readonly #rounds: SubscribeRounds;
@@ -55,6 +65,7 @@ export class ShardBroker<S> implements Broker<S> {
     this.#resolveLog = resolveLog;
     this.#groups = new SharedGroups(self, hashSeed, options.sharedPolicies);
     this.#subscriptions = new Subscriptions(limits.subscriptionsMax, this.#groups, hashSeed);
+    this.#announcements = new Announcements(this.#subscriptions, this.#groups);
     this.#interest = new Interest(shardCount, hashSeed, awaitsHolds);
 
     const post = (to: ShardId, message: PeerMessage): void => this.#post(to, message);
@@ -68,7 +79,7 @@ export class ShardBroker<S> implements Broker<S> {
       self,
       shardCount,
       post,
-      announce: (filter, ticket) => this.#announcementOf(filter, ticket),
+      announce: (filter, ticket) => this.#announcements.of(filter, ticket),
       retainedHere: (filter) => this.#retained.first(filter),
     });
     this.durable = new DurableFilters(
@@ -111,7 +122,7 @@ export class ShardBroker<S> implements Broker<S> {
   }
 
   get hasSubscribers(): boolean {
-    return this.#subscriptions.count > 0 || this.#interest.filterCount > 0 || !this.#interest.isComplete || this.durable.ownedCount > 0;
+    return this.#subscriptions.count > 0 || this.#interest.filterCount > 0 || !this.#interest.isComplete || !this.durable.isEmpty;
   }
 
   get subscriptionCount(): number {
@@ -142,7 +153,7 @@ export class ShardBroker<S> implements Broker<S> {
       ...{ topic: plainName(routing), tenant: tenantOf(routing), version: this.#version },
       ...{ receivers, shards, shared },
       isUnheard: receivers.length + shards.length + shared.length === 0 && this.#interest.isComplete,
-      log,
+      ...{ log, isQueued: log !== null && this.durable.isQueuedOn(log.owner, routing) },
       durable: log?.owner === this.shard ? this.durable.matching(routing) : NO_FILTERS,
       plan: null,
     };
@@ -261,26 +272,9 @@ export class ShardBroker<S> implements Broker<S> {
     this.#version += 1;
     if (this.#links.shardCount === 1) return;
     // Others may still want it. Shared: then the peers hear how many are left.
-    const announcement = this.#announcementOf(filter, NO_ANSWER);
+    const announcement = this.#announcements.of(filter, NO_ANSWER);
     if (announcement === null) this.#postToPeers({ kind: 'interest-remove', filter });
     else if (isShared(filter)) this.#postToPeers(announcement);
-  }
-
-  #announcementOf(filter: string, ticket: number): PeerMessage | null {
-    if (!isShared(filter)) {
-      return this.#subscriptions.hasFilter(filter)
-        ? { kind: 'interest-add', ticket, filter, wantsRetained: false, members: 0, group: 0 }
-        : null;
-    }
-    const group = this.#groups.get(filter);
-    if (group === undefined || group.members.length === 0) return null;
-    const members = group.members.length;
-    return { kind: 'interest-add', ticket, filter, wantsRetained: false, members, group: group.number };
-  }
-
-  *#announcedFilters(): Generator<string, void, undefined> {
-    yield* this.#subscriptions.filters();
-    for (const group of this.#groups.values()) if (group.members.length > 0) yield group.key;
   }
 
   /** A message to this shard itself is handled at once. */
@@ -348,6 +342,7 @@ export class ShardBroker<S> implements Broker<S> {
       case 'durable-add':
       case 'durable-added':
       case 'durable-remove':
+      case 'durable-queued':
         this.durable.onMessage(from, message);
         return;
       case 'shared-join':
@@ -390,7 +385,7 @@ export class ShardBroker<S> implements Broker<S> {
     this.#version += 1;
     this.exclusive.onPeerReplaced(peer);
     this.#retained.onPeerReplaced(peer);
-    this.#rounds.onPeerReplaced(peer, this.#announcedFilters());
+    this.#rounds.onPeerReplaced(peer, this.#announcements.filters());
     this.durable.onPeerReplaced(peer);
     this.queues.onPeerReplaced(peer);
     // Last: sessions that come back ask the successor for themselves.

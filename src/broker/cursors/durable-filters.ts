@@ -1,12 +1,14 @@
 import { assert } from '../../base/assert.js';
 import type { GroupId, Sequence } from '../../journal/ports.js';
 import type { GroupPositions, ShardId } from '../model.js';
+import { Interest } from '../routes/interest.js';
 import { TopicTrie } from '../routes/topic-trie.js';
 
 export type DurableFilterMessage =
   | { readonly kind: 'durable-add'; readonly ticket: number; readonly filter: string }
   | { readonly kind: 'durable-added'; readonly ticket: number; readonly positions: GroupPositions }
-  | { readonly kind: 'durable-remove'; readonly filter: string };
+  | { readonly kind: 'durable-remove'; readonly filter: string }
+  | { readonly kind: 'durable-queued'; readonly filter: string; readonly isQueued: boolean };
 
 export interface DurableHost {
   readonly self: ShardId;
@@ -29,6 +31,8 @@ interface OwnedFilter {
   readonly shards: Set<ShardId>;
   /** Queues of this shard that read it (shared/shared-queues.ts). */
   queues: number;
+  /** A successor of this shard would know of it. */
+  isStored: boolean;
 }
 
 interface Round {
@@ -45,13 +49,21 @@ interface Round {
       add --------------- durable-add ---------->   from now on each record that matches is in the index
       done(positions) <-- durable-added ---------   from these sequences on
       remove ------------ durable-remove ------->   the index ends with the last shard that wants it
+
+  A queue may have no members, and so no subscription that other shards know of. They hear of its filter by durable-queued.
 */
 export class DurableFilters {
+  /** Set once by the engine: keeps a filter that another shard wants, for a successor of this one. */
+  store: (filter: string, done: (isStored: boolean) => void) => void = (_filter, done) => done(true);
   readonly #host: DurableHost;
   /** How many subscriptions of this shard want a filter. */
   readonly #wanted = new Map<string, number>();
   readonly #owned: TopicTrie<OwnedFilter>;
   readonly #rounds = new Map<number, Round>();
+  /** Filters of the queues of other shards. */
+  readonly #queued: Interest;
+  /** How often each peer was replaced: a successor did not ask what its predecessor asked. */
+  readonly #lives: Uint32Array;
   #ticketLast = 0;
   /** Soon after the start somebody may want a filter and not have said so yet. */
   #areAllHeard = false;
@@ -59,21 +71,23 @@ export class DurableFilters {
   constructor(host: DurableHost, hashSeed: number) {
     this.#host = host;
     this.#owned = new TopicTrie(hashSeed);
+    this.#queued = new Interest(host.shardCount, hashSeed);
+    this.#lives = new Uint32Array(host.shardCount);
   }
 
-  /** Filters that somebody keeps on the logs of this shard. */
-  get ownedCount(): number {
-    return this.#owned.size;
+  /** Nobody keeps a filter on the logs of this shard, and no other has a queue. */
+  get isEmpty(): boolean {
+    return this.#owned.size === 0 && this.#queued.filterCount === 0;
   }
 
   get waitingCount(): number {
     return this.#rounds.size;
   }
 
-  /** Filters that the indexes on the disk have. Who wants them will say so. */
+  /** Filters that are on the disk, with an index or without. Who wants them will say so. */
   restore(filters: Iterable<string>): void {
     for (const filter of filters)
-      if (this.#owned.get(filter) === undefined) this.#owned.set(filter, { filter, shards: new Set(), queues: 0 });
+      if (this.#owned.get(filter) === undefined) this.#owned.set(filter, { filter, shards: new Set(), queues: 0, isStored: true });
     this.#host.onChanged();
   }
 
@@ -83,6 +97,11 @@ export class DurableFilters {
     const filters: string[] = [];
     this.#owned.match(topic, ({ filter }) => filters.push(filter));
     return filters;
+  }
+
+  /** Whether a queue of another shard reads the topic. */
+  isQueuedOn(shard: ShardId, topic: string): boolean {
+    return this.#queued.shardsOf(topic).includes(shard);
   }
 
   /** A subscription more. `done` when every owner indexes the filter. */
@@ -123,16 +142,29 @@ export class DurableFilters {
       case 'durable-remove':
         this.onRemove(from, message.filter);
         return;
+      case 'durable-queued':
+        if (message.isQueued) this.#queued.add(from, message.filter);
+        else this.#queued.remove(from, message.filter);
+        this.#host.onChanged();
+        return;
     }
   }
 
   onAdd(from: ShardId, ticket: number, filter: string): void {
-    const owned = this.#owned.get(filter);
-    if (owned === undefined) {
-      this.#owned.set(filter, { filter, shards: new Set([from]), queues: 0 });
-      this.#host.onChanged();
-    } else owned.shards.add(from);
-    if (ticket !== NO_ANSWER) this.#host.post(from, { kind: 'durable-added', ticket, positions: this.#host.positions(filter) });
+    const owned = this.#own(filter);
+    const life = this.#lives[from];
+    const positions = this.#host.positions(filter);
+    const answer = (): void => {
+      if (ticket !== NO_ANSWER && this.#lives[from] === life) this.#host.post(from, { kind: 'durable-added', ticket, positions });
+    };
+    owned.shards.add(from);
+    // A successor restores its own sessions before it takes appends.
+    if (owned.isStored || from === this.#host.self) answer();
+    else
+      this.store(filter, (isStored) => {
+        owned.isStored ||= isStored;
+        answer();
+      });
   }
 
   onAdded(from: ShardId, ticket: number, positions: GroupPositions): void {
@@ -154,9 +186,9 @@ export class DurableFilters {
 
   /** A queue of this shard reads the filter's index from now on. */
   keep(filter: string): void {
-    const owned = this.#owned.get(filter);
-    if (owned === undefined) this.#owned.set(filter, { filter, shards: new Set(), queues: 1 });
-    else owned.queues += 1;
+    const owned = this.#own(filter);
+    owned.queues += 1;
+    if (owned.queues === 1) this.#tellQueued(filter, true);
     this.#host.onChanged();
   }
 
@@ -165,6 +197,7 @@ export class DurableFilters {
     const owned = this.#owned.get(filter);
     assert(owned !== undefined && owned.queues > 0, 'what is let go was kept');
     owned.queues -= 1;
+    if (owned.queues === 0) this.#tellQueued(filter, false);
     if (owned.queues === 0 && owned.shards.size === 0 && this.#areAllHeard) this.#drop(filter);
     else this.#host.onChanged();
   }
@@ -179,10 +212,28 @@ export class DurableFilters {
 
   /** The successor has its indexes from the disk; it learns who wants them, and is asked again what waited. */
   onPeerReplaced(peer: ShardId): void {
+    this.#lives[peer] += 1;
+    this.#queued.forget(peer);
+    for (const { filter, queues } of this.#owned.values())
+      if (queues > 0) this.#host.post(peer, { kind: 'durable-queued', filter, isQueued: true });
     for (const filter of this.#wanted.keys())
       if (this.#ownersOf(filter).includes(peer)) this.#host.post(peer, { kind: 'durable-add', ticket: NO_ANSWER, filter });
     for (const [ticket, { filter, awaited }] of this.#rounds)
       if (awaited.has(peer)) this.#host.post(peer, { kind: 'durable-add', ticket, filter });
+  }
+
+  #own(filter: string): OwnedFilter {
+    const known = this.#owned.get(filter);
+    if (known !== undefined) return known;
+    const owned: OwnedFilter = { filter, shards: new Set(), queues: 0, isStored: false };
+    this.#owned.set(filter, owned);
+    this.#host.onChanged();
+    return owned;
+  }
+
+  #tellQueued(filter: string, isQueued: boolean): void {
+    const { self, shardCount } = this.#host;
+    for (let peer = 0; peer < shardCount; peer += 1) if (peer !== self) this.#host.post(peer, { kind: 'durable-queued', filter, isQueued });
   }
 
   #drop(filter: string): void {

@@ -1,4 +1,6 @@
 import type { GroupLog } from '../../journal/ports.js';
+import { packetIdOf } from '../../wire/frame/frame.js';
+import type { PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { ShardId } from '../model.js';
@@ -14,18 +16,34 @@ import { type Committer, whenDurable } from './turn.js';
 const RECEIVED_TABLE = 'received';
 const NOTHING: Uint8Array = new Uint8Array(0);
 
-/** @returns false if the record is in the log already. Either way the row is part of the open commit: what waits for it waits for the record. */
-export function receive(log: GroupLog, session: number, packetId: number): boolean {
-  const table = log.table(RECEIVED_TABLE);
-  const key = `${session}.${packetId}`;
-  const isNew = table.get(key) === undefined;
-  table.put(key, NOTHING);
-  return isNew;
+/** The row is part of the open commit, also if it was there: what waits for it waits for the record. */
+export function receive(log: GroupLog, session: number, packetId: number): void {
+  log.table(RECEIVED_TABLE).put(`${session}.${packetId}`, NOTHING);
 }
 
 /** The record was lost with its commit: it is new when it comes again. */
 export function forgetReceived(log: GroupLog, session: number, packetId: number): void {
   log.table(RECEIVED_TABLE).delete(`${session}.${packetId}`);
+}
+
+export function hasReceived(log: GroupLog, session: number, packetId: number): boolean {
+  return log.table(RECEIVED_TABLE).get(`${session}.${packetId}`) !== undefined;
+}
+
+/** Whether a run is a QoS 2 message that its log has already. */
+export function isReceived({ journal }: ShardContext, { sessionUid, target, slab, offset }: PendingRun): boolean {
+  const log = sessionUid === 0 || target === null ? undefined : journal.group(target.group);
+  return log !== undefined && slab !== null && hasReceived(log, sessionUid, packetIdOf(slab.bytes, offset));
+}
+
+/**
+ * A QoS 2 message of a session that outlives its connection is lost or refused: its packet id means a new one then, also if an earlier connection
+ * brought it. An MQTT 3 client hears no refusal: it sends again what it sent before.
+ */
+export function forgetRun({ journal }: ShardContext, { sessionUid, target, batch, version, slab, offset }: PendingRun): void {
+  if (sessionUid === 0 || (batch === null && version !== 5)) return;
+  const log = target === null ? undefined : journal.group(target.group);
+  if (log !== undefined && slab !== null) forgetReceived(log, sessionUid, packetIdOf(slab.bytes, offset));
 }
 
 /** PUBREL of a client. `done` when its packet id is free for good. */

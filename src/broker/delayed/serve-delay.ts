@@ -2,7 +2,7 @@ import { COUNT } from '../../telemetry/metrics/slots.js';
 import { packetIdOf, topicBytesOf } from '../../wire/frame/frame.js';
 import { CAUSE, type Cause } from '../cause.js';
 import type { ShardContext } from '../context.js';
-import { forgetReceived, receive } from '../cursors/received-ids.js';
+import { forgetReceived, hasReceived, receive } from '../cursors/received-ids.js';
 import { whenDurable } from '../cursors/turn.js';
 import { appendDelayed } from '../messages/append-record.js';
 import type { ShardId } from '../model.js';
@@ -22,24 +22,19 @@ export function onDelay(context: ShardContext, from: ShardId, question: Delay): 
     answer(CAUSE.notStored); // The topic goes to another log since a moment ago: its publisher tries again.
     return;
   }
-  if (journal.state !== 'writable') {
-    answer(journal.state === 'full' ? CAUSE.quotaExceeded : CAUSE.notStored);
+  const log = session === 0 ? undefined : delayed.logOf(target);
+  const packetId = log === undefined ? 0 : packetIdOf(frame, 0);
+  if (log !== undefined && hasReceived(log, session, packetId)) {
+    // It came before, and is there unless that commit is lost.
+    receive(log, session, packetId);
+    whenDurable(context, () => answer(hasReceived(log, session, packetId) ? CAUSE.none : CAUSE.quotaExceeded));
     return;
   }
-  const log = delayed.logOf(target);
-  const packetId = session === 0 || log === undefined ? 0 : packetIdOf(frame, 0);
-  if (log !== undefined && packetId > 0 && !receive(log, session, packetId)) {
-    whenDurable(context, () => answer(CAUSE.none)); // It came before, and is there.
+  if (journal.state !== 'writable' || delayed.isFull) {
+    answer(journal.state === 'failed' ? CAUSE.notStored : CAUSE.quotaExceeded);
     return;
   }
-  const forget = (): void => {
-    if (log !== undefined && packetId > 0) forgetReceived(log, session, packetId);
-  };
-  if (delayed.isFull) {
-    forget();
-    answer(CAUSE.quotaExceeded);
-    return;
-  }
+  if (log !== undefined) receive(log, session, packetId);
   delayed.append(target, nowMs, dueMs, (batch, actualDueMs) => {
     appendDelayed(batch, frame, version, { nowMs, dueMs: actualDueMs, publisher, tenant });
   });
@@ -48,7 +43,7 @@ export function onDelay(context: ShardContext, from: ShardId, question: Delay): 
     context,
     () => answer(CAUSE.none),
     () => {
-      forget();
+      if (log !== undefined) forgetReceived(log, session, packetId);
       answer(CAUSE.quotaExceeded);
     },
   );

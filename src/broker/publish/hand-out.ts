@@ -1,7 +1,6 @@
 import { routingName } from '../../base/tenant-names.js';
 import { CODEC } from '../../journal/batch/layout.js';
 import type { OpenBatch, RecordBatch } from '../../journal/ports.js';
-import { topicBytesOf } from '../../wire/frame/frame.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { whenDurable } from '../cursors/turn.js';
@@ -11,11 +10,9 @@ import type { Route } from '../ports.js';
 import { planOf } from '../routes/compile-plan.js';
 import type { Tenant } from '../tenants/tenants.js';
 import { stage } from './answer-run.js';
-import { APPENDED, type Appended } from './appended.js';
-import { copyTarget } from './copies.js';
-import { logFrame } from './log-publish.js';
-import type { BatchRequest } from './ports.js';
+import type { BatchRequest, Copy } from './ports.js';
 import { retainLast, routeOf, spread, takeFrame } from './spread.js';
+import { sendCopy, storeCopy } from './store-copy.js';
 
 /*
   Records of whole batches, to subscribers and retained messages. A record is a message of the topic that it names (header `mqtt:topic`, or else its key),
@@ -28,8 +25,8 @@ import { retainLast, routeOf, spread, takeFrame } from './spread.js';
 /** Of which topics the records of a batch may be, and the stream and partition that they lie in. */
 export type RecordSource = Pick<BatchRequest, 'tenant' | 'target' | 'topics'>;
 
-/** The answer to a producer waits for one thing more, until what is returned is called: with what became of it, if it is a copy. */
-export type AwaitMore = () => (outcome?: Appended) => void;
+/** The answer to a producer waits for one thing more, until what is returned is called. */
+export type AwaitMore = () => () => void;
 
 interface Taken {
   readonly tenant: Tenant<Session>;
@@ -62,22 +59,18 @@ export function mayBeHeard(context: ShardContext, { tenant, topics }: RecordSour
   return topic >= 0 && isWanted(context, routeOf(context, context.tenantOf(tenant), topic));
 }
 
-/** Calls `done` when all that `begin` made it wait for is over, and `begin` has called `end`: with a refusal, if there was one. */
-export function awaitAll(
-  begin: (awaitMore: AwaitMore, end: (outcome?: Appended) => void) => void,
-  done: (outcome: Appended) => void,
-): void {
+/** `done` when `end` was called, and all that is awaited has come. */
+export function awaitAll(done: () => void): { readonly awaitMore: AwaitMore; readonly end: () => void } {
   let open = 1;
-  let worst: Appended = APPENDED.durable;
-  const end = (outcome: Appended = APPENDED.durable): void => {
-    if (outcome !== APPENDED.durable) worst = outcome;
+  const end = (): void => {
     open -= 1;
-    if (open === 0) done(worst);
+    if (open === 0) done();
   };
-  begin(() => {
+  const awaitMore = (): (() => void) => {
     open += 1;
     return end;
-  }, end);
+  };
+  return { awaitMore, end };
 }
 
 /** The record that `view` is at, of a batch that was appended in this turn: to whom it concerns, when that is durable. */
@@ -95,9 +88,10 @@ export function handOutAppended(
   if (taken.isNamed && route.log?.partition === source.target.partition)
     for (const filter of route.durable) batch.partition.group.openIndex(filter).add(batch, index, 1);
   else if (needsCopy(context, route)) {
-    const done = awaitMore();
-    if (route.log?.owner === context.broker.shard) copy(context, taken, done);
-    else whenDurable(context, () => copy(context, taken, done), done); // Another shard has its own commits: nobody may see there what this one could lose.
+    const copy = copyOf(taken, awaitMore);
+    // Here it shares the commit of the record. Another shard has its own: nobody may see there what this one could lose.
+    if (route.log?.owner === context.broker.shard) sendCopy(context, copy, copy.done);
+    else whenDurable(context, () => storeCopy(context, copy), copy.done);
     return;
   }
   if (!isWanted(context, route)) return;
@@ -120,15 +114,15 @@ export function handOutAppended(
 export function handOutStored(context: ShardContext, source: RecordSource, view: RecordBatch, awaitMore: AwaitMore): void {
   const taken = take(context, source, view, awaitMore);
   if (taken === null || !isWanted(context, taken.route)) return;
-  if (needsCopy(context, taken.route)) copy(context, taken, awaitMore());
+  if (needsCopy(context, taken.route)) storeCopy(context, copyOf(taken, awaitMore));
   else spread(context, null, taken.topic, taken.route);
 }
 
-/** Of a record that was handed out before: what other shards were to store of it, which they may not have. */
+/** Of a record that an earlier process handed out: what other shards were to store of it, which they may not have. */
 export function handOutAgain(context: ShardContext, source: RecordSource, view: RecordBatch, awaitMore: AwaitMore): void {
   const taken = take(context, source, view, awaitMore);
-  if (taken !== null && taken.route.log?.owner !== context.broker.shard && needsCopy(context, taken.route))
-    copy(context, taken, awaitMore());
+  if (taken === null || taken.route.log?.owner === context.broker.shard) return;
+  if (needsCopy(context, taken.route)) storeCopy(context, copyOf(taken, awaitMore));
 }
 
 /** Puts the record into `context.run`, and retains it if it says so. @returns null if it is no message of a topic whose log is in this stream. */
@@ -158,17 +152,14 @@ function isTopicIn(context: ShardContext, tenant: Tenant<Session>, stream: numbe
 }
 
 function isWanted(context: ShardContext, route: Route<Session>): boolean {
-  return !route.isUnheard || route.durable.length > 0 || planOf(context, route).taps !== null;
+  return !route.isUnheard || route.isQueued || route.durable.length > 0 || planOf(context, route).taps !== null;
 }
 
 /** Only the shard that has a topic's log knows who reads it by an index. */
-function needsCopy({ broker }: ShardContext, { log, durable, isUnheard }: Route<Session>): boolean {
-  return log !== null && (log.owner === broker.shard ? durable.length > 0 : !isUnheard);
+function needsCopy({ broker }: ShardContext, { log, durable, isUnheard, isQueued }: Route<Session>): boolean {
+  return log !== null && (log.owner === broker.shard ? durable.length > 0 : !isUnheard || isQueued);
 }
 
-function copy(context: ShardContext, { tenant, route: { log }, frame }: Taken, done: (outcome: Appended) => void): void {
-  if (log === null) return;
-  const topicBytes = topicBytesOf(frame, 0);
-  const topic = takeFrame(context, null, topicBytes, frame, 5);
-  logFrame(context, tenant, topic, copyTarget(context.journal, log, topicBytes), done);
+function copyOf({ tenant, frame }: Taken, awaitMore: AwaitMore): Copy {
+  return { tenant: tenant.name, frame, done: awaitMore() };
 }

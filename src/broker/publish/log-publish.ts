@@ -7,7 +7,7 @@ import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { forgetReceived as forgetReceivedRow, receive } from '../cursors/received-ids.js';
+import { forgetRun, isReceived, receive } from '../cursors/received-ids.js';
 import { throttleByJournal, throttleByLink } from '../flow/throttle.js';
 import { type Arrival, appendFrame, appendPlainRun } from '../messages/append-record.js';
 import type { LogTarget, ShardId } from '../model.js';
@@ -173,7 +173,9 @@ function logStretch(
   if (run.retain === 1 && isNew) {
     pending.waits += 1;
     pending.users += 1;
-    retainLast(context, route.routing, offset, length, count, () => {
+    retainLast(context, route.routing, offset, length, count, (status) => {
+      // QoS 2 that is refused comes again, and would be delivered twice.
+      if (status === 'not-stored' && pending.ackQos === 1) pending.outcome = APPENDED.full;
       settle(context, pending);
       drop(context, pending);
     });
@@ -188,20 +190,21 @@ function appendHere(context: ShardContext, pending: PendingRun, target: LogTarge
   const { slab, offset, length, count, version } = pending;
   assert(slab !== null, 'the frames are staged');
   pending.users += 1;
-  if (journal.state !== 'writable') {
-    forgetRow(context, pending);
+  const isRepeated = isReceived(context, pending);
+  if (!isRepeated && journal.state !== 'writable') {
     finish(context, pending, journal.state === 'full' ? APPENDED.full : APPENDED.failed);
     return;
   }
   if (pending.sessionUid !== 0) {
-    const log = context.journal.group(target.group);
+    const log = journal.group(target.group);
     assert(log !== undefined, 'the log is of this shard');
-    if (!receive(log, pending.sessionUid, packetIdOf(slab.bytes, offset))) {
-      // It is there, and durable when the commit is that this row rides in.
-      pending.commit = journal.openCommit;
-      context.pending.push(pending);
-      return;
-    }
+    receive(log, pending.sessionUid, packetIdOf(slab.bytes, offset));
+  }
+  if (isRepeated) {
+    // It is durable when the commit is that its row rides in, or lost before.
+    pending.commit = journal.openCommit;
+    context.pending.push(pending);
+    return;
   }
   const durable = pending.tenant === null ? NO_FILTERS : routeOf(context, pending.tenant, pending.topic).durable;
   const partition = partitionOf(context, target);
@@ -316,7 +319,8 @@ export function onAppended(context: ShardContext, ticket: number, outcome: Appen
 export function onCommitted(context: ShardContext, commit: number): void {
   for (let pending = context.pending.shift(commit); pending !== null; pending = context.pending.shift(commit)) {
     if (pending.batch !== null) deliverPending(context, pending);
-    finish(context, pending, APPENDED.durable);
+    const isLost = pending.batch === null && pending.sessionUid !== 0 && !isReceived(context, pending); // What it repeats.
+    finish(context, pending, isLost ? APPENDED.full : APPENDED.durable);
   }
   const latencyMs = context.commitTimes.take(commit);
   if (latencyMs >= 0) context.metrics.observe(HISTOGRAM.publishLatency, latencyMs);
@@ -325,19 +329,9 @@ export function onCommitted(context: ShardContext, commit: number): void {
 /** A commit failed: what it held was never taken. */
 export function onCommitFailed(context: ShardContext, commit: number, why: 'full' | 'failed'): void {
   for (let pending = context.pending.shift(commit); pending !== null; pending = context.pending.shift(commit)) {
-    forgetRow(context, pending);
+    forgetRun(context, pending);
     finish(context, pending, why === 'full' ? APPENDED.full : APPENDED.failed);
   }
-}
-
-/**
- * A QoS 2 message of a session that outlives its connection is lost or refused: its packet id means a new one then, also if an earlier connection
- * brought it. An MQTT 3 client hears no refusal: it sends again what it sent before.
- */
-function forgetRow({ journal }: ShardContext, { sessionUid, target, batch, version, slab, offset }: PendingRun): void {
-  if (sessionUid === 0 || (batch === null && version !== 5)) return;
-  const log = target === null ? undefined : journal.group(target.group);
-  if (log !== undefined && slab !== null) forgetReceivedRow(log, sessionUid, packetIdOf(slab.bytes, offset));
 }
 
 /**

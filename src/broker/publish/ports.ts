@@ -30,3 +30,11 @@ export interface StreamTopics {
   /** There are others. */
   readonly hasOthers: boolean;
 }
+
+/** A record that is to be stored once more (copies.ts). */
+export interface Copy {
+  readonly tenant: string;
+  /** A PUBLISH of MQTT 5. */
+  readonly frame: Uint8Array;
+  readonly done: () => void;
+}

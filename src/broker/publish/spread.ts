@@ -7,7 +7,7 @@ import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { throttleByLink } from '../flow/throttle.js';
-import type { ShardId } from '../model.js';
+import type { RetainStatus, ShardId } from '../model.js';
 import { NO_GROUP, NO_PUBLISHER, NOT_LOGGED, type Route } from '../ports.js';
 import { planOf } from '../routes/compile-plan.js';
 import type { Plan } from '../routes/plan.js';
@@ -155,7 +155,14 @@ export function takeFrames(
 }
 
 /** Retains the last of the frames as the message of a routing name; they are in the memory of the run. `done` when its owner has stored it, or refused. */
-export function retainLast(context: ShardContext, topic: string, offset: number, length: number, count: number, done: () => void): void {
+export function retainLast(
+  context: ShardContext,
+  topic: string,
+  offset: number,
+  length: number,
+  count: number,
+  done: (status: RetainStatus) => void,
+): void {
   const { bytes, version } = context.run;
   let last = offset;
   for (let i = 1; i < count; i += 1) last += frameLength(bytes, last);
@@ -170,12 +177,12 @@ export function retainRun(
   lastFrameOffset: number,
   lastFrameLength: number,
   isEmpty: boolean,
-  done: () => void,
+  done: (status: RetainStatus) => void,
 ): void {
   const run = context.run;
-  const settle = (status: 'stored' | 'quota-exceeded'): void => {
-    if (status === 'quota-exceeded') context.counts[DROP.retainedFull] += 1;
-    done();
+  const settle = (status: RetainStatus): void => {
+    if (status !== 'stored') context.counts[DROP.retainedFull] += 1;
+    done(status);
   };
   if (isEmpty) {
     context.broker.retain(topic, null, settle);

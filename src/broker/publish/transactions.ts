@@ -5,7 +5,6 @@ import type { Offset, PartitionLog, RecordBatch } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import { whenDurable } from '../cursors/turn.js';
-import { APPENDED, type Appended } from './appended.js';
 import { type AwaitMore, awaitAll, handOutStored, mayBeHeard, type RecordSource } from './hand-out.js';
 import { epochOf, noteEpoch } from './producers.js';
 
@@ -82,16 +81,14 @@ export function endTransaction(
     // The marker comes last: once it is durable, nobody hands out again what a crash took.
     const finish = (): void =>
       mark(context, partition, { producerId, epoch }, isCommitted, (isDurable) => settle(isDurable ? 'done' : 'later'));
+    const { awaitMore, end } = awaitAll(finish);
     if (isCommitted && known.first >= 0 && (known.isNoted || mayBeHeard(context, source)))
-      awaitAll(
-        (awaitMore, end) => handOut(context, source, partition, producerId, known.first, awaitMore, end),
-        (outcome) => (outcome === APPENDED.durable ? finish() : settle('later')),
-      );
-    else finish();
+      handOut(context, source, partition, producerId, known.first, awaitMore, (isAll) => (isAll ? end() : settle('later')));
+    else end();
   }
 }
 
-/** The records of the transaction, a piece in each turn. @param done failed: the rest cannot be read now. */
+/** The records of the transaction, a piece in each turn. @param done false: the rest cannot be read now. */
 function handOut(
   context: ShardContext,
   source: RecordSource,
@@ -99,7 +96,7 @@ function handOut(
   producerId: number,
   from: Offset,
   awaitMore: AwaitMore,
-  done: (outcome: Appended) => void,
+  done: (isAll: boolean) => void,
 ): void {
   const batches: Uint8Array[] = [];
   let next = partition.highWatermark;
@@ -113,7 +110,7 @@ function handOut(
   };
   const status = unlessBusy(() => partition.read(Math.max(from, partition.logStart), Number.POSITIVE_INFINITY, collect), 'busy');
   if (status === 'busy') {
-    done(APPENDED.failed);
+    done(false);
     return;
   }
   if (status !== 'ok') next = partition.highWatermark; // What cannot be read nobody gets.
@@ -124,7 +121,7 @@ function handOut(
       return true;
     });
   }
-  if (next >= partition.highWatermark) done(APPENDED.durable);
+  if (next >= partition.highWatermark) done(true);
   else context.later(() => handOut(context, source, partition, producerId, next, awaitMore, done));
 }
 

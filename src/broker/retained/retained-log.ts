@@ -3,7 +3,7 @@ import type { ShardContext } from '../context.js';
 import { whenDurable } from '../cursors/turn.js';
 import { appendFrame, appendTombstone } from '../messages/append-record.js';
 import { messageOf } from '../messages/record.js';
-import type { LogTarget, StoredMessage } from '../model.js';
+import type { LogTarget, RetainStatus, StoredMessage } from '../model.js';
 import { takeUp } from '../sessions/set-aside.js';
 
 /*
@@ -15,12 +15,12 @@ export function persistRetained(
   context: ShardContext,
   topic: string,
   message: StoredMessage | null,
-  done: (status: 'stored' | 'quota-exceeded') => void,
+  done: (status: RetainStatus) => void,
 ): void {
   const target = context.resolveRetained(topic);
   const { journal } = context;
   if (journal.state !== 'writable') {
-    done('quota-exceeded');
+    done('not-stored');
     return;
   }
   const nowMs = context.clock.nowMs();
@@ -30,7 +30,7 @@ export function persistRetained(
   whenDurable(
     context,
     () => done('stored'),
-    () => done('quota-exceeded'),
+    () => done('not-stored'),
   );
 }
 

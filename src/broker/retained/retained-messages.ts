@@ -1,10 +1,10 @@
 import { routingFilter, tenantOf } from '../../base/tenant-names.js';
-import type { ShardId, StoredMessage } from '../model.js';
+import type { RetainStatus, ShardId, StoredMessage } from '../model.js';
 import type { PeerMessage } from '../peer-messages.js';
 import type { RetainedFound } from '../routes/subscribe-rounds.js';
 import { type RetainedLimits, RetainedStore } from './retained.js';
 import { RetainedPages } from './retained-pages.js';
-import { type RelayLinks, RetainedRelay, type RetainStatus } from './retained-relay.js';
+import { type RelayLinks, RetainedRelay } from './retained-relay.js';
 
 const NOTHING: RetainedFound = { messages: [], next: null };
 

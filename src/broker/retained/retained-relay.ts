@@ -1,9 +1,7 @@
 import { assert } from '../../base/assert.js';
-import type { ShardId, StoredMessage } from '../model.js';
+import type { RetainStatus, ShardId, StoredMessage } from '../model.js';
 import type { PeerMessage } from '../peer-messages.js';
 import type { RetainedStore } from './retained.js';
-
-export type RetainStatus = 'stored' | 'quota-exceeded';
 
 export interface RelayLinks {
   readonly self: ShardId;

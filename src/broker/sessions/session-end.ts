@@ -8,7 +8,8 @@ import { delayWill } from '../delayed/delay-run.js';
 import { isDelayedTopic } from '../delayed/delayed-topic.js';
 import { countInTenant } from '../flow/entry.js';
 import { releaseWaiters } from '../flow/throttle.js';
-import { logRun } from '../publish/log-publish.js';
+import { APPENDED } from '../publish/appended.js';
+import { logFrame } from '../publish/log-publish.js';
 import { retainLast, routeOf, spread, takeFrame } from '../publish/spread.js';
 import { endShared } from '../shared/membership.js';
 import { leaveExclusive } from './exclusive.js';
@@ -101,14 +102,18 @@ function publishWill(context: ShardContext, session: Session, will: Will): void 
     delayWill(context, session, will.topic, frame);
     return;
   }
+  const tenant = context.tenantOf(session.tenant);
   const topic = takeFrame(context, null, topicBytes, frame, 5);
-  const route = routeOf(context, context.tenantOf(session.tenant), topic);
-  const target = route.log;
-  if (target !== null && (will.qos > 0 || target.takesQos0)) {
-    logRun(context, null, topic, route, target, true);
+  const route = routeOf(context, tenant, topic);
+  if (will.retain) retainLast(context, route.routing, context.run.offset, context.run.length, 1, () => {});
+  if (route.log === null || (will.qos === 0 && !route.log.takesQos0)) {
+    spread(context, null, topic, route);
     return;
   }
-  const { offset, length } = context.run;
-  spread(context, null, topic, route);
-  if (will.retain) retainLast(context, route.routing, offset, length, 1, () => {});
+  logFrame(context, tenant, topic, route.log, (outcome) => {
+    if (outcome === APPENDED.durable) return;
+    // Nobody can send it again: it is passed on without the log.
+    const again = takeFrame(context, null, topicBytes, frame, 5);
+    spread(context, null, again, routeOf(context, tenant, again));
+  });
 }

@@ -4,6 +4,7 @@ import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import { routingName } from '../../base/tenant-names.js';
 import type { ReplayLogs, StorageUse } from '../../broker/context.js';
+import { forgetFilter } from '../../broker/cursors/filter-rows.js';
 import type { DurableLogs } from '../../broker/shard-broker-options.js';
 import { RETAINED, type StreamDefinition } from '../../broker/streams/definition.js';
 import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
@@ -77,6 +78,7 @@ export function durableLogs(journal: ShardJournal, resolver: StreamResolver): Du
     positions: (filter) => logsOf(filter).map((log) => [log.id, log.nextSequence] as const),
     onUnwanted: (filter) => {
       for (const group of journal.groups) group.dropIndex(filter);
+      forgetFilter(journal.sessionGroups, filter);
     },
   };
 }

@@ -4,6 +4,7 @@ import { ArrivalClock } from '../../base/arrival-clock.js';
 import { SystemClock } from '../../base/clock.js';
 import { SystemRandom } from '../../base/random.js';
 import type { Session } from '../../broker/clients/session.js';
+import { storedFilters } from '../../broker/cursors/filter-rows.js';
 import { DelayedMessages } from '../../broker/delayed/delayed-messages.js';
 import { BrokerEngine } from '../../broker/engine.js';
 import { ShardBroker } from '../../broker/shard-broker.js';
@@ -155,7 +156,7 @@ function openBroker(parts: BaseParts, handOver: ShardHandOver, catalogue: Thread
     retainedLimitsOf: (tenant) => catalogue.reader.get('retained-settings', { tenant }) ?? null,
     retainedOwnerOf: (topic) => resolver.retained(topic).owner,
   });
-  broker.durable.restore(journal.groups.flatMap((group) => [...group.indexKeys()]));
+  broker.durable.restore([...journal.groups.flatMap((group) => [...group.indexKeys()]), ...storedFilters(journal.sessionGroups)]);
   return broker;
 }
 

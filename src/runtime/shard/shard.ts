@@ -97,8 +97,10 @@ export class Shard {
     this.#turns.start();
     this.#timer = setInterval(() => this.#onTick(), TICK_MS);
     await this.#listeners.start();
+    // What is stored comes first: the rings may have what is newer, or is for sessions of this shard.
+    const started = new Promise<void>((resolve) => this.#turns.run(() => engine.start(resolve)));
     this.#turns.workRings();
-    await new Promise<void>((resolve) => this.#turns.run(() => engine.start(resolve)));
+    await started;
   }
 
   #openListeners(): ShardListeners {

@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
-import { cpSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import mqtt from 'mqtt';
 import { ERROR } from '../../../src/protocols/kafka/error-codes.js';
 import { PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
 import { DurableBroker } from '../../durability/durable-broker.js';
-import { mountSmall } from '../../durability/mounts.js';
+import { fillLane, NEEDS_ROOT, TWO_LANES } from '../../durability/full-lane.js';
 import { countOf } from '../../durability/run-options.js';
-import { eventually } from '../../resilience/deadline.js';
+import { eventually, pass } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';
 import { readPartition } from './read-partition.js';
 import { batchOf, numbered, produceOf } from './requests.js';
@@ -21,15 +19,27 @@ const TOPIC = 'orders';
 const PARTITIONS = 12;
 /** Of each life. */
 const ANSWERS = 300;
+/** Of a producer that has no answer. */
+const PATIENCE_MS = 500;
 const KAFKA = ['kafka.tcp.enabled=true', 'kafka.tcp.port=0'];
-const SESSION = { clientId: 'away', clean: false, protocolVersion: 5, properties: { sessionExpiryInterval: 3600 } } as const;
+const SESSION: Receiver = {
+  filter: TOPIC,
+  options: { clientId: 'away', clean: false, protocolVersion: 5, properties: { sessionExpiryInterval: 3600 } },
+};
 
-/** An idempotent producer for each partition of a topic, and a session that is away. */
+interface Receiver {
+  readonly filter: string;
+  readonly options: mqtt.IClientOptions;
+}
+
+/** An idempotent producer for each partition of a topic, and a receiver that is away. */
 class Crossing {
   readonly acknowledged = new Array<number>(PARTITIONS).fill(0);
   readonly #broker: DurableBroker;
+  readonly #receiver: Receiver;
 
-  constructor(context: TestContext, broker: DurableBroker) {
+  constructor(context: TestContext, broker: DurableBroker, receiver: Receiver = SESSION) {
+    this.#receiver = receiver;
     this.#broker = broker;
     context.after(() => broker.dispose());
   }
@@ -42,8 +52,8 @@ class Crossing {
     await this.#broker.start();
     const topic = { name: TOPIC, numPartitions: PARTITIONS, replicationFactor: 1, assignments: [], configs: [] };
     await (await this.connect()).ask(CREATE_TOPICS, 4, { topics: [topic], timeoutMs: 30_000, validateOnly: false });
-    const client = await mqtt.connectAsync(this.#broker.url, SESSION);
-    await client.subscribeAsync(TOPIC, { qos: 1 });
+    const client = await mqtt.connectAsync(this.#broker.url, this.#receiver.options);
+    await client.subscribeAsync(this.#receiver.filter, { qos: 1 });
     await client.endAsync();
   }
 
@@ -56,7 +66,7 @@ class Crossing {
     const sequence = this.acknowledged[partition];
     const records = numbered(batchOf(`${partition} ${sequence}`), 1 + partition, 0, sequence);
     const [{ errorCode }] = (await client.ask(PRODUCE, 9, produceOf(TOPIC, partition, records))).responses[0].partitionResponses;
-    if (errorCode === ERROR.none) this.acknowledged[partition] += 1;
+    if (errorCode === ERROR.none) this.acknowledged[partition] = sequence + 1;
     return errorCode === ERROR.none;
   }
 
@@ -69,7 +79,10 @@ class Crossing {
       assert.equal(values.length, this.acknowledged[partition], 'the log has each once');
       for (const value of values) missing.add(value);
     }
-    const back = mqtt.connect(this.#broker.url, SESSION).on('message', (_topic, payload) => missing.delete(payload.toString()));
+    const back = mqtt
+      .connect(this.#broker.url, this.#receiver.options)
+      .on('message', (_topic, payload) => missing.delete(payload.toString()));
+    await back.subscribeAsync(this.#receiver.filter, { qos: 1 });
     await eventually('all have come', () => missing.size === 0).catch(() => {}); // Said below, with their names.
     await back.endAsync(true);
     assert.deepEqual([...missing], []);
@@ -95,25 +108,32 @@ test('crossing: a session gets every record that a producer was told is stored, 
   await crossing.assertAllArrive();
 });
 
-for (const lane of [0, 1])
-  test(`crossing: a session gets every record that a producer was told is stored, also while the disk of shard ${lane} is full`, {
-    skip: process.getuid?.() === 0 ? false : 'needs root: it mounts file systems',
-  }, async (context) => {
-    const broker = new DurableBroker({ settings: ['runtime.shards=2', 'journal.free_space_min=64MiB', ...KAFKA] });
-    const crossing = new Crossing(context, broker);
-    const mount = mountSmall(context, 128);
-    await crossing.start();
-    await broker.stop();
-    const directory = join(broker.dataPath, 'journal', `lane-${lane}`);
-    cpSync(directory, mount, { recursive: true });
-    rmSync(directory, { recursive: true });
-    symlinkSync(mount, directory);
-    await broker.start();
-    const client = await crossing.connect();
-    const sendAll = (): Promise<boolean[]> => Promise.all(crossing.acknowledged.map((_, partition) => crossing.send(client, partition)));
-    writeFileSync(join(mount, 'filler'), Buffer.alloc(70 * 2 ** 20));
-    await eventually('some are refused', async () => (await sendAll()).includes(false));
-    await sendAll();
-    rmSync(join(mount, 'filler'));
-    await crossing.assertAllArrive();
+test('crossing: a queue without members gets the records of all partitions', async (context) => {
+  const settings = ['runtime.shards=3', 'mqtt.shared_groups=[{"group":"kept","durable":true}]', ...KAFKA];
+  const crossing = new Crossing(context, new DurableBroker({ settings }), {
+    filter: `$share/kept/${TOPIC}`,
+    options: { protocolVersion: 5 },
   });
+  await crossing.start();
+  await crossing.assertAllArrive();
+});
+
+for (const lane of [0, 1])
+  for (const isKilled of [false, true])
+    test(`crossing: a session gets every record, and the log has each once, when the disk of shard ${lane} was full${isKilled ? ' until kill -9' : ''}`, {
+      skip: NEEDS_ROOT,
+    }, async (context) => {
+      const broker = new DurableBroker({ settings: [...TWO_LANES, ...KAFKA] });
+      const crossing = new Crossing(context, broker);
+      await crossing.start();
+      const makeRoom = await fillLane(context, broker, lane);
+      // Each is sent twice, as by a producer that has waited long.
+      const clients = await Promise.all(Array.from({ length: 2 * PARTITIONS }, () => crossing.connect()));
+      const sending = Promise.allSettled(clients.map((client, at) => crossing.send(client, at % PARTITIONS)));
+      await Promise.race([sending, pass(PATIENCE_MS)]);
+      if (isKilled) await broker.kill();
+      makeRoom();
+      await sending;
+      if (isKilled) await broker.start();
+      await crossing.assertAllArrive();
+    });

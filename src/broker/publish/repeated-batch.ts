@@ -1,0 +1,74 @@
+import { BatchView } from '../../journal/batch/batch-view.js';
+import { eachRecord } from '../../journal/batch/each-record.js';
+import type { Offset, PartitionLog } from '../../journal/ports.js';
+import { unlessBusy } from '../../storage/ports.js';
+import type { ShardContext } from '../context.js';
+import { whenDurable } from '../cursors/turn.js';
+import { awaitAll, handOutAgain, mayConcern } from './hand-out.js';
+import type { BatchRequest } from './ports.js';
+import { forgetBatch, isInLog, isRemembered } from './producers.js';
+
+/*
+  An idempotent producer sends a batch again that the log has. It may hear so when the copies of its records are durable too, and other shards have
+  commits of their own:
+
+    the batch is of this life    its copies are there, or it waits for them with the first try
+    of an earlier one            nobody knows: they are made again
+*/
+
+/** What became of the numbered batches of a partition since the start. */
+interface Life {
+  /** Offset of the first. */
+  readonly from: Offset;
+  /** Repetitions that wait, by the offsets of batches whose copies are not all durable. */
+  readonly copying: Map<Offset, (() => void)[]>;
+}
+
+const lives = new WeakMap<PartitionLog, Life>();
+const view = new BatchView();
+
+/** A numbered batch was appended, where there are several shards. @returns what is to be called when it is answered. */
+export function noteFirstTry(partition: PartitionLog, baseOffset: Offset): () => void {
+  const life: Life = lives.get(partition) ?? { from: baseOffset, copying: new Map() };
+  const waiting: (() => void)[] = [];
+  lives.set(partition, life);
+  life.copying.set(baseOffset, waiting);
+  return () => {
+    life.copying.delete(baseOffset);
+    for (const answer of waiting) answer();
+  };
+}
+
+/** @param baseOffset that the batch has by its producer's row. @param done false: it was lost after all, or the log cannot be read now. */
+export function answerRepeated(
+  context: ShardContext,
+  request: BatchRequest,
+  partition: PartitionLog,
+  baseOffset: Offset,
+  done: (isStored: boolean) => void,
+): void {
+  view.reset(request.bytes, 0, request.bytes.length);
+  const { producerId, isTransactional } = view;
+  const isOfBefore = baseOffset < (lives.get(partition)?.from ?? Number.POSITIVE_INFINITY);
+  const mayLackCopies = isOfBefore && context.shards.length > 1 && !isTransactional && mayConcern(context, request, view);
+  const bytes = mayLackCopies ? new Uint8Array(request.bytes) : null;
+  whenDurable(context, () => {
+    const isStored = isRemembered(partition, producerId, baseOffset) && unlessBusy(() => isInLog(partition, producerId, baseOffset), null);
+    if (isStored === false) forgetBatch(partition, producerId, baseOffset);
+    const waiting = lives.get(partition)?.copying.get(baseOffset);
+    if (isStored !== true) done(false);
+    else if (waiting !== undefined) waiting.push(() => done(true));
+    else if (bytes === null) done(true);
+    else copyAgain(context, request, bytes, () => done(true));
+  });
+}
+
+function copyAgain(context: ShardContext, request: BatchRequest, bytes: Uint8Array, done: () => void): void {
+  const { awaitMore, end } = awaitAll(done);
+  view.reset(bytes, 0, bytes.length);
+  eachRecord(view, () => {
+    handOutAgain(context, request, view, awaitMore);
+    return true;
+  });
+  end();
+}

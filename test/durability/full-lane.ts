@@ -1,0 +1,25 @@
+import { cpSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { eventually } from '../resilience/deadline.js';
+import type { DurableBroker } from './durable-broker.js';
+import { mountSmall } from './mounts.js';
+
+/** Settings of a broker for `fillLane`. */
+export const TWO_LANES: readonly string[] = ['runtime.shards=2', 'journal.free_space_min=64MiB'];
+export const NEEDS_ROOT: string | false = process.getuid?.() === 0 ? false : 'needs root: it mounts file systems';
+
+/** Starts the broker again with one lane on a disk of its own, which is full. @returns what makes room there. */
+export async function fillLane(context: TestContext, broker: DurableBroker, lane: number): Promise<() => void> {
+  const mount = mountSmall(context, 128);
+  const directory = join(broker.dataPath, 'journal', `lane-${lane}`);
+  await broker.stop();
+  cpSync(directory, mount, { recursive: true });
+  rmSync(directory, { recursive: true });
+  symlinkSync(mount, directory);
+  await broker.start();
+  const filler = join(mount, 'filler');
+  writeFileSync(filler, Buffer.alloc(70 * 2 ** 20));
+  await eventually('it is full', () => broker.log.some(({ event }) => event === 'journal.full'));
+  return () => rmSync(filler, { force: true });
+}
