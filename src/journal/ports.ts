@@ -129,8 +129,11 @@ export interface PartitionLog {
   readonly nextOffset: Offset;
   /** Bytes of batches between logStart and highWatermark. */
   readonly bytes: number;
-  /** The batch of this partition in the open commit, made at first use. `nowMs` becomes its base timestamp. Only while the journal is `writable`. */
-  open(nowMs: number): OpenBatch;
+  /**
+   * The batch of this partition in the open commit, made at first use. `nowMs` becomes its base timestamp. Only while the journal is `writable`.
+   * @param isInOrder its next records get higher sequences than all that the group has so far. That takes a new batch if another was begun since.
+   */
+  open(nowMs: number, isInOrder?: boolean): OpenBatch;
   /**
    * A whole batch as a producer sent it, validated by the caller; stored untouched but for its base offset. Nothing can be written to what is returned.
    * @param maxTimestampMs of its newest record, where its head may say something else.

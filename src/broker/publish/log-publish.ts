@@ -208,7 +208,7 @@ function appendHere(context: ShardContext, pending: PendingRun, target: LogTarge
   }
   const durable = pending.tenant === null ? NO_FILTERS : routeOf(context, pending.tenant, pending.topic).durable;
   const partition = partitionOf(context, target);
-  const batch = partition.open(context.nowMs);
+  const batch = partition.open(context.nowMs, durable.length > 0); // A session takes a lower sequence than its last for one that it had.
   pending.batch = batch;
   pending.recordIndex = batch.count;
   pending.commit = batch.commit;

@@ -65,9 +65,9 @@ export class Partition implements PartitionLog {
     return this.#transactions;
   }
 
-  open(nowMs: number): PendingBatch {
+  open(nowMs: number, isInOrder = false): PendingBatch {
     const open = this.batch;
-    if (open !== null) {
+    if (open !== null && (!isInOrder || open === this.group.records.pending.at(-1))) {
       open.maxTimestamp = nowMs;
       return open;
     }
