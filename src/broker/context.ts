@@ -5,7 +5,7 @@ import type { Clock } from '../base/clock.js';
 import { DeadlineHeap } from '../base/deadline-heap.js';
 import type { Logger } from '../base/logger.js';
 import type { Random } from '../base/random.js';
-import type { CommitNumber, GroupId, Journal, PartitionLog } from '../journal/ports.js';
+import type { CommitNumber, GroupId, Journal } from '../journal/ports.js';
 import type { ShardMetrics } from '../telemetry/metrics/shard-metrics.js';
 import type { CommandSink, ConnectionId, Transport } from '../transport/ports.js';
 import type { Connection } from './clients/connection.js';
@@ -45,6 +45,7 @@ import type { Copy, StoredBatch } from './publish/ports.js';
 import { Staging } from './publish/staging.js';
 import { ClientQuotas } from './quotas/client-quotas.js';
 import type { NodeQuotas } from './quotas/ports.js';
+import type { ReplayLogs } from './replay/ports.js';
 import type { OpenReplay, Replay } from './replay/replay-state.js';
 import { releasePlan } from './routes/plan.js';
 import { RouteCache } from './routes/route-cache.js';
@@ -62,9 +63,6 @@ export type OriginOf = (connection: ConnectionId) => Origin;
 
 /** What `$SYS` says now, by topic. */
 export type CurrentValues = ReadonlyMap<string, StoredRun>;
-
-/** Partitions of this shard that may have records for a filter of a tenant. */
-export type ReplayLogs = (tenant: string, filter: string) => readonly PartitionLog[];
 
 /** Bytes that this shard has in streams, by tenant. */
 export type StorageUse = () => ReadonlyMap<string, number>;
@@ -235,6 +233,8 @@ export class ShardContext {
   readonly fetches: Map<number, { readonly owner: ShardId; readonly question: QueueMessage; readonly done: (answer: Pulled) => void }> =
     new Map();
   readonly releases: Map<number, { readonly owner: ShardId; readonly question: QueueMessage; readonly done: () => void }> = new Map();
+  /** QoS 2 messages that came again before their first try was durable (cursors/received-ids.ts). */
+  readonly repetitions: Set<{ readonly key: string; readonly done: (isStored: boolean) => void }> = new Set();
   /** Sessions that another shard is taking over, by uid. */
   readonly moving: Map<number, MovingSession> = new Map();
   /** Likewise: what they subscribe to here is withdrawn when all shards know that it is subscribed there. Nobody is told meanwhile that nobody listens. */

@@ -124,6 +124,7 @@ export class BrokerEngine {
   onAllServing(): void {
     this.context.knowsAllFilters = true;
     this.context.broker.exclusive.onAllServing();
+    this.context.broker.durable.offerUnwanted();
     for (const publish of this.context.startupWills.splice(0)) publish();
   }
 

@@ -207,6 +207,8 @@ export type QueueMessage =
       readonly messagesMax: number;
       readonly bytesMax: number;
     }
+  /** Runs of the sender's logs found the link full: sessions have not been pushed all. */
+  | { readonly kind: 'runs-dropped' }
   /** How much there is for the filters, at most. */
   | { readonly kind: 'count-waiting'; readonly ticket: number; readonly filters: FilterPositions; readonly from: GroupPositions }
   | {

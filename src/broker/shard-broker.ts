@@ -342,6 +342,7 @@ export class ShardBroker<S> implements Broker<S> {
       case 'durable-add':
       case 'durable-added':
       case 'durable-remove':
+      case 'durable-unclaimed':
       case 'durable-queued':
         this.durable.onMessage(from, message);
         return;

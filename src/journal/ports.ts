@@ -191,6 +191,8 @@ export interface GroupLog {
   dropIndex(key: string): void;
   indexKeys(): IterableIterator<string>;
   table(name: string): StateTable;
+  /** Whether what a row says now would be so after a crash. */
+  isSaved(table: string, key: string): boolean;
   /**
    * The records of `sequences[from..to)`, rising. `batch` is positioned at the record and valid during the call. Records that are gone (retention,
    * corruption) are skipped: the caller sees which did not come. Ends when `visit` returns false or after about `bytesMax` of batches were

@@ -8,6 +8,7 @@ export type DurableFilterMessage =
   | { readonly kind: 'durable-add'; readonly ticket: number; readonly filter: string }
   | { readonly kind: 'durable-added'; readonly ticket: number; readonly positions: GroupPositions }
   | { readonly kind: 'durable-remove'; readonly filter: string }
+  | { readonly kind: 'durable-unclaimed'; readonly filter: string }
   | { readonly kind: 'durable-queued'; readonly filter: string; readonly isQueued: boolean };
 
 export interface DurableHost {
@@ -142,6 +143,9 @@ export class DurableFilters {
       case 'durable-remove':
         this.onRemove(from, message.filter);
         return;
+      case 'durable-unclaimed':
+        if (this.#wanted.has(message.filter)) this.#host.post(from, { kind: 'durable-add', ticket: NO_ANSWER, filter: message.filter });
+        return;
       case 'durable-queued':
         if (message.isQueued) this.#queued.add(from, message.filter);
         else this.#queued.remove(from, message.filter);
@@ -202,12 +206,16 @@ export class DurableFilters {
     else this.#host.onChanged();
   }
 
+  /** After the start, before `dropUnwanted`. An exact filter is told to the owner of its topic's log, and that may have been this shard once. */
+  offerUnwanted(): void {
+    for (const filter of this.#unwanted())
+      for (let shard = 0; shard < this.#host.shardCount; shard += 1) this.#host.post(shard, { kind: 'durable-unclaimed', filter });
+  }
+
   /** Indexes that were on the disk and that no shard has asked for since the start. */
   dropUnwanted(): void {
     this.#areAllHeard = true;
-    const unwanted: string[] = [];
-    for (const { filter, shards, queues } of this.#owned.values()) if (shards.size === 0 && queues === 0) unwanted.push(filter);
-    for (const filter of unwanted) this.#drop(filter);
+    for (const filter of this.#unwanted()) this.#drop(filter);
   }
 
   /** The successor has its indexes from the disk; it learns who wants them, and is asked again what waited. */
@@ -220,6 +228,10 @@ export class DurableFilters {
       if (this.#ownersOf(filter).includes(peer)) this.#host.post(peer, { kind: 'durable-add', ticket: NO_ANSWER, filter });
     for (const [ticket, { filter, awaited }] of this.#rounds)
       if (awaited.has(peer)) this.#host.post(peer, { kind: 'durable-add', ticket, filter });
+  }
+
+  #unwanted(): string[] {
+    return [...this.#owned.values()].filter(({ shards, queues }) => shards.size === 0 && queues === 0).map(({ filter }) => filter);
   }
 
   #own(filter: string): OwnedFilter {

@@ -1,5 +1,6 @@
 import type { GroupLog } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
+import { awaitRows } from '../flow/patience.js';
 import { whenDurable } from './turn.js';
 
 /*
@@ -15,13 +16,14 @@ const NOTHING: Uint8Array = new Uint8Array(0);
 export function storeFilter(context: ShardContext, filter: string, done: (isStored: boolean) => void): void {
   const { journal } = context;
   journal.sessionGroups[0].table(TABLE).put(filter, NOTHING);
-  if (journal.state !== 'writable') done(false);
-  else
-    whenDurable(
-      context,
-      () => done(true),
-      () => done(false),
-    );
+  if (journal.state !== 'writable') {
+    done(false);
+    return;
+  }
+  const isInTime = awaitRows(context, () => done(false));
+  whenDurable(context, () => {
+    if (isInTime()) done(true);
+  });
 }
 
 export function forgetFilter(homes: readonly GroupLog[], filter: string): void {

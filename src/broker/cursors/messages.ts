@@ -29,6 +29,7 @@ import { onWeighWaiting } from './weigh.js';
     delay              -> delayed                   a message that is published later
     store-batch        -> batch-stored              records of another protocol
     release-received   -> received-released         PUBREL of its client
+    runs-dropped                                    from an owner: what it pushed has gaps
     forget-session, session-moved                   it has ended; its rows are on another shard now
 */
 export function onQueueMessage(context: ShardContext, from: ShardId, message: QueueMessage): void {
@@ -38,6 +39,9 @@ export function onQueueMessage(context: ShardContext, from: ShardId, message: Qu
       return;
     case 'fetch':
       if (!isServed(context, () => onFetch(context, from, message))) context.unserved.push({ from, message });
+      return;
+    case 'runs-dropped':
+      onRunsDropped(context, from);
       return;
     case 'count-waiting':
       if (!isServed(context, () => onCountWaiting(context, from, message))) context.unserved.push({ from, message });
@@ -130,6 +134,20 @@ function isServed(context: ShardContext, serve: () => void): boolean {
 /** Questions that the log could not be read for. */
 export function serveAgain(context: ShardContext): void {
   for (const { from, message } of context.unserved.splice(0)) onQueueMessage(context, from, message);
+}
+
+/** Sessions pull what they were not pushed. */
+function onRunsDropped(context: ShardContext, owner: ShardId): void {
+  for (const session of context.sessions.values()) {
+    const { durable } = session;
+    if (durable === null) continue;
+    for (const cursor of durable.cursors.values()) {
+      if (cursor.owner !== owner) continue;
+      durable.isLive = false;
+      cursor.isLive = false;
+    }
+    pull(context, session);
+  }
 }
 
 /** An owner of logs was replaced: what it was asked, its successor is asked; what it may not have pushed is pulled. */

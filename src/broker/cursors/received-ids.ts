@@ -1,6 +1,4 @@
 import type { GroupLog } from '../../journal/ports.js';
-import { packetIdOf } from '../../wire/frame/frame.js';
-import type { PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { ShardId } from '../model.js';
@@ -16,34 +14,47 @@ import { type Committer, whenDurable } from './turn.js';
 const RECEIVED_TABLE = 'received';
 const NOTHING: Uint8Array = new Uint8Array(0);
 
-/** The row is part of the open commit, also if it was there: what waits for it waits for the record. */
-export function receive(log: GroupLog, session: number, packetId: number): void {
-  log.table(RECEIVED_TABLE).put(`${session}.${packetId}`, NOTHING);
+/** A message, and the log that it goes to. */
+export interface ReceivedId {
+  readonly log: GroupLog;
+  readonly session: number;
+  readonly packetId: number;
+}
+
+/** Whether the log has it, durable or not. */
+export function isReceived(id: ReceivedId): boolean {
+  return id.log.table(RECEIVED_TABLE).get(keyOf(id)) !== undefined;
+}
+
+/** Its record is appended in the open commit. */
+export function receive(id: ReceivedId): void {
+  id.log.table(RECEIVED_TABLE).put(keyOf(id), NOTHING);
+}
+
+/** It is received, and has come again. `done` when the first try is durable or lost. */
+export function answerRepetition(context: ShardContext, id: ReceivedId, done: (isStored: boolean) => void): void {
+  const key = keyOf(id);
+  if (id.log.isSaved(RECEIVED_TABLE, key)) {
+    done(true);
+    return;
+  }
+  const repetition = { key, done };
+  const answer = (): void => {
+    if (context.repetitions.delete(repetition)) done(true);
+  };
+  context.repetitions.add(repetition);
+  whenDurable(context, answer, answer); // If the first try is lost, that is known by then.
 }
 
 /** The record was lost with its commit: it is new when it comes again. */
-export function forgetReceived(log: GroupLog, session: number, packetId: number): void {
-  log.table(RECEIVED_TABLE).delete(`${session}.${packetId}`);
+export function forgetReceived({ repetitions }: ShardContext, id: ReceivedId): void {
+  const key = keyOf(id);
+  id.log.table(RECEIVED_TABLE).delete(key);
+  for (const repetition of repetitions) if (repetition.key === key && repetitions.delete(repetition)) repetition.done(false);
 }
 
-export function hasReceived(log: GroupLog, session: number, packetId: number): boolean {
-  return log.table(RECEIVED_TABLE).get(`${session}.${packetId}`) !== undefined;
-}
-
-/** Whether a run is a QoS 2 message that its log has already. */
-export function isReceived({ journal }: ShardContext, { sessionUid, target, slab, offset }: PendingRun): boolean {
-  const log = sessionUid === 0 || target === null ? undefined : journal.group(target.group);
-  return log !== undefined && slab !== null && hasReceived(log, sessionUid, packetIdOf(slab.bytes, offset));
-}
-
-/**
- * A QoS 2 message of a session that outlives its connection is lost or refused: its packet id means a new one then, also if an earlier connection
- * brought it. An MQTT 3 client hears no refusal: it sends again what it sent before.
- */
-export function forgetRun({ journal }: ShardContext, { sessionUid, target, batch, version, slab, offset }: PendingRun): void {
-  if (sessionUid === 0 || (batch === null && version !== 5)) return;
-  const log = target === null ? undefined : journal.group(target.group);
-  if (log !== undefined && slab !== null) forgetReceived(log, sessionUid, packetIdOf(slab.bytes, offset));
+function keyOf({ session, packetId }: Omit<ReceivedId, 'log'>): string {
+  return `${session}.${packetId}`;
 }
 
 /** PUBREL of a client. `done` when its packet id is free for good. */
@@ -81,7 +92,7 @@ export function onReleaseReceived(
   for (const group of context.journal.groups)
     for (const packetId of packetIds) {
       const table = group.table(RECEIVED_TABLE);
-      const key = `${session}.${packetId}`;
+      const key = keyOf({ session, packetId });
       if (table.get(key) !== undefined) table.delete(key);
     }
   // Also if it was gone: the client may have asked before, and that is not durable yet.

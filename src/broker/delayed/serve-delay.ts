@@ -2,7 +2,7 @@ import { COUNT } from '../../telemetry/metrics/slots.js';
 import { packetIdOf, topicBytesOf } from '../../wire/frame/frame.js';
 import { CAUSE, type Cause } from '../cause.js';
 import type { ShardContext } from '../context.js';
-import { forgetReceived, hasReceived, receive } from '../cursors/received-ids.js';
+import { answerRepetition, forgetReceived, isReceived, receive } from '../cursors/received-ids.js';
 import { whenDurable } from '../cursors/turn.js';
 import { appendDelayed } from '../messages/append-record.js';
 import type { ShardId } from '../model.js';
@@ -23,18 +23,16 @@ export function onDelay(context: ShardContext, from: ShardId, question: Delay): 
     return;
   }
   const log = session === 0 ? undefined : delayed.logOf(target);
-  const packetId = log === undefined ? 0 : packetIdOf(frame, 0);
-  if (log !== undefined && hasReceived(log, session, packetId)) {
-    // It came before, and is there unless that commit is lost.
-    receive(log, session, packetId);
-    whenDurable(context, () => answer(hasReceived(log, session, packetId) ? CAUSE.none : CAUSE.quotaExceeded));
+  const id = log === undefined ? null : { log, session, packetId: packetIdOf(frame, 0) };
+  if (id !== null && isReceived(id)) {
+    answerRepetition(context, id, (isStored) => answer(isStored ? CAUSE.none : CAUSE.quotaExceeded));
     return;
   }
   if (journal.state !== 'writable' || delayed.isFull) {
     answer(journal.state === 'failed' ? CAUSE.notStored : CAUSE.quotaExceeded);
     return;
   }
-  if (log !== undefined) receive(log, session, packetId);
+  if (id !== null) receive(id);
   delayed.append(target, nowMs, dueMs, (batch, actualDueMs) => {
     appendDelayed(batch, frame, version, { nowMs, dueMs: actualDueMs, publisher, tenant });
   });
@@ -43,7 +41,7 @@ export function onDelay(context: ShardContext, from: ShardId, question: Delay): 
     context,
     () => answer(CAUSE.none),
     () => {
-      if (log !== undefined) forgetReceived(log, session, packetId);
+      if (id !== null) forgetReceived(context, id);
       answer(CAUSE.quotaExceeded);
     },
   );

@@ -183,6 +183,7 @@ export function readOrder(bytes: Uint8Array, at: number): number {
   if (isNegative) position += 1;
   let value = 0;
   for (; position < end; position += 1) value = value * 10 + bytes[position] - ZERO;
+  if (!Number.isSafeInteger(value)) return 0; // A producer of another protocol wrote it.
   return isNegative ? -value : value;
 }
 

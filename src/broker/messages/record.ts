@@ -1,10 +1,10 @@
-import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import { PARTITIONS_PER_STREAM_MAX, type PartitionKey, type RecordBatch } from '../../journal/ports.js';
 import { buildPublish } from '../../wire/frame/build-frame.js';
 import { FIELD_BYTES_MAX, PACKET, PROPERTY, PUBLISH_QOS_SHIFT } from '../../wire/frame/constants.js';
 import type { FrameSink } from '../../wire/frame/frame-sink.js';
 import { WireWriter } from '../../wire/writer.js';
-import { HEADER, isOrderHeader, readOrder, reservedHeader, USER_PREFIX } from './record-headers.js';
+import { FoundHeaders } from './found-headers.js';
+import { isOrderHeader, readOrder } from './record-headers.js';
 
 /* Records of the log become PUBLISH frames; append-record.ts says what stands where. */
 
@@ -49,8 +49,23 @@ export function replayProperties(key: PartitionKey, batch: RecordBatch): Uint8Ar
 
 /** The topic that a record names: UTF-8, if it is one at all. Null: none. */
 export function topicOf({ recordsBytes: bytes, keyOffset, keyLength, headersOffset, headersCount }: RecordBatch): Uint8Array | null {
-  const said = headersCount === 0 ? null : readHeaders(bytes, headersOffset, headersCount).topic;
+  const said = headersCount === 0 ? null : new FoundHeaders(bytes, headersOffset, headersCount).topic;
   return said ?? (keyLength > 0 ? bytes.subarray(keyOffset, keyOffset + keyLength) : null);
+}
+
+/** Whether a record says that its topic has no retained message any more. */
+export function clearsRetained({ recordsBytes, valueLength, headersOffset, headersCount }: RecordBatch): boolean {
+  return valueLength < 0 && new FoundHeaders(recordsBytes, headersOffset, headersCount).retain === 1;
+}
+
+/** Whether a record is too long to be made a packet of: compressed it may have been short. @param packetBytesMax of the settings. */
+export function isTooLong(
+  { recordsBytes, valueLength, headersOffset, headersLength, headersCount }: RecordBatch,
+  packetBytesMax: number,
+): boolean {
+  const room = Math.max(packetBytesMax, MESSAGE_BYTES_ROOM) - valueLength;
+  if (headersLength > 2 * room) return true;
+  return headersLength * PROPERTY_GROWTH_MAX > room && new FoundHeaders(recordsBytes, headersOffset, headersCount).propertiesLength > room;
 }
 
 /**
@@ -65,7 +80,7 @@ export function messageOf(
 ): LoggedMessage | null {
   if (batch.valueLength < 0) return null;
   const bytes = batch.recordsBytes;
-  const found = readHeaders(bytes, batch.headersOffset, batch.headersCount);
+  const found = new FoundHeaders(bytes, batch.headersOffset, batch.headersCount);
   const key = batch.keyLength > 0 ? bytes.subarray(batch.keyOffset, batch.keyOffset + batch.keyLength) : null;
   const topic = named ?? found.topic ?? key;
   if (topic === null || topic.length === 0 || topic.length > FIELD_BYTES_MAX) return null;
@@ -106,151 +121,8 @@ export function addPlainRecord(frames: FrameSink, batch: RecordBatch): boolean {
 }
 
 const PLAIN_FIRST_BYTE: number = (PACKET.publish << 4) | (1 << PUBLISH_QOS_SHIFT);
+/** The transport has room for as much, whatever the settings say (PACKET_BYTES_ROOM). */
+const MESSAGE_BYTES_ROOM = 16 * 2 ** 20;
+/** Of a header that becomes a property: three bytes may become twenty. */
+const PROPERTY_GROWTH_MAX = 7;
 const NOTHING: Uint8Array = new Uint8Array(0);
-
-/** Headers of one record, read. */
-class FoundHeaders {
-  topic: Uint8Array | null = null;
-  qos: 0 | 1 | 2 = 1;
-  retain: 0 | 1 = 0;
-  expiresAtMs = 0;
-  notFor = 0;
-  own = 0;
-  payloadFormat = -1;
-  contentType: Uint8Array | null = null;
-  responseTopic: Uint8Array | null = null;
-  correlationData: Uint8Array | null = null;
-  publisher = '';
-  tenant = DEFAULT_TENANT;
-  /** User properties, four numbers each: place and length of the name, then of the value. There may be very many. */
-  readonly user: number[] = [];
-  readonly #source: Uint8Array;
-
-  constructor(source: Uint8Array) {
-    this.#source = source;
-  }
-
-  get propertiesLength(): number {
-    let length = this.payloadFormat >= 0 ? 2 : 0;
-    if (this.expiresAtMs > 0) length += 5;
-    for (const value of [this.contentType, this.responseTopic, this.correlationData]) if (value !== null) length += 3 + value.length;
-    const { user } = this;
-    for (let i = 0; i < user.length; i += 4) length += 5 + user[i + 1] + user[i + 3];
-    return length;
-  }
-
-  encodeProperties(nowMs: number): Uint8Array {
-    const writer = new WireWriter(new Uint8Array(this.propertiesLength));
-    if (this.payloadFormat >= 0) {
-      writer.writeU8(PROPERTY.payloadFormatIndicator);
-      writer.writeU8(this.payloadFormat);
-    }
-    if (this.expiresAtMs > 0) {
-      writer.writeU8(PROPERTY.messageExpiryInterval);
-      writer.writeU32(Math.max(1, Math.ceil((this.expiresAtMs - nowMs) / 1000)));
-    }
-    writeValue(writer, PROPERTY.contentType, this.contentType);
-    writeValue(writer, PROPERTY.responseTopic, this.responseTopic);
-    writeValue(writer, PROPERTY.correlationData, this.correlationData);
-    const { user } = this;
-    for (let i = 0; i < user.length; i += 4) {
-      writer.writeU8(PROPERTY.userProperty);
-      writer.writeU16(user[i + 1]);
-      writer.writeBytes(this.#source, user[i], user[i + 1]);
-      writer.writeU16(user[i + 3]);
-      writer.writeBytes(this.#source, user[i + 2], user[i + 3]);
-    }
-    return writer.bytes;
-  }
-}
-
-function writeValue(writer: WireWriter, property: number, value: Uint8Array | null): void {
-  if (value === null) return;
-  writer.writeU8(property);
-  writer.writeU16(value.length);
-  writer.writeBytes(value, 0, value.length);
-}
-
-/** Values longer than a property can be, and names that are no text, are left out: they come from other protocols. */
-function readHeaders(bytes: Uint8Array, offset: number, count: number): FoundHeaders {
-  const found = new FoundHeaders(bytes);
-  let at = offset;
-  const readLength = (): number => {
-    let value = 0;
-    let scale = 1;
-    for (;;) {
-      const byte = bytes[at];
-      at += 1;
-      value += (byte & 0x7f) * scale;
-      if (byte < 0x80) return value % 2 === 0 ? value / 2 : -1;
-      scale *= 128;
-    }
-  };
-  for (let i = 0; i < count; i += 1) {
-    const nameLength = readLength();
-    const nameAt = at;
-    at += nameLength;
-    const valueLength = readLength();
-    if (valueLength < 0) continue;
-    if (valueLength <= FIELD_BYTES_MAX) takeHeader(found, bytes, nameAt, nameLength, at, valueLength);
-    at += valueLength;
-  }
-  return found;
-}
-
-/** 0 where it is none above it. */
-function decimalOf(value: Uint8Array): number {
-  const number = Number(Buffer.from(value.buffer, value.byteOffset, value.length).toString());
-  return Number.isSafeInteger(number) && number > 0 ? number : 0;
-}
-
-function takeHeader(found: FoundHeaders, bytes: Uint8Array, nameAt: number, nameLength: number, at: number, length: number): void {
-  if (nameLength > USER_PREFIX.length + FIELD_BYTES_MAX) return;
-  const name = reservedHeader(bytes, nameAt, nameLength);
-  if (name === '') {
-    if (nameLength <= FIELD_BYTES_MAX) found.user.push(nameAt, nameLength, at, length);
-    return;
-  }
-  const value = bytes.subarray(at, at + length);
-  const digit = value.length === 1 ? value[0] - 0x30 : -1;
-  switch (name) {
-    case HEADER.qos:
-      if (digit === 0 || digit === 1 || digit === 2) found.qos = digit;
-      break;
-    case HEADER.retain:
-      found.retain = digit === 1 ? 1 : 0;
-      break;
-    case HEADER.topic:
-      found.topic = value;
-      break;
-    case HEADER.payloadFormat:
-      if (digit === 0 || digit === 1) found.payloadFormat = digit;
-      break;
-    case HEADER.expiresAt:
-      found.expiresAtMs = decimalOf(value);
-      break;
-    case HEADER.notFor:
-      found.notFor = decimalOf(value);
-      break;
-    case HEADER.own:
-      found.own = decimalOf(value);
-      break;
-    case HEADER.contentType:
-      found.contentType = value;
-      break;
-    case HEADER.responseTopic:
-      found.responseTopic = value;
-      break;
-    case HEADER.publisher:
-      found.publisher = Buffer.from(value.buffer, value.byteOffset, value.length).toString();
-      break;
-    case HEADER.tenant:
-      found.tenant = Buffer.from(value.buffer, value.byteOffset, value.length).toString();
-      break;
-    case HEADER.correlationData:
-      found.correlationData = value;
-      break;
-    default:
-      if (name.startsWith(USER_PREFIX)) found.user.push(nameAt + USER_PREFIX.length, nameLength - USER_PREFIX.length, at, length);
-  }
-}

@@ -1,10 +1,12 @@
 import { routingName } from '../../base/tenant-names.js';
+import { eachRecord } from '../../journal/batch/each-record.js';
 import { CODEC } from '../../journal/batch/layout.js';
 import type { OpenBatch, RecordBatch } from '../../journal/ports.js';
+import { DROP } from '../../telemetry/metrics/drops.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { whenDurable } from '../cursors/turn.js';
-import { messageOf, orderOf, topicOf } from '../messages/record.js';
+import { clearsRetained, isTooLong, messageOf, orderOf, topicOf } from '../messages/record.js';
 import { HEADER } from '../messages/record-headers.js';
 import type { Route } from '../ports.js';
 import { planOf } from '../routes/compile-plan.js';
@@ -35,7 +37,7 @@ interface Taken {
   readonly topic: number;
   /** It is in `context.run`, too. */
   readonly frame: Uint8Array;
-  /** Whoever reads the record again finds the same topic. */
+  /** Whoever reads the record again finds the same topic. Never the stream's own: its records keep their order by all going one way. */
   readonly isNamed: boolean;
 }
 
@@ -73,7 +75,7 @@ export function awaitAll(done: () => void): { readonly awaitMore: AwaitMore; rea
   return { awaitMore, end };
 }
 
-/** The record that `view` is at, of a batch that was appended in this turn: to whom it concerns, when that is durable. */
+/** The records of a batch that was appended in this turn, with `view` before the first: to whom they concern, when that is durable. */
 export function handOutAppended(
   context: ShardContext,
   source: RecordSource,
@@ -81,24 +83,35 @@ export function handOutAppended(
   view: RecordBatch,
   awaitMore: AwaitMore,
 ): void {
-  const { index } = view;
-  const taken = take(context, source, view, awaitMore);
-  if (taken === null) return;
-  const { tenant, route, topic } = taken;
-  if (taken.isNamed && route.log?.partition === source.target.partition)
-    for (const filter of route.durable) batch.partition.group.openIndex(filter).add(batch, index, 1);
-  else if (needsCopy(context, route)) {
-    const copy = copyOf(taken, awaitMore);
-    // Here it shares the commit of the record. Another shard has its own: nobody may see there what this one could lose.
-    if (route.log?.owner === context.broker.shard) sendCopy(context, copy, copy.done);
-    else whenDurable(context, () => storeCopy(context, copy), copy.done);
-    return;
-  }
-  if (!isWanted(context, route)) return;
+  const copiesHere: Copy[] = [];
+  eachRecord(view, () => {
+    const taken = take(context, source, view, awaitMore);
+    if (taken === null) return true;
+    const { route } = taken;
+    const isAtHome = taken.isNamed && route.log?.partition === source.target.partition;
+    if (isAtHome) for (const filter of route.durable) batch.partition.group.openIndex(filter).add(batch, view.index, 1);
+    if (!isAtHome && needsCopy(context, route)) {
+      const copy = copyOf(taken, awaitMore);
+      // Here it shares the commit of the record. Another shard has its own: nobody may see there what this one could lose.
+      if (route.log?.owner === context.broker.shard) copiesHere.push(copy);
+      else whenDurable(context, () => storeCopy(context, copy), copy.done);
+    } else if (isWanted(context, route)) deliverWhenDurable(context, source, batch, view, taken);
+    return true;
+  });
+  for (const copy of copiesHere) sendCopy(context, copy, copy.done); // Behind the records, as their sequences are.
+}
+
+function deliverWhenDurable(
+  context: ShardContext,
+  source: RecordSource,
+  batch: OpenBatch,
+  view: RecordBatch,
+  { tenant, topic }: Taken,
+): void {
   const pending = context.pending.take();
   stage(context, pending, context.run.offset, context.run.length, 1);
   pending.batch = batch;
-  pending.recordIndex = index;
+  pending.recordIndex = view.index;
   pending.commit = batch.commit;
   pending.topic = topic;
   pending.generation = context.transport.topicGenerations[topic];
@@ -125,24 +138,31 @@ export function handOutAgain(context: ShardContext, source: RecordSource, view: 
   if (needsCopy(context, taken.route)) storeCopy(context, copyOf(taken, awaitMore));
 }
 
-/** Puts the record into `context.run`, and retains it if it says so. @returns null if it is no message of a topic whose log is in this stream. */
+/** Puts the record into `context.run`, and retains it if it says so. @returns null if it is no message. */
 function take(
   context: ShardContext,
   { tenant: name, target, topics }: RecordSource,
   view: RecordBatch,
   awaitMore: AwaitMore,
 ): Taken | null {
+  if (isTooLong(view, context.limits.packetBytesMax)) {
+    context.counts[DROP.tooLarge] += 1;
+    return null;
+  }
   const tenant = context.tenantOf(name);
-  const named = topicOf(view);
-  const isNamed = named !== null && named[0] !== DOLLAR && isTopicIn(context, tenant, target.stream, named);
   const own = topics.own === null ? null : Buffer.from(topics.own);
+  const named = topicOf(view);
+  const isNamed = named !== null && named[0] !== DOLLAR && own?.equals(named) !== true && isTopicIn(context, tenant, target.stream, named);
   const topicBytes = isNamed ? named : own;
-  if (topicBytes === null || !(isNamed || isTopicIn(context, tenant, target.stream, topicBytes))) return null;
+  if (topicBytes === null) return null;
   const message = messageOf(view, context.nowMs, NO_PROPERTIES, topicBytes);
-  if (message === null) return null;
+  if (message === null) {
+    if (clearsRetained(view)) context.broker.retain(routingName(name, Buffer.from(topicBytes).toString()), null, awaitMore());
+    return null;
+  }
   const topic = takeFrame(context, null, topicBytes, message.frame, 5);
   const route = routeOf(context, tenant, topic);
-  if (message.retain === 1) retainLast(context, routingName(name, route.topic), context.run.offset, context.run.length, 1, awaitMore());
+  if (message.retain === 1) retainLast(context, route.routing, context.run.offset, context.run.length, 1, awaitMore());
   return { tenant, route, topic, frame: message.frame, isNamed };
 }
 

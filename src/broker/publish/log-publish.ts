@@ -7,7 +7,7 @@ import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { forgetRun, isReceived, receive } from '../cursors/received-ids.js';
+import { answerRepetition, forgetReceived, isReceived, receive } from '../cursors/received-ids.js';
 import { throttleByJournal, throttleByLink } from '../flow/throttle.js';
 import { type Arrival, appendFrame, appendPlainRun } from '../messages/append-record.js';
 import type { LogTarget, ShardId } from '../model.js';
@@ -190,22 +190,17 @@ function appendHere(context: ShardContext, pending: PendingRun, target: LogTarge
   const { slab, offset, length, count, version } = pending;
   assert(slab !== null, 'the frames are staged');
   pending.users += 1;
-  const isRepeated = isReceived(context, pending);
-  if (!isRepeated && journal.state !== 'writable') {
+  const log = pending.sessionUid === 0 ? undefined : journal.group(target.group);
+  const id = log === undefined ? null : { log, session: pending.sessionUid, packetId: packetIdOf(slab.bytes, offset) };
+  if (id !== null && isReceived(id)) {
+    answerRepetition(context, id, (isStored) => finish(context, pending, isStored ? APPENDED.durable : APPENDED.full));
+    return;
+  }
+  if (journal.state !== 'writable') {
     finish(context, pending, journal.state === 'full' ? APPENDED.full : APPENDED.failed);
     return;
   }
-  if (pending.sessionUid !== 0) {
-    const log = journal.group(target.group);
-    assert(log !== undefined, 'the log is of this shard');
-    receive(log, pending.sessionUid, packetIdOf(slab.bytes, offset));
-  }
-  if (isRepeated) {
-    // It is durable when the commit is that its row rides in, or lost before.
-    pending.commit = journal.openCommit;
-    context.pending.push(pending);
-    return;
-  }
+  if (id !== null) receive(id);
   const durable = pending.tenant === null ? NO_FILTERS : routeOf(context, pending.tenant, pending.topic).durable;
   const partition = partitionOf(context, target);
   const batch = partition.open(context.nowMs, durable.length > 0); // A session takes a lower sequence than its last for one that it had.
@@ -277,7 +272,7 @@ export function onAppend(context: ShardContext, from: ShardId, request: AppendRe
   const tenant = context.tenants.ofNumber(request.tenant);
   const route = tenant === null ? null : routeOf(context, tenant, topic);
   const log = route?.log ?? null;
-  const isCopy = log !== null && isOfCopies(request.stream);
+  const isCopy = log !== null && isOfCopies(request.partition);
   if (isCopy && route?.durable.length === 0) {
     spread(context, null, topic, route); // Nobody reads it by an index.
     context.runLinks.answerAppend(from, request.ticket, APPENDED.durable);
@@ -319,8 +314,7 @@ export function onAppended(context: ShardContext, ticket: number, outcome: Appen
 export function onCommitted(context: ShardContext, commit: number): void {
   for (let pending = context.pending.shift(commit); pending !== null; pending = context.pending.shift(commit)) {
     if (pending.batch !== null) deliverPending(context, pending);
-    const isLost = pending.batch === null && pending.sessionUid !== 0 && !isReceived(context, pending); // What it repeats.
-    finish(context, pending, isLost ? APPENDED.full : APPENDED.durable);
+    finish(context, pending, APPENDED.durable);
   }
   const latencyMs = context.commitTimes.take(commit);
   if (latencyMs >= 0) context.metrics.observe(HISTOGRAM.publishLatency, latencyMs);
@@ -329,7 +323,9 @@ export function onCommitted(context: ShardContext, commit: number): void {
 /** A commit failed: what it held was never taken. */
 export function onCommitFailed(context: ShardContext, commit: number, why: 'full' | 'failed'): void {
   for (let pending = context.pending.shift(commit); pending !== null; pending = context.pending.shift(commit)) {
-    forgetRun(context, pending);
+    const { sessionUid: session, batch, slab, offset } = pending;
+    if (session !== 0 && batch !== null && slab !== null)
+      forgetReceived(context, { log: batch.partition.group, session, packetId: packetIdOf(slab.bytes, offset) });
     finish(context, pending, why === 'full' ? APPENDED.full : APPENDED.failed);
   }
 }

@@ -1,5 +1,4 @@
 import { BatchView } from '../../journal/batch/batch-view.js';
-import { eachRecord } from '../../journal/batch/each-record.js';
 import type { ShardContext } from '../context.js';
 import type { ShardId } from '../model.js';
 import type { QueueMessage } from '../ports.js';
@@ -103,10 +102,7 @@ function storeBatch(context: ShardContext, request: BatchRequest, done: (stored:
         drop(context, receipt);
       };
     };
-    eachRecord(view, () => {
-      handOutAppended(context, request, batch, view, awaitMore);
-      return true;
-    });
+    handOutAppended(context, request, batch, view, awaitMore);
   }
   context.pending.push(receipt); // Behind its messages: they are delivered before it is acknowledged.
   drop(context, receipt);

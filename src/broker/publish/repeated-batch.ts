@@ -19,7 +19,7 @@ import { forgetBatch, isInLog, isRemembered } from './producers.js';
 /** What became of the numbered batches of a partition since the start. */
 interface Life {
   /** Offset of the first. */
-  readonly from: Offset;
+  from: Offset;
   /** Repetitions that wait, by the offsets of batches whose copies are not all durable. */
   readonly copying: Map<Offset, (() => void)[]>;
 }
@@ -29,14 +29,9 @@ const view = new BatchView();
 
 /** A numbered batch was appended, where there are several shards. @returns what is to be called when it is answered. */
 export function noteFirstTry(partition: PartitionLog, baseOffset: Offset): () => void {
-  const life: Life = lives.get(partition) ?? { from: baseOffset, copying: new Map() };
-  const waiting: (() => void)[] = [];
-  lives.set(partition, life);
-  life.copying.set(baseOffset, waiting);
-  return () => {
-    life.copying.delete(baseOffset);
-    for (const answer of waiting) answer();
-  };
+  const life = lifeOf(partition);
+  life.from = Math.min(life.from, baseOffset);
+  return beginCopying(life, baseOffset);
 }
 
 /** @param baseOffset that the batch has by its producer's row. @param done false: it was lost after all, or the log cannot be read now. */
@@ -49,17 +44,24 @@ export function answerRepeated(
 ): void {
   view.reset(request.bytes, 0, request.bytes.length);
   const { producerId, isTransactional } = view;
-  const isOfBefore = baseOffset < (lives.get(partition)?.from ?? Number.POSITIVE_INFINITY);
+  const life = lifeOf(partition);
+  const isOfBefore = baseOffset < life.from;
   const mayLackCopies = isOfBefore && context.shards.length > 1 && !isTransactional && mayConcern(context, request, view);
   const bytes = mayLackCopies ? new Uint8Array(request.bytes) : null;
   whenDurable(context, () => {
     const isStored = isRemembered(partition, producerId, baseOffset) && unlessBusy(() => isInLog(partition, producerId, baseOffset), null);
     if (isStored === false) forgetBatch(partition, producerId, baseOffset);
-    const waiting = lives.get(partition)?.copying.get(baseOffset);
+    const waiting = life.copying.get(baseOffset);
     if (isStored !== true) done(false);
     else if (waiting !== undefined) waiting.push(() => done(true));
     else if (bytes === null) done(true);
-    else copyAgain(context, request, bytes, () => done(true));
+    else
+      copyAgain(
+        context,
+        request,
+        bytes,
+        beginCopying(life, baseOffset, () => done(true)),
+      );
   });
 }
 
@@ -71,4 +73,19 @@ function copyAgain(context: ShardContext, request: BatchRequest, bytes: Uint8Arr
     return true;
   });
   end();
+}
+
+function lifeOf(partition: PartitionLog): Life {
+  const life = lives.get(partition) ?? { from: Number.POSITIVE_INFINITY, copying: new Map() };
+  lives.set(partition, life);
+  return life;
+}
+
+/** @returns what ends it, and answers who waits. */
+function beginCopying({ copying }: Life, baseOffset: Offset, ...waiting: (() => void)[]): () => void {
+  copying.set(baseOffset, waiting);
+  return () => {
+    copying.delete(baseOffset);
+    for (const answer of waiting) answer();
+  };
 }

@@ -38,7 +38,7 @@ export function sendCopy(context: ShardContext, { tenant: name, frame }: Omit<Co
   const topicBytes = topicBytesOf(frame, 0);
   const topic = takeFrame(context, null, topicBytes, frame, 5);
   const { log } = routeOf(context, tenant, topic);
-  if (log === null)
-    done(true); // Its tenant is gone, with all sessions.
+  // Without a log its tenant is gone, with all sessions.
+  if (log === null) done(true);
   else logFrame(context, tenant, topic, copyTarget(context.journal, log, topicBytes), (outcome) => done(outcome === APPENDED.durable));
 }

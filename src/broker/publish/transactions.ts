@@ -5,7 +5,7 @@ import type { Offset, PartitionLog, RecordBatch } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import { whenDurable } from '../cursors/turn.js';
-import { type AwaitMore, awaitAll, handOutStored, mayBeHeard, type RecordSource } from './hand-out.js';
+import { awaitAll, handOutStored, mayBeHeard, type RecordSource } from './hand-out.js';
 import { epochOf, noteEpoch } from './producers.js';
 
 /*
@@ -81,21 +81,19 @@ export function endTransaction(
     // The marker comes last: once it is durable, nobody hands out again what a crash took.
     const finish = (): void =>
       mark(context, partition, { producerId, epoch }, isCommitted, (isDurable) => settle(isDurable ? 'done' : 'later'));
-    const { awaitMore, end } = awaitAll(finish);
     if (isCommitted && known.first >= 0 && (known.isNoted || mayBeHeard(context, source)))
-      handOut(context, source, partition, producerId, known.first, awaitMore, (isAll) => (isAll ? end() : settle('later')));
-    else end();
+      handOut(context, source, partition, producerId, known.first, (isAll) => (isAll ? finish() : settle('later')));
+    else finish();
   }
 }
 
-/** The records of the transaction, a piece in each turn. @param done false: the rest cannot be read now. */
+/** The records of the transaction, piece by piece: the next when the copies of one are durable. @param done false: the rest cannot be read now. */
 function handOut(
   context: ShardContext,
   source: RecordSource,
   partition: PartitionLog,
   producerId: number,
   from: Offset,
-  awaitMore: AwaitMore,
   done: (isAll: boolean) => void,
 ): void {
   const batches: Uint8Array[] = [];
@@ -114,6 +112,11 @@ function handOut(
     return;
   }
   if (status !== 'ok') next = partition.highWatermark; // What cannot be read nobody gets.
+  const isLast = next >= partition.highWatermark;
+  const { awaitMore, end } = awaitAll(() => {
+    if (isLast) done(true);
+    else context.later(() => handOut(context, source, partition, producerId, next, done));
+  });
   for (const batch of batches) {
     view.reset(batch, 0, batch.length);
     eachRecord(view, () => {
@@ -121,8 +124,7 @@ function handOut(
       return true;
     });
   }
-  if (next >= partition.highWatermark) done(true);
-  else context.later(() => handOut(context, source, partition, producerId, next, awaitMore, done));
+  end();
 }
 
 function mark(

@@ -1,4 +1,4 @@
-import type { Offset, PartitionKey } from '../../journal/ports.js';
+import type { Offset, PartitionKey, PartitionLog } from '../../journal/ports.js';
 
 /** Partitions, and the offset where each goes on. */
 export type ReplayPlaces = readonly (readonly [key: PartitionKey, next: Offset])[];
@@ -31,3 +31,13 @@ export type ReplayMessage =
     }
   /** Nobody waits for the answer any more. */
   | { readonly kind: 'replay-end'; readonly ticket: number };
+
+/** A partition, and of which topics its records are. */
+export interface ReplayLog {
+  readonly log: PartitionLog;
+  /** @param named by the record, if that is a topic name. @returns null if it is no message. */
+  readonly topicOf: (named: string | null) => string | null;
+}
+
+/** Those of this shard that may have records for a filter of a tenant. */
+export type ReplayLogs = (tenant: string, filter: string) => readonly ReplayLog[];

@@ -3,10 +3,12 @@ import { eachRecord } from '../../journal/batch/each-record.js';
 import type { Offset, PartitionKey, PartitionLog, RecordBatch } from '../../journal/ports.js';
 import { isBusy } from '../../storage/ports.js';
 import { FrameSink } from '../../wire/frame/frame-sink.js';
+import { isTopicNameBytes } from '../../wire/frame/properties.js';
 import type { ShardContext } from '../context.js';
-import { messageOf, replayProperties } from '../messages/record.js';
+import { isTooLong, messageOf, replayProperties, topicOf } from '../messages/record.js';
 import type { ShardId } from '../model.js';
-import type { ReplayMessage } from './ports.js';
+import { isReservedTopic } from '../topics/topic-syntax.js';
+import type { ReplayLog, ReplayMessage } from './ports.js';
 import type { OpenReplay } from './replay-state.js';
 
 /*
@@ -72,11 +74,12 @@ function serve(context: ShardContext, open: OpenReplay): void {
 /** Reads on and collects in `frames`. @returns whether it came to the end of all logs. */
 function scan(context: ShardContext, { question, places, latest }: OpenReplay): boolean {
   const piece = new Piece(context, question, question.wants === 'latest' ? latest : null);
-  for (const log of context.replayLogs(question.tenant, question.filter)) {
+  for (const source of context.replayLogs(question.tenant, question.filter)) {
+    const { log } = source;
     if (piece.isFull) return false;
     const start = Math.max(places.get(log.key) ?? log.offsetForTimestamp(question.fromMs)?.offset ?? log.stableEnd, log.logStart);
     try {
-      places.set(log.key, piece.read(log, start));
+      places.set(log.key, piece.read(source, start));
     } catch (error) {
       if (!isBusy(error)) throw error; // No descriptor is left: read it later.
       return false;
@@ -89,11 +92,12 @@ function scan(context: ShardContext, { question, places, latest }: OpenReplay): 
 /** The records at the places, as far as they are there. @returns false if the log cannot be read now. */
 function readChosen(context: ShardContext, question: Question): boolean {
   const piece = new Piece(context, question, null);
+  const sources = new Map(context.replayLogs(question.tenant, question.filter).map((source) => [source.log.key, source]));
   for (const [key, offset] of question.places) {
-    const log = context.journal.find(key);
-    if (log === undefined || offset < log.logStart) continue;
+    const source = sources.get(key);
+    if (source === undefined || offset < source.log.logStart) continue;
     try {
-      piece.readOne(log, offset);
+      piece.readOne(source, offset);
     } catch (error) {
       if (!isBusy(error)) throw error;
       return false;
@@ -124,7 +128,8 @@ class Piece {
   }
 
   /** @returns where it goes on. */
-  read(log: PartitionLog, start: Offset): Offset {
+  read(source: ReplayLog, start: Offset): Offset {
+    const { log } = source;
     const end = log.stableEnd;
     if (start >= end) return start;
     let next = start;
@@ -138,7 +143,7 @@ class Piece {
           isWhole = !this.isFull || this.#count === 0;
           if (!isWhole) return false;
           next = batch.offset + 1;
-          this.#take(log, batch);
+          this.#take(source, batch);
           return true;
         });
       if (isWhole) next = Math.max(next, batch.lastOffset + 1);
@@ -153,26 +158,28 @@ class Piece {
     return end;
   }
 
-  readOne(log: PartitionLog, offset: Offset): void {
+  readOne(source: ReplayLog, offset: Offset): void {
+    const { log } = source;
     log.read(offset, 1, (batch) => {
       if (isCertain(log, batch))
         eachRecord(batch, () => {
-          if (batch.offset === offset) this.#take(log, batch);
+          if (batch.offset === offset) this.#take(source, batch);
           return batch.offset < offset;
         });
       return false;
     });
   }
 
-  #take(log: PartitionLog, batch: RecordBatch): void {
-    const { nowMs } = this.#context;
+  #take(source: ReplayLog, batch: RecordBatch): void {
+    const { log } = source;
+    const { nowMs, limits } = this.#context;
     const { filter, sinceMs, fromMs } = this.#question;
-    if (batch.timestamp < fromMs) return;
-    const message = messageOf(batch, nowMs, replayProperties(log.key, batch));
+    if (batch.timestamp < fromMs || isTooLong(batch, limits.packetBytesMax)) return;
+    const name = source.topicOf(nameOf(topicOf(batch)));
+    if (name === null || !matchesFilter(filter, name)) return;
+    const message = messageOf(batch, nowMs, replayProperties(log.key, batch), Buffer.from(name));
     if (message === null || (message.expiresAtMs > 0 && message.expiresAtMs <= nowMs)) return;
-    const { topic, frame } = message;
-    const name = Buffer.from(topic.buffer, topic.byteOffset, topic.length).toString();
-    if (!matchesFilter(filter, name)) return;
+    const { frame } = message;
     if (this.#latest !== null) {
       noteLatest(this.#latest, name, [log.key, batch.offset]);
       return;
@@ -181,6 +188,13 @@ class Piece {
     frames.add(frame);
     this.#count += 1;
   }
+}
+
+/** Null: no client could publish to it. */
+function nameOf(topic: Uint8Array | null): string | null {
+  if (topic === null || !isTopicNameBytes(topic, 0, topic.length)) return null;
+  const name = Buffer.from(topic.buffer, topic.byteOffset, topic.length).toString();
+  return isReservedTopic(name) ? null : name;
 }
 
 /** Markers of transactions are no messages, and what was aborted never was one. */

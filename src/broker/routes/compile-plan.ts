@@ -1,5 +1,4 @@
 import { hashOfBytes } from '../../base/fnv.js';
-import { isRoutingName } from '../../base/tenant-names.js';
 import type { Protocol } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
@@ -7,6 +6,7 @@ import { isDelayedTopic } from '../delayed/delayed-topic.js';
 import type { Receiver } from '../model.js';
 import type { Route } from '../ports.js';
 import { isKeptFrom } from '../sessions/rights.js';
+import { isReservedTopic } from '../topics/topic-syntax.js';
 import { type Plan, releasePlan } from './plan.js';
 
 /** The plan of a route, made anew when sessions came or went. */
@@ -60,12 +60,4 @@ function compilePlan(context: ShardContext, route: Route<Session>): Plan {
 function topicHashOf(topic: string): number {
   const bytes = Buffer.from(topic);
   return hashOfBytes(bytes, 0, bytes.length);
-}
-
-/** Topics that only the server writes (MQTT 5 §4.7.2), except the state a bridge reports of itself. */
-function isReservedTopic(topic: string): boolean {
-  if (topic.charCodeAt(0) !== 0x24) return false;
-  if (topic.startsWith('$share/') || topic === '$share' || isRoutingName(topic)) return true;
-  if (topic !== '$SYS' && !topic.startsWith('$SYS/')) return false;
-  return !/^\$SYS\/broker\/connection\/[^/]+\/state$/.test(topic);
 }

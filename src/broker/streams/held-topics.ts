@@ -1,3 +1,4 @@
+import { isTopicName } from '../topics/topic-syntax.js';
 import { CATCH_ALL, RETAINED } from './definition.js';
 import { topicOfDottedName } from './topic-name.js';
 
@@ -22,4 +23,11 @@ export function heldTopics(name: string, filters: readonly string[]): HeldTopics
 export function topicsOfName(name: string): readonly string[] {
   const undotted = topicOfDottedName(name);
   return undotted === null || undotted === name ? [name] : [name, undotted];
+}
+
+/** The MQTT topic of those records of a stream that name none of its topics; null: they are no messages. */
+export function ownTopicOf(name: string): string | null {
+  if (name === CATCH_ALL || name === RETAINED) return null;
+  const topic = topicOfDottedName(name) ?? name;
+  return isTopicName(topic) && !topic.startsWith('$') ? topic : null;
 }

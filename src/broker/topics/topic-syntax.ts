@@ -1,4 +1,5 @@
 import { fitsName } from '../../base/name-length.js';
+import { isRoutingName } from '../../base/tenant-names.js';
 
 /*
   Topic names and filters, MQTT 5.0 §4.7 and §4.8.2 (the same in MQTT 3.1.1, which gives `$share` no meaning; we do).
@@ -97,4 +98,12 @@ function levelsIn(text: string, start: number): number {
 
 function isControl(unit: number): boolean {
   return unit < 0x20 || (unit >= 0x7f && unit < 0xa0);
+}
+
+/** Topics that only the server writes (MQTT 5 §4.7.2), except the state a bridge reports of itself. */
+export function isReservedTopic(topic: string): boolean {
+  if (topic.charCodeAt(0) !== 0x24) return false;
+  if (topic.startsWith('$share/') || topic === '$share' || isRoutingName(topic)) return true;
+  if (topic !== '$SYS' && !topic.startsWith('$SYS/')) return false;
+  return !/^\$SYS\/broker\/connection\/[^/]+\/state$/.test(topic);
 }

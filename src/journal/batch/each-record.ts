@@ -1,5 +1,6 @@
 import { BatchError } from './batch-error.js';
 import type { BatchView } from './batch-view.js';
+import { CODEC } from './layout.js';
 
 /**
  * Visits the records of a batch until `visit` returns false. What a producer compressed nobody has looked into: its records end where they cannot be read.
@@ -7,7 +8,10 @@ import type { BatchView } from './batch-view.js';
  */
 export function eachRecord(batch: BatchView, visit: () => boolean): boolean {
   try {
-    while (batch.next()) if (!visit()) break;
+    while (batch.next()) {
+      if (batch.codec !== CODEC.none) batch.checkHeaders();
+      if (!visit()) break;
+    }
     return true;
   } catch (error) {
     if (!(error instanceof BatchError)) throw error;

@@ -116,6 +116,10 @@ export class Group implements GroupLog, RecordsOwner {
     return this.tables.table(name);
   }
 
+  isSaved(table: string, key: string): boolean {
+    return this.tables.isSaved(table, key);
+  }
+
   partitions(): Iterable<Partition> {
     return this.#partitions.values();
   }

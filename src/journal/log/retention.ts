@@ -43,7 +43,7 @@ export class Retention {
 
   onTick(nowMs: number): void {
     for (const partition of this.#started) {
-      if (!partition.group.tables.isSaved(STARTS_TABLE, String(partition.key))) continue;
+      if (!partition.group.isSaved(STARTS_TABLE, String(partition.key))) continue;
       this.#started.delete(partition);
       partition.forgetDeleted();
     }

@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.js';
 import type { ShardId } from '../../broker/model.js';
 import type { PeerMessage } from '../../broker/peer-messages.js';
-import type { AppendRequest, ForwardedRun, PeerLinks, RunLinks } from '../../broker/ports.js';
+import { type AppendRequest, type ForwardedRun, NOT_LOGGED, type PeerLinks, type RunLinks } from '../../broker/ports.js';
 import { APPENDED, type Appended } from '../../broker/publish/appended.js';
 import { ringDoorbell } from '../../ring/doorbell.js';
 import type { ThreadCells } from '../threads/thread-cells.js';
@@ -89,6 +89,8 @@ export class Links implements PeerLinks, RunLinks {
   /** Whether each shard is held back: 1 from a refused run on, until the outbox is empty. */
   readonly #isHeldBack: Uint8Array;
   readonly #isStuck: Uint8Array;
+  /** The last control message to each shard said that runs were dropped. */
+  readonly #knowsOfDrops: Uint8Array;
   readonly #head: Int32Array = new Int32Array(HEAD_WORDS);
   /** Answers to APPENDs that wait for the end of the turn, by shard. */
   readonly #answers: { pairs: Int32Array; count: number }[];
@@ -99,6 +101,7 @@ export class Links implements PeerLinks, RunLinks {
     this.shardCount = options.peers.length;
     this.#options = options;
     this.#isHeldBack = new Uint8Array(this.shardCount);
+    this.#knowsOfDrops = new Uint8Array(this.shardCount);
     this.#isStuck = new Uint8Array(this.shardCount);
     this.#answers = Array.from({ length: this.shardCount }, () => ({ pairs: new Int32Array(128), count: 0 }));
     this.#sink = {
@@ -132,6 +135,7 @@ export class Links implements PeerLinks, RunLinks {
 
   send(to: ShardId, message: PeerMessage): void {
     const link = this.#outboundTo(to);
+    this.#knowsOfDrops[to] = 0; // It may be the answer that makes a session expect pushes again.
     if (link.sendControl(encodeControl(message)) || this.#isStuck[to] === 1) return;
     this.#isStuck[to] = 1;
     this.onPeerStuck(to);
@@ -145,7 +149,12 @@ export class Links implements PeerLinks, RunLinks {
     const link = this.#outboundTo(to);
     const dropped = link.droppedMessages;
     const isFree = this.#sendFrames(to, ENVELOPE.run, run);
-    if (link.droppedMessages !== dropped) this.onRunDropped(run.count);
+    if (link.droppedMessages === dropped) return isFree;
+    this.onRunDropped(run.count);
+    if (run.logGroup !== NOT_LOGGED && this.#knowsOfDrops[to] === 0) {
+      this.send(to, { kind: 'runs-dropped' });
+      this.#knowsOfDrops[to] = 1;
+    }
     return isFree;
   }
 

@@ -1,4 +1,5 @@
 import type { BrokerEngine } from '../../broker/engine.js';
+import { isOfCopies } from '../../broker/publish/copies.js';
 import type { Lane } from '../../journal/log/lane.js';
 import { partitionKeyOf, partitionOf, streamOf } from '../../journal/partition-key.js';
 import { lanesOf } from '../../journal/placement.js';
@@ -75,6 +76,7 @@ function totalsOf(journal: ShardJournal): StreamTotals[] {
   const totals = new Map<StreamId, { stream: StreamId; records: number; bytes: number }>();
   for (const group of journal.groups)
     for (const { key, records, bytes } of group.partitions()) {
+      if (isOfCopies(partitionOf(key))) continue;
       const stream = streamOf(key);
       let total = totals.get(stream);
       if (total === undefined) {
@@ -102,7 +104,8 @@ function extentsOf(journal: ShardJournal, stream: StreamId): PartitionExtent[] {
   const extents: PartitionExtent[] = [];
   for (const group of journal.groups)
     for (const { key, logStart: start, highWatermark: end, records, bytes } of group.partitions())
-      if (streamOf(key) === stream) extents.push({ partition: partitionOf(key), start, end, records, bytes });
+      if (streamOf(key) === stream && !isOfCopies(partitionOf(key)))
+        extents.push({ partition: partitionOf(key), start, end, records, bytes });
   return extents;
 }
 

@@ -2,14 +2,14 @@ import { resolve } from 'node:path';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
-import { routingName } from '../../base/tenant-names.js';
-import type { ReplayLogs, StorageUse } from '../../broker/context.js';
+import type { StorageUse } from '../../broker/context.js';
 import { forgetFilter } from '../../broker/cursors/filter-rows.js';
+import { isOfCopies, settingsOfCopies } from '../../broker/publish/copies.js';
 import type { DurableLogs } from '../../broker/shard-broker-options.js';
 import { RETAINED, type StreamDefinition } from '../../broker/streams/definition.js';
 import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
 import { checkEntry } from '../../journal/log/entry.js';
-import { partitionKeyOf, streamOf } from '../../journal/partition-key.js';
+import { partitionOf, streamOf } from '../../journal/partition-key.js';
 import { groupsOfLane, isMemoryGroup, lanesOf, memoryGroupsOf } from '../../journal/placement.js';
 import type { GroupLog, StreamId } from '../../journal/ports.js';
 import { type LaneParts, ShardJournal } from '../../journal/shard-journal.js';
@@ -83,20 +83,6 @@ export function durableLogs(journal: ShardJournal, resolver: StreamResolver): Du
   };
 }
 
-/** The logs of this shard for a filter of a tenant that is read from the past on. */
-export function replayLogs(journal: ShardJournal, resolver: StreamResolver): ReplayLogs {
-  return (tenant, filter) => {
-    if (!/[+#]/.test(filter)) {
-      const target = resolver.resolve(routingName(tenant, filter));
-      const log = target === null ? undefined : journal.find(partitionKeyOf(target.stream, target.partition));
-      return log === undefined ? [] : [log];
-    }
-    const streams = new Set<StreamId>();
-    for (const { id, tenant: its, name } of resolver.streams) if (its === tenant && name !== RETAINED) streams.add(id);
-    return journal.groups.flatMap((group) => [...group.partitions()].filter(({ key }) => streams.has(streamOf(key))));
-  };
-}
-
 /** What this shard has in streams, by tenant, without the log of retained messages: those are counted where they are kept. */
 export function storageUse(journal: ShardJournal, resolver: StreamResolver): StorageUse {
   return () => {
@@ -118,6 +104,7 @@ export function applySettings(journal: ShardJournal, streams: readonly StreamDef
   for (const group of journal.groups)
     for (const partition of group.partitions()) {
       const stream = byId.get(streamOf(partition.key));
-      if (stream !== undefined) partition.settings = stream.settings;
+      if (stream !== undefined)
+        partition.settings = isOfCopies(partitionOf(partition.key)) ? settingsOfCopies(stream.settings) : stream.settings;
     }
 }

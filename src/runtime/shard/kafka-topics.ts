@@ -1,10 +1,9 @@
 import { createHash } from 'node:crypto';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import type { LogTarget } from '../../broker/model.js';
-import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../broker/streams/definition.js';
-import { heldTopics, topicsOfName } from '../../broker/streams/held-topics.js';
+import type { StreamDefinition } from '../../broker/streams/definition.js';
+import { heldTopics, ownTopicOf, topicsOfName } from '../../broker/streams/held-topics.js';
 import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
-import { topicOfDottedName } from '../../broker/streams/topic-name.js';
 import type { KafkaTopic, KafkaTopics, TopicWish } from '../../protocols/kafka/ports.js';
 import type { StreamChange, StreamRequests } from './stream-requests.js';
 
@@ -88,12 +87,11 @@ export class StreamTopics implements KafkaTopics {
     if (known !== undefined) return known;
     const { id, name, partitions, filters, settings, topicConfigs } = stream;
     const topicId = this.#prefix() + id.toString(16).padStart(32 - CLUSTER_DIGITS, '0');
-    const isOfBroker = name === CATCH_ALL || name === RETAINED;
-    const own = topicOfDottedName(name) ?? name;
+    const own = ownTopicOf(name);
     const topic: KafkaTopic = {
       ...{ topicId, partitionCount: partitions, settings, topicConfigs },
       ...heldTopics(name, filters),
-      records: { own: isOfBroker ? null : own, hasOthers: isOfBroker || filters.length > 0 || own !== name },
+      records: { own, hasOthers: filters.length > 0 || own !== name },
     };
     this.#topics.set(stream, topic);
     return topic;

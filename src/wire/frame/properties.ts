@@ -176,9 +176,7 @@ export class PropertyScan {
   #readText(reader: WireReader, identifier: number): void {
     const length = reader.readU16();
     const offset = reader.skip(length);
-    const found = scanUtf8(reader.bytes, offset, offset + length);
-    // Control characters are text here, such as a line break in a user property; only names refuse them.
-    if (found === TEXT_MALFORMED || (found & TEXT_HAS_NUL) !== 0) throw malformed('a property is not UTF-8 text');
+    if (!isPropertyText(reader.bytes, offset, length)) throw malformed('a property is not UTF-8 text');
     this.#offsets[identifier] = offset;
     this.#lengths[identifier] = length;
   }
@@ -199,8 +197,14 @@ export class PropertyScan {
   }
 }
 
-/** Of text whose UTF-8 was checked: not empty, no wildcard, no control character. */
-function isTopicNameBytes(bytes: Uint8Array, offset: number, length: number): boolean {
+/** UTF-8 without NUL. Other control characters are text here, such as a line break in a user property; only names refuse them. */
+export function isPropertyText(bytes: Uint8Array, offset: number, length: number): boolean {
+  const found = scanUtf8(bytes, offset, offset + length);
+  return found !== TEXT_MALFORMED && (found & TEXT_HAS_NUL) === 0;
+}
+
+/** UTF-8, not empty, no wildcard, no control character. */
+export function isTopicNameBytes(bytes: Uint8Array, offset: number, length: number): boolean {
   if (length === 0) return false;
   for (let at = offset; at < offset + length; at += 1) {
     const byte = bytes[at];

@@ -115,6 +115,10 @@ export class FakeGroupLog implements GroupLog {
     return key === this.#index.key && this.#index.sequences.length > 0 ? this.#index : undefined;
   }
 
+  isSaved(): boolean {
+    throw new Error('queues do not ask');
+  }
+
   openIndex(): SequenceIndex {
     return this.#index;
   }

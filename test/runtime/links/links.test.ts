@@ -184,6 +184,21 @@ test('links: runs beyond the limit are dropped and counted, control messages sti
   assert.deepEqual(a.stuck, [1]);
 });
 
+test('links: behind logged runs that were dropped the peer hears so, once until something else is said', () => {
+  const { a, b } = openPair({ runBytesMax: 8192, bytesMax: 9000 });
+  const flood = (): void => {
+    for (let index = 0; index < 200; index += 1) forward(a.links, 1, 0, index, 0, 4, 3, a.arena, 0, 200);
+  };
+  flood();
+  a.links.send(1, { kind: 'interest-remove', filter: 'a/b' });
+  flood();
+  for (let turn = 0; turn < 20; turn += 1) for (const end of [a, b]) end.turn();
+  assert.deepEqual(
+    b.got.slice(-4).map(({ what }) => what.kind),
+    ['run', 'runs-dropped', 'interest-remove', 'runs-dropped'],
+  );
+});
+
 test('links: a replaced peer is told of once, its last words come first, and the link to its successor is empty', () => {
   const { a, b, cells } = openPair();
   while (forward(a.links, 1, 0, 1, 1, 4, 1, a.arena, 0, 300));

@@ -38,7 +38,10 @@ export const produceRoute: Route = route(PRODUCE, ({ acks, topicData }, exchange
   let open = 1;
   const settle = (): void => {
     open -= 1;
-    if (open === 0 && acks !== 0) exchange.answer({ responses: answers });
+    if (open > 0) return;
+    // Without an answer too it keeps its place until now: requests that wait for the disk are what holds a producer back.
+    if (acks === 0) exchange.answerNothing();
+    else exchange.answer({ responses: answers });
   };
   for (const { name, topicId, partitionData } of topicData) {
     const partitionResponses: Answer[] = [];
@@ -63,7 +66,6 @@ export const produceRoute: Route = route(PRODUCE, ({ acks, topicData }, exchange
     }
   }
   settle();
-  if (acks === 0) exchange.answerNothing(); // What follows does not wait for the disk.
 });
 
 function store(
