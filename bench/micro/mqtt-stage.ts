@@ -65,6 +65,7 @@ const NO_RUNS: RunLinks = {
   forward: () => true,
   append: unused,
   answerAppend: unused,
+  isFull: () => false,
   onAppended: () => undefined,
   onLinkRelieved: () => undefined,
 };

@@ -199,7 +199,7 @@ export class ShardContext {
   /** Sessions whose rows somebody waits for, and those whose progress is written now and then. */
   readonly dirtySessions: Set<Session> = new Set();
   readonly lateProgress: Set<Session> = new Set();
-  /** Questions to the logs of this shard that have to wait: the process has no descriptor left. */
+  /** Questions to the logs of this shard that have to wait: the process has no descriptor left, or the link back is full. */
   readonly unserved: { readonly from: ShardId; readonly message: QueueMessage }[] = [];
   readonly frameMemories: FrameMemories = new FrameMemories();
   readonly pullAnswer: PullAnswer = new PullAnswer();

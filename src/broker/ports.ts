@@ -356,6 +356,8 @@ export interface RunLinks {
   /** Likewise; answered by `onAppended`, unless `to` is replaced meanwhile. */
   append(to: ShardId, request: AppendRequest): boolean;
   answerAppend(to: ShardId, ticket: number, outcome: Appended): void;
+  /** So much waits for the shard that long answers should not be added. */
+  isFull(to: ShardId): boolean;
   /** Set once by the engine. */
   onAppended: (from: ShardId, ticket: number, outcome: Appended) => void;
   /** Set once by the engine. */

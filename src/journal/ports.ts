@@ -125,6 +125,8 @@ export interface PartitionLog {
   readonly transactions: PartitionTransactions;
   /** Records below it are in sealed segments, where compaction reaches them. */
   readonly sealedEnd: Offset;
+  /** Some of its records may be as a producer sent them. Else the broker wrote all. */
+  readonly hasWholeBatches: boolean;
   /** The offset the next record will get. */
   readonly nextOffset: Offset;
   /** Bytes of batches between logStart and highWatermark. */

@@ -35,7 +35,8 @@ import { onWeighWaiting } from './weigh.js';
 export function onQueueMessage(context: ShardContext, from: ShardId, message: QueueMessage): void {
   switch (message.kind) {
     case 'pull':
-      if (!isServed(context, () => onPull(context, from, message))) context.unserved.push({ from, message });
+      if (context.runLinks.isFull(from) || !isServed(context, () => onPull(context, from, message)))
+        context.unserved.push({ from, message });
       return;
     case 'fetch':
       if (!isServed(context, () => onFetch(context, from, message))) context.unserved.push({ from, message });

@@ -32,7 +32,7 @@ export interface LoggedMessage {
 export function replayProperties(key: PartitionKey, batch: RecordBatch): Uint8Array {
   const stream = Math.floor(key / PARTITIONS_PER_STREAM_MAX);
   const pairs = [
-    ['replay-time', new Date(batch.timestamp).toISOString()],
+    ['replay-time', new Date(Math.min(Math.max(batch.timestamp, 0), DATE_MS_MAX)).toISOString()],
     ['replay-partition', `${stream}/${key % PARTITIONS_PER_STREAM_MAX}`],
     ['replay-offset', String(batch.offset)],
   ] as const;
@@ -121,6 +121,8 @@ export function addPlainRecord(frames: FrameSink, batch: RecordBatch): boolean {
 }
 
 const PLAIN_FIRST_BYTE: number = (PACKET.publish << 4) | (1 << PUBLISH_QOS_SHIFT);
+/** A producer's timestamp may be beyond what a Date can be. */
+const DATE_MS_MAX = 8.64e15;
 /** The transport has room for as much, whatever the settings say (PACKET_BYTES_ROOM). */
 const MESSAGE_BYTES_ROOM = 16 * 2 ** 20;
 /** Of a header that becomes a property: three bytes may become twenty. */

@@ -10,7 +10,7 @@ import type { LogTarget } from '../model.js';
   its tenant and go with it.
 */
 const COPIES_FROM: number = PARTITIONS_PER_STREAM_MAX / 2;
-/** Where compaction alone bounds a stream. It cannot bound the copies: their key is their topic. */
+/** Where a stream has no limits. What bounds it then, compaction or deleting by hand, does not reach its copies. */
 const KEPT_MS = 7 * 86_400_000;
 
 export function isOfCopies(partition: number): boolean {
@@ -18,8 +18,8 @@ export function isOfCopies(partition: number): boolean {
 }
 
 /** @param settings of the stream. */
-export function settingsOfCopies({ flush, retention, isCompacted }: PartitionSettings): PartitionSettings {
-  const timeMs = isCompacted && retention.timeMs === 0 ? KEPT_MS : retention.timeMs;
+export function settingsOfCopies({ flush, retention }: PartitionSettings): PartitionSettings {
+  const timeMs = retention.timeMs + retention.bytes + retention.records === 0 ? KEPT_MS : retention.timeMs;
   return { flush, retention: { ...retention, timeMs }, isCompacted: false, tombstoneMs: 0 };
 }
 

@@ -33,7 +33,7 @@ export interface OpenReplay {
   readonly question: Question;
   readonly places: Map<PartitionKey, Offset>;
   /** Of `latest`: by topic, that of the longest ago first. */
-  readonly latest: Map<string, readonly [PartitionKey, Offset]>;
+  readonly latest: Map<string, { readonly place: readonly [PartitionKey, Offset]; readonly timestampMs: number }>;
   /** It is at the end, and goes on after a commit. */
   isAtEnd: boolean;
 }

@@ -65,7 +65,7 @@ function serve(context: ShardContext, open: OpenReplay): void {
   const isAnswered = question.wants === 'all' ? frames.length > 0 : isAtEnd;
   if (isAnswered) {
     context.openReplays.delete(keyOf(from, ticket));
-    const latest = [...open.latest.values()].sort(([a, at], [b, other]) => a - b || at - other);
+    const latest = [...open.latest.values()].map(({ place }) => place).sort(([a, at], [b, other]) => a - b || at - other);
     context.broker.sendQueueMessage(from, { kind: 'replayed', ticket, places: [...open.places], frames: frames.cut(), latest });
   } else if (isAtEnd) open.isAtEnd = true;
   else context.later(() => serve(context, open));
@@ -181,7 +181,7 @@ class Piece {
     if (message === null || (message.expiresAtMs > 0 && message.expiresAtMs <= nowMs)) return;
     const { frame } = message;
     if (this.#latest !== null) {
-      noteLatest(this.#latest, name, [log.key, batch.offset]);
+      noteLatest(this.#latest, name, [log.key, batch.offset], batch.timestamp);
       return;
     }
     frame[0] = batch.timestamp < sinceMs ? frame[0] | 1 : frame[0] & ~1;
@@ -203,9 +203,11 @@ function isCertain({ transactions }: PartitionLog, batch: RecordBatch): boolean 
 }
 
 /** Of more topics than it may remember, those are left out that nothing was heard of longest. */
-function noteLatest(latest: OpenReplay['latest'], topic: string, place: readonly [PartitionKey, Offset]): void {
+function noteLatest(latest: OpenReplay['latest'], topic: string, place: readonly [PartitionKey, Offset], timestampMs: number): void {
+  const known = latest.get(topic);
+  if (known !== undefined && known.place[0] !== place[0] && known.timestampMs > timestampMs) return;
   latest.delete(topic);
-  latest.set(topic, place);
+  latest.set(topic, { place, timestampMs });
   if (latest.size <= TOPICS_MAX) return;
   for (const oldest of latest.keys()) {
     latest.delete(oldest);

@@ -18,7 +18,7 @@ import type {
 import { StateTables } from '../state/state-tables.js';
 import type { BatchRows } from './batch-rows.js';
 import { ENTRY_HEAD_BYTES, forEachBlock } from './entry.js';
-import { Partition, type RowVisitor } from './partition.js';
+import { Partition, type RowVisitor, WHOLE_TABLE } from './partition.js';
 import type { PendingBatch, PendingBytes, Writers } from './pending-batch.js';
 import { type Footers, readBatches } from './record-footers.js';
 import { BlockFinder, type EntryLocation, Records, type RecordsOwner } from './records.js';
@@ -205,10 +205,10 @@ export class Group implements GroupLog, RecordsOwner {
     return this.#host.segments.entry(segment, this.id, index);
   }
 
-  /** @returns where the batch is in the entry, and its length in `foundLength`; -1 if it is not there. */
-  findBatch(bytes: Uint8Array, key: PartitionKey, baseOffset: number): number {
+  /** @param from the end of a batch before it. @returns where the batch is in the entry, and its length in `foundLength`; -1 if it is not there. */
+  findBatch(bytes: Uint8Array, key: PartitionKey, baseOffset: number, from: number = ENTRY_HEAD_BYTES): number {
     const finder = this.#finder;
-    return finder.findBatch(bytes, ENTRY_HEAD_BYTES, key, baseOffset) ? finder.at : -1;
+    return finder.findBatch(bytes, from, key, baseOffset) ? finder.at : -1;
   }
 
   get foundLength(): number {
@@ -295,6 +295,7 @@ export class Group implements GroupLog, RecordsOwner {
     }
     this.indexes.onReplayed();
     this.records.skipTo(this.indexes.last + 1); // Directories of before have no mark.
+    for (const [key] of this.table(WHOLE_TABLE).entries()) this.partitionFor(Number(key)).hasWholeBatches = true;
     restoreTransactions(this, (key) => this.partitionFor(key).transactions);
   }
 

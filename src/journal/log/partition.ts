@@ -17,6 +17,8 @@ interface Waiter {
   readonly done: () => void;
 }
 
+/** Keys of the partitions that were ever given a whole batch. */
+export const WHOLE_TABLE = 'whole-batches';
 const NO_PARTS: SealedPart[] = [];
 const NO_ROWS: BatchRows[] = [];
 const view = new BatchView();
@@ -38,6 +40,7 @@ export class Partition implements PartitionLog {
   nextOffset: Offset = 0;
   bytes = 0;
   records = 0;
+  hasWholeBatches = false;
   /** Of the open commit; records go to it. */
   batch: PendingBatch | null = null;
   sealed: SealedPart[] = NO_PARTS;
@@ -83,6 +86,8 @@ export class Partition implements PartitionLog {
   appendBatch(bytes: Uint8Array, from: number, to: number, recordCount: number, maxTimestampMs?: number): PendingBatch {
     const { group } = this;
     const writer = group.takeWriter();
+    if (!this.hasWholeBatches) group.table(WHOLE_TABLE).put(String(this.key), new Uint8Array(0));
+    this.hasWholeBatches = true;
     writer.load(bytes.subarray(from, to));
     setBaseOffset(writer.bytes, 0, this.nextOffset);
     setLeaderEpoch(writer.bytes, 0, 0); // As in batches of our own: consumers commit it, and producers send anything.
@@ -104,14 +109,16 @@ export class Partition implements PartitionLog {
     if (offset < this.logStart || offset > this.highWatermark) return 'out-of-range';
     let rest = bytesMax;
     let status: ReadStatus = 'ok';
+    let [entryBefore, to] = [0, 0];
     const isWhole = this.#rowsFrom(offset, (segment, baseOffset, _end, entry) => {
       const bytes = this.group.entryAt(segment, entry);
-      const at = bytes === null ? -1 : this.group.findBatch(bytes, this.key, baseOffset);
+      const at = bytes === null ? -1 : this.group.findBatch(bytes, this.key, baseOffset, entry === entryBefore ? to : undefined);
       if (bytes === null || at < 0) {
         status = 'corrupt';
         return false;
       }
-      const to = at + this.group.foundLength;
+      entryBefore = entry;
+      to = at + this.group.foundLength;
       view.reset(bytes, at, to);
       rest -= to - at;
       return visit(view) && rest > 0;
@@ -208,6 +215,7 @@ export class Partition implements PartitionLog {
     this.startAt(this.nextOffset);
     this.forgetDeleted();
     this.#transactions?.forgetAll();
+    this.group.table(WHOLE_TABLE).delete(String(this.key));
   }
 
   /** The rows of the segment are in its footers. */

@@ -89,7 +89,7 @@ export class Links implements PeerLinks, RunLinks {
   /** Whether each shard is held back: 1 from a refused run on, until the outbox is empty. */
   readonly #isHeldBack: Uint8Array;
   readonly #isStuck: Uint8Array;
-  /** The last control message to each shard said that runs were dropped. */
+  /** Whether each shard heard that runs were dropped, and no answer since that makes a session expect pushes. */
   readonly #knowsOfDrops: Uint8Array;
   readonly #head: Int32Array = new Int32Array(HEAD_WORDS);
   /** Answers to APPENDs that wait for the end of the turn, by shard. */
@@ -135,7 +135,7 @@ export class Links implements PeerLinks, RunLinks {
 
   send(to: ShardId, message: PeerMessage): void {
     const link = this.#outboundTo(to);
-    this.#knowsOfDrops[to] = 0; // It may be the answer that makes a session expect pushes again.
+    if (message.kind === 'pulled' || message.kind === 'durable-added') this.#knowsOfDrops[to] = 0;
     if (link.sendControl(encodeControl(message)) || this.#isStuck[to] === 1) return;
     this.#isStuck[to] = 1;
     this.onPeerStuck(to);
@@ -172,6 +172,10 @@ export class Links implements PeerLinks, RunLinks {
     // What did not leave is not in the log: its publisher hears so.
     if (link.droppedMessages !== dropped) this.onAppended(to, request.ticket, APPENDED.full);
     return isFree;
+  }
+
+  isFull(to: ShardId): boolean {
+    return to !== this.self && this.#outboundTo(to).isFull;
   }
 
   /** Answers of one turn leave together, at `flush`. */
@@ -252,6 +256,7 @@ export class Links implements PeerLinks, RunLinks {
     this.#inbound[peer] = new InboundLink(peer, rings.incoming, this.#options.spaces, this.#sink);
     this.#outbound[peer] = this.#openOutbound(rings.outgoing);
     this.#isStuck[peer] = 0;
+    this.#knowsOfDrops[peer] = 0;
     this.#answers[peer].count = 0;
     this.onPeerReplaced(peer);
     this.flush(); // Tells publishers that were held back for the dead one.

@@ -59,6 +59,11 @@ export class OutboundLink {
     return !this.#outbox.isEmpty;
   }
 
+  /** Runs are dropped, or soon will be. */
+  get isFull(): boolean {
+    return this.#outbox.byteLength * 2 >= this.#limits.runBytesMax;
+  }
+
   /** Bytes that wait outside the ring. */
   get bytesWaiting(): number {
     return this.#outbox.byteLength;

@@ -5,37 +5,37 @@ import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../broker/streams
 import { ownTopicOf } from '../../broker/streams/held-topics.js';
 import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
 import { partitionKeyOf, partitionOf, streamOf } from '../../journal/partition-key.js';
+import type { PartitionLog } from '../../journal/ports.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
 
 /** The logs of this shard for a filter of a tenant that is read from the past on. */
 export function replayLogs(journal: ShardJournal, resolver: StreamResolver): ReplayLogs {
   return (tenant, filter) => {
-    const isExact = !/[+#]/.test(filter);
-    const target = isExact ? resolver.resolve(routingName(tenant, filter)) : null;
-    const logs: ReplayLog[] = [];
-    const whole = new Map<number, ReplayLog['topicOf']>();
-    for (const stream of resolver.streams) {
-      if (stream.tenant !== tenant || stream.name === RETAINED) continue;
-      // Records of a stream's own topic lie in any of its partitions.
-      if (!isExact || ownTopicOf(stream.name) === filter) whole.set(stream.id, topicRule(resolver, stream));
-      else if (stream.id === target?.stream) {
-        const log = journal.find(partitionKeyOf(stream.id, target.partition));
-        if (log !== undefined) logs.push({ log, topicOf: topicRule(resolver, stream) });
-      }
-    }
-    if (whole.size === 0) return logs;
-    for (const group of journal.groups)
-      for (const log of group.partitions()) {
-        const topicOf = whole.get(streamOf(log.key));
-        if (topicOf !== undefined && !isOfCopies(partitionOf(log.key))) logs.push({ log, topicOf });
-      }
-    return logs;
+    const streams = [...resolver.streams].filter((stream) => stream.tenant === tenant && stream.name !== RETAINED);
+    const partitionsOf = (some: readonly StreamDefinition[]): ReplayLog[] => {
+      const byId = new Map(some.map((stream) => [stream.id, stream]));
+      return (some.length === 0 ? [] : journal.groups).flatMap((group) =>
+        [...group.partitions()].flatMap((log) => {
+          const stream = byId.get(streamOf(log.key));
+          return stream === undefined || isOfCopies(partitionOf(log.key)) ? [] : [sourceOf(resolver, stream, log)];
+        }),
+      );
+    };
+    if (/[+#]/.test(filter)) return partitionsOf(streams);
+    const target = resolver.resolve(routingName(tenant, filter));
+    const home = target === null ? undefined : journal.find(partitionKeyOf(target.stream, target.partition));
+    const stream = streams.find(({ id }) => id === target?.stream);
+    // Producers put records of a stream's own topic into any of its partitions.
+    const others = partitionsOf(streams.filter(({ name }) => ownTopicOf(name) === filter)).filter(
+      ({ log }) => log.hasWholeBatches && log !== home,
+    );
+    return home === undefined || stream === undefined ? others : [sourceOf(resolver, stream, home), ...others];
   };
 }
 
-/** As for subscribers (broker/publish/hand-out.ts). Any topic may have gone to the catch-all stream before it had another. */
-function topicRule(resolver: StreamResolver, { id, tenant, name }: StreamDefinition): ReplayLog['topicOf'] {
-  if (name === CATCH_ALL) return (named) => named;
+/** A topic that the broker wrote holds, wherever it goes by now. One of a producer is judged as for subscribers (broker/publish/hand-out.ts). */
+function sourceOf(resolver: StreamResolver, { id, tenant, name }: StreamDefinition, log: PartitionLog): ReplayLog {
+  if (name === CATCH_ALL || !log.hasWholeBatches) return { log, topicOf: (named) => named };
   const own = ownTopicOf(name);
-  return (named) => (named !== null && resolver.resolve(routingName(tenant, named))?.stream === id ? named : own);
+  return { log, topicOf: (named) => (named !== null && resolver.resolve(routingName(tenant, named))?.stream === id ? named : own) };
 }

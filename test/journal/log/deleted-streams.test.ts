@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { endMarker } from '../../../src/journal/batch/end-marker.js';
 import { streamOf } from '../../../src/journal/partition-key.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
@@ -14,7 +15,7 @@ function rigOn(disk: MemoryDisk, deleted: ReadonlySet<number>): JournalRig {
 /** Streams that have partitions, and rows of tables. */
 function tracesIn({ journal }: JournalRig): { streams: number[]; rows: number } {
   const [group] = journal.groups;
-  const rows = ['log-start', 'transaction', 'aborted'].reduce((sum, name) => sum + group.table(name).size, 0);
+  const rows = ['log-start', 'transaction', 'aborted', 'whole-batches'].reduce((sum, name) => sum + group.table(name).size, 0);
   return { streams: [...group.partitions()].map(({ key }) => streamOf(key)), rows };
 }
 
@@ -40,7 +41,9 @@ test('deleted streams: nothing of them stays in memory or in tables, their room 
     log.transactions.wrote(producerId, 20, false);
   }
   log.transactions.end(7, 25, false);
-  assert.deepEqual(tracesIn(rig), { streams: [KEPT, GONE], rows: 3 });
+  const marker = endMarker(7, 0, false, 0);
+  log.appendBatch(marker, 0, marker.length, 1);
+  assert.deepEqual(tracesIn(rig), { streams: [KEPT, GONE], rows: 4 });
   deleted.add(GONE);
   rig.journal.onStreamsDeleted();
   assert.deepEqual(rig.read(GONE, 0, 20), ['out-of-range']);

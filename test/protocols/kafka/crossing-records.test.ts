@@ -199,3 +199,20 @@ for (const shards of [1, 3])
       assert.deepEqual(await back.untilEnd(), []);
     });
   });
+
+test('crossing records: what MQTT clients published keeps its topic in a replay when its stream has other filters by then', async (context) => {
+  const streamWith = (filter: string): string => `streams=[{"name":"telemetry","filters":["${filter}"]}]`;
+  const broker = await DurableBroker.start(context, streamWith('site/#'));
+  const publisher = await mqtt.connectAsync(broker.url);
+  await publisher.publishAsync('site/7', 'end', { qos: 1 });
+  await publisher.endAsync();
+  await broker.stop();
+  broker.set(streamWith('plant/#'));
+  await broker.start();
+  const heard = new Heard();
+  const reader = mqtt.connect(broker.url, { reconnectPeriod: 0 }).on('message', (_topic, _payload, packet) => heard.packets.push(packet));
+  context.after(() => reader.endAsync(true));
+  await reader.subscribeAsync('$replay/1h/#');
+  await heard.untilEnd();
+  assert.deepEqual(heard.texts, ['site/7 end']);
+});

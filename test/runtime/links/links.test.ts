@@ -184,18 +184,19 @@ test('links: runs beyond the limit are dropped and counted, control messages sti
   assert.deepEqual(a.stuck, [1]);
 });
 
-test('links: behind logged runs that were dropped the peer hears so, once until something else is said', () => {
+test('links: behind logged runs that were dropped the peer hears so, once until a session is answered', () => {
   const { a, b } = openPair({ runBytesMax: 8192, bytesMax: 9000 });
   const flood = (): void => {
     for (let index = 0; index < 200; index += 1) forward(a.links, 1, 0, index, 0, 4, 3, a.arena, 0, 200);
   };
   flood();
-  a.links.send(1, { kind: 'interest-remove', filter: 'a/b' });
+  assert.ok(a.links.isFull(1));
+  a.links.send(1, { kind: 'durable-added', ticket: 1, positions: [] });
   flood();
   for (let turn = 0; turn < 20; turn += 1) for (const end of [a, b]) end.turn();
   assert.deepEqual(
     b.got.slice(-4).map(({ what }) => what.kind),
-    ['run', 'runs-dropped', 'interest-remove', 'runs-dropped'],
+    ['run', 'runs-dropped', 'durable-added', 'runs-dropped'],
   );
 });
 
