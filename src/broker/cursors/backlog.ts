@@ -163,20 +163,10 @@ export function ownerAnswered(context: ShardContext, session: Session, durable: 
 /** Begins in each group with the newest stretches that the limits reach; the rest of what is too much goes one by one. */
 function begin(context: ShardContext, session: Session, durable: DurableSession, groups: readonly WeighedGroup[]): void {
   const { queueMessagesMax, queueBytesMax } = limitsOf(context, session);
-  const newestFirst = groups.flatMap(({ stretches }) => stretches).sort((left, right) => right.order - left.order);
+  const reached = countReached(groups, queueMessagesMax, queueBytesMax);
+  if (reached === null) return;
   let messages = 0;
   let bytes = 0;
-  let order = Number.NEGATIVE_INFINITY;
-  for (const stretch of newestFirst) {
-    messages += stretch.messages;
-    bytes += stretch.bytes;
-    if (messages <= queueMessagesMax && bytes <= queueBytesMax) continue;
-    order = stretch.order;
-    break;
-  }
-  if (order === Number.NEGATIVE_INFINITY) return;
-  messages = 0;
-  bytes = 0;
   let dropped = 0;
   for (const { group, count, stretches } of groups) {
     const cursor = durable.cursors.get(group);
@@ -185,11 +175,10 @@ function begin(context: ShardContext, session: Session, durable: DurableSession,
     let older = count;
     let weight = 0;
     // Also the one that is partly older: it may have newer messages.
-    for (const stretch of stretches) {
+    for (const stretch of stretches.slice(0, (reached.get(group) ?? 0) + 1)) {
       start = stretch.first;
       older -= stretch.messages;
       weight += stretch.bytes;
-      if (stretch.order <= order) break;
     }
     const taken = cursor.countFrom(start); // In flight or settled already: they do not come again.
     messages += count - older - taken;
@@ -202,4 +191,26 @@ function begin(context: ShardContext, session: Session, durable: DurableSession,
   durable.gap += dropped;
   dropFor(context, session, DROP.queueFull, dropped);
   noteProgress(context, session);
+}
+
+/** How many of its newest stretches each group has within the limits; null: all. */
+export function countReached(groups: readonly WeighedGroup[], messagesMax: number, bytesMax: number): ReadonlyMap<number, number> | null {
+  const all = groups.flatMap(({ group, stretches }) => {
+    // Times are a producer's word: what comes later in a log is not older.
+    let order = Number.NEGATIVE_INFINITY;
+    const rising = stretches.toReversed().map((stretch) => {
+      order = Math.max(order, stretch.order);
+      return { ...stretch, group, order };
+    });
+    return rising.reverse();
+  });
+  const reached = new Map<number, number>();
+  let [messages, bytes] = [0, 0];
+  for (const stretch of all.sort((left, right) => right.order - left.order)) {
+    messages += stretch.messages;
+    bytes += stretch.bytes;
+    if (messages > messagesMax || bytes > bytesMax) return reached;
+    reached.set(stretch.group, (reached.get(stretch.group) ?? 0) + 1);
+  }
+  return null;
 }

@@ -37,7 +37,7 @@ interface Taken {
   readonly topic: number;
   /** It is in `context.run`, too. */
   readonly frame: Uint8Array;
-  /** Whoever reads the record again finds the same topic. Never the stream's own: its records keep their order by all going one way. */
+  /** Whoever reads the record again finds the same message. Never of the stream's own topic: its records keep their order by all going one way. */
   readonly isNamed: boolean;
 }
 
@@ -85,6 +85,7 @@ export function handOutAppended(
 ): void {
   const copiesHere: Copy[] = [];
   eachRecord(view, () => {
+    if (view.offsetDelta !== view.index) return false; // Compressed, and not what its head says: nobody would find it again.
     const taken = take(context, source, view, awaitMore);
     if (taken === null) return true;
     const { route } = taken;
@@ -163,7 +164,8 @@ function take(
   const topic = takeFrame(context, null, topicBytes, message.frame, 5);
   const route = routeOf(context, tenant, topic);
   if (message.retain === 1) retainLast(context, route.routing, context.run.offset, context.run.length, 1, awaitMore());
-  return { tenant, route, topic, frame: message.frame, isNamed };
+  // Headers of No Local that a processor has passed on are not about its record: a copy is without them.
+  return { tenant, route, topic, frame: message.frame, isNamed: isNamed && message.notFor + message.own === 0 };
 }
 
 function isTopicIn(context: ShardContext, tenant: Tenant<Session>, stream: number, topicBytes: Uint8Array): boolean {

@@ -9,7 +9,7 @@ export interface BatchLimits {
   readonly timestampMsMax: number;
   /** And none is older. Before 1970 they may be: -1 means none, and some keep old papers. */
   readonly timestampMsMin: number;
-  /** Whose records are walked over: of no batch, of uncompressed ones, or of all. */
+  /** Whose records are walked over: of no batch, of uncompressed ones and those whose head has no latest time, or of all. */
   readonly walk: 'none' | 'plain' | 'all';
   /** Compacted partitions: every record has a key. It takes the walk to tell, so all are walked over. */
   readonly needsKeys: boolean;
@@ -42,7 +42,10 @@ export function validateBatch(view: BatchView, bytes: Uint8Array, from: number, 
   checkCount(bytes, from, to);
   checkProducer(bytes, from);
   view.reset(bytes, from, to);
-  const isWalked = limits.needsKeys || limits.walk === 'all' || (limits.walk === 'plain' && view.codec === CODEC.none);
+  const isWalked =
+    limits.needsKeys ||
+    limits.walk === 'all' ||
+    (limits.walk === 'plain' && (view.codec === CODEC.none || view.maxTimestamp < view.baseTimestamp));
   const maxTimestamp = isWalked ? walkRecords(view, limits) : Math.max(view.baseTimestamp, view.maxTimestamp);
   const fault = isWalked ? null : faultOfTime(maxTimestamp, limits);
   if (fault !== null) throw new BatchError('bad-timestamp', fault);

@@ -1,6 +1,7 @@
 import type { Logger } from '../../base/logger.js';
 import { isBusy, type SegmentId, StoreError } from '../../storage/ports.js';
 import type { Offset } from '../ports.js';
+import { Cleaned } from './cleaned.js';
 import { dirtyEndOf } from './dirty-end.js';
 import type { Lane } from './lane.js';
 import { LatestKeys } from './latest-keys.js';
@@ -16,8 +17,8 @@ const LATER = -1;
 const ROUND_MS = 5_000;
 /** Likewise, when something could not be written again yet. */
 const ROUND_SOON_MS = 1_000;
-/** Keys that are looked at together, about: their partitions share the rewriting. */
-const KEYS_MAX = 500_000;
+/** Memory for the keys that are looked at together, about: their partitions share the rewriting. A partition with more takes several rounds. */
+const KEYS_BYTES_MAX = 96 * 2 ** 20;
 const PORTION_BYTES = 256 * 1024;
 /** A segment of which less is left is written again, so that little does not keep much on the disk. */
 const LIVE_SHARE_MIN = 0.5;
@@ -31,8 +32,8 @@ export class Compaction {
   readonly #log: Logger;
   readonly #nowMs: () => number;
   readonly #pause: () => Promise<void>;
-  /** Sealed records of a partition before this offset were compacted. */
-  readonly #cleanEnds = new WeakMap<Partition, Offset>();
+  readonly #keysBytesMax: number;
+  readonly #cleaned = new WeakMap<Partition, Cleaned>();
   /** Bytes of batches, by segment. */
   readonly #atSeal = new Map<SegmentId, number>();
   /** What could not be written again. */
@@ -43,7 +44,8 @@ export class Compaction {
   #round: Promise<void> | null = null;
   #isClosed = false;
 
-  constructor(lanes: readonly Lane[], nowMs: () => number, log: Logger) {
+  constructor(lanes: readonly Lane[], nowMs: () => number, log: Logger, keysBytesMax: number = KEYS_BYTES_MAX) {
+    this.#keysBytesMax = keysBytesMax;
     this.#lanes = lanes;
     this.#log = log;
     this.#nowMs = nowMs;
@@ -81,14 +83,16 @@ export class Compaction {
   /** Compacted partitions of which enough is new, or old enough. */
   async #compact(lane: Lane): Promise<void> {
     const nowMs = this.#nowMs();
-    const latest = new LatestKeys(nowMs);
+    const latest = new LatestKeys(nowMs, this.#keysBytesMax);
     const chosen = new Map<Partition, Offset>();
     for (const group of lane.groups)
       for (const partition of group.partitions()) {
-        if (!partition.settings.isCompacted || latest.size >= KEYS_MAX || this.#isClosed) continue;
-        const end = dirtyEndOf(partition, this.#cleanEnds.get(partition) ?? 0, nowMs);
+        if (!partition.settings.isCompacted || latest.isFull || this.#isClosed) continue;
+        const cleaned = this.#cleanedOf(partition);
+        const end = dirtyEndOf(partition, cleaned.end, nowMs);
         if (end === null || !this.#isReady(lane, partition)) continue;
-        if (await latest.add(partition, PORTION_BYTES, this.#pause)) chosen.set(partition, end);
+        const reached = await latest.add(partition, cleaned, PORTION_BYTES, this.#pause);
+        if (reached !== null) chosen.set(partition, Math.min(end, reached));
       }
     const partitions = [...chosen.keys()];
     // From the oldest on: a record without value goes only after what it replaced.
@@ -96,7 +100,13 @@ export class Compaction {
       const isThere = partitions.some(({ sealed }) => sealed.some((part) => part.segment === segment)); // Retention goes on meanwhile.
       if (isThere && !(await this.#rewrite(lane, segment, latest))) return;
     }
-    for (const [partition, end] of chosen) this.#cleanEnds.set(partition, end);
+    for (const [partition, end] of chosen) this.#cleanedOf(partition).note(end, this.#nowMs(), partition.settings.tombstoneMs);
+  }
+
+  #cleanedOf(partition: Partition): Cleaned {
+    const cleaned = this.#cleaned.get(partition) ?? new Cleaned();
+    this.#cleaned.set(partition, cleaned);
+    return cleaned;
   }
 
   /** Whether the last of its sealed segments can be written again: then the others can. */

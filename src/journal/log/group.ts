@@ -2,6 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import type { SegmentId, StateTableStore } from '../../storage/ports.js';
 import { BatchView } from '../batch/batch-view.js';
 import type { BatchWriter } from '../batch/batch-writer.js';
+import { CODEC } from '../batch/layout.js';
 import { SequenceIndexes } from '../index/sequence-indexes.js';
 import type { BlockKeeper, EntryPlace } from '../keeper.js';
 import type {
@@ -18,6 +19,7 @@ import type {
 import { StateTables } from '../state/state-tables.js';
 import type { BatchRows } from './batch-rows.js';
 import { ENTRY_HEAD_BYTES, forEachBlock } from './entry.js';
+import type { InflatedBatches } from './inflated-batches.js';
 import { Partition, type RowVisitor, WHOLE_TABLE } from './partition.js';
 import type { PendingBatch, PendingBytes, Writers } from './pending-batch.js';
 import { type Footers, readBatches } from './record-footers.js';
@@ -31,9 +33,13 @@ export interface GroupHost {
   readonly clock: Clock;
   readonly segments: Segments;
   readonly writers: Writers;
+  readonly inflated: InflatedBatches;
   readonly pending: PendingBytes;
   readonly openCommit: CommitNumber;
 }
+
+/** Footers have room for times up to the year 37,000, and for their differences. */
+const TIME_MS_MAX = 2 ** 50;
 
 /** Of a partition that was found on the disk and not opened yet. */
 const UNKNOWN_SETTINGS: PartitionSettings = {
@@ -156,6 +162,11 @@ export class Group implements GroupLog, RecordsOwner {
     return this.records.newRows(segment);
   }
 
+  /** The time by which a batch is found, and expires. A producer may say none (-1), or nanoseconds. */
+  rowTimeOf(maxTimestamp: number): number {
+    return maxTimestamp < 0 ? this.#host.clock.nowMs() : Math.min(maxTimestamp, TIME_MS_MAX);
+  }
+
   noteUnsealed(segment: SegmentId, partition: Partition): void {
     this.records.noteUnsealed(segment, partition);
   }
@@ -231,7 +242,7 @@ export class Group implements GroupLog, RecordsOwner {
   readRecords(sequences: Float64Array, from: number, to: number, bytesMax: number, visit: RecordVisitor): number {
     const location = this.#location;
     const finder = this.#finder;
-    const view = this.#view;
+    let view = this.#view;
     location.end = 0;
     let entry: Uint8Array | null = null;
     let blockEnd = 0;
@@ -250,16 +261,20 @@ export class Group implements GroupLog, RecordsOwner {
       if (!isInBlock || sequence >= blockEnd) {
         isInBlock = finder.findSequence(entry, isInBlock ? finder.to : ENTRY_HEAD_BYTES, sequence);
         if (!isInBlock) continue;
+        view = this.#view;
         view.reset(entry, finder.at, finder.to);
+        if (view.codec === CODEC.none) rest -= finder.to - finder.at;
+        else view = this.#host.inflated.viewOf(finder.key, view);
         blockEnd = finder.firstSequence + view.lastOffsetDelta + 1;
-        rest -= finder.to - finder.at;
       }
       const { firstSequence, at, to: end, key } = finder;
       const partition = this.#partitions.get(key);
       const offset = view.baseOffset + (sequence - firstSequence);
       if (partition === undefined || offset < partition.logStart) continue;
       if (!view.seekOffset(offset)) continue;
-      if (!visit(sequence, key, view)) return i - from + 1;
+      const isInflated = view.codec !== CODEC.none;
+      if (isInflated) rest -= view.headersOffset + view.headersLength - view.keyOffset;
+      if (!visit(sequence, key, view) || (isInflated && rest <= 0)) return i - from + 1;
       // The visitor may have looked for something else meanwhile.
       finder.firstSequence = firstSequence;
       finder.at = at;

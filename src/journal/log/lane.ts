@@ -15,6 +15,7 @@ import type { CommitNumber, GroupId } from '../ports.js';
 import { ENTRY_HEAD_BYTES } from './entry.js';
 import { EntryBuilder, EntryMemory } from './entry-builder.js';
 import { Group, type GroupHost } from './group.js';
+import { InflatedBatches } from './inflated-batches.js';
 import { type PendingBytes, Writers } from './pending-batch.js';
 import { recover } from './recovery.js';
 import { finishRewrite } from './rewrite.js';
@@ -79,6 +80,7 @@ export class Lane implements GroupHost {
   readonly clock: Clock;
   readonly segments: Segments;
   readonly writers: Writers = new Writers();
+  readonly inflated: InflatedBatches = new InflatedBatches();
   readonly pending: PendingBytes;
   readonly store: SegmentStore;
   /** By retention, since the start. */
@@ -174,6 +176,7 @@ export class Lane implements GroupHost {
   onTick(nowMs: number): void {
     for (const { tables } of this.groups) tables.onTick(nowMs);
     this.segments.onTick(nowMs);
+    this.inflated.onTick();
     const active = this.#active;
     if (active.bytes > 0 && nowMs - active.createdMs > this.#options.limits.segmentAgeMs) this.#rotate();
     for (const draining of this.#draining.slice()) this.#maybeSeal(draining);

@@ -1,60 +1,76 @@
 import type { SegmentId } from '../../storage/ports.js';
-import { BatchError } from '../batch/batch-error.js';
 import type { BatchView } from '../batch/batch-view.js';
-import type { Offset, PartitionKey, ReadStatus } from '../ports.js';
+import { eachRecord } from '../batch/each-record.js';
+import { CODEC } from '../batch/layout.js';
+import type { Offset, PartitionKey } from '../ports.js';
+import type { Cleaned } from './cleaned.js';
 import type { Partition } from './partition.js';
 
-/** The newest offset of each key of one partition, below an end. */
+/** A key counts for its bytes, and for so many more. */
+const KEY_EXTRA_BYTES = 80;
+
+/** The newest offset of each key that one partition got since it was clean, up to an end. */
 interface PartitionKeys {
   readonly partition: Partition;
   readonly newest: Map<string, Offset>;
   /** Only records between were looked at: others stay. */
   readonly from: Offset;
-  readonly end: Offset;
-  readonly tombstoneMs: number;
+  end: Offset;
+  /** What tombstones before it deleted has been gone for their time. */
+  readonly seenEnd: Offset;
 }
 
 /*
   Which records of compacted partitions are still wanted: for each key the last one. One without value goes too when it has been there for
   `tombstoneMs`; by then every older record of its key is gone, for segments are written again from the oldest on.
+
+    from        clean: looked up in the keys        cleanEnd        its keys are collected, as many as there is room for        end
 */
 export class LatestKeys {
   /** Sealed segments with records that are not wanted. */
   readonly segments: Set<SegmentId> = new Set();
   readonly #byPartition = new Map<PartitionKey, PartitionKeys>();
   readonly #nowMs: number;
-  /** Keys in all. */
-  size = 0;
+  /** Bytes of memory that are left for keys. */
+  #room: number;
 
-  constructor(nowMs: number) {
+  constructor(nowMs: number, bytesMax = 0) {
     this.#nowMs = nowMs;
+    this.#room = bytesMax;
   }
 
-  /** Looks at all of a partition, a portion at a time. @param pause is awaited between two portions. @returns false if it cannot be read. */
-  async add(partition: Partition, portionBytes: number, pause: () => Promise<void>): Promise<boolean> {
-    const { tombstoneMs, pace } = partition.settings;
+  get isFull(): boolean {
+    return this.#room <= 0;
+  }
+
+  /** Looks at a partition, a portion at a time. @param pause is awaited between two portions. @returns up to where; null if it cannot be read. */
+  async add(partition: Partition, cleaned: Cleaned, portionBytes: number, pause: () => Promise<void>): Promise<Offset | null> {
+    const { logStart: from, stableEnd: end, settings } = partition;
+    const { tombstoneMs, pace } = settings;
     const youngestMs = pace === undefined || pace.lagMsMin === 0 ? Number.POSITIVE_INFINITY : this.#nowMs - pace.lagMsMin;
-    const keys = { partition, newest: new Map<string, Offset>(), from: partition.logStart, end: partition.stableEnd, tombstoneMs };
+    const keys: PartitionKeys = { partition, newest: new Map(), from, end, seenEnd: cleaned.endAt(this.#nowMs - tombstoneMs) };
     const unwanted = new UnwantedIn(partition);
-    for (let offset = keys.from; offset < keys.end; ) {
-      let next = keys.end;
-      const status = this.#read(keys, offset, portionBytes, unwanted, (batch) => {
-        const isCovered = batch.baseOffset < keys.end && batch.maxTimestamp <= youngestMs;
-        if (isCovered) next = batch.lastOffset + 1;
-        else {
-          next = batch.baseOffset;
-          keys.end = Math.min(keys.end, next);
-        }
-        return isCovered;
-      });
-      if (status !== 'ok' || (next <= offset && next < keys.end)) return false;
-      offset = next;
-      await pause();
-    }
+    const cleanEnd = Math.max(from, cleaned.end);
+    const collect = (record: BatchView): void => {
+      const key = keyOf(record);
+      const replaced = keys.newest.get(key);
+      if (replaced === undefined) this.#room -= key.length + KEY_EXTRA_BYTES;
+      else unwanted.note(replaced);
+      if (this.#isOver(keys, record)) unwanted.note(record.offset);
+      keys.newest.set(key, record.offset);
+    };
+    const lookUp = (record: BatchView): void => {
+      if (!this.#stays(keys, record)) unwanted.note(record.offset);
+    };
+    const scan = (start: Offset, before: Offset, covers: (batch: BatchView) => boolean, visit: (record: BatchView) => void) =>
+      scanKeys(partition, { start, before, portionBytes, pause }, covers, visit);
+    const reached = await scan(cleanEnd, end, ({ maxTimestamp }) => maxTimestamp <= youngestMs && !this.isFull, collect);
+    if (reached === null) return null;
+    keys.end = reached;
+    if ((await scan(from, cleanEnd, () => true, lookUp)) === null) return null;
     this.#byPartition.set(partition.key, keys);
-    this.size += keys.newest.size;
     for (const segment of unwanted.segments()) this.segments.add(segment);
-    return true;
+    return reached;
   }
 
   /** Whether records of the batch may be taken out. Markers of transactions stay, and what was aborted: nobody looked at its keys. */
@@ -67,38 +83,60 @@ export class LatestKeys {
   /** Whether the record that the batch is at stays. */
   wants(partition: PartitionKey, batch: BatchView): boolean {
     const keys = this.#byPartition.get(partition);
-    if (keys === undefined || batch.keyLength < 0 || batch.offset >= keys.end) return true;
-    return keys.newest.get(keyOf(batch)) === batch.offset && !this.#isOver(keys, batch);
+    return keys === undefined || batch.keyLength < 0 || batch.offset >= keys.end || this.#stays(keys, batch);
   }
 
-  /** A tombstone that everybody has had the time to see. */
-  #isOver({ tombstoneMs }: PartitionKeys, { valueLength, timestamp }: BatchView): boolean {
-    return valueLength < 0 && timestamp <= this.#nowMs - tombstoneMs;
+  #stays(keys: PartitionKeys, record: BatchView): boolean {
+    return (keys.newest.get(keyOf(record)) ?? 0) <= record.offset && !this.#isOver(keys, record);
   }
 
-  /** @param covers is told of each batch, and says whether its records count. */
-  #read(keys: PartitionKeys, from: Offset, bytes: number, unwanted: UnwantedIn, covers: (batch: BatchView) => boolean): ReadStatus {
-    const { partition, newest } = keys;
-    try {
-      return partition.read(from, bytes, (batch) => {
-        if (!covers(batch)) return false;
-        // What was aborted replaces nothing.
-        if (batch.isControl || partition.transactions.isAborted(batch)) return true;
-        while (batch.next()) {
-          if (batch.keyLength < 0) continue;
-          const key = keyOf(batch);
-          const replaced = newest.get(key);
-          if (replaced !== undefined) unwanted.note(replaced);
-          if (this.#isOver(keys, batch)) unwanted.note(batch.offset);
-          newest.set(key, batch.offset);
-        }
+  /** A tombstone that everybody has had the time to see. A producer's time begins when what it deleted is gone, as in Kafka: a consumer may just have read that. */
+  #isOver({ partition, seenEnd }: PartitionKeys, { valueLength, timestamp, offset }: BatchView): boolean {
+    if (valueLength >= 0) return false;
+    return partition.hasWholeBatches ? offset < seenEnd : timestamp <= this.#nowMs - partition.settings.tombstoneMs;
+  }
+}
+
+interface Scan {
+  readonly start: Offset;
+  readonly before: Offset;
+  readonly portionBytes: number;
+  readonly pause: () => Promise<void>;
+}
+
+/** Visits the records with a key, up to the first batch that `covers` does not want. @returns where it ended; null if the partition cannot be read. */
+async function scanKeys(
+  partition: Partition,
+  { start, before, portionBytes, pause }: Scan,
+  covers: (batch: BatchView) => boolean,
+  visit: (record: BatchView) => void,
+): Promise<Offset | null> {
+  let end = before;
+  for (let offset = start; offset < end; ) {
+    let next = end;
+    let inflatedBytes = 0;
+    let isWhole = true;
+    const status = partition.read(offset, portionBytes, (batch) => {
+      if (batch.baseOffset >= end || !covers(batch)) {
+        end = Math.min(end, batch.baseOffset);
+        next = end;
+        return false;
+      }
+      next = batch.lastOffset + 1;
+      // What was aborted replaces nothing.
+      if (batch.isControl || partition.transactions.isAborted(batch)) return true;
+      isWhole = eachRecord(batch, () => {
+        if (batch.keyLength >= 0) visit(batch);
         return true;
       });
-    } catch (error) {
-      if (error instanceof BatchError) return 'corrupt'; // Records that a producer compressed, and that are none.
-      throw error;
-    }
+      if (batch.codec !== CODEC.none) inflatedBytes += batch.recordsBytes.length;
+      return isWhole && inflatedBytes < portionBytes;
+    });
+    if (status !== 'ok' || !isWhole || (next <= offset && next < end)) return null;
+    offset = next;
+    await pause();
   }
+  return end;
 }
 
 /** In which sealed segments of a partition something is not wanted: the others need not be written again. */

@@ -178,7 +178,7 @@ export class Partition implements PartitionLog {
       this.group.noteUnsealed(segment, this);
     }
     assert(baseOffset >= rows.end, 'offsets of a partition rise');
-    rows.add(baseOffset, end, entry, maxTimestamp, records, bytes);
+    rows.add(baseOffset, end, entry, this.group.rowTimeOf(maxTimestamp), records, bytes);
     this.bytes += bytes;
     this.records += records;
     this.highWatermark = Math.max(this.highWatermark, end); // Less if it was deleted while it was under way.

@@ -143,7 +143,7 @@ function keepEntry(kept: Kept, index: number, bytes: Uint8Array, sieve: Sieve): 
       rows = new BatchRows(0);
       parts.set(batch.key, rows);
     }
-    rows.add(batch.baseOffset, batch.end, index, batch.maxTimestamp, batch.records, batch.bytes);
+    rows.add(batch.baseOffset, batch.end, index, group.rowTimeOf(batch.maxTimestamp), batch.records, batch.bytes);
   });
   if (fresh === null) return null;
   const first = firstSequenceOf(bytes);

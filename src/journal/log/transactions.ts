@@ -95,10 +95,10 @@ export class Transactions implements PartitionTransactions {
     this.open.set(producerId, { epoch: (value[0] << 8) | value[1], first: readU48(value, 2) - 1, isNoted: value[8] === 1 });
   }
 
+  /** In the order of their markers. */
   restoreAborted(marker: Offset, value: Uint8Array): void {
     const producerId = new DataView(value.buffer, value.byteOffset).getFloat64(0);
     this.#aborted.push({ producerId, first: readU48(value, 8), last: marker });
-    this.#aborted.sort((a, b) => a.last - b.last);
   }
 
   #setOpen(producerId: number, transaction: OpenTransaction): void {
@@ -115,10 +115,8 @@ export class Transactions implements PartitionTransactions {
 /** The start: what a group's tables have. */
 export function restoreTransactions(tables: Tables, of: (key: PartitionKey) => Transactions): void {
   const each = (name: string, restore: (transactions: Transactions, number: number, value: Uint8Array) => void): void => {
-    for (const [key, value] of tables.table(name).entries()) {
-      const [partition, number] = key.split('.').map(Number);
-      restore(of(partition), number, value);
-    }
+    const rows = Array.from(tables.table(name).entries(), ([key, value]) => [key.split('.').map(Number), value] as const);
+    for (const [[partition, number], value] of rows.sort(([a], [b]) => a[1] - b[1])) restore(of(partition), number, value);
   };
   each(OPEN_TABLE, (transactions, producerId, value) => transactions.restoreOpen(producerId, value));
   each(ABORTED_TABLE, (transactions, marker, value) => transactions.restoreAborted(marker, value));

@@ -3,7 +3,7 @@ import { after, before, suite, type TestContext, test } from 'node:test';
 import mqtt, { type IPublishPacket } from 'mqtt';
 import { RecordHeaders } from '../../../src/broker/messages/record-headers.js';
 import { BatchWriter } from '../../../src/journal/batch/batch-writer.js';
-import { CODEC } from '../../../src/journal/batch/layout.js';
+import { AT, CODEC, writeI32, writeI64 } from '../../../src/journal/batch/layout.js';
 import { recodeBatch } from '../../../src/journal/batch/recode.js';
 import { PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_TOPICS, DELETE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
@@ -133,6 +133,20 @@ for (const shards of [1, 3])
       await produce('packed', 0, batchOf({ value: 'end' }));
       for (const heard of [live, await comeBack(), await listen(context, '$replay/1h/packed')])
         assert.deepEqual(await heard.untilEnd(), []);
+    });
+
+    test('compressed records that are not at their offsets, or of no time that there is, harm nobody', async (context) => {
+      const comeBack = await leave(context, 'site/odd');
+      const [key, writer] = [Buffer.from('site/odd'), new BatchWriter()];
+      writer.begin(0, Date.now());
+      for (const value of [Buffer.from('first'), Buffer.from('second')])
+        writer.appendAt(0, 9e15, key, 0, key.length, value, 0, value.length, null, 0, 0);
+      writer.finish(2);
+      writeI32(writer.bytes, AT.recordCount, 3);
+      writeI64(writer.bytes, AT.maxTimestamp, Date.now());
+      for (const partition of PARTITIONS) await produce('sites', partition, recodeBatch(writer.bytes.slice(0, writer.length), CODEC.gzip));
+      for (const heard of [await comeBack(), await listen(context, '$replay/1h/site/odd')])
+        await eventually('the first has come', () => heard.texts.includes('site/odd first'));
     });
 
     test('a session gets the records of each partition and topic in their order, whichever are copied', async (context) => {
