@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/logger.js';
 import { isBusy, type SegmentId, StoreError } from '../../storage/ports.js';
-import type { Offset } from '../ports.js';
+import type { Offset, PartitionKey } from '../ports.js';
 import { Cleaned } from './cleaned.js';
 import { dirtyEndOf } from './dirty-end.js';
 import type { Lane } from './lane.js';
@@ -34,6 +34,8 @@ export class Compaction {
   readonly #pause: () => Promise<void>;
   readonly #keysBytesMax: number;
   readonly #cleaned = new WeakMap<Partition, Cleaned>();
+  /** The partition that took the last room for keys: the next round begins behind it. */
+  readonly #filledBy = new Map<Lane, PartitionKey>();
   /** Bytes of batches, by segment. */
   readonly #atSeal = new Map<SegmentId, number>();
   /** What could not be written again. */
@@ -85,15 +87,17 @@ export class Compaction {
     const nowMs = this.#nowMs();
     const latest = new LatestKeys(nowMs, this.#keysBytesMax);
     const chosen = new Map<Partition, Offset>();
-    for (const group of lane.groups)
-      for (const partition of group.partitions()) {
-        if (!partition.settings.isCompacted || latest.isFull || this.#isClosed) continue;
-        const cleaned = this.#cleanedOf(partition);
-        const end = dirtyEndOf(partition, cleaned.end, nowMs);
-        if (end === null || !this.#isReady(lane, partition)) continue;
-        const reached = await latest.add(partition, cleaned, PORTION_BYTES, this.#pause);
-        if (reached !== null) chosen.set(partition, Math.min(end, reached));
-      }
+    const all = lane.groups.flatMap((group) => [...group.partitions()].filter(({ settings }) => settings.isCompacted));
+    const first = all.findIndex(({ key }) => key === this.#filledBy.get(lane)) + 1;
+    for (const partition of [...all.slice(first), ...all.slice(0, first)]) {
+      if (latest.isFull || this.#isClosed) break;
+      const cleaned = this.#cleanedOf(partition);
+      const end = dirtyEndOf(partition, cleaned.end, nowMs);
+      if (end === null || !this.#isReady(lane, partition)) continue;
+      const reached = await latest.add(partition, cleaned, PORTION_BYTES, this.#pause);
+      if (reached !== null) chosen.set(partition, Math.min(end, reached));
+      if (latest.isFull) this.#filledBy.set(lane, partition.key);
+    }
     const partitions = [...chosen.keys()];
     // From the oldest on: a record without value goes only after what it replaced.
     for (const segment of oldestFirst(partitions, latest.segments)) {

@@ -271,8 +271,11 @@ export class Group implements GroupLog, RecordsOwner {
       const partition = this.#partitions.get(key);
       const offset = view.baseOffset + (sequence - firstSequence);
       if (partition === undefined || offset < partition.logStart) continue;
-      if (!view.seekOffset(offset)) continue;
       const isInflated = view.codec !== CODEC.none;
+      const isFresh = view.index < 0;
+      const isThere = view.seekOffset(offset);
+      if (isInflated && isFresh) rest -= view.recordsBytes.length;
+      if (!isThere) continue;
       if (isInflated) rest -= view.headersOffset + view.headersLength - view.keyOffset;
       if (!visit(sequence, key, view) || (isInflated && rest <= 0)) return i - from + 1;
       // The visitor may have looked for something else meanwhile.

@@ -143,7 +143,9 @@ function keepEntry(kept: Kept, index: number, bytes: Uint8Array, sieve: Sieve): 
       rows = new BatchRows(0);
       parts.set(batch.key, rows);
     }
-    rows.add(batch.baseOffset, batch.end, index, group.rowTimeOf(batch.maxTimestamp), batch.records, batch.bytes);
+    // One without a time does not become new by this.
+    const before = batch.maxTimestamp < 0 ? group.find(batch.key)?.sealed.find(({ end }) => end >= batch.end) : undefined;
+    rows.add(batch.baseOffset, batch.end, index, group.rowTimeOf(before?.maxTimestamp ?? batch.maxTimestamp), batch.records, batch.bytes);
   });
   if (fresh === null) return null;
   const first = firstSequenceOf(bytes);

@@ -34,7 +34,7 @@ export interface KeptBatch {
 export interface Sieve {
   /** Records below may go; infinite if the partition is gone. */
   keptFrom(key: PartitionKey): Offset;
-  /** The end of the partition: something of the batch that ends there stays, for the next offset is known by it. */
+  /** The end of the partition: a record of the batch that ends there stays, for the next offset is known by it. Not all: no key is there twice. */
   highWatermarkOf(key: PartitionKey): Offset;
   readonly latest: LatestKeys;
 }
@@ -102,7 +102,8 @@ function siftBatch(key: PartitionKey, end: Offset, { latest, highWatermarkOf }: 
   const { baseOffset, baseTimestamp, recordCount, lastOffsetDelta, codec, attributes, maxTimestamp } = view;
   writer.begin(baseOffset, baseTimestamp);
   while (view.next()) {
-    if (!latest.wants(key, view)) continue;
+    const isLastLeft = writer.count === 0 && view.index === recordCount - 1 && end >= highWatermarkOf(key);
+    if (!isLastLeft && !latest.wants(key, view)) continue;
     const { recordsBytes: from, offsetDelta, timestamp, keyOffset, keyLength, valueOffset, valueLength } = view;
     const recordKey = keyLength < 0 ? null : from;
     const value = valueLength < 0 ? null : from;
@@ -111,7 +112,7 @@ function siftBatch(key: PartitionKey, end: Offset, { latest, highWatermarkOf }: 
     writer.appendAt(offsetDelta, timestamp, recordKey, keyOffset, keyLength, value, valueOffset, valueLength, from, headersAt, headers);
   }
   if (writer.count === recordCount) return null;
-  if (writer.count === 0) return end >= highWatermarkOf(key) ? null : NOTHING;
+  if (writer.count === 0) return NOTHING;
   writer.finish(lastOffsetDelta);
   const plain = writer.bytes.slice(0, writer.length);
   plain.set(view.stored.subarray(AT.producerId, AT.recordCount), AT.producerId); // With its epoch and sequence.

@@ -122,6 +122,26 @@ test('compaction: a key that was deleted does not come back, and after its time 
   await rig.journal.close();
 });
 
+test('compaction: a key that was set and deleted in the last batch of its partition does not come back', async () => {
+  const rig = rigOn(new MemoryDisk());
+  const closeSegment = async (): Promise<void> => {
+    rig.append(STREAM + 1, 0, ['x'.repeat(SEGMENT_BYTES)]);
+    await rig.settle();
+    await compact(rig);
+  };
+  for (const value of ['set', null]) put(rig, 0, 'k', value);
+  await rig.settle();
+  rig.clock.advance(2 * COMPACTED.tombstoneMs);
+  await closeSegment();
+  put(rig, 0, 'other', 'x'.repeat(1000));
+  await closeSegment();
+  assert.deepEqual(
+    readAll(rig, 0).map(({ key }) => key),
+    ['other'],
+  );
+  await rig.journal.close();
+});
+
 test('compaction: what is left of a mostly deleted segment moves, and keeps offsets, sequences and indexes', async () => {
   const disk = new MemoryDisk();
   const rig = rigOn(disk);

@@ -112,6 +112,6 @@ test('whole batches: records of a compressed one count as they are inflated, and
         (_s, _p, batch) => inflated.add(batch.recordsBytes).size > 0,
       ),
     );
-  assert.deepEqual([taken, inflated.size], [[25, 25, 25, 25], 1]);
+  assert.deepEqual([taken, inflated.size], [[1, 25, 25, 25, 24], 1]);
   await rig.journal.close();
 });
