@@ -230,6 +230,7 @@ export class ShardContext {
   readonly resolveRetained: (topic: string) => LogTarget;
   /** Questions to owners of logs, by ticket. */
   readonly pulls: Map<number, Session> = new Map();
+  isPullingHere = false;
   readonly fetches: Map<number, { readonly owner: ShardId; readonly question: QueueMessage; readonly done: (answer: Pulled) => void }> =
     new Map();
   readonly releases: Map<number, { readonly owner: ShardId; readonly question: QueueMessage; readonly done: () => void }> = new Map();

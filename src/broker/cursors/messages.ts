@@ -166,7 +166,7 @@ export function onLogOwnerReplaced(context: ShardContext, owner: ShardId): void 
       if (cursor.owner !== owner) continue;
       durable.isLive = false;
       cursor.isLive = false;
-      if (context.journal.isVolatile(group)) durable.cursors.delete(group);
+      if (context.journal.isVolatile(group)) durable.forgetGroup(group);
     }
     ownerAnswered(context, session, durable, owner);
     pull(context, session);

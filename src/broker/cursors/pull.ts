@@ -2,6 +2,7 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { Delivery } from '../messages/stored-run.js';
 import type { ShardId } from '../model.js';
+import type { QueueMessage } from '../ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import type { GroupCursor } from './group-cursor.js';
 import { mergeArrivals } from './merge.js';
@@ -46,7 +47,7 @@ function pullFrom(context: ShardContext, session: Session, durable: DurableSessi
   const ticket = context.takeTicket();
   durable.pulls.set(owner, ticket);
   context.pulls.set(ticket, session);
-  context.broker.sendQueueMessage(owner, {
+  const question: QueueMessage = {
     kind: 'pull',
     ticket,
     session: durable.uid,
@@ -54,7 +55,17 @@ function pullFrom(context: ShardContext, session: Session, durable: DurableSessi
     from,
     messagesMax: Math.max(GROUP_MESSAGES, Math.ceil(PULL_MESSAGES / groups)),
     bytesMax: Math.max(GROUP_BYTES, Math.ceil(PULL_BYTES / groups)),
-  });
+  };
+  if (owner !== context.broker.shard) context.broker.sendQueueMessage(owner, question);
+  else if (context.isPullingHere) context.later(() => pullHere(context, question));
+  else pullHere(context, question);
+}
+
+/** This shard answers within the call. Pages that have nothing for the session would follow each other there, until the stack is full. */
+function pullHere(context: ShardContext, question: QueueMessage): void {
+  context.isPullingHere = true;
+  context.broker.sendQueueMessage(context.broker.shard, question);
+  context.isPullingHere = false;
 }
 
 /** The client went away, or the owner did: answers that are under way are not waited for. */

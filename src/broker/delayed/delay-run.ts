@@ -1,5 +1,6 @@
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { buildPublish, rewritePublish, rewrittenLength } from '../../wire/frame/build-frame.js';
+import { PUBLISH_DUPLICATE } from '../../wire/frame/constants.js';
 import { frameLength, packetIdOf } from '../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import { WireWriter } from '../../wire/writer.js';
@@ -66,7 +67,7 @@ function takeFrame(
   const frame = withTopic(bytes, offset, length, version, topic);
   const owner = ownerOf(context, session.tenant, topic);
   const pending = qos === 0 ? null : line(context, connection, session, offset, length);
-  if (qos === 2) durable?.receivedGroups.set(packetId, owner);
+  if (qos === 2) durable?.noteReceived(packetId, owner, (bytes[offset] & PUBLISH_DUPLICATE) !== 0);
   const uid = qos === 2 ? (durable?.uid ?? 0) : 0;
   send(context, owner, pending, {
     kind: 'delay',

@@ -3,6 +3,7 @@ import { eachRecord } from '../../journal/batch/each-record.js';
 import { CODEC } from '../../journal/batch/layout.js';
 import type { OpenBatch, RecordBatch } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
+import { qosOf } from '../../wire/frame/frame.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { whenDurable } from '../cursors/turn.js';
@@ -90,7 +91,8 @@ export function handOutAppended(
     if (taken === null) return true;
     const { route } = taken;
     const isAtHome = taken.isNamed && route.log?.partition === source.target.partition;
-    if (isAtHome) for (const filter of route.durable) batch.partition.group.openIndex(filter).add(batch, view.index, 1);
+    const isIndexed = isAtHome && qosOf(taken.frame[0]) > 0;
+    if (isIndexed) for (const filter of route.durable) batch.partition.group.openIndex(filter).add(batch, view.index, 1);
     if (!isAtHome && needsCopy(context, route)) {
       const copy = copyOf(taken, awaitMore);
       // Here it shares the commit of the record. Another shard has its own: nobody may see there what this one could lose.

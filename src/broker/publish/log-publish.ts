@@ -2,7 +2,8 @@ import { assert } from '../../base/assert.js';
 import type { PartitionLog } from '../../journal/ports.js';
 import { HISTOGRAM } from '../../telemetry/metrics/histogram.js';
 import type { TopicId } from '../../transport/ports.js';
-import { frameLength, packetIdOf, topicBytesOf } from '../../wire/frame/frame.js';
+import { PUBLISH_DUPLICATE } from '../../wire/frame/constants.js';
+import { frameLength, packetIdOf, qosOf, topicBytesOf } from '../../wire/frame/frame.js';
 import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
@@ -125,7 +126,7 @@ function logDurableQos2(
     const length = frameLength(bytes, position);
     const packetId = packetIdOf(bytes, position);
     const isNew = session.openReceived().add(packetId);
-    session.durable?.receivedGroups.set(packetId, target.owner);
+    session.durable?.noteReceived(packetId, target.owner, !isNew || (bytes[position] & PUBLISH_DUPLICATE) !== 0);
     logStretch(context, connection, topic, route, target, position, length, 1, hasProperties, isNew);
     position += length;
   }
@@ -201,7 +202,9 @@ function appendHere(context: ShardContext, pending: PendingRun, target: LogTarge
     return;
   }
   if (id !== null) receive(id);
-  const durable = pending.tenant === null ? NO_FILTERS : routeOf(context, pending.tenant, pending.topic).durable;
+  // QoS 0 waits for nobody, and must not take the room of what does.
+  const durable =
+    pending.tenant === null || qosOf(slab.bytes[offset]) === 0 ? NO_FILTERS : routeOf(context, pending.tenant, pending.topic).durable;
   const partition = partitionOf(context, target);
   const batch = partition.open(context.nowMs, durable.length > 0); // A session takes a lower sequence than its last for one that it had.
   pending.batch = batch;

@@ -48,7 +48,7 @@ export class DurableSession {
   heldCommits = 0;
   /** Of an earlier process; their messages are fetched at the first reconnect. */
   restored: { readonly flights: readonly RestoredFlight[]; readonly nextPacketId: number } | null = null;
-  /** Groups of QoS 2 publishes of the client by packet id, until PUBREL. */
+  /** Owners of the logs of the client's QoS 2 publishes by packet id, until PUBREL. One that is not here may be anywhere. */
   readonly receivedGroups: Map<number, ShardId> = new Map();
   /** Messages that went by while nobody could keep them: retention, or the limits of the queue. */
   gap = 0;
@@ -74,6 +74,18 @@ export class DurableSession {
       this.cursors.set(group, cursor);
     }
     return cursor;
+  }
+
+  /** @param isRepeated its topic may have had another log the first time. */
+  noteReceived(packetId: number, owner: ShardId, isRepeated: boolean): void {
+    if (isRepeated) this.receivedGroups.delete(packetId);
+    else this.receivedGroups.set(packetId, owner);
+  }
+
+  /** Sequences of the group begin anew. */
+  forgetGroup(group: GroupId): void {
+    this.cursors.delete(group);
+    for (const since of this.filters.values()) since.delete(group);
   }
 
   downgrade(filter: string): void {

@@ -1,5 +1,5 @@
 import { splitSessionKey } from '../../base/tenant-names.js';
-import type { GroupLog } from '../../journal/ports.js';
+import type { GroupId, GroupLog } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { noteRecord } from '../cursors/turn.js';
@@ -11,6 +11,7 @@ import { joinShared } from '../shared/membership.js';
 import { DurableSession } from './durable-session.js';
 import { restoreExclusive } from './exclusive.js';
 import { isKept, resumeFilters } from './life.js';
+import { AWAITS_PUBREC } from './outbound.js';
 import { deleteRows, readProgress, readSession, readSessions, type SessionRow, TRANSIENT } from './rows.js';
 import { keepSession, scheduleExpiry, scheduleWill } from './session-end.js';
 import { setAside, takeUp } from './set-aside.js';
@@ -125,14 +126,16 @@ function restoreSession(context: ShardContext, home: GroupLog, clientId: string,
   session.expirySeconds = row.expirySeconds;
   keepSession(context, session);
   const progress = readProgress(home, clientId);
-  const since = new Map(progress?.since ?? []);
+  // Sequences of groups in memory began anew with this process: what is said of them is about other records.
+  const lasts = (group: GroupId): boolean => !context.journal.isVolatile(group);
+  const since = new Map(progress?.since.map(([filter, places]) => [filter, places.filter(([group]) => lasts(group))]));
   for (const [group, floor, settled, stretches = []] of progress?.cursors ?? []) {
-    if (context.journal.isVolatile(group)) continue; // Its sequences began anew with this process.
+    if (!lasts(group)) continue;
     const cursor = durable.cursorAt(group, context.ownerOfGroup(group), floor);
     for (const sequence of settled) cursor.takeAhead(sequence, true);
     cursor.restoreStretches(stretches);
   }
-  const flights = progress?.flights ?? [];
+  const flights = progress?.flights.filter(({ group, state }) => lasts(group) || state !== AWAITS_PUBREC) ?? [];
   for (const { group, sequence, shared } of flights) {
     if (shared !== undefined) continue;
     const cursor = durable.cursors.get(group);
