@@ -50,6 +50,7 @@ import { type BrokerRules, takeClientQuotas, takeRules } from './rules.js';
 import { endBanned, endExpired, endUnwelcome, onIdentityChanged } from './sessions/entry-checks.js';
 import { onExclusiveLost } from './sessions/exclusive.js';
 import { relocateFilters } from './sessions/life.js';
+import { resumeWills } from './sessions/publish-will.js';
 import { restoreSessions, takeBackSessions } from './sessions/restore.js';
 import { isKeptFrom, onRightsChanged } from './sessions/rights.js';
 import { onDeadline } from './sessions/session-end.js';
@@ -176,6 +177,7 @@ export class BrokerEngine {
   /** Sessions that the journal has are here again. `done` when every shard knows what they want. */
   start(done: () => void): void {
     restoreRetained(this.context, this.#retained());
+    resumeWills(this.context);
     const restored = restoreSessions(this.context, done);
     tellReady(this.context); // Before others may claim a session: it would take along what the queues do not know of yet.
     this.context.broker.directory.announce(restored);

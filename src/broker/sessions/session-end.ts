@@ -1,20 +1,13 @@
 import { DROP } from '../../telemetry/metrics/drops.js';
-import { COUNT } from '../../telemetry/metrics/slots.js';
-import { buildPublish } from '../../wire/frame/build-frame.js';
 import { EXPIRY_NEVER, type Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { noteRecord } from '../cursors/turn.js';
-import { delayWill } from '../delayed/delay-run.js';
-import { isDelayedTopic } from '../delayed/delayed-topic.js';
 import { countInTenant } from '../flow/entry.js';
 import { releaseWaiters } from '../flow/throttle.js';
-import { APPENDED } from '../publish/appended.js';
-import { logFrame } from '../publish/log-publish.js';
-import { retainLast, routeOf, spread, takeFrame } from '../publish/spread.js';
 import { endShared } from '../shared/membership.js';
 import { leaveExclusive } from './exclusive.js';
 import { dropTransient, endDurable } from './life.js';
-import { mayLeave } from './rights.js';
+import { publishWill } from './publish-will.js';
 import type { Will } from './will.js';
 
 /** The connection ended without DISCONNECT 0x00: the will goes out now, or after its delay if the session lives that long (§3.1.3.2.2). */
@@ -79,41 +72,4 @@ export function endSession(context: ShardContext, session: Session): void {
   const will = session.pendingWill;
   session.pendingWill = null;
   if (will !== null) publishWill(context, session, will);
-}
-
-function publishWill(context: ShardContext, session: Session, will: Will): void {
-  if (!mayLeave(context, session, will)) {
-    context.counts[DROP.publisherDenied] += 1;
-    return;
-  }
-  const topicBytes = new TextEncoder().encode(will.topic);
-  const frame = buildPublish({
-    version: 5,
-    topic: topicBytes,
-    qos: will.qos,
-    isRetained: will.retain,
-    isDuplicate: false,
-    packetId: will.qos > 0 ? 1 : 0,
-    properties: will.properties,
-    payload: will.payload,
-  });
-  context.counts[COUNT.willsPublished] += 1;
-  if (isDelayedTopic(will.topic)) {
-    delayWill(context, session, will.topic, frame);
-    return;
-  }
-  const tenant = context.tenantOf(session.tenant);
-  const topic = takeFrame(context, null, topicBytes, frame, 5);
-  const route = routeOf(context, tenant, topic);
-  if (will.retain) retainLast(context, route.routing, context.run.offset, context.run.length, 1, () => {});
-  if (route.log === null || (will.qos === 0 && !route.log.takesQos0)) {
-    spread(context, null, topic, route);
-    return;
-  }
-  logFrame(context, tenant, topic, route.log, (outcome) => {
-    if (outcome === APPENDED.durable) return;
-    // Nobody can send it again: it is passed on without the log.
-    const again = takeFrame(context, null, topicBytes, frame, 5);
-    spread(context, null, again, routeOf(context, tenant, again));
-  });
 }

@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { RawClient } from '../clients/raw-client.js';
+import { eventually } from '../resilience/deadline.js';
+import { DurableBroker } from './durable-broker.js';
+
+const KILLS = 3;
+const WILLS = 200;
+const WATCHER = { clientId: 'watcher', clean: false, properties: { sessionExpiryInterval: 600 } };
+
+test('wills: none is lost between the shard of its client and that of its log, when the process ends as they go out', async (context) => {
+  const broker = await DurableBroker.start(context, 'runtime.shards=3');
+  const watcher = await RawClient.connect(context, broker.url, WATCHER);
+  await watcher.subscribe('gone/#', 1);
+  const missing = new Set<string>();
+  for (let kill = 0; kill < KILLS; kill += 1) {
+    const topics = Array.from({ length: WILLS }, (_, number) => `gone/${kill}/${number}`);
+    const clients = await Promise.all(
+      topics.map((topic) => RawClient.connect(context, broker.url, { will: { topic, payload: Buffer.from('x'), qos: 1, retain: false } })),
+    );
+    const witness = await RawClient.connect(context, broker.url);
+    await witness.subscribe('gone/#', 0);
+    const killed = new Promise((resolve) => {
+      witness.onPacket = () => resolve(witness.count('publish') === 1 ? broker.kill() : undefined);
+    });
+    for (const { socket } of clients) socket.destroy();
+    await killed;
+    await broker.start();
+    for (const topic of topics) missing.add(topic);
+  }
+  const back = await RawClient.connect(context, broker.url, WATCHER);
+  const take = (): boolean => {
+    for (const packet of back.packets.splice(0)) {
+      if (packet.cmd !== 'publish') continue;
+      missing.delete(packet.topic);
+      back.say({ cmd: 'puback', messageId: packet.messageId ?? 0 });
+    }
+    return missing.size === 0;
+  };
+  await eventually('all have come', take).catch(() => {}); // Said below.
+  assert.equal(missing.size, 0);
+});
