@@ -10,7 +10,7 @@ import { readJsonFile, writeJsonFile } from './json-file.js';
   data_path/journal/shape.json: groups, and the lanes they are in. It decides where a partition is, so it stays as it was when the directory was
   made; only lanes may be added. It belongs to the files beside it, not to the cluster.
 
-  It also has their format, which older versions refuse: they would take entries with a term for damaged ones, and go on without them.
+  It also has their format, which older versions refuse: they would misread what is new, such as entries with a term, and go on without it.
 */
 
 const FILE = 'shape.json';
@@ -18,10 +18,17 @@ const NO_ROOM = /^(ENOSPC|EDQUOT)$/;
 const LANE = /^lane-\d+$/;
 
 /** See src/ARCHITECTURE.md. */
-const FORMAT = 7;
+const FORMAT = 8;
+/** The first that said its number. */
+const FORMAT_SAID_FIRST = 7;
 
 const COUNT = z.int().min(1);
-const SHAPE = z.strictObject({ format: z.literal(FORMAT).optional(), groups: COUNT, groupLanes: COUNT, lanes: COUNT });
+const SHAPE = z.strictObject({
+  format: z.int().min(FORMAT_SAID_FIRST).max(FORMAT).optional(),
+  groups: COUNT,
+  groupLanes: COUNT,
+  lanes: COUNT,
+});
 
 /**
  * Reads the shape of the journal in the data directory, or makes it, and brings it up to the settings.
@@ -34,7 +41,7 @@ export function openShape({ data_path, journal, runtime }: Settings, legacy: Jou
   const { groups, groupLanes, lanes } = stored ?? legacy ?? { groups: journal.groups, groupLanes: runtime.shards, lanes: runtime.shards };
   const shape = { groups, groupLanes, lanes: Math.max(lanes, runtime.shards) };
   if (stored === null || shape.lanes !== lanes) writeJsonFile(path, { format: FORMAT, ...shape });
-  else if (stored.format === undefined) noteFormat(path, shape);
+  else if (stored.format !== FORMAT) noteFormat(path, shape);
   return shape;
 }
 
