@@ -248,6 +248,7 @@ export class Group implements GroupLog, RecordsOwner {
     let blockEnd = 0;
     let isInBlock = false;
     let rest = bytesMax;
+    let inflatedBytes = 0; // They end the call before the next batch: what is inflated is worth reading.
     for (let i = from; i < to; i += 1) {
       const sequence = sequences[i];
       if (sequence >= location.end || sequence < location.first) {
@@ -259,6 +260,7 @@ export class Group implements GroupLog, RecordsOwner {
       }
       if (entry === null) continue;
       if (!isInBlock || sequence >= blockEnd) {
+        if (inflatedBytes > bytesMax) return i - from;
         isInBlock = finder.findSequence(entry, isInBlock ? finder.to : ENTRY_HEAD_BYTES, sequence);
         if (!isInBlock) continue;
         view = this.#view;
@@ -274,7 +276,7 @@ export class Group implements GroupLog, RecordsOwner {
       const isInflated = view.codec !== CODEC.none;
       const isFresh = view.index < 0;
       const isThere = view.seekOffset(offset);
-      if (isInflated && isFresh) rest -= view.recordsBytes.length;
+      if (isInflated && isFresh) inflatedBytes += view.recordsBytes.length;
       if (!isThere) continue;
       if (isInflated) rest -= view.headersOffset + view.headersLength - view.keyOffset;
       if (!visit(sequence, key, view) || (isInflated && rest <= 0)) return i - from + 1;

@@ -112,6 +112,18 @@ test('whole batches: records of a compressed one count as they are inflated, and
         (_s, _p, batch) => inflated.add(batch.recordsBytes).size > 0,
       ),
     );
-  assert.deepEqual([taken, inflated.size], [[1, 25, 25, 25, 24], 1]);
+  assert.deepEqual([taken, inflated.size], [[25, 25, 25, 25], 1]);
+  await rig.journal.close();
+});
+
+test('whole batches: who wants one record of each compressed one does not get all of them inflated in one call', async () => {
+  const rig = rigOn();
+  const records = Array.from({ length: 100 }, (): Given => ['k', 'x'.repeat(1000)]);
+  for (let batch = 0; batch < 10; batch += 1) await produce(rig, SETTINGS, rig.clock.nowMs(), records, CODEC.gzip);
+  const sequences = Float64Array.from({ length: 10 }, (_, batch) => 1 + batch * records.length);
+  assert.equal(
+    rig.journal.groups[0].readRecords(sequences, 0, sequences.length, 250_000, () => true),
+    3,
+  );
   await rig.journal.close();
 });
