@@ -68,7 +68,7 @@ const CLIENTS = {
   'confluent-kafka': {
     needs: 'python3',
     install: [
-      ['python3', '-m', 'venv', path.join(CACHE, 'confluent-kafka')],
+      ['python3', '-m', 'venv', '--clear', path.join(CACHE, 'confluent-kafka')],
       [path.join(CACHE, 'confluent-kafka/bin/pip'), 'install', '--quiet', '-r', 'requirements.txt'],
     ],
     jobs: [[path.join(CACHE, 'confluent-kafka/bin/python'), 'main.py']],
@@ -122,6 +122,7 @@ function run([command, ...args], cwd, environment = {}, timeout = JOB_MS_MAX) {
   const filled = args.map((arg) => arg.replace('$BROKER', environment.BROKER).replace('$TOPIC', environment.TOPIC));
   const options = { cwd, env: { ...process.env, ...environment }, encoding: 'utf8', timeout, maxBuffer: 2 ** 28 };
   const { status, stdout, stderr, error } = spawnSync(command, filled, options);
+  if (stdout === null) return error.message; // It did not start.
   if (environment.BROKER !== undefined) process.stdout.write(stdout.replaceAll(/^(?!ok ).*\n/gm, ''));
   return status === 0 ? null : `${error?.message ?? ''}\n${stdout.slice(-3000)}\n${stderr.slice(-3000)}`;
 }
