@@ -35,6 +35,13 @@ export function homeOfGroup(journal: Journal, group: string): GroupId {
   return journal.groupOf(NO_STREAM, murmur2(new TextEncoder().encode(group)) & 0x7fff_ffff);
 }
 
+/** The table `name` in the home of a group, which has to be on this shard. */
+export function tableOfGroup(journal: Journal, group: string, name: string): StateTable {
+  const home = journal.group(homeOfGroup(journal, group));
+  assert(home !== undefined, 'a group is asked about where it is');
+  return home.table(name);
+}
+
 /** Of the groups of this shard. */
 export class GroupOffsets {
   readonly #journal: Journal;
@@ -46,14 +53,14 @@ export class GroupOffsets {
   }
 
   commit(group: string, topicId: string, partition: number, { offset, leaderEpoch, metadata }: GroupOffset, nowMs: number): void {
-    const table = this.#tableOf(group);
+    const table = tableOfGroup(this.#journal, group, OFFSET_TABLE);
     const key = keyOf(group, topicId, partition);
     if (this.#counts !== null && table.get(key) === undefined) count(this.#counts, key, 1);
     table.put(key, pack([offset, leaderEpoch, metadata, nowMs] satisfies Row));
   }
 
   find(group: string, topicId: string, partition: number): GroupOffset | null {
-    const stored = this.#tableOf(group).get(keyOf(group, topicId, partition));
+    const stored = tableOfGroup(this.#journal, group, OFFSET_TABLE).get(keyOf(group, topicId, partition));
     if (stored === undefined) return null;
     const [offset, leaderEpoch, metadata] = unpack(stored) as Row;
     return { offset, leaderEpoch, metadata };
@@ -62,7 +69,7 @@ export class GroupOffsets {
   /** Partitions of which the group has an offset. */
   all(group: string): { readonly topicId: string; readonly partition: number }[] {
     const found: { readonly topicId: string; readonly partition: number }[] = [];
-    for (const [key] of this.#tableOf(group).entries()) {
+    for (const [key] of tableOfGroup(this.#journal, group, OFFSET_TABLE).entries()) {
       if (groupOf(key) !== group) continue;
       const [topicId, partition] = key.slice(group.length + 1).split(SEPARATOR);
       found.push({ topicId, partition: Number(partition) });
@@ -90,11 +97,12 @@ export class GroupOffsets {
   }
 
   forget(group: string): void {
-    for (const { topicId, partition } of this.all(group)) this.#delete(this.#tableOf(group), keyOf(group, topicId, partition));
+    for (const { topicId, partition } of this.all(group))
+      this.#delete(tableOfGroup(this.#journal, group, OFFSET_TABLE), keyOf(group, topicId, partition));
   }
 
   forgetPartition(group: string, topicId: string, partition: number): void {
-    const table = this.#tableOf(group);
+    const table = tableOfGroup(this.#journal, group, OFFSET_TABLE);
     const key = keyOf(group, topicId, partition);
     if (table.get(key) !== undefined) this.#delete(table, key);
   }
@@ -121,12 +129,6 @@ export class GroupOffsets {
     for (const table of this.#tables()) for (const [key] of table.entries()) count(counts, key, 1);
     this.#counts = counts;
     return counts;
-  }
-
-  #tableOf(group: string): StateTable {
-    const home = this.#journal.group(homeOfGroup(this.#journal, group));
-    assert(home !== undefined, 'a group is asked about where it is');
-    return home.table(OFFSET_TABLE);
   }
 
   #tables(): StateTable[] {

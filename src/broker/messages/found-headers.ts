@@ -8,7 +8,7 @@ import { HEADER, reservedHeader, USER_PREFIX } from './record-headers.js';
   Headers of a record as properties of a PUBLISH. Producers of other protocols write what they like, so nothing is taken for granted:
 
     a value that is no text     base64, followed by a user property `mq:b64` with its name
-    any other that cannot be    left out: a name that is no text, no value, more than a property can have
+    what else does not fit      left out: a name that is no text, no value, more than a property can have
 */
 const BASE64_NOTE: Uint8Array = Buffer.from('mq:b64');
 /** Of a user property beside its texts. */

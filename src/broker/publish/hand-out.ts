@@ -13,6 +13,7 @@ import type { Route } from '../ports.js';
 import { planOf } from '../routes/compile-plan.js';
 import type { Tenant } from '../tenants/tenants.js';
 import { stage } from './answer-run.js';
+import type { AwaitMore } from './await-all.js';
 import type { BatchRequest, Copy } from './ports.js';
 import { retainLast, routeOf, spread, takeFrame } from './spread.js';
 import { sendCopy, storeCopy } from './store-copy.js';
@@ -27,9 +28,6 @@ import { sendCopy, storeCopy } from './store-copy.js';
 
 /** Of which topics the records of a batch may be, and the stream and partition that they lie in. */
 export type RecordSource = Pick<BatchRequest, 'tenant' | 'target' | 'topics'>;
-
-/** The answer to a producer waits for one thing more, until what is returned is called. */
-export type AwaitMore = () => () => void;
 
 interface Taken {
   readonly tenant: Tenant<Session>;
@@ -60,20 +58,6 @@ export function mayBeHeard(context: ShardContext, { tenant, topics }: RecordSour
   if (!isAnyHeard || topics.own === null || topics.hasOthers) return isAnyHeard;
   const topic = context.transport.internTopic(Buffer.from(topics.own));
   return topic >= 0 && isWanted(context, routeOf(context, context.tenantOf(tenant), topic));
-}
-
-/** `done` when `end` was called, and all that is awaited has come. */
-export function awaitAll(done: () => void): { readonly awaitMore: AwaitMore; readonly end: () => void } {
-  let open = 1;
-  const end = (): void => {
-    open -= 1;
-    if (open === 0) done();
-  };
-  const awaitMore = (): (() => void) => {
-    open += 1;
-    return end;
-  };
-  return { awaitMore, end };
 }
 
 /** The records of a batch that was appended in this turn, with `view` before the first: to whom they concern, when that is durable. */

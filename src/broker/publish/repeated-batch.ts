@@ -4,7 +4,8 @@ import type { Offset, PartitionLog } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import { whenDurable } from '../cursors/turn.js';
-import { awaitAll, handOutAgain, mayConcern } from './hand-out.js';
+import { awaitAll } from './await-all.js';
+import { handOutAgain, mayConcern } from './hand-out.js';
 import type { BatchRequest } from './ports.js';
 import { forgetBatch, isInLog, isRemembered } from './producers.js';
 

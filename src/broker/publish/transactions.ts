@@ -5,7 +5,8 @@ import type { Offset, PartitionLog, RecordBatch } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import { whenDurable } from '../cursors/turn.js';
-import { awaitAll, handOutStored, mayBeHeard, type RecordSource } from './hand-out.js';
+import { awaitAll } from './await-all.js';
+import { handOutStored, mayBeHeard, type RecordSource } from './hand-out.js';
 import { epochOf, noteEpoch } from './producers.js';
 
 /*

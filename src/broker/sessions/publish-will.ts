@@ -9,7 +9,7 @@ import type { ShardContext } from '../context.js';
 import { delayWill } from '../delayed/delay-run.js';
 import { isDelayedTopic } from '../delayed/delayed-topic.js';
 import { APPENDED } from '../publish/appended.js';
-import { awaitAll } from '../publish/hand-out.js';
+import { awaitAll } from '../publish/await-all.js';
 import { logFrame } from '../publish/log-publish.js';
 import { retainLast, routeOf, spread, takeFrame } from '../publish/spread.js';
 import { mayLeave } from './rights.js';

@@ -5,7 +5,7 @@ import type { Partition } from './partition.js';
 import { forgetStart } from './retention.js';
 
 /**
- * Partitions of streams that were deleted: nothing of them stays, in memory or in tables. That a stream is deleted is for the catalogue to
+ * Partitions of streams that were deleted: the journal keeps nothing of them, in memory or in its tables. That a stream is deleted is for the catalogue to
  * remember. A start finds what segments still have of it, and drops that again.
  */
 export class DeletedStreams {

@@ -1,9 +1,7 @@
 import { pack, unpack } from 'msgpackr';
-import { assert } from '../../../base/assert.js';
 import type { ShardContext } from '../../../broker/context.js';
 import { whenDurable } from '../../../broker/cursors/turn.js';
-import { homeOfGroup } from '../../../broker/groups/group-offsets.js';
-import type { StateTable } from '../../../journal/ports.js';
+import { tableOfGroup } from '../../../broker/groups/group-offsets.js';
 import { ClassicGroup, type Generation } from './classic-group.js';
 
 /*
@@ -67,7 +65,7 @@ export class ClassicGroups {
 
   /** It has no members. */
   forget(id: string): void {
-    if (this.#groups.delete(id)) this.#tableOf(id).delete(id);
+    if (this.#groups.delete(id)) tableOfGroup(this.#context.journal, id, TABLE).delete(id);
   }
 
   /** Members hear of what a crash cannot take back. On a full disk they hear at once: reading goes on. */
@@ -86,7 +84,7 @@ export class ClassicGroups {
   }
 
   #store(id: string, generation: Generation): void {
-    const table = this.#tableOf(id);
+    const table = tableOfGroup(this.#context.journal, id, TABLE);
     if (generation.members.length > 0 && bytesOf(generation) <= GENERATION_BYTES_MAX) table.put(id, pack(generation));
     else if (table.get(id) !== undefined) table.delete(id);
     else return;
@@ -99,13 +97,6 @@ export class ClassicGroups {
   #release(id: string, held: (() => void)[]): void {
     if (this.#held.get(id) === held) this.#held.delete(id);
     for (const answer of held.splice(0)) answer();
-  }
-
-  #tableOf(id: string): StateTable {
-    const { journal } = this.#context;
-    const home = journal.group(homeOfGroup(journal, id));
-    assert(home !== undefined, 'a group is asked about where it is');
-    return home.table(TABLE);
   }
 }
 

@@ -1,8 +1,8 @@
 import { pack, unpack } from 'msgpackr';
 import { assert } from '../../../base/assert.js';
 import { splitSessionKey } from '../../../base/tenant-names.js';
-import { homeOfGroup } from '../../../broker/groups/group-offsets.js';
-import type { Journal, StateTable } from '../../../journal/ports.js';
+import { tableOfGroup } from '../../../broker/groups/group-offsets.js';
+import type { Journal } from '../../../journal/ports.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { AssignorName } from './assignors.js';
 import { ConsumerGroup } from './consumer-group.js';
@@ -94,10 +94,10 @@ export class ConsumerGroups {
   save(group: ConsumerGroup): boolean {
     const { id, epoch, members, changed } = group;
     const isOther = this.#epochs.get(id) !== epoch;
-    if (isOther) this.#tableOf(id, GROUP_TABLE).put(id, pack(epoch));
+    if (isOther) tableOfGroup(this.#journal, id, GROUP_TABLE).put(id, pack(epoch));
     this.#epochs.set(id, epoch);
     if (!isOther && changed.size === 0) return false;
-    const table = this.#tableOf(id, MEMBER_TABLE);
+    const table = tableOfGroup(this.#journal, id, MEMBER_TABLE);
     for (const member of changed) {
       const key = `${id}${SEPARATOR}${member.row}`;
       if (members.get(member.id) === member) table.put(key, pack(rowOf(member)));
@@ -120,7 +120,7 @@ export class ConsumerGroups {
   forget(group: ConsumerGroup): void {
     assert(group.members.size === 0, 'members are not forgotten');
     this.save(group);
-    this.#tableOf(group.id, GROUP_TABLE).delete(group.id);
+    tableOfGroup(this.#journal, group.id, GROUP_TABLE).delete(group.id);
     this.#epochs.delete(group.id);
     this.#groups.delete(group.id);
   }
@@ -138,12 +138,6 @@ export class ConsumerGroups {
     const group = new ConsumerGroup(id, topics, epoch);
     this.#groups.set(id, group);
     return group;
-  }
-
-  #tableOf(group: string, name: string): StateTable {
-    const home = this.#journal.group(homeOfGroup(this.#journal, group));
-    assert(home !== undefined, 'a group is asked about where it is');
-    return home.table(name);
   }
 }
 
