@@ -3,10 +3,12 @@
 /* How the programs of this folder go on: in what was built of them. In a checkout that is built first if there is none, or if it is stale. */
 
 const fs = require('node:fs');
+const os = require('node:os');
 const path = require('node:path');
 const url = require('node:url');
 
 const ROOT = path.resolve(__dirname, '..');
+const POOL_THREADS_MAX = 128;
 
 /**
  * @param {string} name of the bundle. @param {string} modulePath what it was bundled from, for checkouts without a bundler.
@@ -18,6 +20,7 @@ exports.enter = function enter(name, modulePath, mustBeFresh, isServing = false)
   const module = path.join(ROOT, 'dist', modulePath);
   const isThere = () => fs.existsSync(bundle) || fs.existsSync(module);
   const early = path.join(ROOT, 'dist/bundle/early.cjs');
+  if (isServing) widenThreadPool();
   const threads = isServing && fs.existsSync(early) ? require(early) : null; // They load while this thread looks around.
   const isCheckout = fs.existsSync(path.join(ROOT, 'tsconfig.json'));
   if (isCheckout && (mustBeFresh || !isThere()) && !require('./build.js').buildProgramsIfStale(() => threads?.drop())) {
@@ -35,3 +38,8 @@ exports.enter = function enter(name, modulePath, mustBeFresh, isServing = false)
   process.setSourceMapsEnabled(true);
   import(url.pathToFileURL(module).href);
 };
+
+/** Shards wait for the disk on the threads of Node's pool, which all share. It has four, however many cores there are, unless it is told before its first use. */
+function widenThreadPool() {
+  process.env.UV_THREADPOOL_SIZE ??= String(Math.min(POOL_THREADS_MAX, Math.max(4, 2 * os.availableParallelism())));
+}
