@@ -80,7 +80,7 @@ export class ShardJournal implements Journal {
   /** A commit reached the disk, or failed: so long after it was sent. */
   onFlushed: (milliseconds: number) => void = () => {};
   #options: ShardJournalOptions;
-  readonly #pending: PendingBytes = { pendingBytes: 0, isAwaited: false };
+  readonly #pending: PendingBytes = { pendingBytes: 0, sentBytes: 0, isAwaited: false };
   /** Flushes what nobody waits for. */
   #intervalTimer: NodeJS.Timeout | null = null;
   readonly #lanes: readonly Lane[];
@@ -219,12 +219,15 @@ export class ShardJournal implements Journal {
   }
 
   flush(): void {
-    const commits = this.#commits;
     if (this.state === 'failed' || (this.#isStoreFull && !this.#mayRefuse)) return;
-    const flights = commits.length;
-    if (flights >= FLIGHTS_MAX || (flights > 0 && this.#pending.pendingBytes < OVERLAP_BYTES)) return;
-    if (this.#mayWait()) return;
+    if ((this.#commits.length > 0 && !this.#mayOverlap()) || this.#mayWait()) return;
     this.#send(this.#isStoreFull);
+  }
+
+  /** Each flush takes the disk's time, however short it is: one more is worth it for much, and for half as much as those before it have. */
+  #mayOverlap(): boolean {
+    const waitingBytes = this.#pending.pendingBytes - this.#pending.sentBytes;
+    return this.#commits.length < FLIGHTS_MAX && waitingBytes >= Math.max(OVERLAP_BYTES, this.#pending.sentBytes / 2);
   }
 
   /** Whoever waits for what was appended before the store was full is told by a commit that fails. What nobody waits for waits for room. */
@@ -250,7 +253,7 @@ export class ShardJournal implements Journal {
     let isDirty = false;
     for (const lane of this.#lanes) if (lane.isDirty) isDirty = true;
     if (!isDirty) return;
-    this.#sentSinceLook += this.#pending.pendingBytes;
+    this.#sentSinceLook += this.#pending.pendingBytes - this.#pending.sentBytes;
     this.#commits.push(commit);
     this.openCommit += 1;
     this.#pending.isAwaited = false;

@@ -167,6 +167,7 @@ export class Lane implements GroupHost {
     if (entries.length === 0) return false;
     this.#flights.push({ commit, segment: active, groups, places, recordBytes });
     active.flights += 1;
+    this.pending.sentBytes += recordBytes;
     if (isRefused && this.#wasLost) queueMicrotask(() => this.#onDone(refusedBefore()));
     else active.segment.append(entries, (error) => this.#onDone(error));
     if (active.bytes >= this.#options.limits.segmentBytes) this.#rotate();
@@ -240,6 +241,7 @@ export class Lane implements GroupHost {
       this.#tail.settle(groups.length);
     }
     this.pending.pendingBytes -= flight.recordBytes;
+    this.pending.sentBytes -= flight.recordBytes;
     segment.flights -= 1;
     this.#options.onDone(commit, error);
     if (segment !== this.#active) this.#maybeSeal(segment);

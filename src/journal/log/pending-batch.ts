@@ -28,6 +28,8 @@ export class Writers {
 /** Whoever counts the bytes that are appended and not durable. */
 export interface PendingBytes {
   pendingBytes: number;
+  /** Those of them that are in commits under way. */
+  sentBytes: number;
   /** Somebody waits for the open commit: something in it is of a stream that has no interval. */
   isAwaited: boolean;
 }

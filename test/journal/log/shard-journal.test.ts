@@ -4,6 +4,7 @@ import type { PartitionSettings } from '../../../src/journal/ports.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import { eventually } from '../../resilience/deadline.js';
+import { FaultyStore } from '../../storage/faulty-store.js';
 import { JournalRig, SETTINGS } from './rig.js';
 
 const values = (from: number, to: number): string[] => Array.from({ length: to - from }, (_, i) => `value ${from + i}`);
@@ -119,4 +120,19 @@ test('journal: a partition to which nobody writes any more loses what has expire
   assert.deepEqual(starts(again), [2, 0]);
   assert.deepEqual(again.read(1, 0, 2, hour), ['c']);
   await again.journal.close();
+});
+
+test('journal: a commit overlaps others only when much waits, however much is under way', async () => {
+  const store = new FaultyStore(openMemoryStore());
+  const rig = new JournalRig({ store, segmentBytes: 1 << 26 });
+  store.hold();
+  const commitsAfter = (kib: number): number => {
+    rig.append(1, 0, ['x'.repeat(kib * 1024)]);
+    rig.journal.flush();
+    return rig.journal.openCommit - 1;
+  };
+  assert.deepEqual([200, 64, 64, 140, 60, 4000, 4000].map(commitsAfter), [1, 1, 2, 2, 3, 4, 4]);
+  store.release();
+  await rig.settle();
+  assert.equal(rig.read(1, 0).length, 7);
 });
