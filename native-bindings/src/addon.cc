@@ -15,6 +15,7 @@
 #include "crc32c.h"
 #include "flushed-file.h"
 #include "layout.h"
+#include "page-cache.h"
 #include "reactor-binding.h"
 #include "records.h"
 #include "thread-slice.h"
@@ -180,6 +181,8 @@ extern "C" __attribute__((visibility("default"))) napi_value napi_register_modul
   robust::defineFunction(env, exports, "endProcess", robust::endProcess);
   robust::defineFunction(env, exports, "argon2", robust::argon2Of);
   robust::defineFunction(env, exports, "writeRecords", robust::writeRecordsOf);
+  robust::defineFunction(env, exports, "readCached", robust::readCached);
+  robust::defineFunction(env, exports, "prefetch", robust::prefetch);
   robust::defineFunction(env, exports, "setThreadSlice", robust::threadSlice);
   robust::defineFunction(env, exports, "releaseFreeMemory", robust::releaseFreeMemory);
   return exports;

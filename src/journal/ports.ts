@@ -235,8 +235,11 @@ export interface Journal {
   partition(stream: StreamId, partition: number, settings: PartitionSettings): PartitionLog;
   /** Partition that is known (has data or was opened); undefined else. */
   find(key: PartitionKey): PartitionLog | undefined;
-  /** The bytes of all batches that are read within `use` stay where they are until it returns. */
-  lend(use: (loan: Loan) => void): void;
+  /**
+   * The bytes of all batches that are read within `use` stay where they are until it returns.
+   * @param mayWait false: where the store can tell that a read would wait for the disk, it is `busy`. After a `prefetch` it would not.
+   */
+  lend(use: (loan: Loan) => void, mayWait?: boolean): void;
   /** Records before `below`, which is not behind the end, are gone for all readers, durably with the open commit. */
   truncate(key: PartitionKey, below: Offset): void;
   /** Records before `below` are not wanted by anybody: segments of the partition that have no others may go. */

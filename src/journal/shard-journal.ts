@@ -186,11 +186,11 @@ export class ShardJournal implements Journal {
     return this.#byId.get(this.#groupOfKey(key))?.find(key);
   }
 
-  lend(use: (loan: Loan) => void): void {
+  lend(use: (loan: Loan) => void, mayWait = true): void {
     const lanes = this.#lanes;
     const loadedBytes = (): number => lanes.reduce((sum, { segments }) => sum + segments.loadedBytes, 0);
     const spentAt = loadedBytes() + LOAN_BYTES;
-    for (const { segments } of lanes) segments.hold();
+    for (const { segments } of lanes) segments.hold(mayWait);
     try {
       use({
         get isSpent() {
@@ -292,7 +292,8 @@ export class ShardJournal implements Journal {
     this.#isClosed = true;
     if (this.#intervalTimer !== null) clearTimeout(this.#intervalTimer);
     await this.#compaction.close();
-    for (const lane of this.#lanes) await lane.store.close();
+    for (const { segments } of this.#lanes) segments.close();
+    for (const { store } of this.#lanes) await store.close();
   }
 
   #groupOfKey(key: PartitionKey): GroupId {

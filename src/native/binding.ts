@@ -133,6 +133,10 @@ export interface NativeBinding {
     places: Int32Array,
     facts: Float64Array,
   ): number;
+  /** Reads what the page cache has. @returns how many bytes; null if the disk has to be waited for; 0 after an error, or where the kernel cannot tell. */
+  readCached(descriptor: number, target: Uint8Array, from: number): number | null;
+  /** Brings bytes of a file into the page cache, on another thread. Never rejects. @param ranges from, to, from, to, ... */
+  prefetch(descriptor: number, ranges: Float64Array): Promise<void>;
   /** Sets the soft limit of open descriptors to the hard one. @returns the limit. */
   raiseDescriptorLimit(): number;
   closeDescriptor(descriptor: number): void;
@@ -163,7 +167,7 @@ const BINARY = 'robustmq-napi8.node';
 const FUNCTIONS = [
   ...['Reactor', 'Acceptor', 'FlushedFile'],
   ...['crc32c', 'crc32cByTable', 'raiseDescriptorLimit', 'closeDescriptor', 'duplicateDescriptor'],
-  ...['endProcess', 'argon2', 'setThreadSlice', 'releaseFreeMemory', 'writeRecords'],
+  ...['endProcess', 'argon2', 'setThreadSlice', 'releaseFreeMemory', 'writeRecords', 'readCached', 'prefetch'],
 ];
 
 /** The addon, or why there is none. Loading it again gives the same. */

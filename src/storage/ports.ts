@@ -76,9 +76,10 @@ export interface ReadableSegment {
   readonly bytes: number;
   /**
    * The entry, in memory that is the caller's; null if there is none.
-   * @param take gives memory for so many bytes, or more. @throws StoreError.
+   * @param take gives memory for so many bytes, or more.
+   * @param mayWait false: busy, if the store can tell that it would wait for the disk. `prefetch` mends that. @throws StoreError.
    */
-  read(group: number, index: number, take?: (length: number) => Uint8Array): Uint8Array | null;
+  read(group: number, index: number, take?: (length: number) => Uint8Array, mayWait?: boolean): Uint8Array | null;
   /** Brings entries into memory in the background, so that `read` does not wait for the disk. Never rejects. */
   prefetch(entries: readonly { readonly group: number; readonly index: number }[]): Promise<void>;
   /** All entries in order of (group, index) from the given one on; `bytes` is valid during the call. Ends when `visit` returns false. */

@@ -90,6 +90,10 @@ export class Group implements GroupLog, RecordsOwner {
     return this.#host.openCommit;
   }
 
+  get segments(): Segments {
+    return this.#host.segments;
+  }
+
   get writers(): Writers {
     return this.#host.writers;
   }
@@ -172,12 +176,12 @@ export class Group implements GroupLog, RecordsOwner {
   }
 
   footers(segment: SegmentId): Footers {
-    return this.#host.segments.reader(segment);
+    return this.segments.reader(segment);
   }
 
   /** Visits rows of a sealed segment. @returns whether the visitor wants more; 'corrupt' if the segment cannot be read. */
   sealedRows(segment: SegmentId, key: PartitionKey, offset: number, visit: RowVisitor): boolean | 'corrupt' {
-    return this.#host.segments.guarded<boolean | 'corrupt'>(
+    return this.segments.guarded<boolean | 'corrupt'>(
       segment,
       this.id,
       () => readBatches(this.footers(segment), this.id, key, offset, visit),
@@ -197,13 +201,12 @@ export class Group implements GroupLog, RecordsOwner {
 
   /** Where the entry with the sequence is. @returns false if there is none, or nobody can tell any more. @throws StoreError busy. */
   #locate(sequence: Sequence, into: EntryLocation): boolean {
-    return this.#host.segments.guarded(this.records.segmentOf(sequence), this.id, () => this.records.locate(sequence, into), false);
+    return this.segments.guarded(this.records.segmentOf(sequence), this.id, () => this.records.locate(sequence, into), false);
   }
 
   /** What cannot be read is not there. */
   #guardedFooters(segment: SegmentId): Footers {
-    const { segments } = this.#host;
-    const { id } = this;
+    const { id, segments } = this;
     return {
       footerAtOrBefore: (key, prefixLength) =>
         segments.guarded(segment, id, () => segments.reader(segment).footerAtOrBefore(key, prefixLength), null),
@@ -213,7 +216,7 @@ export class Group implements GroupLog, RecordsOwner {
 
   /** The entry, good until the next one is asked for; null if it cannot be read as it was written. */
   entryAt(segment: SegmentId, index: number): Uint8Array | null {
-    return this.#host.segments.entry(segment, this.id, index);
+    return this.segments.entry(segment, this.id, index);
   }
 
   /** @param from the end of a batch before it. @returns where the batch is in the entry, and its length in `foundLength`; -1 if it is not there. */
@@ -224,19 +227,6 @@ export class Group implements GroupLog, RecordsOwner {
 
   get foundLength(): number {
     return this.#finder.to - this.#finder.at;
-  }
-
-  async prefetchEntries(wanted: readonly { readonly segment: SegmentId; readonly index: number }[]): Promise<void> {
-    const bySegment = new Map<SegmentId, { group: number; index: number }[]>();
-    for (const { segment, index } of wanted) {
-      if (this.#host.segments.isInMemory(this.id, index)) continue;
-      const entries = bySegment.get(segment);
-      if (entries === undefined) bySegment.set(segment, [{ group: this.id, index }]);
-      else if (entries[entries.length - 1].index !== index) entries.push({ group: this.id, index });
-    }
-    const { segments } = this.#host;
-    for (const [segment, entries] of bySegment)
-      await segments.guarded(segment, this.id, () => segments.reader(segment).prefetch(entries), Promise.resolve());
   }
 
   readRecords(sequences: Float64Array, from: number, to: number, bytesMax: number, visit: RecordVisitor): number {
@@ -289,16 +279,17 @@ export class Group implements GroupLog, RecordsOwner {
     return to - from;
   }
 
-  async prefetchRecords(sequences: Float64Array, from: number, to: number): Promise<void> {
-    const wanted: { segment: SegmentId; index: number }[] = [];
-    const location: EntryLocation = { segment: 0, index: 0, first: 0, end: 0 };
-    for (let i = from; i < to; i += 1) {
-      const sequence = sequences[i];
-      if (sequence >= location.first && sequence < location.end) continue;
-      if (this.#locate(sequence, location)) wanted.push({ segment: location.segment, index: location.index });
-      else location.end = 0;
-    }
-    await this.prefetchEntries(wanted);
+  prefetchRecords(sequences: Float64Array, from: number, to: number): Promise<void> {
+    return this.segments.prefetch(() => {
+      const wanted: EntryPlace[] = [];
+      const location: EntryLocation = { segment: 0, index: 0, first: 0, end: 0 };
+      for (const sequence of sequences.subarray(from, to)) {
+        if (sequence >= location.first && sequence < location.end) continue;
+        if (this.#locate(sequence, location)) wanted.push({ segment: location.segment, group: this.id, index: location.index });
+        else location.end = 0;
+      }
+      return wanted;
+    });
   }
 
   /** The end of the start. @param lost how many indexes, sequences and offsets may have been in segments that were set aside, at most. */

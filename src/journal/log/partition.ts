@@ -3,6 +3,7 @@ import { BatchView } from '../batch/batch-view.js';
 import { eachRecord } from '../batch/each-record.js';
 import { AT, setBaseOffset, setLeaderEpoch, writeI64 } from '../batch/layout.js';
 import { sealBatch } from '../batch/seal.js';
+import type { EntryPlace } from '../keeper.js';
 import type { Offset, PartitionKey, PartitionLog, PartitionSettings, ReadStatus } from '../ports.js';
 import type { BatchRows, SealedPart } from './batch-rows.js';
 import type { Group } from './group.js';
@@ -19,6 +20,8 @@ interface Waiter {
 
 /** Keys of the partitions that were ever given a whole batch. */
 export const WHOLE_TABLE = 'whole-batches';
+/** More are short, and lie together: the system reads on by itself. */
+const PREFETCH_ENTRIES_MAX = 256;
 const NO_PARTS: SealedPart[] = [];
 const NO_ROWS: BatchRows[] = [];
 const view = new BatchView();
@@ -126,15 +129,17 @@ export class Partition implements PartitionLog {
     return isWhole ? status : 'corrupt';
   }
 
-  async prefetch(offset: Offset, bytesMax: number): Promise<void> {
-    const wanted: { segment: number; index: number }[] = [];
-    let rest = bytesMax;
-    this.#rowsFrom(offset, (segment, _base, _end, index) => {
-      wanted.push({ segment, index });
-      rest -= PREFETCH_BATCH_BYTES;
-      return rest > 0;
+  prefetch(offset: Offset, bytesMax: number): Promise<void> {
+    const { id: group, segments } = this.group;
+    return segments.prefetch(() => {
+      const wanted: EntryPlace[] = [];
+      const end = offset + (bytesMax * this.records) / this.bytes; // If they are of average length.
+      this.#rowsFrom(offset, (segment, _baseOffset, rowEnd, index) => {
+        if (wanted.at(-1)?.index !== index) wanted.push({ segment, group, index });
+        return rowEnd < end && wanted.length < PREFETCH_ENTRIES_MAX;
+      });
+      return wanted;
     });
-    await this.group.prefetchEntries(wanted);
   }
 
   offsetForTimestamp(timestampMs: number): { readonly offset: Offset; readonly timestampMs: number } | null {
@@ -287,6 +292,3 @@ export class Partition implements PartitionLog {
     }
   }
 }
-
-/** A guess: how much one batch reads of the disk. */
-const PREFETCH_BATCH_BYTES = 16 * 1024;

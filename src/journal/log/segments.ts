@@ -1,6 +1,7 @@
 import type { Logger } from '../../base/logger.js';
 import { isBusy, type ReadableSegment, type SegmentId, type SegmentStore, StoreError, type WritableSegment } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
+import type { EntryPlace } from '../keeper.js';
 import { checkEntry } from './entry.js';
 import type { EntryMemory } from './entry-builder.js';
 import type { Tail } from './tail.js';
@@ -28,7 +29,12 @@ export class Segments {
   readonly #store: SegmentStore;
   readonly #tail: Tail;
   readonly #memory: EntryMemory;
-  readonly #take = (length: number): Uint8Array => this.#memory.take(length);
+  /** What the store was given last. */
+  #taken: Uint8Array | null = null;
+  readonly #take = (length: number): Uint8Array => {
+    this.#taken = this.#memory.take(length);
+    return this.#taken;
+  };
   readonly #log: Logger;
   readonly #cacheBytesMax: number;
   /** Not sealed. */
@@ -42,11 +48,16 @@ export class Segments {
   #cacheBytes = 0;
   /** Readers for whom nothing leaves the cache. */
   #holds = 0;
+  /** The one that came last has time for the disk. */
+  #mayWait = true;
   /** Memory of all entries that were read from the store, since the start. */
   loadedBytes = 0;
   /** Entries that could not be read as they were written. */
   corruptEntries = 0;
   readonly #reported = new Set<string>();
+  /** The last in line. */
+  #prefetched: Promise<void> = Promise.resolve();
+  #isClosed = false;
 
   /** @param memory that cached entries are read into, and give back. */
   constructor(store: SegmentStore, tail: Tail, memory: EntryMemory, cacheBytesMax: number, log: Logger) {
@@ -116,13 +127,41 @@ export class Segments {
     return bytes;
   }
 
-  /** Entries stay good until `letGo`. */
-  hold(): void {
+  /**
+   * Brings entries into the system's memory, so that `entry` does not wait for the disk. Never rejects.
+   * One at a time: the threads that wait for the disk are those that write commits.
+   * @param find says which, when it is their turn: segments come and go meanwhile.
+   */
+  prefetch(find: () => readonly EntryPlace[]): Promise<void> {
+    this.#prefetched = this.#prefetched.then(() => this.#prefetch(find));
+    return this.#prefetched;
+  }
+
+  async #prefetch(find: () => readonly EntryPlace[]): Promise<void> {
+    if (this.#isClosed) return;
+    try {
+      const wanted = find().filter(({ group, index }) => !this.#tail.has(group, index) && !this.#cache.has(`${group}.${index}`));
+      const ids = new Set(wanted.map(({ segment }) => segment));
+      await Promise.all([...ids].map((id) => this.reader(id).prefetch(wanted.filter(({ segment }) => segment === id))));
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error; // The read that follows will say what is wrong.
+    }
+  }
+
+  /** The store is about to close: nothing is opened for whoever waits. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /** Entries stay good until `letGo`. @param mayWait false: until then, one that would have to be waited for is `busy`. */
+  hold(mayWait: boolean): void {
     this.#holds += 1;
+    this.#mayWait = mayWait;
   }
 
   letGo(): void {
     this.#holds -= 1;
+    this.#mayWait = true;
     this.#shrink();
   }
 
@@ -135,10 +174,6 @@ export class Segments {
       this.#cacheBytes -= cachedBytes(bytes);
       this.#memory.give(new Uint8Array(bytes.buffer));
     }
-  }
-
-  isInMemory(group: number, index: number): boolean {
-    return this.#tail.has(group, index) || this.#cache.has(`${group}.${index}`);
   }
 
   /** An entry of a segment that takes the place of another. */
@@ -186,13 +221,16 @@ export class Segments {
 
   #read(id: SegmentId, group: number, index: number): Uint8Array | null {
     try {
-      const bytes = this.reader(id).read(group, index, this.#take);
+      const bytes = this.reader(id).read(group, index, this.#take, this.#mayWait);
       const why = bytes === null ? 'missing' : checkEntry(bytes, group, index);
       if (why === null) return bytes;
       this.report(id, group, index, why);
     } catch (error) {
+      if (this.#taken !== null) this.#memory.give(this.#taken);
       if (!(error instanceof StoreError) || isBusy(error)) throw error;
       this.report(id, group, index, error.message);
+    } finally {
+      this.#taken = null;
     }
     return null;
   }

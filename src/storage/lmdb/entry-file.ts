@@ -1,10 +1,11 @@
-import { closeSync, constants, read, readSync, rmSync, writev } from 'node:fs';
+import { closeSync, constants, readSync, rmSync, writev } from 'node:fs';
 import { isBusy, type SegmentEntry, StoreError } from '../ports.js';
 import type { LongCommit } from '../wal/append-order.js';
 import { corrupt } from './file-meta.js';
 import { openFile } from './files.js';
 import { GrowingFile } from './growing-file.js';
 import { eraseLongCommits, headOf, isHeadAt, NO_HEAD, pageFrom, readLongCommits } from './long-commits.js';
+import { prefetch, readCached } from './page-cache.js';
 
 /*
   Entries of long commits lie beside their segment, one after another, and are written once. The segment has their places instead:
@@ -128,11 +129,13 @@ export class EntryFile {
   }
 
   /** The entry that a place stands for, in memory that `take` gives. @throws StoreError. */
-  read(place: Uint8Array, take: (length: number) => Uint8Array): Uint8Array {
+  read(place: Uint8Array, take: (length: number) => Uint8Array, mayWait = true): Uint8Array {
     const { from, length } = readPlace(place);
     const entry = take(length).subarray(0, length);
     this.#open(constants.O_RDONLY);
-    for (let done = 0; done < length; ) {
+    const cached = mayWait ? 0 : readCached(this.#descriptor, entry, from);
+    if (cached === null) throw new StoreError('busy', 'the entry is not in memory');
+    for (let done = cached; done < length; ) {
       const count = readSync(this.#descriptor, entry, done, length - done, from + done);
       if (count === 0) throw corrupt(this.#file.path, `ends before ${from + length}`);
       done += count;
@@ -142,13 +145,10 @@ export class EntryFile {
 
   /** Brings entries into memory, so that `read` does not wait for the disk. @throws StoreError. */
   async prefetch(places: readonly Uint8Array[]): Promise<void> {
-    for (const place of places) {
-      const { from, length } = readPlace(place);
-      this.#open(constants.O_RDONLY);
-      this.#uses += 1;
-      await new Promise<void>((resolve) => read(this.#descriptor, Buffer.allocUnsafe(length), 0, length, from, () => resolve()));
-      this.#letGo();
-    }
+    if (places.length === 0) return;
+    this.#open(constants.O_RDONLY);
+    this.#uses += 1;
+    await prefetch(this.#descriptor, places.map(readPlace)).finally(() => this.#letGo());
   }
 
   close(): void {

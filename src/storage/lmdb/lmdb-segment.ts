@@ -127,12 +127,11 @@ export class LmdbSegment implements WritableSegment {
     );
   }
 
-  read(group: number, index: number, take: (length: number) => Uint8Array = ownMemory): Uint8Array | null {
-    return this.#reading((environment) => {
-      const stored = environment.getBinaryFast(entryKey(group, index)); // Good until the next one is read.
-      const shared = stored ?? this.#options.ahead?.find(this.id, group, index);
+  read(group: number, index: number, take: (length: number) => Uint8Array = ownMemory, mayWait = true): Uint8Array | null {
+    return this.#reading(() => {
+      const shared = this.#stored(group, index);
       if (shared === undefined) return null;
-      if (isPlace(shared)) return this.#options.data.read(shared, take);
+      if (isPlace(shared)) return this.#options.data.read(shared, take, mayWait);
       const { length } = shared; // Of the entry: the memory is longer.
       const entry = take(length).subarray(0, length);
       entry.set(shared.subarray(0, length));
@@ -143,12 +142,11 @@ export class LmdbSegment implements WritableSegment {
   async prefetch(entries: readonly { readonly group: number; readonly index: number }[]): Promise<void> {
     try {
       this.mustBeWhole();
-      const keys = entries.map(({ group, index }) => entryKey(group, index));
-      await this.#environment.prefetch(keys);
+      await this.#environment.prefetch(entries.map(({ group, index }) => entryKey(group, index)));
       if (this.#options.data.isEmpty) return;
       const places: Uint8Array[] = [];
-      for (const key of keys) {
-        const stored = this.#environment.getBinaryFast(key);
+      for (const { group, index } of entries) {
+        const stored = this.#stored(group, index);
         if (stored !== undefined && isPlace(stored)) places.push(Uint8Array.from(stored.subarray(0, stored.length))); // Its memory is that of the next one, too.
       }
       await this.#options.data.prefetch(places);
@@ -256,6 +254,11 @@ export class LmdbSegment implements WritableSegment {
         put(removedMark(before + i), EMPTY);
       }
     });
+  }
+
+  /** The entry or its place, good until the next one is read. */
+  #stored(group: number, index: number): Uint8Array | undefined {
+    return this.#environment.getBinaryFast(entryKey(group, index)) ?? this.#options.ahead?.find(this.id, group, index);
   }
 
   /** What is not in the file yet, in order of group and index. */

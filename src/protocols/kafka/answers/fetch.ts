@@ -55,7 +55,11 @@ export class WaitingFetches {
   }
 }
 
-/** One request, answered when there is enough, something is wrong, or its time is over. */
+/*
+  One request, answered when there is enough, something is wrong, or its time is over.
+
+  A consumer that is far behind waits for the disk alone, not with all clients of its shard: what the first try does not find in memory is prefetched for the second.
+*/
 class Fetch {
   untilMs: number;
   readonly #request: Request;
@@ -65,6 +69,8 @@ class Fetch {
   #records = 0;
   #hasError = false;
   #isWoken = false;
+  #isPrefetched = false;
+  readonly #prefetches: Promise<void>[] = [];
   /** What takes its waiters away. */
   #unwait: (() => void)[] = [];
 
@@ -74,16 +80,15 @@ class Fetch {
     this.#waiting = waiting;
     this.untilMs = exchange.kafka.broker.clock.monotonicMs() + Math.min(request.maxWaitMs, WAIT_MS_MAX);
     exchange.onHurry = () => {
-      if (!this.#waiting.has(this)) return;
       this.untilMs = 0;
-      this.serve();
+      if (this.#waiting.has(this)) this.serve();
     };
   }
 
   serve(): void {
     for (const unwait of this.#unwait.splice(0)) unwait();
     this.#waiting.delete(this);
-    if (!this.#exchange.client.isClosing) this.#exchange.kafka.broker.journal.lend((loan) => this.#answerOrWait(loan));
+    if (!this.#exchange.client.isClosing) this.#exchange.kafka.broker.journal.lend((loan) => this.#answerOrWait(loan), this.#isPrefetched);
   }
 
   /** Batches go from the journal's memory to the socket. */
@@ -94,9 +99,15 @@ class Fetch {
     const responses = this.#request.topics.map(({ topic, topicId, partitions }) => {
       return { topic, topicId, partitions: partitions.map((wanted) => this.#read(topic, topicId, wanted, loan, logs)) };
     });
-    const isOver = this.#exchange.kafka.broker.clock.monotonicMs() >= this.untilMs;
+    const { broker } = this.#exchange.kafka;
+    if (this.#prefetches.length > 0) {
+      this.#isPrefetched = true;
+      void Promise.all(this.#prefetches.splice(0)).then(() => broker.later(() => this.serve()));
+      return;
+    }
+    const isOver = broker.clock.monotonicMs() >= this.untilMs;
     if (this.#hasError || this.#bytes >= this.#request.minBytes || isOver || loan.isSpent) {
-      this.#exchange.kafka.broker.counts[COUNT.kafkaRecordsSent] += this.#records;
+      broker.counts[COUNT.kafkaRecordsSent] += this.#records;
       this.#exchange.answer({ throttleTimeMs: 0, errorCode: ERROR.none, responses });
       return;
     }
@@ -143,7 +154,14 @@ class Fetch {
     };
     const isFull = rest <= 0 || (loan.isSpent && this.#bytes > 0);
     const isHeldUp = isCommitted && fetchOffset === stableEnd && fetchOffset >= log.logStart;
-    const status = isFull || isHeldUp ? 'ok' : unlessBusy(() => log.read(fetchOffset, Math.min(rest, partitionMaxBytes), gather), 'busy');
+    const bytesMax = Math.min(rest, partitionMaxBytes);
+    const bytesEnd = this.#bytes + bytesMax;
+    const status = isFull || isHeldUp ? 'ok' : unlessBusy(() => log.read(fetchOffset, bytesMax, gather), 'busy');
+    if (status === 'busy' && !this.#isPrefetched) {
+      this.#prefetches.push(log.prefetch(end, bytesEnd - this.#bytes));
+      this.#bytes = bytesEnd;
+      return { partitionIndex: partition, errorCode: ERROR.none, highWatermark: NONE, records: NO_BYTES }; // Nobody gets it.
+    }
     if (status === 'out-of-range') return this.#refuse(partition, ERROR.offsetOutOfRange);
     const hasRecords = batches.length > 0;
     if (status !== 'ok' && !hasRecords) return this.#refuse(partition, ERROR.kafkaStorageError);
