@@ -169,9 +169,10 @@ export class BrokerEngine {
     return this.context.overload.level;
   }
 
-  /** Topics may go to other logs from now on: whoever waits for one of them follows it there. */
-  onStreamsChanged(): void {
-    relocateFilters(this.context);
+  /** Topics may go to other logs from now on: whoever waits for one of them follows it there. @param revision of the catalogue. */
+  onStreamsChanged(revision: number): void {
+    const { durable } = this.context.broker;
+    durable.onStreamsChanged(revision, () => relocateFilters(this.context, (filter) => durable.hasMoved(filter)));
   }
 
   /** Sessions that the journal has are here again. `done` when every shard knows what they want. */

@@ -1,5 +1,6 @@
 import type { Logger } from '../base/logger.js';
 import type { GroupLog } from '../journal/ports.js';
+import type { LogChoice, Placing } from './cursors/moving-topics.js';
 import type { GroupPositions, LogTarget, ShardId } from './model.js';
 import type { PeerLinks } from './ports.js';
 import type { RetainedLimits } from './retained/retained.js';
@@ -36,8 +37,10 @@ export interface ShardBrokerOptions {
 
 /** What durable filters need of the logs of this shard. */
 export interface DurableLogs {
-  /** Where those of its groups are that may have messages for the filter. */
-  positions(filter: string): GroupPositions;
+  /** By the streams of now, for good. */
+  placing(): Placing;
+  /** Where those of them are that it has. */
+  positions(logs: LogChoice): GroupPositions;
   /** Its indexes end. */
   onUnwanted(filter: string): void;
   readonly logs: readonly GroupLog[];

@@ -2,6 +2,7 @@ import { assert } from '../base/assert.js';
 import { SILENT_LOGGER } from '../base/logger.js';
 import { plainName, tenantOf } from '../base/tenant-names.js';
 import { DurableFilters } from './cursors/durable-filters.js';
+import { LOGS } from './cursors/moving-topics.js';
 import type {
   LogTarget,
   Receiver,
@@ -84,11 +85,10 @@ export class ShardBroker<S> implements Broker<S> {
     });
     this.durable = new DurableFilters(
       {
-        self,
-        shardCount,
-        post,
+        ...{ self, shardCount, post, nowMs: () => clock.nowMs() },
         ownerOf: (filter) => (/[+#]/.test(filter) ? -1 : (resolveLog(filter)?.owner ?? -1)),
-        positions: (filter) => durableLogs?.positions(filter) ?? [],
+        placing: () => durableLogs?.placing() ?? (() => LOGS.all),
+        positions: (logs) => durableLogs?.positions(logs) ?? [],
         onUnwanted: (filter) => durableLogs?.onUnwanted(filter),
         onChanged: () => {
           this.#version += 1;
@@ -154,7 +154,7 @@ export class ShardBroker<S> implements Broker<S> {
       ...{ receivers, shards, shared },
       isUnheard: receivers.length + shards.length + shared.length === 0 && this.#interest.isComplete,
       ...{ log, isQueued: log !== null && this.durable.isQueuedOn(log.owner, routing) },
-      durable: log?.owner === this.shard ? this.durable.matching(routing) : NO_FILTERS,
+      durable: log?.owner === this.shard ? this.durable.matching(routing, shards.length > 0) : NO_FILTERS,
       plan: null,
     };
   }
@@ -226,6 +226,7 @@ export class ShardBroker<S> implements Broker<S> {
   onTick(nowMs: number): void {
     this.#retained.sweep(nowMs);
     this.#registrar.onTick(nowMs);
+    this.durable.onTick();
     this.queues.onTick(nowMs);
   }
 
@@ -342,6 +343,7 @@ export class ShardBroker<S> implements Broker<S> {
       case 'durable-add':
       case 'durable-added':
       case 'durable-remove':
+      case 'durable-followed':
       case 'durable-unclaimed':
       case 'durable-queued':
         this.durable.onMessage(from, message);

@@ -3,23 +3,32 @@ import type { GroupId, Sequence } from '../../journal/ports.js';
 import type { GroupPositions, ShardId } from '../model.js';
 import { Interest } from '../routes/interest.js';
 import { TopicTrie } from '../routes/topic-trie.js';
+import { type LogChoice, type MovingHost, MovingTopics } from './moving-topics.js';
+
+interface Add {
+  readonly kind: 'durable-add';
+  readonly ticket: number;
+  readonly filter: string;
+  /** As the asker knows the streams: the owner may not yet. */
+  readonly logs: LogChoice;
+  /** The filter is not new, and its topic has moved. */
+  readonly isFollowing: boolean;
+}
 
 export type DurableFilterMessage =
-  | { readonly kind: 'durable-add'; readonly ticket: number; readonly filter: string }
+  | Add
   | { readonly kind: 'durable-added'; readonly ticket: number; readonly positions: GroupPositions }
   | { readonly kind: 'durable-remove'; readonly filter: string }
+  | { readonly kind: 'durable-followed'; readonly revision: number }
   | { readonly kind: 'durable-unclaimed'; readonly filter: string }
   | { readonly kind: 'durable-queued'; readonly filter: string; readonly isQueued: boolean };
 
-export interface DurableHost {
+export interface DurableHost extends MovingHost {
   readonly self: ShardId;
-  readonly shardCount: number;
   /** To a peer, or to this shard itself: then it is handled before the call returns. */
   post(to: ShardId, message: DurableFilterMessage): void;
   /** Owner of the only log that has messages for the filter; -1 if any log may have some. */
   ownerOf(filter: string): ShardId;
-  /** Where the logs of this shard are that may have messages for the filter. */
-  positions(filter: string): GroupPositions;
   /** Nobody wants the filter any more. */
   onUnwanted(filter: string): void;
   /** Routes are compiled anew. */
@@ -37,7 +46,7 @@ interface OwnedFilter {
 }
 
 interface Round {
-  readonly filter: string;
+  readonly question: Add;
   readonly awaited: Set<ShardId>;
   readonly positions: (readonly [GroupId, Sequence])[];
   readonly done: (positions: GroupPositions) => void;
@@ -52,6 +61,7 @@ interface Round {
       remove ------------ durable-remove ------->   the index ends with the last shard that wants it
 
   A queue may have no members, and so no subscription that other shards know of. They hear of its filter by durable-queued.
+  When streams change, sessions follow their topics by another durable-add each, and durable-followed says that all have (moving-topics.ts).
 */
 export class DurableFilters {
   /** Set once by the engine: keeps a filter that another shard wants, for a successor of this one. */
@@ -60,6 +70,7 @@ export class DurableFilters {
   /** How many subscriptions of this shard want a filter. */
   readonly #wanted = new Map<string, number>();
   readonly #owned: TopicTrie<OwnedFilter>;
+  readonly #moving: MovingTopics;
   readonly #rounds = new Map<number, Round>();
   /** Filters of the queues of other shards. */
   readonly #queued: Interest;
@@ -72,6 +83,7 @@ export class DurableFilters {
   constructor(host: DurableHost, hashSeed: number) {
     this.#host = host;
     this.#owned = new TopicTrie(hashSeed);
+    this.#moving = new MovingTopics(host);
     this.#queued = new Interest(host.shardCount, hashSeed);
     this.#lives = new Uint32Array(host.shardCount);
   }
@@ -92,10 +104,12 @@ export class DurableFilters {
     this.#host.onChanged();
   }
 
-  /** Those that a topic matches, of this shard's logs. */
-  matching(topic: string): readonly string[] {
-    if (this.#owned.size === 0) return NO_FILTERS;
-    const filters: string[] = [];
+  /** Those that a topic matches, of this shard's logs. @param isHeardElsewhere another shard has subscribers to it. */
+  matching(topic: string, isHeardElsewhere: boolean): readonly string[] {
+    const isExpected = isHeardElsewhere && this.#moving.hasMoved(topic) && this.#owned.get(topic) === undefined;
+    if (this.#owned.size === 0 && !isExpected) return NO_FILTERS;
+    if (isExpected) this.#moving.provisional.add(topic);
+    const filters: string[] = isExpected ? [topic] : [];
     this.#owned.match(topic, ({ filter }) => filters.push(filter));
     return filters;
   }
@@ -108,16 +122,34 @@ export class DurableFilters {
   /** A subscription more. `done` when every owner indexes the filter. */
   add(filter: string, done: (positions: GroupPositions) => void): void {
     this.#wanted.set(filter, (this.#wanted.get(filter) ?? 0) + 1);
-    this.locate(filter, done);
+    this.#ask(filter, false, done);
+  }
+
+  /** Streams are other than before, by this revision of the catalogue. @param relocate calls `follow` for each filter that `hasMoved`. */
+  onStreamsChanged(revision: number, relocate: () => void): void {
+    this.#moving.onChange(revision);
+    this.#host.onChanged();
+    relocate();
+    for (let shard = 0; shard < this.#host.shardCount; shard += 1) this.#host.post(shard, { kind: 'durable-followed', revision });
+  }
+
+  hasMoved(filter: string): boolean {
+    return this.#moving.hasMoved(filter);
   }
 
   /** A filter that was added: `done` when every owner indexes it, also those that have become one since. */
-  locate(filter: string, done: (positions: GroupPositions) => void): void {
-    this.#ticketLast += 1;
-    const round: Round = { filter, awaited: new Set(this.#ownersOf(filter)), positions: [], done };
-    this.#rounds.set(this.#ticketLast, round);
-    const ticket = this.#ticketLast;
-    for (const owner of [...round.awaited]) this.#host.post(owner, { kind: 'durable-add', ticket, filter });
+  follow(filter: string, done: (positions: GroupPositions) => void): void {
+    this.#ask(filter, this.hasMoved(filter), done);
+  }
+
+  /** Provisional indexes that nobody has asked for end. */
+  onTick(): void {
+    const moving = this.#moving;
+    moving.prune();
+    if (!moving.isSettled || moving.provisional.size === 0) return;
+    for (const filter of moving.provisional) if (this.#owned.get(filter) === undefined) this.#host.onUnwanted(filter);
+    moving.provisional.clear();
+    this.#host.onChanged();
   }
 
   /** A subscription less. */
@@ -135,7 +167,7 @@ export class DurableFilters {
   onMessage(from: ShardId, message: DurableFilterMessage): void {
     switch (message.kind) {
       case 'durable-add':
-        this.onAdd(from, message.ticket, message.filter);
+        this.#onAdd(from, message);
         return;
       case 'durable-added':
         this.onAdded(from, message.ticket, message.positions);
@@ -143,8 +175,11 @@ export class DurableFilters {
       case 'durable-remove':
         this.onRemove(from, message.filter);
         return;
+      case 'durable-followed':
+        this.#moving.onFollowed(from, message.revision);
+        return;
       case 'durable-unclaimed':
-        if (this.#wanted.has(message.filter)) this.#host.post(from, { kind: 'durable-add', ticket: NO_ANSWER, filter: message.filter });
+        if (this.#wanted.has(message.filter)) this.#host.post(from, this.#questionOf(NO_ANSWER, message.filter, false));
         return;
       case 'durable-queued':
         if (message.isQueued) this.#queued.add(from, message.filter);
@@ -154,10 +189,10 @@ export class DurableFilters {
     }
   }
 
-  onAdd(from: ShardId, ticket: number, filter: string): void {
+  #onAdd(from: ShardId, { ticket, filter, logs, isFollowing }: Add): void {
     const owned = this.#own(filter);
     const life = this.#lives[from];
-    const positions = this.#host.positions(filter);
+    const positions = isFollowing ? this.#moving.positionsSince(logs) : this.#host.positions(logs);
     const answer = (): void => {
       if (ticket !== NO_ANSWER && this.#lives[from] === life) this.#host.post(from, { kind: 'durable-added', ticket, positions });
     };
@@ -225,9 +260,20 @@ export class DurableFilters {
     for (const { filter, queues } of this.#owned.values())
       if (queues > 0) this.#host.post(peer, { kind: 'durable-queued', filter, isQueued: true });
     for (const filter of this.#wanted.keys())
-      if (this.#ownersOf(filter).includes(peer)) this.#host.post(peer, { kind: 'durable-add', ticket: NO_ANSWER, filter });
-    for (const [ticket, { filter, awaited }] of this.#rounds)
-      if (awaited.has(peer)) this.#host.post(peer, { kind: 'durable-add', ticket, filter });
+      if (this.#ownersOf(filter).includes(peer)) this.#host.post(peer, this.#questionOf(NO_ANSWER, filter, false));
+    for (const { question, awaited } of this.#rounds.values()) if (awaited.has(peer)) this.#host.post(peer, question);
+  }
+
+  #ask(filter: string, isFollowing: boolean, done: (positions: GroupPositions) => void): void {
+    this.#ticketLast += 1;
+    const question = this.#questionOf(this.#ticketLast, filter, isFollowing);
+    const owners = this.#ownersOf(filter);
+    this.#rounds.set(question.ticket, { question, awaited: new Set(owners), positions: [], done });
+    for (const owner of owners) this.#host.post(owner, question);
+  }
+
+  #questionOf(ticket: number, filter: string, isFollowing: boolean): Add {
+    return { kind: 'durable-add', ticket, filter, logs: this.#moving.logsOf(filter), isFollowing };
   }
 
   #unwanted(): string[] {
@@ -250,7 +296,7 @@ export class DurableFilters {
 
   #drop(filter: string): void {
     this.#owned.delete(filter);
-    this.#host.onUnwanted(filter);
+    if (!this.#moving.provisional.has(filter)) this.#host.onUnwanted(filter);
     this.#host.onChanged();
   }
 

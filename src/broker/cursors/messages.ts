@@ -172,5 +172,5 @@ export function onLogOwnerReplaced(context: ShardContext, owner: ShardId): void 
     pull(context, session);
     session.drain();
   }
-  relocateFilters(context);
+  relocateFilters(context, () => true);
 }

@@ -118,13 +118,14 @@ export function resumeFilters(
   settle();
 }
 
-/** Messages of a filter may be in other groups too from now on. */
-export function relocateFilters(context: ShardContext): void {
+/** Messages of the filters that are meant may be in other groups too from now on. */
+export function relocateFilters(context: ShardContext, isMeant: (filter: string) => boolean): void {
   for (const session of context.sessions.values()) {
     const { durable } = session;
     if (durable === null) continue;
     for (const filter of durable.filters.keys()) {
-      context.broker.durable.locate(filter, (positions) => {
+      if (!isMeant(filter)) continue;
+      context.broker.durable.follow(filter, (positions) => {
         for (const [group, next] of positions)
           if (!durable.cursors.has(group)) durable.cursorAt(group, context.ownerOfGroup(group), next).isLive = session.slot >= 0;
         noteProgress(context, session);

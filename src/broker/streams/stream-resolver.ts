@@ -51,6 +51,15 @@ export class StreamResolver {
     this.#hasMemoryStreams = streams.some(({ storage }) => storage === 'memory');
   }
 
+  /** As it is now: no update reaches it. */
+  snapshot(): StreamResolver {
+    const copy = new StreamResolver(this.#placement, []);
+    copy.#streams = this.#streams;
+    copy.#tenants = this.#tenants;
+    copy.#hasMemoryStreams = this.#hasMemoryStreams;
+    return copy;
+  }
+
   get streams(): Iterable<StreamDefinition> {
     return this.#streams;
   }

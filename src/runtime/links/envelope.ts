@@ -125,6 +125,7 @@ const PEER_MESSAGE_KINDS: Readonly<Record<PeerMessage['kind'], true>> = {
   'durable-add': true,
   'durable-added': true,
   'durable-remove': true,
+  'durable-followed': true,
   'durable-unclaimed': true,
   'durable-queued': true,
   'runs-dropped': true,

@@ -28,7 +28,7 @@ export function followCatalogue(parts: ShardParts, catalogue: ThreadCatalogue, t
       applySettings(journal, streams);
       broker.onStreamsChanged();
       takeTenants();
-      engine.onStreamsChanged();
+      engine.onStreamsChanged(catalogue.reader.revision);
       if (wereSomeDeleted) journal.onStreamsDeleted();
     });
 }

@@ -4,6 +4,7 @@ import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { StorageUse } from '../../broker/context.js';
 import { forgetFilter } from '../../broker/cursors/filter-rows.js';
+import { LOGS, type LogChoice } from '../../broker/cursors/moving-topics.js';
 import { isOfCopies, settingsOfCopies } from '../../broker/publish/copies.js';
 import type { DurableLogs } from '../../broker/shard-broker-options.js';
 import { RETAINED, type StreamDefinition } from '../../broker/streams/definition.js';
@@ -67,15 +68,18 @@ export function laneDirectory(dataPath: string, lane: number): string {
 
 /** The logs of this shard, for filters of durable sessions. */
 export function durableLogs(journal: ShardJournal, resolver: StreamResolver): DurableLogs {
-  const logsOf = (filter: string): GroupLog[] => {
-    const group = /[+#]/.test(filter) ? undefined : resolver.resolve(filter)?.group;
-    const hasMemory = resolver.hasMemoryStreams;
-    return journal.groups.filter(({ id }) => (group === undefined ? hasMemory || !isMemoryGroup(id) : id === group));
-  };
+  const choiceOf = (streams: StreamResolver, filter: string): LogChoice =>
+    (/[+#]/.test(filter) ? undefined : streams.resolve(filter)?.group) ?? (streams.hasMemoryStreams ? LOGS.all : LOGS.onDisk);
+  const among = (logs: LogChoice): GroupLog[] =>
+    journal.groups.filter(({ id }) => id === logs || logs === LOGS.all || (logs === LOGS.onDisk && !isMemoryGroup(id)));
   return {
     logs: journal.groups,
-    logsOf,
-    positions: (filter) => logsOf(filter).map((log) => [log.id, log.nextSequence] as const),
+    logsOf: (filter) => among(choiceOf(resolver, filter)),
+    placing: () => {
+      const streams = resolver.snapshot();
+      return (filter) => choiceOf(streams, filter);
+    },
+    positions: (logs) => among(logs).map((log) => [log.id, log.nextSequence] as const),
     onUnwanted: (filter) => {
       for (const group of journal.groups) group.dropIndex(filter);
       forgetFilter(journal.sessionGroups, filter);

@@ -90,7 +90,10 @@ export class QueueWorld {
       this.toMembers[to].push(structuredClone(message)); // As a ring would: what is in it may be used again.
     };
     const durable = new DurableFilters(
-      { self: 0, shardCount: SHARDS, post, ownerOf: () => 0, positions: () => [], onUnwanted: () => {}, onChanged: () => {} },
+      {
+        ...{ self: 0, shardCount: SHARDS, post, nowMs: () => 0, ownerOf: () => 0, placing: () => () => 0 },
+        ...{ positions: () => [], onUnwanted: () => {}, onChanged: () => {} },
+      },
       1,
     );
     const policy = { strategy: this.#strategy, isDurable: true, keepMs: 1e9, messagesMax: 1e9, bytesMax: 1e12 };
