@@ -12,7 +12,10 @@ type Delay = Extract<QueueMessage, { kind: 'delay' }>;
 export interface SentDelay {
   readonly owner: ShardId;
   readonly question: Delay;
+  /** Of a client that waits for the answer. */
   readonly pending: PendingRun | null;
+  /** Of a will. */
+  readonly done?: () => void;
 }
 
 /** An answer to a client that waits for rows of tables. */

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { RawClient } from '../clients/raw-client.js';
 import { eventually } from '../resilience/deadline.js';
 import { DurableBroker } from './durable-broker.js';
@@ -8,16 +8,18 @@ const KILLS = 3;
 const WILLS = 200;
 const WATCHER = { clientId: 'watcher', clean: false, properties: { sessionExpiryInterval: 600 } };
 
-test('wills: none is lost between the shard of its client and that of its log, when the process ends as they go out', async (context) => {
+/** @param prefix of the topics of the wills. */
+async function killAsTheyGoOut(context: TestContext, prefix: string): Promise<void> {
   const broker = await DurableBroker.start(context, 'runtime.shards=3');
   const watcher = await RawClient.connect(context, broker.url, WATCHER);
   await watcher.subscribe('gone/#', 1);
   const missing = new Set<string>();
   for (let kill = 0; kill < KILLS; kill += 1) {
     const topics = Array.from({ length: WILLS }, (_, number) => `gone/${kill}/${number}`);
-    const clients = await Promise.all(
-      topics.map((topic) => RawClient.connect(context, broker.url, { will: { topic, payload: Buffer.from('x'), qos: 1, retain: false } })),
-    );
+    const willOf = (topic: string) => ({ will: { topic, payload: Buffer.from('x'), qos: 1, retain: false } }) as const;
+    // The witness hears of a will without delay.
+    const names = topics.map((topic, number) => (number % 10 === 0 ? topic : prefix + topic));
+    const clients = await Promise.all(names.map((name) => RawClient.connect(context, broker.url, willOf(name))));
     const witness = await RawClient.connect(context, broker.url);
     await witness.subscribe('gone/#', 0);
     const killed = new Promise((resolve) => {
@@ -39,4 +41,9 @@ test('wills: none is lost between the shard of its client and that of its log, w
   };
   await eventually('all have come', take).catch(() => {}); // Said below.
   assert.equal(missing.size, 0);
-});
+}
+
+test('wills: none is lost between the shard of its client and that of its log, when the process ends as they go out', (context) =>
+  killAsTheyGoOut(context, ''));
+
+test('wills: nor one that is delayed', (context) => killAsTheyGoOut(context, '$delayed/1/'));

@@ -17,6 +17,7 @@ import { APPENDED } from '../publish/appended.js';
 import { finish } from '../publish/settle.js';
 import { routeOf } from '../publish/spread.js';
 import { rightsOf } from '../sessions/rights.js';
+import type { SentDelay } from '../waiting.js';
 import { dueMsOf, parseDelayed } from './delayed-topic.js';
 
 const view = new PublishView();
@@ -69,7 +70,7 @@ function takeFrame(
   const pending = qos === 0 ? null : line(context, connection, session, offset, length);
   if (qos === 2) durable?.noteReceived(packetId, owner, (bytes[offset] & PUBLISH_DUPLICATE) !== 0);
   const uid = qos === 2 ? (durable?.uid ?? 0) : 0;
-  send(context, owner, pending, {
+  const question: Delay = {
     kind: 'delay',
     ticket: context.takeTicket(),
     frame,
@@ -78,21 +79,29 @@ function takeFrame(
     tenant: session.tenant,
     publisher: session.clientId,
     session: uid,
-  });
+  };
+  send(context, { owner, question, pending });
 }
 
-/** A will to a topic with DELAYED_PREFIX. Nobody hears what becomes of it. */
-export function delayWill(context: ShardContext, session: Session, name: string, frame: Uint8Array): void {
+/** A will to a topic with DELAYED_PREFIX. `done` when it is stored, or cannot be. @param publisher its client identifier. */
+export function delayWill(
+  context: ShardContext,
+  tenant: string,
+  publisher: string,
+  name: string,
+  frame: Uint8Array,
+  done: () => void,
+): void {
   const delayed = parseDelayed(name);
   if (delayed === null) {
     context.counts[DROP.notStored] += 1;
+    done();
     return;
   }
   const dueMs = Math.min(dueMsOf(delayed.when, context.nowMs), context.nowMs + context.limits.delayedMaxMs);
   const inner = withTopic(frame, 0, frame.length, 5, delayed.topic);
-  const { tenant, clientId: publisher } = session;
   const question: Delay = { kind: 'delay', ticket: context.takeTicket(), frame: inner, version: 5, dueMs, tenant, publisher, session: 0 };
-  send(context, ownerOf(context, session.tenant, delayed.topic), null, question);
+  send(context, { owner: ownerOf(context, tenant, delayed.topic), question, pending: null, done });
 }
 
 function ownerOf(context: ShardContext, tenant: string, topic: string): ShardId {
@@ -128,9 +137,9 @@ function line(context: ShardContext, connection: Connection, session: Session, o
   return pending;
 }
 
-function send(context: ShardContext, owner: ShardId, pending: PendingRun | null, question: Delay): void {
-  context.delays.set(question.ticket, { owner, question, pending });
-  context.broker.sendQueueMessage(owner, question);
+function send(context: ShardContext, sent: SentDelay): void {
+  context.delays.set(sent.question.ticket, sent);
+  context.broker.sendQueueMessage(sent.owner, sent.question);
 }
 
 /** The shard where it waits has it, or has refused it. */
@@ -141,6 +150,7 @@ export function onDelayed(context: ShardContext, ticket: number, refusal: Cause)
   const { pending } = sent;
   if (pending === null) {
     if (refusal > 0) context.counts[DROP.notStored] += 1;
+    sent.done?.();
     return;
   }
   pending.refusal = refusal;

@@ -43,13 +43,13 @@ export function publishWill(context: ShardContext, session: Session, will: Will)
   });
   context.counts[COUNT.willsPublished] += 1;
   const row: Row = [session.tenant, frame];
-  if (isDelayedTopic(will.topic)) delayWill(context, session, will.topic, frame);
-  else if (context.shards.length === 1 || (will.qos === 0 && !will.retain)) send(context, row, () => {});
+  const isStored = will.qos > 0 || will.retain || isDelayedTopic(will.topic);
+  if (context.shards.length === 1 || !isStored) send(context, row, session.clientId, () => {});
   else {
     const table = context.journal.sessionGroups[0].table(TABLE);
     const key = `${context.nowMs}.${context.takeTicket()}`;
     table.put(key, pack(row));
-    send(context, row, () => table.delete(key));
+    send(context, row, session.clientId, () => table.delete(key));
   }
 }
 
@@ -57,7 +57,7 @@ export function publishWill(context: ShardContext, session: Session, will: Will)
 export function resumeWills(context: ShardContext): void {
   const resume = (table: StateTable, key: string, stored: Uint8Array): void => {
     const row = unpack(stored) as Row;
-    if (context.tenants.facts.has(row[0])) send(context, row, () => table.delete(key));
+    if (context.tenants.facts.has(row[0])) send(context, row, '', () => table.delete(key));
     else table.delete(key);
   };
   for (const home of context.journal.sessionGroups) {
@@ -69,8 +69,15 @@ export function resumeWills(context: ShardContext): void {
   }
 }
 
-/** `done` when it is stored, as far as it is to be, or cannot be. */
-function send(context: ShardContext, [name, frame]: Row, done: () => void): void {
+/** `done` when it is stored, as far as it is to be, or cannot be. @param clientId empty after a start, from which a delay counts anew. */
+function send(context: ShardContext, row: Row, clientId: string, done: () => void): void {
+  const [tenant, frame] = row;
+  const topic = Buffer.from(topicBytesOf(frame, 0)).toString();
+  if (isDelayedTopic(topic)) delayWill(context, tenant, clientId, topic, frame, done);
+  else sendNow(context, row, done);
+}
+
+function sendNow(context: ShardContext, [name, frame]: Row, done: () => void): void {
   const { awaitMore, end } = awaitAll(done);
   const tenant = context.tenantOf(name);
   const topicBytes = topicBytesOf(frame, 0);
