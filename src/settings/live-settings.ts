@@ -1,3 +1,5 @@
+import { PACKET_BYTES_ROOM } from '../base/packet-room.js';
+
 /*
   What a running server does with a setting that changed, beside the schema as data. The longest path that fits counts: a line for `auth` is for all of
   [auth] that has no line of its own. What has no line at all waits for a restart.
@@ -17,8 +19,6 @@ export interface LiveRule {
 
 /** Connections that the tables of a shard have room for, whatever the settings say at the start. */
 export const CONNECTIONS_ROOM = 1_000_000;
-/** Longest packet that the memory of a shard has room for, likewise. Memory that nobody uses is never taken. */
-export const PACKET_BYTES_ROOM: number = 16 * 2 ** 20;
 
 export const LIVE_RULES: ReadonlyMap<string, LiveRule> = new Map([
   ['log', taken('main')],

@@ -1,3 +1,4 @@
+import { PACKET_BYTES_ROOM } from '../../base/packet-room.js';
 import { PARTITIONS_PER_STREAM_MAX, type PartitionKey, type RecordBatch } from '../../journal/ports.js';
 import { buildPublish } from '../../wire/frame/build-frame.js';
 import { FIELD_BYTES_MAX, PACKET, PROPERTY, PUBLISH_QOS_SHIFT } from '../../wire/frame/constants.js';
@@ -63,7 +64,7 @@ export function isTooLong(
   { recordsBytes, valueLength, headersOffset, headersLength, headersCount }: RecordBatch,
   packetBytesMax: number,
 ): boolean {
-  const room = Math.max(packetBytesMax, MESSAGE_BYTES_ROOM) - valueLength;
+  const room = Math.max(packetBytesMax, PACKET_BYTES_ROOM) - valueLength;
   if (headersLength > 2 * room) return true;
   return headersLength * PROPERTY_GROWTH_MAX > room && new FoundHeaders(recordsBytes, headersOffset, headersCount).propertiesLength > room;
 }
@@ -123,8 +124,6 @@ export function addPlainRecord(frames: FrameSink, batch: RecordBatch): boolean {
 const PLAIN_FIRST_BYTE: number = (PACKET.publish << 4) | (1 << PUBLISH_QOS_SHIFT);
 /** A producer's timestamp may be beyond what a Date can be. */
 const DATE_MS_MAX = 8.64e15;
-/** The transport has room for as much, whatever the settings say (PACKET_BYTES_ROOM). */
-const MESSAGE_BYTES_ROOM = 16 * 2 ** 20;
 /** Of a header that becomes a property: three bytes may become twenty. */
 const PROPERTY_GROWTH_MAX = 7;
 const NOTHING: Uint8Array = new Uint8Array(0);

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import { PACKET_BYTES_ROOM } from '../../base/packet-room.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import { leaveQuotas } from '../../broker/flow/entry.js';
 import { COUNT, LISTENERS_MAX } from '../../telemetry/metrics/slots.js';
@@ -57,8 +58,8 @@ import { KafkaReader } from './wire/kafka-reader.js';
 
 const LENGTH_BYTES = 4;
 const MIB = 2 ** 20;
-/** A producer may send batches for many partitions at once. The transport has room for as much (PACKET_BYTES_ROOM). */
-const FRAME_BYTES_MAX = 16 * MIB;
+/** A producer may send batches for many partitions at once. */
+const FRAME_BYTES_MAX = PACKET_BYTES_ROOM;
 /** Who connects says something within. */
 const SILENT_MS_MAX = 30_000;
 /** What a client asks before it says who it is. */
