@@ -1,60 +1,67 @@
 interface Deadline<T> {
-  readonly dueMs: number;
+  dueMs: number;
+  /** In the heap. */
+  index: number;
   readonly value: T;
 }
 
-/** Things to do at a time, earliest first. A thing that is no longer due is told by its owner when it comes up. */
+/** Things to do at a time, earliest first. Each has one deadline at most: the heap is no larger than what it is about. */
 export class DeadlineHeap<T> {
   readonly #items: Deadline<T>[] = [];
+  readonly #byValue = new Map<T, Deadline<T>>();
 
   get length(): number {
     return this.#items.length;
   }
 
-  push(dueMs: number, value: T): void {
-    const items = this.#items;
-    let index = items.length;
-    items.push({ dueMs, value });
-    while (index > 0) {
-      const parent = (index - 1) >> 1;
-      if ((items[parent] as Deadline<T>).dueMs <= dueMs) break;
-      this.#swap(index, parent);
-      index = parent;
+  /** Instead of the deadline that it has. */
+  set(value: T, dueMs: number): void {
+    let deadline = this.#byValue.get(value);
+    if (deadline === undefined) {
+      deadline = { dueMs, index: this.#items.length, value };
+      this.#byValue.set(value, deadline);
+      this.#items.push(deadline);
     }
+    deadline.dueMs = dueMs;
+    this.#sift(deadline);
   }
 
-  /** Calls `onDue` for everything due at `nowMs`. */
+  delete(value: T): void {
+    const deadline = this.#byValue.get(value);
+    if (deadline === undefined) return;
+    this.#byValue.delete(value);
+    const last = this.#items[this.#items.length - 1];
+    this.#swap(deadline, last);
+    this.#items.pop();
+    if (last !== deadline) this.#sift(last);
+  }
+
+  /** Calls `onDue` for everything due at `nowMs`, which has no deadline then. */
   advance(nowMs: number, onDue: (value: T, dueMs: number) => void): void {
-    for (;;) {
-      const first = this.#items[0];
-      if (first === undefined || first.dueMs > nowMs) return;
-      this.#removeFirst();
-      onDue(first.value, first.dueMs);
+    while (this.#items.length > 0 && this.#items[0].dueMs <= nowMs) {
+      const { value, dueMs } = this.#items[0];
+      this.delete(value);
+      onDue(value, dueMs);
     }
   }
 
-  #removeFirst(): void {
+  /** Up or down, to where it belongs. */
+  #sift(deadline: Deadline<T>): void {
     const items = this.#items;
-    const last = items.pop() as Deadline<T>;
-    if (items.length === 0) return;
-    items[0] = last;
-    let index = 0;
-    for (;;) {
-      const left = index * 2 + 1;
-      const right = left + 1;
-      let least = index;
-      if (left < items.length && (items[left] as Deadline<T>).dueMs < (items[least] as Deadline<T>).dueMs) least = left;
-      if (right < items.length && (items[right] as Deadline<T>).dueMs < (items[least] as Deadline<T>).dueMs) least = right;
-      if (least === index) return;
-      this.#swap(index, least);
-      index = least;
+    while (deadline.index > 0 && items[(deadline.index - 1) >> 1].dueMs > deadline.dueMs)
+      this.#swap(deadline, items[(deadline.index - 1) >> 1]);
+    for (let left = deadline.index * 2 + 1; left < items.length; left = deadline.index * 2 + 1) {
+      const child = left + 1 < items.length && items[left + 1].dueMs < items[left].dueMs ? items[left + 1] : items[left];
+      if (child.dueMs >= deadline.dueMs) return;
+      this.#swap(deadline, child);
     }
   }
 
-  #swap(a: number, b: number): void {
-    const items = this.#items;
-    const held = items[a] as Deadline<T>;
-    items[a] = items[b] as Deadline<T>;
-    items[b] = held;
+  #swap(a: Deadline<T>, b: Deadline<T>): void {
+    const { index } = a;
+    a.index = b.index;
+    b.index = index;
+    this.#items[a.index] = a;
+    this.#items[b.index] = b;
   }
 }

@@ -3,23 +3,30 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { DeadlineHeap } from '../../src/base/deadline-heap.js';
 
-test('deadline heap: everything comes up in the order of its time, once, and not before', () => {
+/** A value, and its deadline from now on; null: none. */
+const CHANGES = fc.array(fc.tuple(fc.nat(60), fc.option(fc.nat(1000))), { maxLength: 300, size: 'max' });
+
+test('deadline heap: everything comes up once, at the last time that it was given, in order and not before', () => {
   fc.assert(
-    fc.property(fc.array(fc.nat(1000), { maxLength: 200 }), fc.nat(1000), (dues, now) => {
+    fc.property(CHANGES, fc.nat(1000), (changes, now) => {
       const heap = new DeadlineHeap<number>();
-      for (const due of dues) heap.push(due, due);
-      const seen: number[] = [];
-      heap.advance(now, (value, dueMs) => {
-        assert.equal(value, dueMs);
-        seen.push(value);
-      });
-      const sorted = [...dues].sort((a, b) => a - b);
-      assert.deepEqual(
-        seen,
-        sorted.filter((due) => due <= now),
-      );
-      heap.advance(1000, (value) => seen.push(value));
-      assert.deepEqual(seen, sorted);
+      const model = new Map<number, number>();
+      for (const [value, dueMs] of changes)
+        for (const each of [heap, model]) {
+          if (dueMs === null) each.delete(value);
+          else each.set(value, dueMs);
+        }
+      assert.equal(heap.length, model.size);
+      const seen: [number, number][] = [];
+      const sorted = [...model.values()].sort((a, b) => a - b);
+      for (const until of [now, 1000]) {
+        heap.advance(until, (value, dueMs) => seen.push([value, dueMs]));
+        assert.deepEqual(
+          seen.map(([, dueMs]) => dueMs),
+          sorted.filter((dueMs) => dueMs <= until),
+        );
+      }
+      assert.deepEqual(new Map(seen), model);
       assert.equal(heap.length, 0);
     }),
   );

@@ -115,7 +115,7 @@ export function releaseByAnswers(context: ShardContext, connection: Connection):
 export function pauseByMeter(context: ShardContext, connection: Connection, waitMs: number): void {
   if (connection.isHeldByMeter) return;
   connection.isHeldByMeter = true;
-  context.meterWaiters.push(context.nowMs + waitMs, connection);
+  context.meterWaiters.set(connection, context.nowMs + waitMs);
   context.counts[COUNT.publishersPaused] += 1;
   pause(context, connection);
 }

@@ -13,7 +13,7 @@ import { restoreExclusive } from './exclusive.js';
 import { isKept, resumeFilters } from './life.js';
 import { AWAITS_PUBREC } from './outbound.js';
 import { deleteRows, readProgress, readSession, readSessions, type SessionRow, TRANSIENT } from './rows.js';
-import { keepSession, scheduleExpiry, scheduleWill } from './session-end.js';
+import { keepSession, scheduleExpiry, scheduleWill, setDeadline } from './session-end.js';
 import { setAside, takeUp } from './set-aside.js';
 
 /** The start: sessions that the journal has are here again, off line. @returns what the session directory needs to know. `done` when their filters are known everywhere. */
@@ -177,12 +177,11 @@ function restoreDeadlines(context: ShardContext, session: Session, row: SessionR
     scheduleExpiry(context, session);
   } else {
     session.endsAtMs = row.endsAtMs;
-    if (Number.isFinite(row.endsAtMs)) context.deadlines.push(row.endsAtMs, session);
     if (row.will !== null && row.willAtMs > 0) {
       session.pendingWill = row.will;
       session.pendingWillAtMs = row.willAtMs;
-      context.deadlines.push(row.willAtMs, session);
     }
+    setDeadline(context, session);
   }
   noteRecord(context, session);
 }

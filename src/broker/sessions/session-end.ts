@@ -20,7 +20,7 @@ export function scheduleWill(context: ShardContext, session: Session, will: Will
   }
   session.pendingWill = will;
   session.pendingWillAtMs = context.nowMs + delaySeconds * 1000;
-  context.deadlines.push(session.pendingWillAtMs, session);
+  setDeadline(context, session);
 }
 
 /** The session is off line: it ends when its expiry has passed (§3.1.2.11.2). */
@@ -30,10 +30,18 @@ export function scheduleExpiry(context: ShardContext, session: Session): void {
     return;
   }
   session.endsAtMs = context.nowMs + session.expirySeconds * 1000;
-  context.deadlines.push(session.endsAtMs, session);
+  setDeadline(context, session);
 }
 
-/** A deadline of a session came up. What it was for may have gone: the client came back, the session ended or moved. */
+/** The earlier of its will and its end, of those that are after `afterMs`. */
+export function setDeadline({ deadlines }: ShardContext, session: Session, afterMs = 0): void {
+  const times = [session.pendingWill === null ? 0 : session.pendingWillAtMs, session.endsAtMs];
+  const dueMs = Math.min(...times.filter((timeMs) => timeMs > afterMs));
+  if (Number.isFinite(dueMs) && !session.hasEnded) deadlines.set(session, dueMs);
+  else deadlines.delete(session);
+}
+
+/** A deadline of a session came up. What it was for may have gone: the client came back. */
 export function onDeadline(context: ShardContext, session: Session): void {
   if (session.hasEnded) return;
   if (session.pendingWill !== null && session.pendingWillAtMs <= context.nowMs) {
@@ -43,6 +51,7 @@ export function onDeadline(context: ShardContext, session: Session): void {
     noteRecord(context, session);
   }
   if (session.slot < 0 && session.endsAtMs > 0 && session.endsAtMs <= context.nowMs) endSession(context, session);
+  else setDeadline(context, session, context.nowMs);
 }
 
 /** The session is this shard's from now on. */
@@ -55,6 +64,7 @@ export function keepSession(context: ShardContext, session: Session): void {
 export function endSession(context: ShardContext, session: Session): void {
   if (session.hasEnded) return;
   session.hasEnded = true;
+  context.deadlines.delete(session);
   releaseWaiters(context, session);
   // What moves to another shard is not lost, and what is durable was counted when it was passed over.
   if (!session.isMoving) context.counts[DROP.sessionEnded] += session.queue?.length ?? 0;
