@@ -1,8 +1,9 @@
 import { read } from 'node:fs';
 import { loadNative } from '../../native/binding.js';
 
-/** What lies between two ranges is read with them if it is no more: a disk takes as long to skip it. */
+/** What lies before a range is read with it, if it is short and not many times as long: readers of other partitions want it next. */
 const GAP_BYTES_MAX = 512 * 1024;
+const GAP_TIMES_MAX = 8;
 
 const native = loadNative();
 
@@ -27,7 +28,7 @@ export async function prefetch(descriptor: number, ranges: readonly Range[]): Pr
 function edgesOf(ranges: readonly Range[]): Float64Array {
   const edges: number[] = [];
   for (const { from, length } of ranges) {
-    if (edges.length > 0 && from - edges[edges.length - 1] <= GAP_BYTES_MAX) edges.pop();
+    if (edges.length > 0 && from - edges[edges.length - 1] <= Math.min(GAP_BYTES_MAX, GAP_TIMES_MAX * length)) edges.pop();
     else edges.push(from);
     edges.push(from + length);
   }

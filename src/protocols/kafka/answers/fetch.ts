@@ -14,6 +14,8 @@ import { LEADER_EPOCH } from './metadata.js';
 const ANSWER_BYTES_MAX = 8 * 2 ** 20;
 /** Who wants to wait longer gets an empty answer and asks again: other shards do not hear that a client has left. */
 const WAIT_MS_MAX = 30_000;
+/** What a prefetch counts as at least, however little is asked for: a request has a few hundred at most. */
+const PREFETCH_BYTES_MIN = 32 * 1024;
 /** From this version on topics are named by their ids. */
 const FETCH_BY_ID = 13;
 const NONE = -1;
@@ -159,7 +161,7 @@ class Fetch {
     const status = isFull || isHeldUp ? 'ok' : unlessBusy(() => log.read(fetchOffset, bytesMax, gather), 'busy');
     if (status === 'busy' && !this.#isPrefetched) {
       this.#prefetches.push(log.prefetch(end, bytesEnd - this.#bytes));
-      this.#bytes = bytesEnd;
+      this.#bytes = Math.max(bytesEnd, this.#bytes + PREFETCH_BYTES_MIN);
       return { partitionIndex: partition, errorCode: ERROR.none, highWatermark: NONE, records: NO_BYTES }; // Nobody gets it.
     }
     if (status === 'out-of-range') return this.#refuse(partition, ERROR.offsetOutOfRange);
