@@ -24,6 +24,8 @@ const ROOT = path.resolve(__dirname, '..');
 const BUNDLES = path.join(ROOT, 'dist/bundle');
 /** By then a start is over, and what it compiled is known. */
 const SETTLED_MS = 3000;
+/** Later the server has set an option itself (src/runtime/main/memory-keeper.ts). */
+const OWN_FLAGS_S = 10;
 const hasOptions = process.execArgv.length > 0 || Boolean(process.env.NODE_OPTIONS);
 /** The program that is the server also talks to it: then it compiles other parts. */
 const isServing = isMainThread && process.argv.includes('--foreground');
@@ -33,7 +35,7 @@ exports.run = function run(name) {
   const file = path.join(BUNDLES, `${name}.js`);
   nameSources(file);
   const source = fs.readFileSync(file, 'latin1'); // It is ASCII.
-  const tag = hasOptions ? `-${require('node:v8').cachedDataVersionTag().toString(16)}` : '';
+  const tag = hasOptions || process.uptime() > OWN_FLAGS_S ? `-${require('node:v8').cachedDataVersionTag().toString(16)}` : '';
   const kept = new KeptCode(`${file}-${process.versions.v8}${isServing ? '-serving' : ''}${tag}.cache`);
   const script = new vm.Script(`(function (exports, require, module, __urlOf, __addon) {${source}\n})`, {
     filename: file,

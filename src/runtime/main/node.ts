@@ -1,6 +1,5 @@
 import type { Logger } from '../../base/logger.js';
 import type { ShardId } from '../../broker/model.js';
-import { loadNative } from '../../native/binding.js';
 import type { SettingsThread } from '../../settings/live-settings.js';
 import type { Settings } from '../../settings/schema.js';
 import type { SettingOrigins } from '../../settings/setting-rows.js';
@@ -16,6 +15,7 @@ import { ThreadCells } from '../threads/thread-cells.js';
 import type { TlsFiles } from '../tls/tls-files.js';
 import { adminAccess, type NodeFacts } from './admin-access.js';
 import { endInHaste } from './haste.js';
+import { MemoryKeeper } from './memory-keeper.js';
 import { MetadataLink } from './metadata-link.js';
 import { buildNode, type NodeParts, type OpenedParts, type Watching } from './parts.js';
 import { SettingsInForce } from './settings-in-force.js';
@@ -26,8 +26,6 @@ import { untilShards } from './until-shards.js';
 const TICK_MS = 100;
 /** Ticks between two looks at the files of certificates. */
 const LOOK_TICKS = 30;
-/** Ticks between two returns of free memory to the system: else the process stays as large as it was at its busiest. */
-const RELEASE_TICKS = 150;
 /** Clients have this long to take their last messages before they are cut off. */
 const DRAIN_MS_MAX = 5000;
 /** A shard that was told to end and does not is ended. */
@@ -42,7 +40,7 @@ export class RunningNode {
   readonly #parts: NodeParts;
   readonly #timer: NodeJS.Timeout;
   readonly #onProcessExit = (): void => endInHaste(this.#parts.cells, this.#parts.supervisor, this.shardCount);
-  readonly #native = loadNative();
+  readonly #memory = new MemoryKeeper();
   #ticks = 0;
   #stopped: Promise<void> | null = null;
 
@@ -215,7 +213,7 @@ export class RunningNode {
     const { listeners, cells, log, quotas, supervisor, auth, watch } = this.#parts;
     this.#ticks += 1;
     if (this.#ticks % LOOK_TICKS === 0) listeners.certificates.look(Date.now());
-    if (this.#ticks % RELEASE_TICKS === 0 && !('unavailable' in this.#native)) this.#native.releaseFreeMemory();
+    this.#memory.onTick();
     cells.logLevel = levelIndexOf(log);
     this.#watchDescriptors();
     quotas.tick();

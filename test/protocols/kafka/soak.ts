@@ -259,9 +259,8 @@ async function main(): Promise<void> {
     residentMiB: resident,
   } = await soak(Number(values.minutes), (line) => process.stdout.write(`${line}\n`), values.set);
   for (const fault of faults.slice(0, 20)) process.stdout.write(`${fault}\n`);
-  process.stdout.write(
-    `${records} records, ${faults.length} faults, longest wait ${stallMs} ms, memory ${slopeOf(resident).toFixed(1)} % an hour\n`,
-  );
+  const memory = `${Math.min(...resident).toFixed(0)} to ${Math.max(...resident).toFixed(0)} MiB, ${slopeOf(resident).toFixed(1)} % an hour`;
+  process.stdout.write(`${records} records, ${faults.length} faults, longest wait ${stallMs} ms, memory ${memory}\n`);
   process.exitCode = faults.length === 0 && stallMs <= STALL_MS_MAX ? 0 : 1;
 }
 

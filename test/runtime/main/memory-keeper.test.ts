@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+
+const KEEPER = new URL('../../../src/runtime/main/memory-keeper.js', import.meta.url).href;
+
+/** The most that a heap takes, as a multiple of what is alive, while all of that is replaced again and again. */
+async function growthAfter(ticks: number): Promise<number> {
+  const program = `
+    import { MemoryKeeper } from '${KEEPER}';
+    const keeper = new MemoryKeeper();
+    for (let i = 0; i < ${ticks}; i += 1) keeper.onTick();
+    const alive = Array.from({ length: 50_000 }, () => new Array(100).fill(0));
+    gc();
+    const aliveBytes = process.memoryUsage().heapUsed;
+    let most = 0;
+    for (let i = 0; i < 8 * alive.length; i += 1) {
+      alive[i % alive.length] = new Array(100).fill(0);
+      if (i % 1000 === 0) most = Math.max(most, process.memoryUsage().heapUsed);
+    }
+    process.stdout.write(String(most / aliveBytes));`;
+  const flags = ['--expose-gc', '--single-threaded-gc', '--max-semi-space-size=1', '--input-type=module'];
+  return Number((await promisify(execFile)(process.execPath, [...flags, '--eval', program])).stdout);
+}
+
+test('memory: after the start a heap stays near what is alive in it', async () => {
+  const growth = await growthAfter(150);
+  assert.ok(growth < 2, `${growth} times`);
+});
