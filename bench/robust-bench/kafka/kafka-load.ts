@@ -12,6 +12,8 @@ import { ProducerSet } from './producer-set.js';
 const DRAIN_POLL_MS = 20;
 /** Nothing arriving for so long after the window: the rest is lost. */
 const QUIET_MS = 3000;
+const NAP_MS = 0.1;
+const NOBODY_WAKES = new Int32Array(new SharedArrayBuffer(4));
 
 /** One load on one transport, from the first connection to the last record. */
 export class KafkaLoad {
@@ -116,12 +118,18 @@ export class KafkaLoad {
     return this.#clock.now() - this.#startUs;
   }
 
-  /** What is due without anything having arrived. The loop turns until then: timers are a millisecond coarse. */
+  /** What is due without anything having arrived. */
   #pump(): void {
     if (this.#isEnding || this.#producers === null) return;
     const isOpen = this.#producers.pumpAll(this.#nowUs());
     this.#transport.submit();
-    if (isOpen && (this.#plan.rate > 0 || this.#plan.acks === 0)) setImmediate(() => this.#pump());
+    if (isOpen && (this.#plan.rate > 0 || this.#plan.acks === 0)) setImmediate(() => this.#pumpAfterNap());
+  }
+
+  /** Timers are too coarse for a rate, and a thread that spins keeps the kernel's work for the disk from its core: that would count as the broker's latency. */
+  #pumpAfterNap(): void {
+    if (this.#plan.rate > 0) Atomics.wait(NOBODY_WAKES, 0, 0, NAP_MS);
+    this.#pump();
   }
 
   #onTurn(rowCount: number): void {
