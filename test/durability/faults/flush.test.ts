@@ -102,7 +102,7 @@ for (const kind of KINDS) {
     await rig.settle();
     store.hold();
     for (let commit = 0; commit < 4; commit += 1) {
-      rig.put(1, 1, 200_000); // So much waits that the next commit does not wait for it.
+      rig.put(1, 1, 150_000 * (commit + 1)); // So much waits that the next commit does not wait for it.
       rig.journal.flush();
     }
     assert.equal(store.held, 4);
