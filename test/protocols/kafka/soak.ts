@@ -41,6 +41,8 @@ export interface SoakFindings {
   readonly stallMs: number;
   /** Of the broker, resident, in MiB: since when the first third of the time was over. */
   readonly residentMiB: readonly number[];
+  /** Likewise without mapped files, whose pages the system takes away as it likes. */
+  readonly anonymousMiB: readonly number[];
 }
 
 /** How far each producer was when somebody looked. */
@@ -99,10 +101,14 @@ class Soak {
     ]);
     const producers = Promise.all(this.#sent.map((_, producer) => this.#produce(producer)));
     const resident: number[] = [];
+    const anonymous: number[] = [];
     while (Date.now() < endsMs) {
       await Promise.race([pass(SAMPLE_MS), producers, others]);
-      const mib = residentMiB(this.#broker.pid);
-      if (Date.now() > endsMs - (durationMs * 2) / 3) resident.push(mib);
+      const mib = memoryMiB(this.#broker.pid, 'VmRSS');
+      if (Date.now() > endsMs - (durationMs * 2) / 3) {
+        resident.push(mib);
+        anonymous.push(memoryMiB(this.#broker.pid, 'RssAnon'));
+      }
       say(
         `${this.#total} records, ${this.#lives} lives of groups, ${this.#topics} topics, ${mib.toFixed(0)} MiB, longest wait ${this.#stallMs} ms`,
       );
@@ -117,7 +123,7 @@ class Soak {
     await subscriber.endAsync();
     admin.close();
     const { records, stallMs, lives, topics } = { records: this.#total, stallMs: this.#stallMs, lives: this.#lives, topics: this.#topics };
-    return { records, stallMs, lives, topics, faults: this.#faults, residentMiB: resident };
+    return { records, stallMs, lives, topics, faults: this.#faults, residentMiB: resident, anonymousMiB: anonymous };
   }
 
   get #total(): number {
@@ -226,8 +232,8 @@ class Soak {
   }
 }
 
-function residentMiB(pid: number): number {
-  const kib = /VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1];
+function memoryMiB(pid: number, field: string): number {
+  const kib = new RegExp(`${field}:\\s+(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1];
   return (Number(kib ?? 0) * 1024) / MIB;
 }
 
@@ -252,15 +258,12 @@ export async function soak(minutes: number, say: (line: string) => void, setting
 
 async function main(): Promise<void> {
   const { values } = parseArgs({ options: { minutes: { type: 'string', default: '60' }, set: { type: 'string', multiple: true } } });
-  const {
-    records,
-    stallMs,
-    faults,
-    residentMiB: resident,
-  } = await soak(Number(values.minutes), (line) => process.stdout.write(`${line}\n`), values.set);
-  for (const fault of faults.slice(0, 20)) process.stdout.write(`${fault}\n`);
-  const memory = `${Math.min(...resident).toFixed(0)} to ${Math.max(...resident).toFixed(0)} MiB, ${slopeOf(resident).toFixed(1)} % an hour`;
-  process.stdout.write(`${records} records, ${faults.length} faults, longest wait ${stallMs} ms, memory ${memory}\n`);
+  const say = (line: string): unknown => process.stdout.write(`${line}\n`);
+  const { records, stallMs, faults, residentMiB, anonymousMiB } = await soak(Number(values.minutes), say, values.set);
+  for (const fault of faults.slice(0, 20)) say(fault);
+  say(`${records} records, ${faults.length} faults, longest wait ${stallMs} ms`);
+  for (const [name, samples] of Object.entries({ resident: residentMiB, anonymous: anonymousMiB }))
+    say(`${name}: ${Math.min(...samples).toFixed(0)} to ${Math.max(...samples).toFixed(0)} MiB, ${slopeOf(samples).toFixed(1)} % an hour`);
   process.exitCode = faults.length === 0 && stallMs <= STALL_MS_MAX ? 0 : 1;
 }
 
