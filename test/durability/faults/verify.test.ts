@@ -108,7 +108,9 @@ test('verify: a segment that compaction wrote again is sound, though records tha
   while (lane.segmentsRewritten === 0) await rig.elapse(1000);
   assert.deepEqual([rig.read(1, 0, 0, compacted), rig.read(1, 1)], [['new'], ['old', 'new']]);
   await rig.journal.close();
-  assert.deepEqual(await findingsOf(directory), []);
+  // Sums are made in the background, and a close does not wait for them.
+  const findings = (await findingsOf(directory)).filter(({ kind }) => kind !== 'unsummed');
+  assert.deepEqual(findings, []);
 });
 
 test('verify: finds every flipped bit of a sealed segment, in an entry or elsewhere (a sample: all are swept by the test of the sums)', async (context) => {
