@@ -11,7 +11,7 @@ import { openLmdbStore } from '../../../src/storage/lmdb/lmdb-store.js';
 import { AHEAD_FILE, dataName, segmentName, TABLE_FILE } from '../../../src/storage/lmdb/names.js';
 import { readFrames } from '../../../src/storage/wal/read-frames.js';
 import { JournalRig, SETTINGS } from '../../journal/log/rig.js';
-import { eventually } from '../../resilience/deadline.js';
+import { eventually, pass } from '../../resilience/deadline.js';
 import { copyLane, flipBit, newDirectory, segmentPath, summed } from '../../storage/lmdb/lane-directory.js';
 import { type Ledger, LedgerRig } from './ledger-rig.js';
 
@@ -108,9 +108,14 @@ test('verify: a segment that compaction wrote again is sound, though records tha
   while (lane.segmentsRewritten === 0) await rig.elapse(1000);
   assert.deepEqual([rig.read(1, 0, 0, compacted), rig.read(1, 1)], [['new'], ['old', 'new']]);
   await rig.journal.close();
-  // Sums are made in the background, and a close does not wait for them.
-  const findings = (await findingsOf(directory)).filter(({ kind }) => kind !== 'unsummed');
-  assert.deepEqual(findings, []);
+  // Sums are made in the background, and a close does not wait for them: the next start goes on.
+  await eventually('the sums', async () => {
+    const store = openLmdbStore({ directory, flushDeadlineMs: 5000 });
+    await pass(100);
+    await store.close();
+    return (await findingsOf(directory)).every(({ kind }) => kind !== 'unsummed');
+  });
+  assert.deepEqual(await findingsOf(directory), []);
 });
 
 test('verify: finds every flipped bit of a sealed segment, in an entry or elsewhere (a sample: all are swept by the test of the sums)', async (context) => {
