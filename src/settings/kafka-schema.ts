@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { count } from './forms.js';
+import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
+import { PARTITIONS_MAX } from './journal-schema.js';
 import { type BaseListenerSettings, baseFields, type TableSchema, TLS_FIELDS, type TlsListenerSettings } from './listener-schema.js';
 
 /* Settings of Kafka's protocol. */
@@ -18,6 +19,11 @@ export interface KafkaSettings {
   /** auto: where its port is free. */
   readonly tcp: Omit<KafkaListenerSettings, 'enabled'> & { readonly enabled: boolean | 'auto' };
   readonly tls: KafkaListenerSettings & TlsListenerSettings;
+  readonly auto_create_topics: boolean;
+  /** 0: the default of the data directory. */
+  readonly default_partitions: number;
+  readonly transaction_timeout_max: number;
+  readonly request_bytes_max: number;
 }
 
 const U16_MAX = 65_535;
@@ -51,4 +57,18 @@ const SCHEMAS: { readonly tcp: TableSchema<KafkaSettings['tcp']>; readonly tls: 
 export const KAFKA_SCHEMA: z.ZodType<KafkaSettings, Partial<Record<keyof KafkaSettings, unknown>>> = z.strictObject({
   tcp: SCHEMAS.tcp.prefault({}),
   tls: SCHEMAS.tls.prefault({}),
+  auto_create_topics: z.boolean().default(true).describe("Create a topic when a client first uses it (Kafka's auto.create.topics.enable)"),
+  default_partitions: count(
+    0,
+    0,
+    PARTITIONS_MAX,
+    "Partitions of a topic that a client creates without a number (Kafka's num.partitions); 0: 1, or 16 in data from before that default",
+  ),
+  transaction_timeout_max: duration(
+    15 * 60 * SECOND,
+    1,
+    24 * DAY,
+    "Longest transaction timeout that a producer may ask for (Kafka's transaction.max.timeout.ms)",
+  ),
+  request_bytes_max: size(100 * MIB, MIB, 100 * MIB, "Size of the largest request (Kafka's socket.request.max.bytes)"),
 });

@@ -74,8 +74,19 @@ export interface KafkaAddress {
   readonly port: number;
 }
 
+/** The `kafka.*` settings that are not about listeners. */
+export interface KafkaNodeSettings {
+  readonly autoCreatesTopics: boolean;
+  /** Partitions of a topic that is created without a number. */
+  readonly defaultPartitions: number;
+  readonly transactionTimeoutMsMax: number;
+  readonly requestBytesMax: number;
+}
+
 export interface KafkaNode {
   readonly clusterId: string;
+  /** The settings in force. They can change while the node runs, so read them for each request. */
+  readonly settings: KafkaNodeSettings;
   /** @param listener the tag of the one by which the client came: it can reach that. */
   addressOf(listener: number): KafkaAddress;
   /** Likewise, as Kafka's `advertised.listeners` has it: `PLAINTEXT://127.0.0.1:9092`. */

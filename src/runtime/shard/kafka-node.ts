@@ -1,22 +1,42 @@
 import { hostname, networkInterfaces } from 'node:os';
-import type { KafkaAddress, KafkaNode } from '../../protocols/kafka/ports.js';
+import type { CatalogueReader } from '../../metadata/ports.js';
+import type { KafkaAddress, KafkaNode, KafkaNodeSettings } from '../../protocols/kafka/ports.js';
+import { PARTITIONS_DEFAULT } from '../../settings/journal-schema.js';
+import type { KafkaSettings } from '../../settings/kafka-schema.js';
 import type { ListenerHandOver } from './orders.js';
 
 const ANY = ['0.0.0.0', '::'];
 
 /** What Kafka's clients hear of this node: by which address they reach it, for each listener. */
 export class AdvertisedNode implements KafkaNode {
-  readonly #clusterId: () => string;
+  readonly #catalogue: { readonly reader: CatalogueReader };
+  readonly #settings: () => KafkaSettings;
+  #converted: { readonly from: KafkaSettings; readonly settings: KafkaNodeSettings } | null = null;
   /** By the listener's tag. */
   readonly #addresses = new Map<number, KafkaAddress>();
   readonly #encrypted = new Set<number>();
 
-  constructor(clusterId: () => string) {
-    this.#clusterId = clusterId;
+  constructor(catalogue: { readonly reader: CatalogueReader }, settings: () => KafkaSettings) {
+    this.#catalogue = catalogue;
+    this.#settings = settings;
   }
 
   get clusterId(): string {
-    return this.#clusterId();
+    return this.#catalogue.reader.get('cluster', {})?.id ?? '';
+  }
+
+  get settings(): KafkaNodeSettings {
+    const from = this.#settings();
+    if (this.#converted?.from !== from) {
+      const settings = {
+        autoCreatesTopics: from.auto_create_topics,
+        defaultPartitions: from.default_partitions || PARTITIONS_DEFAULT,
+        transactionTimeoutMsMax: from.transaction_timeout_max,
+        requestBytesMax: from.request_bytes_max,
+      };
+      this.#converted = { from, settings };
+    }
+    return this.#converted.settings;
   }
 
   listen({ definition, port }: ListenerHandOver): void {

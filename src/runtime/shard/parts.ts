@@ -124,7 +124,7 @@ export function buildShard(
     delayed: new DelayedMessages(journal, delayedMax(settings, peers.length)),
     streamRequests: new MainRequests((ticket, change) => post({ kind: 'change-stream', ticket, change })),
     catalogueRequests: new MainRequests((ticket, changes) => post({ kind: 'change-catalogue', ticket, changes })),
-    kafkaNode: new AdvertisedNode(() => catalogue.reader.get('cluster', {})?.id ?? ''),
+    kafkaNode: new AdvertisedNode(catalogue, () => handOver.settings.kafka),
   };
   const broker = openBroker(base, handOver, catalogue);
   const rules = mqttRules(handOver);
