@@ -59,7 +59,9 @@ export class Partition implements PartitionLog {
   }
 
   get stableEnd(): Offset {
-    return this.#transactions === null ? this.highWatermark : Math.min(this.#transactions.firstOpen, this.highWatermark);
+    if (this.#transactions === null) return this.highWatermark;
+    // Records of an open transaction may have been deleted: the last stable offset never falls below the start of the log.
+    return Math.max(this.logStart, Math.min(this.#transactions.firstOpen, this.highWatermark));
   }
 
   get sealedEnd(): Offset {
