@@ -4,7 +4,7 @@ import { frameLength } from '../../wire/frame/frame.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { SettledStretch } from '../cursors/group-cursor.js';
-import { whenDurable } from '../cursors/turn.js';
+import { noteProgress, noteRecord, whenDurable } from '../cursors/turn.js';
 import { keptBytesMaxOf } from '../limits.js';
 import { MessageQueue, type QueueEntry } from '../messages/message-queue.js';
 import type { Delivery } from '../messages/stored-run.js';
@@ -165,7 +165,9 @@ export function restoreSubscriptions(context: ShardContext, { session, subscript
     session.whenArrived = null;
     if (!session.hasEnded) done();
     for (const goOn of waiting) goOn();
-    // Its rows are here from now on, or nowhere.
+    // The other shards delete their rows of the session next. Ours must be written first, also if its client has gone meanwhile.
+    noteRecord(context, session);
+    noteProgress(context, session);
     if (durable !== null) whenDurable(context, () => tellMoved(context, session, durable));
   };
   context.broker.subscribe(session, requests, () => {

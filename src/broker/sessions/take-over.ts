@@ -62,6 +62,7 @@ function giveAway(context: ShardContext, session: Session, claimant: ShardId): U
 /** Its new connection went away while the session moved: it waits here for the next one. */
 export function keepOrphan(context: ShardContext, clientId: string, state: Uint8Array): void {
   const moved = decodeSessionState(context, clientId, state);
+  moved.session.claimedAtMs += 1; // After a crash its rows here count, and not those of the shard that it left.
   keepSession(context, moved.session);
   restoreSubscriptions(context, moved, () => {});
   scheduleExpiry(context, moved.session);
