@@ -1,6 +1,7 @@
-import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { makeDurableDirectory } from '../base/durable-file.js';
 import { BrokerError, systemCodeOf } from '../base/errors.js';
 
 /*
@@ -103,7 +104,7 @@ export function readPid(dataPath: string): number | null {
 /** Throws RMQ-1005 if it cannot be made. */
 export function makeDataDirectory(dataPath: string): void {
   try {
-    mkdirSync(dataPath, { recursive: true, mode: 0o750 });
+    makeDurableDirectory(dataPath, 0o750);
   } catch (error) {
     throw cannotBeUsed(dataPath, error);
   }

@@ -1,6 +1,7 @@
 import { existsSync, linkSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Clock, SystemClock } from '../../base/clock.js';
+import { flushPath } from '../../base/durable-file.js';
 import { AHEAD_FILE, dataName, quarantineName, quarantineTableName } from '../../storage/lmdb/names.js';
 import type { LaneVerdict, Report } from './findings.js';
 import { verifyLane } from './verify-lane.js';
@@ -27,5 +28,6 @@ export async function repairLane(directory: string, report: Report, clock: Clock
     rmSync(join(directory, `${file}-lock`), { force: true }); // Of LMDB, about processes that have the file open: no data.
     renamed.set(file, name);
   }
+  if (renamed.size > 0) flushPath(directory);
   return { verdict, renamed };
 }

@@ -1,4 +1,5 @@
-import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { type FileHandle, open, rm } from 'node:fs/promises';
+import { renameDurably } from '../../base/durable-file.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import { EXIT } from '../command-line.js';
 import { STREAM_PAGE } from './answers.js';
@@ -116,7 +117,7 @@ class OutputFile {
     try {
       await this.#file.sync();
       await this.#file.close();
-      await rename(`${this.#path}.partial`, this.#path);
+      renameDurably(`${this.#path}.partial`, this.#path);
     } catch (error) {
       throw cannotWrite(this.#path, error);
     }

@@ -1,6 +1,7 @@
-import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { z } from 'zod';
+import { makeDurableDirectory, writeDurableFile } from '../../base/durable-file.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 
 /* Small files of the data directory that say how to read the others. */
@@ -24,17 +25,9 @@ export function readJsonFile<T>(path: string, schema: z.ZodType<T, unknown>): T 
 
 /** The new file is whole on the disk before it takes the place of the old one. @throws BrokerError RMQ-1018. */
 export function writeJsonFile(path: string, value: object): void {
-  const temporary = `${path}.new`;
   try {
-    mkdirSync(dirname(path), { recursive: true });
-    const descriptor = openSync(temporary, 'w', 0o600);
-    writeFileSync(descriptor, `${JSON.stringify(value, null, 2)}\n`);
-    fsyncSync(descriptor);
-    closeSync(descriptor);
-    renameSync(temporary, path);
-    const directory = openSync(dirname(path), 'r');
-    fsyncSync(directory);
-    closeSync(directory);
+    makeDurableDirectory(dirname(path));
+    writeDurableFile(path, `${JSON.stringify(value, null, 2)}\n`);
   } catch (error) {
     throw new BrokerError('RMQ-1018', `at ${path}: ${systemCodeOf(error)}`, { cause: error });
   }

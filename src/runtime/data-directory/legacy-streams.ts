@@ -1,6 +1,7 @@
-import { existsSync, renameSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { renameDurably } from '../../base/durable-file.js';
 import type { StreamDefinition } from '../../broker/streams/definition.js';
 import { isStreamName } from '../../broker/streams/topic-name.js';
 import { type JournalShape, MEMORY_STREAMS_FROM } from '../../journal/placement.js';
@@ -56,5 +57,5 @@ export function readLegacyStreams(dataPath: string): LegacyStreams | null {
 
 /** The catalogue has it now. */
 export function setLegacyStreamsAside(dataPath: string): void {
-  if (existsSync(join(dataPath, FILE))) renameSync(join(dataPath, FILE), join(dataPath, SET_ASIDE));
+  if (existsSync(join(dataPath, FILE))) renameDurably(join(dataPath, FILE), join(dataPath, SET_ASIDE));
 }

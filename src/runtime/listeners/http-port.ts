@@ -1,10 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import type { AdminAccess } from '../../admin/ports.js';
 import { authorityOf } from '../../base/authority.js';
 import { SystemClock } from '../../base/clock.js';
+import { makeDurableDirectory, writeDurableFile } from '../../base/durable-file.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { HttpSettings } from '../../settings/http-schema.js';
@@ -192,8 +193,8 @@ function keptToken(dataPath: string): string {
       throw new BrokerError('RMQ-1005', `${path}: not a valid token`, { cure: 'Remove the file; the next start creates a new one' });
     }
     const token = randomBytes(TOKEN_BYTES).toString('base64url');
-    mkdirSync(join(dataPath, 'secrets'), { recursive: true, mode: 0o700 });
-    writeFileSync(path, `${token}\n`, { mode: 0o600, flag: 'wx' });
+    makeDurableDirectory(join(dataPath, 'secrets'), 0o700);
+    writeDurableFile(path, `${token}\n`);
     return token;
   } catch (error) {
     if (error instanceof BrokerError) throw error;

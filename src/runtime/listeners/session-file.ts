@@ -1,7 +1,8 @@
-import { mkdirSync, readFileSync } from 'node:fs';
-import { rename, writeFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Session, SessionStore } from '../../admin/http/sessions.js';
+import { makeDurableDirectory, renameDurably } from '../../base/durable-file.js';
 import type { Logger } from '../../base/logger.js';
 
 /** Keeps who is signed in to the dashboard over a restart. Without the file people sign in again: it is no reason to fail. */
@@ -37,9 +38,9 @@ export class SessionFile implements SessionStore {
       const text = JSON.stringify(this.#next);
       this.#next = null;
       try {
-        mkdirSync(dirname(this.#path), { recursive: true, mode: 0o700 });
-        await writeFile(temporary, text, { mode: 0o600 });
-        await rename(temporary, this.#path);
+        makeDurableDirectory(dirname(this.#path), 0o700);
+        await writeFile(temporary, text, { mode: 0o600, flush: true });
+        renameDurably(temporary, this.#path); // A power cut must not bring back a session that was signed out.
       } catch (error) {
         this.#log.warn('http.sessions-lost', 'who is signed in to the dashboard is not kept over a restart', { error });
       }

@@ -1,8 +1,9 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate } from 'node:crypto';
-import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { makeDurableDirectory, writeDurableFile } from '../../base/durable-file.js';
 import type { KeyPair } from '../../transport/tls/material.js';
 import { signCertificate } from './certificate.js';
 
@@ -70,7 +71,7 @@ function hostNameHere(): string {
 
 function make(folder: string, known: KeyPair | null, nowMs: number): { authority: KeyPair; server: KeyPair } {
   const isUsable = known !== null && Date.parse(new X509Certificate(known.cert).validTo) > nowMs + SERVER_MS;
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  makeDurableDirectory(folder, 0o700);
   chmodSync(folder, 0o700);
   const authority = isUsable ? known : makeAuthority(folder, nowMs);
   return { authority, server: makeServer(folder, authority, nowMs) };
@@ -107,14 +108,7 @@ function newKeys(): { publicKey: KeyObject; privateKey: KeyObject } {
 /** The key first: a certificate without its key would be of no use. Each file is there whole or not at all. */
 function writePair(folder: string, certName: string, keyName: string, cert: string, privateKey: KeyObject): KeyPair {
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
-  for (const [name, text] of [
-    [keyName, key],
-    [certName, cert],
-  ] as const) {
-    const path = join(folder, name);
-    writeFileSync(`${path}.new`, text, { mode: 0o600 });
-    chmodSync(`${path}.new`, 0o600);
-    renameSync(`${path}.new`, path);
-  }
+  writeDurableFile(join(folder, keyName), key);
+  writeDurableFile(join(folder, certName), cert);
   return { cert, key };
 }

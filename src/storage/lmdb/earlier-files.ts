@@ -1,6 +1,6 @@
 import { join } from 'node:path';
+import { flushPath } from '../../base/durable-file.js';
 import { type SegmentId, StoreError } from '../ports.js';
-import { flush } from './files.js';
 import { AHEAD_FILE, DATA_FILE, SEGMENT_FILE, TABLE_FILE } from './names.js';
 
 /**
@@ -15,7 +15,7 @@ export function flushEarlierFiles(directory: string, names: Iterable<string>, is
     if (!isWanted) continue;
     const path = join(directory, name);
     try {
-      flush(path);
+      flushPath(path);
     } catch (cause) {
       throw new StoreError('io-error', `cannot flush ${path}: ${String(cause)}`, { cause });
     }

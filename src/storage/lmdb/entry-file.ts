@@ -4,6 +4,7 @@ import type { LongCommit } from '../wal/append-order.js';
 import { corrupt } from './file-meta.js';
 import { openFile } from './files.js';
 import { GrowingFile } from './growing-file.js';
+import type { LaneDirectory } from './lane-directory.js';
 import { eraseLongCommits, headOf, isHeadAt, NO_HEAD, pageFrom, readLongCommits } from './long-commits.js';
 import { prefetch, readCached } from './page-cache.js';
 
@@ -45,6 +46,7 @@ export function placeOf(from: number, length: number): Uint8Array {
 /** The `.data` file of one segment. It is there if something was written to it. */
 export class EntryFile {
   readonly #file: GrowingFile;
+  readonly #directory: LaneDirectory | null;
   #descriptor = -1;
   /** Where the next commit begins. */
   #end: number;
@@ -52,7 +54,9 @@ export class EntryFile {
   #uses = 0;
   #isClosed = false;
 
-  constructor(path: string) {
+  /** @param directory is flushed before the first write, because opening the file to write may create it. */
+  constructor(path: string, directory: LaneDirectory | null = null) {
+    this.#directory = directory;
     this.#file = new GrowingFile(path);
     this.#end = pageFrom(this.#file.bytes);
   }
@@ -166,12 +170,14 @@ export class EntryFile {
     } catch (cause) {
       throw isBusy(cause) ? cause : new StoreError('corrupt', `cannot open ${this.#file.path}: ${String(cause)}`, { cause });
     }
+    if (flags === TO_WRITE) this.#directory?.noteChange();
   }
 
   /** Writes something. `done` comes later in any case. */
   #use(done: Written, write: (finish: Written) => void): void {
     try {
       this.#open(TO_WRITE);
+      this.#directory?.flush();
     } catch (error) {
       queueMicrotask(() => done(error instanceof StoreError ? (error.cause ?? error) : error));
       return;

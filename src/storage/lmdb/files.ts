@@ -1,4 +1,4 @@
-import { close, closeSync, constants, fsyncSync, openSync, statfsSync, statSync, unlinkSync } from 'node:fs';
+import { close, constants, openSync, statfsSync, statSync, unlinkSync } from 'node:fs';
 import { StoreError } from '../ports.js';
 
 export function isThere(path: string): boolean {
@@ -34,16 +34,6 @@ export function unlinkLong(path: string): void {
     unlinkIfThere(path);
   } finally {
     if (descriptor >= 0) close(descriptor, () => {});
-  }
-}
-
-/** Of a file its content, of a directory which files it has. @throws Error of the system. */
-export function flush(path: string): void {
-  const descriptor = openSync(path, constants.O_RDONLY);
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
   }
 }
 

@@ -1,4 +1,4 @@
-import { copyFileSync, linkSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { linkSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '../../base/assert.js';
 import { type Logger, SILENT_LOGGER } from '../../base/logger.js';
@@ -11,8 +11,9 @@ import {
   StoreError,
   type WritableSegment,
 } from '../ports.js';
+import type { Settle } from '../wal/half.js';
 import type { SpareTime } from '../wal/spare-time.js';
-import { WriteAheadLog } from '../wal/write-ahead-log.js';
+import type { WriteAheadLog } from '../wal/write-ahead-log.js';
 import { adoptLongCommits } from './earlier-commits.js';
 import { flushEarlierFiles } from './earlier-files.js';
 import { EntryFile } from './entry-file.js';
@@ -20,9 +21,10 @@ import { type Environment, openEnvironment } from './environment.js';
 import { checkLmdbFile, type FileRole, isSealedFile } from './file-check.js';
 import { corrupt } from './file-meta.js';
 import { decodeSums } from './file-sums.js';
-import { flush, freeBytesOf, isThere, sizeOf, unlinkIfThere, unlinkLong } from './files.js';
+import { freeBytesOf, isThere, sizeOf, unlinkIfThere, unlinkLong } from './files.js';
 import { GrowingFile } from './growing-file.js';
 import { segmentOfSums, sumsKey } from './keys.js';
+import { LaneDirectory } from './lane-directory.js';
 import { LmdbSegment } from './lmdb-segment.js';
 import { LmdbTable } from './lmdb-table.js';
 import {
@@ -36,6 +38,7 @@ import {
   segmentOfData,
   TABLE_FILE,
 } from './names.js';
+import { openAhead } from './open-ahead.js';
 import { SealedSums } from './sealed-sums.js';
 import { WriteLine } from './write-line.js';
 
@@ -84,7 +87,7 @@ class LmdbStore implements SegmentStore {
   readonly kind = 'lmdb';
   readonly table: LmdbTable;
   readonly #directory: string;
-  readonly #log: Logger;
+  readonly #laneDirectory: LaneDirectory;
   /** Files of the directory: to ask it would take a descriptor, of which clients may leave none. */
   readonly #names: Set<string>;
   /** Writes that somebody waits for, */
@@ -102,18 +105,15 @@ class LmdbStore implements SegmentStore {
   readonly #checked = new Set<SegmentId>();
   readonly #sums: SealedSums;
   #closed: Promise<void> | null = null;
-  readonly #spareTime: SpareTime | null;
   readonly #isEntry: (entry: SegmentEntry) => boolean;
 
   constructor({ directory, flushDeadlineMs, log = SILENT_LOGGER, spareTime, isEntry = hasBytes }: LmdbStoreOptions) {
-    this.#spareTime = spareTime ?? null;
     this.#isEntry = isEntry;
-    this.#log = log;
     this.#directory = directory;
-    mkdirSync(directory, { recursive: true });
+    this.#laneDirectory = new LaneDirectory(directory);
     this.#names = new Set(readdirSync(directory));
     const hasRoom = (bytes: number): boolean => freeBytesOf(directory) >= bytes;
-    const options = { deadlineMs: flushDeadlineMs, hasRoom };
+    const options = { deadlineMs: flushDeadlineMs, hasRoom, prepare: () => this.#laneDirectory.flush() };
     this.#line = new WriteLine({ ...options, check: () => this.#checkActive(), onFailed: (error) => this.#background.fail(error) });
     this.#background = new WriteLine({ ...options, onFailed: (error) => this.#line.fail(error) });
     const path = join(directory, TABLE_FILE);
@@ -127,9 +127,10 @@ class LmdbStore implements SegmentStore {
       store: (id, sums) => new Promise((resolve) => table.applyOwn(sumsKey(id), sums, (error) => resolve(error === null))),
     });
     flushEarlierFiles(directory, this.#names, (id) => this.#sums.has(id));
-    this.#ahead = this.#openAhead();
+    const settle: Settle = (id, entries, done) => this.#find(id).settle(entries, this.#background, done);
+    this.#ahead = openAhead({ path: join(directory, AHEAD_FILE), spareTime: spareTime ?? null, settle }, this.#names, log);
     if (this.#ahead !== null) this.#adopt(this.#ahead);
-    // The power went before the directory had them.
+    // Older versions did not flush the name of a new segment, so a power cut may have taken it.
     for (const id of this.#ahead?.segments ?? [])
       if (!this.#names.has(segmentName(id))) {
         this.#openSegment(id);
@@ -191,7 +192,8 @@ class LmdbStore implements SegmentStore {
 
   flushRemoved(): boolean {
     try {
-      flush(this.#directory);
+      this.#laneDirectory.noteChange();
+      this.#laneDirectory.flush();
       return true;
     } catch {
       return false;
@@ -210,6 +212,7 @@ class LmdbStore implements SegmentStore {
     renameSync(this.#pathOf(id), join(this.#directory, name));
     this.#names.delete(segmentName(id));
     this.#names.add(name);
+    this.#laneDirectory.noteChange();
     unlinkIfThere(`${this.#pathOf(id)}-lock`);
     if (!isAhead) return null;
     this.#names.add(segmentName(id));
@@ -239,6 +242,7 @@ class LmdbStore implements SegmentStore {
     for (const id of [...this.#open.keys()]) this.#close(id);
     await Promise.all(this.#closing);
     await this.#tableEnvironment.close();
+    this.#laneDirectory.close();
   }
 
   #isSealed(id: SegmentId): boolean {
@@ -274,7 +278,7 @@ class LmdbStore implements SegmentStore {
     const path = this.#pathOf(id);
     if (!this.#checked.has(id)) checkIfThere(path, 'segment');
     const environment = openEnvironment(path, SEGMENT_MAP_BYTES);
-    const data = new EntryFile(dataName(path));
+    const data = new EntryFile(dataName(path), this.#laneDirectory);
     const segment = new LmdbSegment({
       id,
       file: new GrowingFile(path),
@@ -291,6 +295,7 @@ class LmdbStore implements SegmentStore {
     this.#open.set(id, { environment, segment });
     if (segment.isSealed) this.#checked.add(id);
     else {
+      this.#laneDirectory.noteChange(); // The file may be new.
       try {
         data.openToWrite();
       } catch (error) {
@@ -304,33 +309,6 @@ class LmdbStore implements SegmentStore {
   /** What is appended goes to another file first: whether its segment is still whole is looked at beside it. */
   #checkActive(): void {
     for (const { segment } of this.#open.values()) if (!segment.isSealed) segment.mustBeWhole();
-  }
-
-  /** Goes on with what an earlier process left there. */
-  #openAhead(): WriteAheadLog | null {
-    const path = join(this.#directory, AHEAD_FILE);
-    let ahead: WriteAheadLog;
-    try {
-      ahead = new WriteAheadLog({
-        ...{ path, spareTime: this.#spareTime },
-        settle: (id, entries, done) => this.#find(id).settle(entries, this.#background, done),
-      });
-    } catch (cause) {
-      // Without what it has, messages that were acknowledged would seem never to have been.
-      if (sizeOf(path) > 0) throw new StoreError('io-error', `cannot open ${path}: ${String(cause)}`, { cause });
-      rmSync(path, { force: true });
-      return null;
-    }
-    if (ahead.isDamaged) {
-      const copy = quarantineName(0, 'the write-ahead log is damaged', Date.now());
-      copyFileSync(path, join(this.#directory, copy));
-      this.#names.add(copy);
-      this.#log.error('journal.log-corrupt', 'a part of the write-ahead log is not what was written: its records are missing', {
-        code: 'RMQ-1021',
-        copy,
-      });
-    }
-    return ahead;
   }
 
   /** What the write-ahead log says of a segment that is sealed, or gone, is in it, or was. Long commits are looked for beside the others. */

@@ -21,6 +21,8 @@ export interface WriteLineOptions {
   readonly deadlineMs: number;
   /** Whether the disk has room for a write of so many bytes. */
   readonly hasRoom: (bytes: number) => boolean;
+  /** Runs before each write starts. An error that it throws is the error of that write. */
+  readonly prepare?: () => void;
   /** Looks after what was written before, now and then while somebody writes. @throws StoreError. */
   readonly check?: () => void;
   /** Nothing is written any more. */
@@ -108,8 +110,10 @@ export class WriteLine {
     };
     const refusal = this.#failure ?? (isRefused ? refusedBefore() : this.#roomFault(bytes));
     try {
-      if (refusal === null) start(finish);
-      else finish(refusal);
+      if (refusal === null) {
+        this.#options.prepare?.();
+        start(finish);
+      } else finish(refusal);
     } catch (error) {
       finish(error);
     }

@@ -1,8 +1,9 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, truncateSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, truncateSync } from 'node:fs';
 import { type FileHandle, open, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BoundedQueue } from '../../base/bounded-queue.js';
 import type { Clock } from '../../base/clock.js';
+import { flushPath, makeDurableDirectory } from '../../base/durable-file.js';
 import { describeError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import { type AuditFault, type AuditLink, checkChain, lineOf } from './chain.js';
@@ -49,7 +50,7 @@ export class AuditLog {
   constructor(options: AuditOptions) {
     this.#options = options;
     this.#queue = new BoundedQueue(options.queueMax);
-    mkdirSync(options.directory, { recursive: true, mode: 0o700 });
+    makeDurableDirectory(options.directory, 0o700);
     this.#number = Math.max(1, ...auditFiles(options.directory).map(({ number }) => number));
     const path = this.#path();
     const text = existsSync(path) ? readFileSync(path, 'utf8') : '';
@@ -121,6 +122,7 @@ export class AuditLog {
         if (isNew) await this.#dropOldest();
         isNew = false;
         this.#file ??= await open(this.#path(), 'a', 0o600);
+        if (this.#bytes === 0) flushPath(this.#options.directory); // The file is new.
         await this.#file.truncate(this.#bytes); // What an earlier try left behind.
         await this.#file.appendFile(bytes);
         await this.#file.datasync();
