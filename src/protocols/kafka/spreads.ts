@@ -73,11 +73,12 @@ export function toPartitions<
 
 /** Each topic once, with the partitions of all shards: some clients take the last of two for all of it. */
 export function joinTopics<T extends TopicPart>(parts: readonly T[], nameOf: (topic: T) => string): T[] {
-  const byName = new Map<string, T>();
+  const byName = new Map<string, T & { partitions: unknown[] }>();
   for (const part of parts) {
     const name = nameOf(part);
     const known = byName.get(name);
-    byName.set(name, known === undefined ? part : { ...known, partitions: [...known.partitions, ...part.partitions] });
+    if (known === undefined) byName.set(name, { ...part, partitions: [...part.partitions] });
+    else for (const partition of part.partitions) known.partitions.push(partition);
   }
   return [...byName.values()];
 }

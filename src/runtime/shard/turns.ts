@@ -20,6 +20,7 @@ export class Turns {
   /** Called at the end of a turn of the transport: connections may have come and gone. */
   readonly #onRowsDone: () => void;
   #isScheduled = false;
+  #isSpareScheduled = false;
   #isClosed = false;
 
   constructor(parts: ShardParts, shard: ShardId, onRowsDone: () => void) {
@@ -118,7 +119,11 @@ export class Turns {
 
   /** Sockets and rings come to their right between two of them. */
   #scheduleSpareTurn(): void {
+    // Work that continues itself asks for a turn twice. Without this check the scheduled turns would double each time, and run back to back.
+    if (this.#isSpareScheduled) return;
+    this.#isSpareScheduled = true;
     setImmediate(() => {
+      this.#isSpareScheduled = false;
       this.run(() => {
         if (this.#parts.engine.onSpareTurn()) this.#scheduleSpareTurn();
       });

@@ -1,4 +1,5 @@
 import { WireViolation } from '../../../wire/violation.js';
+import { EncodedList } from './encoded-list.js';
 import type { Parts, ScalarName } from './fields.js';
 import type { KafkaReader } from './kafka-reader.js';
 import type { KafkaWriter } from './kafka-writer.js';
@@ -73,10 +74,22 @@ export function listCodec(element: Codec, isFlexible: boolean, mayBeNull: boolea
       const length = readLength(reader, lengths, mayBeNull);
       if (length === NULL) return null;
       const values: unknown[] = [];
-      for (let i = 0; i < length; i += 1) values.push(element.read(reader));
+      const { elementCost } = reader;
+      reader.charge(length * elementCost);
+      for (let i = 0; i < length; i += 1) {
+        values.push(element.read(reader));
+        reader.elementCost = elementCost;
+      }
       return values;
     },
     write: (writer, values: readonly never[] | null) => {
+      if (values instanceof EncodedList) {
+        lengths.write(writer, values.count);
+        writer.writeBytes(values.writer.written());
+        writer.hasError ||= values.writer.hasError;
+        return;
+      }
+      writer.countElements(values?.length ?? 0);
       lengths.write(writer, values === null ? NULL : values.length);
       for (const value of values ?? []) element.write(writer, value);
     },

@@ -50,6 +50,7 @@ export function readResponseHeader(reader: KafkaReader, isFlexible: boolean): nu
 
 function skipTagged(reader: KafkaReader): void {
   for (let rest = reader.readUvarint(); rest > 0; rest -= 1) {
+    reader.charge(1);
     reader.readUvarint();
     reader.skip(reader.readUvarint());
   }

@@ -1,5 +1,6 @@
 import { WireReader } from '../../../wire/reader.js';
 import { WireViolation } from '../../../wire/violation.js';
+import { BudgetExceeded, LONG_TEXT_BYTES, LONG_TEXT_COST, NAME_BYTES_PER_COST, TEXT_BYTES_PER_COST } from './budget.js';
 
 /** In any version: each can be written in each. */
 const TEXT_BYTES_MAX = 0x7fff;
@@ -10,9 +11,27 @@ const UUID_BYTES = 16;
 
 /** Reads Kafka's primitive types. Whatever has a length is refused where the frame is shorter, before anything is made of it. */
 export class KafkaReader extends WireReader {
+  /** The cost of what was read since `beginBudget`; see budget.ts. */
+  cost = 0;
+  /** The cost of one list element at this position. It rises with the longest text of the enclosing structures. */
+  elementCost = 1;
+  #costMax = Number.POSITIVE_INFINITY;
   /** Of the whole memory that frames lie in: made when there is another, and not for each text. */
   #memory: Buffer = Buffer.alloc(0);
   #of: Uint8Array | null = null;
+
+  /** Limits the cost of what is read from now on. A reader without a budget reads everything. */
+  beginBudget(costMax: number): void {
+    this.cost = 0;
+    this.elementCost = 1;
+    this.#costMax = costMax;
+  }
+
+  /** @throws BudgetExceeded. */
+  charge(cost: number): void {
+    this.cost += cost;
+    if (this.cost > this.#costMax) throw new BudgetExceeded('the request has too many elements or too much text');
+  }
 
   readI8(): number {
     return (this.readU8() << 24) >> 24;
@@ -61,6 +80,7 @@ export class KafkaReader extends WireReader {
 
   readText(length: number): string {
     const at = this.skip(length);
+    if (length >= TEXT_BYTES_PER_COST) this.#chargeText(length);
     const text = this.#buffer().toString('utf8', at, at + length);
     // A byte that is no UTF-8 becomes three.
     if (3 * length > TEXT_BYTES_MAX && Buffer.byteLength(text) > TEXT_BYTES_MAX) throw new WireViolation('a text is too long');
@@ -71,6 +91,11 @@ export class KafkaReader extends WireReader {
   readBytes(length: number): Uint8Array {
     const at = this.skip(length);
     return this.bytes.subarray(at, at + length);
+  }
+
+  #chargeText(length: number): void {
+    this.charge(length >= LONG_TEXT_BYTES ? LONG_TEXT_COST : Math.floor(length / TEXT_BYTES_PER_COST));
+    this.elementCost = Math.max(this.elementCost, Math.ceil(length / NAME_BYTES_PER_COST));
   }
 
   #buffer(): Buffer {

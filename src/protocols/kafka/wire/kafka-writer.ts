@@ -1,5 +1,9 @@
+import { BudgetExceeded, RESPONSE_BYTES_MAX, RESPONSE_ELEMENTS_MAX } from './budget.js';
+
 const TWO_TO_32 = 2 ** 32;
 const BYTES_FIRST = 1024;
+/** `reset` releases a larger buffer, so that one long message does not keep its memory. */
+const BYTES_KEPT_MAX = 16 * 2 ** 20;
 
 /** Writes Kafka's primitive types, into memory that grows and is used again after `reset`. */
 export class KafkaWriter {
@@ -7,8 +11,17 @@ export class KafkaWriter {
   position = 0;
   /** An error code was written since `reset`. */
   hasError = false;
+  #elements = 0;
+  readonly #hasBudget: boolean;
+
+  /** @param hasBudget a message that exceeds the limits of a response (budget.ts) throws BudgetExceeded. */
+  constructor(hasBudget = false) {
+    this.#hasBudget = hasBudget;
+  }
 
   reset(): void {
+    if (this.bytes.length > BYTES_KEPT_MAX) this.bytes = Buffer.allocUnsafeSlow(BYTES_FIRST);
+    this.#elements = 0;
     this.position = 0;
     this.hasError = false;
   }
@@ -16,6 +29,12 @@ export class KafkaWriter {
   /** What was written: good until the next one writes here. */
   written(): Uint8Array {
     return new Uint8Array(this.bytes.buffer, this.bytes.byteOffset, this.position);
+  }
+
+  /** Counts the elements of a list before they are written. @throws BudgetExceeded. */
+  countElements(count: number): void {
+    this.#elements += count;
+    if (this.#elements > RESPONSE_ELEMENTS_MAX && this.#hasBudget) throw new BudgetExceeded('the response has too many elements');
   }
 
   writeI8(value: number): void {
@@ -81,6 +100,7 @@ export class KafkaWriter {
     const at = this.position;
     const end = at + length;
     if (end > this.bytes.length) {
+      if (end > RESPONSE_BYTES_MAX && this.#hasBudget) throw new BudgetExceeded('the response is too long');
       let size = this.bytes.length * 2;
       while (size < end) size *= 2;
       const grown = Buffer.allocUnsafeSlow(size);

@@ -80,6 +80,7 @@ function absentOf(field: Field): unknown {
 
 function readTagged(reader: KafkaReader, tagged: readonly Tagged[], values: Values): void {
   for (let rest = reader.readUvarint(); rest > 0; rest -= 1) {
+    reader.charge(1);
     const tag = reader.readUvarint();
     const end = reader.readUvarint() + reader.position;
     const known = tagged.find((field) => field.tag === tag);
