@@ -25,6 +25,8 @@ export interface GroupOffset {
 }
 
 type Row = readonly [offset: number, leaderEpoch: number, metadata: string, usedMs: number];
+/** The partitions that have an offset, by group and topic id. */
+type OffsetIndex = Map<string, Map<string, Set<number>>>;
 
 export function isGroupId(id: string): boolean {
   return id !== '' && Buffer.byteLength(id) <= GROUP_ID_BYTES_MAX && !id.includes(SEPARATOR);
@@ -45,8 +47,8 @@ export function tableOfGroup(journal: Journal, group: string, name: string): Sta
 /** Of the groups of this shard. */
 export class GroupOffsets {
   readonly #journal: Journal;
-  /** Partitions with an offset, by group and topic id; made of the tables when somebody first asks. */
-  #counts: Map<string, Map<string, number>> | null = null;
+  /** Built from the tables when it is first needed. */
+  #index: OffsetIndex | null = null;
 
   constructor(journal: Journal) {
     this.#journal = journal;
@@ -55,35 +57,35 @@ export class GroupOffsets {
   commit(group: string, topicId: string, partition: number, { offset, leaderEpoch, metadata }: GroupOffset, nowMs: number): void {
     const table = tableOfGroup(this.#journal, group, OFFSET_TABLE);
     const key = keyOf(group, topicId, partition);
-    if (this.#counts !== null && table.get(key) === undefined) count(this.#counts, key, 1);
+    if (this.#index !== null) addTo(this.#index, group, topicId, partition);
     table.put(key, pack([offset, leaderEpoch, metadata, nowMs] satisfies Row));
   }
 
   find(group: string, topicId: string, partition: number): GroupOffset | null {
+    if (this.#indexed().get(group)?.get(topicId)?.has(partition) !== true) return null;
     const stored = tableOfGroup(this.#journal, group, OFFSET_TABLE).get(keyOf(group, topicId, partition));
     if (stored === undefined) return null;
     const [offset, leaderEpoch, metadata] = unpack(stored) as Row;
     return { offset, leaderEpoch, metadata };
   }
 
-  /** Partitions of which the group has an offset. */
-  all(group: string): { readonly topicId: string; readonly partition: number }[] {
-    const found: { readonly topicId: string; readonly partition: number }[] = [];
-    for (const [key] of tableOfGroup(this.#journal, group, OFFSET_TABLE).entries()) {
-      if (groupOf(key) !== group) continue;
-      const [topicId, partition] = key.slice(group.length + 1).split(SEPARATOR);
-      found.push({ topicId, partition: Number(partition) });
-    }
-    return found;
+  /** The groups that have an offset. */
+  groups(): Iterable<string> {
+    return this.#indexed().keys();
   }
 
-  groups(): Set<string> {
-    return new Set(this.#counted().keys());
+  has(group: string): boolean {
+    return this.#indexed().has(group);
   }
 
   /** Ids of the topics of which the group has an offset. */
   topicsOf(group: string): readonly string[] {
-    return [...(this.#counted().get(group)?.keys() ?? [])];
+    return [...(this.#indexed().get(group)?.keys() ?? [])];
+  }
+
+  /** The partitions of a topic for which the group has an offset. */
+  partitionsOf(group: string, topicId: string): readonly number[] {
+    return [...(this.#indexed().get(group)?.get(topicId) ?? [])];
   }
 
   /** Of all groups. */
@@ -97,14 +99,18 @@ export class GroupOffsets {
   }
 
   forget(group: string): void {
-    for (const { topicId, partition } of this.all(group))
-      this.#delete(tableOfGroup(this.#journal, group, OFFSET_TABLE), keyOf(group, topicId, partition));
+    for (const topicId of this.topicsOf(group))
+      for (const partition of this.partitionsOf(group, topicId)) this.forgetPartition(group, topicId, partition);
   }
 
   forgetPartition(group: string, topicId: string, partition: number): void {
-    const table = tableOfGroup(this.#journal, group, OFFSET_TABLE);
-    const key = keyOf(group, topicId, partition);
-    if (table.get(key) !== undefined) this.#delete(table, key);
+    const index = this.#indexed();
+    const topics = index.get(group);
+    const partitions = topics?.get(topicId);
+    if (topics === undefined || partitions === undefined || !partitions.delete(partition)) return;
+    if (partitions.size === 0) topics.delete(topicId);
+    if (topics.size === 0) index.delete(group);
+    tableOfGroup(this.#journal, group, OFFSET_TABLE).delete(keyOf(group, topicId, partition));
   }
 
   /** Offsets of groups that had no members for so long. Who has some need not commit again what did not change: it is kept fresh here. */
@@ -113,22 +119,18 @@ export class GroupOffsets {
       for (const [key, stored] of [...table.entries()]) {
         const [offset, leaderEpoch, metadata, usedMs] = unpack(stored) as Row;
         if (usedMs >= nowMs - FRESH_MS) continue;
-        if (isInUse(groupOf(key))) table.put(key, pack([offset, leaderEpoch, metadata, nowMs] satisfies Row));
-        else if (usedMs < nowMs - unusedMsMax) this.#delete(table, key);
+        const [group, topicId, partition] = partsOf(key);
+        if (isInUse(group)) table.put(key, pack([offset, leaderEpoch, metadata, nowMs] satisfies Row));
+        else if (usedMs < nowMs - unusedMsMax) this.forgetPartition(group, topicId, partition);
       }
   }
 
-  #delete(table: StateTable, key: string): void {
-    table.delete(key);
-    if (this.#counts !== null) count(this.#counts, key, -1);
-  }
-
-  #counted(): Map<string, Map<string, number>> {
-    if (this.#counts !== null) return this.#counts;
-    const counts = new Map<string, Map<string, number>>();
-    for (const table of this.#tables()) for (const [key] of table.entries()) count(counts, key, 1);
-    this.#counts = counts;
-    return counts;
+  #indexed(): OffsetIndex {
+    if (this.#index !== null) return this.#index;
+    const index: OffsetIndex = new Map();
+    for (const table of this.#tables()) for (const [key] of table.entries()) addTo(index, ...partsOf(key));
+    this.#index = index;
+    return index;
   }
 
   #tables(): StateTable[] {
@@ -136,20 +138,17 @@ export class GroupOffsets {
   }
 }
 
-function count(counts: Map<string, Map<string, number>>, key: string, change: 1 | -1): void {
-  const group = groupOf(key);
-  const topicId = key.slice(group.length + 1, key.lastIndexOf(SEPARATOR));
-  const topics = counts.get(group) ?? new Map<string, number>();
-  const now = (topics.get(topicId) ?? 0) + change;
-  if (now > 0) topics.set(topicId, now);
-  else topics.delete(topicId);
-  if (topics.size > 0) counts.set(group, topics);
-  else counts.delete(group);
+function addTo(index: OffsetIndex, group: string, topicId: string, partition: number): void {
+  const topics = index.get(group) ?? new Map<string, Set<number>>();
+  topics.set(topicId, (topics.get(topicId) ?? new Set<number>()).add(partition));
+  index.set(group, topics);
 }
 
-/** Of a tenant's group it has the separator, too. */
-function groupOf(key: string): string {
-  return key.slice(0, key.lastIndexOf(SEPARATOR, key.lastIndexOf(SEPARATOR) - 1));
+/** The key is read from its end, because the name of a tenant's group contains the separator too. */
+function partsOf(key: string): [group: string, topicId: string, partition: number] {
+  const last = key.lastIndexOf(SEPARATOR);
+  const first = key.lastIndexOf(SEPARATOR, last - 1);
+  return [key.slice(0, first), key.slice(first + 1, last), Number(key.slice(last + 1))];
 }
 
 function keyOf(group: string, topicId: string, partition: number): string {

@@ -24,6 +24,8 @@ type Row = readonly [epoch: number, usedMs: number, offsets: readonly Staged[]];
 export class StagedOffsets {
   readonly #journal: Journal;
   readonly #offsets: GroupOffsets;
+  /** The producers that have offsets staged, by group. Built from the tables when it is first needed. */
+  #producers: Map<string, Set<number>> | null = null;
 
   constructor(journal: Journal, offsets: GroupOffsets) {
     this.#journal = journal;
@@ -53,21 +55,38 @@ export class StagedOffsets {
 
   /** These were committed without a transaction: what was staged before does not take them back. */
   overtake(group: string, offsets: readonly StagedOffset[]): void {
-    const table = this.#tableOf(group);
-    for (const [key, stored] of table.entries()) {
-      if (!key.startsWith(group + SEPARATOR)) continue;
-      const [epoch, usedMs, staged] = unpack(stored) as Row;
-      const left = staged.filter(([topicId, partition]) => !offsets.some((it) => it.topicId === topicId && it.partition === partition));
-      if (left.length < staged.length) table.put(key, pack([epoch, usedMs, left] satisfies Row));
+    const producers = this.#indexed().get(group);
+    if (producers === undefined) return;
+    const committed = new Set(offsets.map(({ topicId, partition }) => `${topicId} ${partition}`));
+    for (const producerId of [...producers]) {
+      const [epoch, usedMs, staged] = this.#find(group, producerId);
+      const left = staged.filter(([topicId, partition]) => !committed.has(`${topicId} ${partition}`));
+      if (left.length < staged.length) this.#put(group, producerId, [epoch, usedMs, left]);
+    }
+  }
+
+  /** The groups in which a transaction that is not over has offsets. */
+  groups(): Iterable<string> {
+    return this.#indexed().keys();
+  }
+
+  has(group: string): boolean {
+    return this.#indexed().has(group);
+  }
+
+  /** Drops what is staged for a group, so that a later commit of the transaction does not bring the group back. */
+  forget(group: string): void {
+    for (const producerId of [...(this.#indexed().get(group) ?? [])]) {
+      const [epoch, usedMs] = this.#find(group, producerId);
+      this.#put(group, producerId, [epoch, usedMs, []]);
     }
   }
 
   /** Offsets that may change by transactions that are not over: topic id, a space, partition. */
   stagedOf(group: string): ReadonlySet<string> {
     const found = new Set<string>();
-    for (const [key, stored] of this.#tableOf(group).entries())
-      if (key.startsWith(group + SEPARATOR))
-        for (const [topicId, partition] of (unpack(stored) as Row)[2]) found.add(`${topicId} ${partition}`);
+    for (const producerId of this.#indexed().get(group) ?? [])
+      for (const [topicId, partition] of this.#find(group, producerId)[2]) found.add(`${topicId} ${partition}`);
     return found;
   }
 
@@ -89,6 +108,19 @@ export class StagedOffsets {
 
   #put(group: string, producerId: number, row: Row): void {
     this.#tableOf(group).put(group + SEPARATOR + producerId, pack(row));
+    note(this.#indexed(), group, producerId, row);
+  }
+
+  #indexed(): Map<string, Set<number>> {
+    if (this.#producers !== null) return this.#producers;
+    const index = new Map<string, Set<number>>();
+    for (const home of this.#journal.groups)
+      for (const [key, stored] of home.table(TABLE).entries()) {
+        const at = key.lastIndexOf(SEPARATOR);
+        note(index, key.slice(0, at), Number(key.slice(at + 1)), unpack(stored) as Row);
+      }
+    this.#producers = index;
+    return index;
   }
 
   #tableOf(group: string): StateTable {
@@ -96,4 +128,12 @@ export class StagedOffsets {
     assert(home !== undefined, 'a group is asked about where it is');
     return home.table(TABLE);
   }
+}
+
+function note(index: Map<string, Set<number>>, group: string, producerId: number, [, , staged]: Row): void {
+  const producers = index.get(group) ?? new Set();
+  if (staged.length > 0) producers.add(producerId);
+  else producers.delete(producerId);
+  if (producers.size > 0) index.set(group, producers);
+  else index.delete(group);
 }

@@ -3,7 +3,7 @@ import { sessionKey } from '../../../base/tenant-names.js';
 import { whenDurable } from '../../../broker/cursors/turn.js';
 import { isGroupId } from '../../../broker/groups/group-offsets.js';
 import { ExpressionFault } from '../../../broker/rewrite/expression-syntax.js';
-import { mayDescribeGroup, mayRead, mayUseGroup } from '../../../broker/streams/rights.js';
+import { mayDescribe, mayDescribeGroup, mayRead, mayUseGroup } from '../../../broker/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { ASSIGNORS, isAssignor } from '../groups/assignors.js';
@@ -15,6 +15,7 @@ import { CONSUMER_GROUP_DESCRIBE, CONSUMER_GROUP_HEARTBEAT } from '../messages/c
 import { type Exchange, type KafkaContext, type Route, route, type Spread } from '../route.js';
 import { byShard, mapValues, toGroup } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
+import { mayByName } from './named-topics.js';
 
 /** From this version on clients make their member ids themselves (KIP-1082). */
 const BRINGS_ID = 1;
@@ -66,7 +67,7 @@ function faultOfForm(request: Request, version: number): Refusal | null {
   const { serverAssignor: assignor } = request;
   return assignor === null || isAssignor(assignor)
     ? null
-    : new Refusal(ERROR.unsupportedAssignor, `there is no assignor ${assignor}, but ${Object.keys(ASSIGNORS).join(' and ')}`);
+    : new Refusal(ERROR.unsupportedAssignor, `the supported assignors are ${Object.keys(ASSIGNORS).join(' and ')}`);
 }
 
 /** The group that a heartbeat is for, if there is one of this kind, or may be. */
@@ -76,7 +77,8 @@ function groupFor(coordinator: Coordinator, key: string, { memberEpoch }: Reques
   if (group !== undefined) return group;
   if ((groups.get(key)?.members.size ?? 0) > 0) return new Refusal(ERROR.groupIdNotFound, 'the group has members of the classic protocol');
   if (memberEpoch !== JOINS) return new Refusal(ERROR.groupIdNotFound, 'there is no such group');
-  if (!coordinator.hasRoomFor(key)) return new Refusal(ERROR.coordinatorNotAvailable, 'there are too many groups');
+  if (!coordinator.hasRoomFor(key))
+    return new Refusal(ERROR.groupMaxSizeReached, `the broker has reached its limit of ${coordinator.groupsMax} groups for each shard`);
   groups.forget(key);
   return consumers.open(key);
 }
@@ -89,7 +91,7 @@ function matchOf({ patterns }: Coordinator, { broker }: KafkaContext, client: Cl
     return found?.filter((topic) => mayRead(broker, client, topic)).map(({ name }) => name) ?? null;
   } catch (error) {
     if (!(error instanceof ExpressionFault)) throw error;
-    return new Refusal(ERROR.invalidRegularExpression, `${pattern} is no regular expression: ${error.message}`);
+    return new Refusal(ERROR.invalidRegularExpression, `the pattern is not a valid regular expression: ${error.message}`);
   }
 }
 
@@ -105,10 +107,7 @@ function readHeartbeat(
   const silence = memberEpoch === JOINS ? { names: [], pattern: '' } : { names: null, pattern: null };
   const topicNames = request.subscribedTopicNames ?? silence.names;
   const pattern = request.subscribedTopicRegex ?? silence.pattern;
-  const isHidden = (name: string): boolean => {
-    const topic = kafka.topics.find(client.tenantName, name);
-    return topic !== null && !mayRead(kafka.broker, client, topic);
-  };
+  const isHidden = (name: string): boolean => !mayByName(kafka, client, name, mayRead);
   if (topicNames?.some(isHidden)) return new Refusal(ERROR.topicAuthorizationFailed, 'not authorized to read all these topics');
   const matched = matchOf(coordinator, kafka, client, pattern ?? known?.pattern ?? '');
   if (matched instanceof Refusal) return matched;
@@ -161,12 +160,16 @@ export function consumerGroupRoutes(coordinator: Coordinator): readonly Route[] 
       CONSUMER_GROUP_DESCRIBE,
       ({ groupIds }, { kafka, client, answer }) => {
         const nameOf = (topicId: string): string | undefined => kafka.topics.findById(client.tenantName, topicId)?.name;
-        const groups = groupIds.map((groupId) => {
+        const groups = [...new Set(groupIds)].map((groupId) => {
           const key = sessionKey(client.tenantName, groupId);
           const group = coordinator.consumers.get(key);
           if (!mayDescribeGroup(kafka.broker, client, groupId))
             return { ...NOTHING, errorCode: ERROR.groupAuthorizationFailed, errorMessage: 'not authorized to see this group', groupId };
-          return group === undefined ? missing(groupId, coordinator.groups.has(key)) : described(groupId, group, nameOf);
+          if (group === undefined) return missing(groupId, coordinator.has(key));
+          const shown = described(groupId, group, nameOf);
+          if ([...topicsIn(shown)].every((name) => mayByName(kafka, client, name, mayDescribe))) return shown;
+          const errorMessage = 'the group uses topics that the client is not authorized to describe';
+          return { ...NOTHING, errorCode: ERROR.topicAuthorizationFailed, errorMessage, groupId };
         });
         answer({ throttleTimeMs: 0, groups });
       },
@@ -179,8 +182,18 @@ const NOTHING = { groupState: '', groupEpoch: 0, assignmentEpoch: 0, assignorNam
 
 /** Clients ask for a group of the classic protocol then. */
 function missing(groupId: string, isClassic: boolean): Described {
-  const errorMessage = isClassic ? `group ${groupId} is not a consumer group` : `there is no group ${groupId}`;
+  const errorMessage = isClassic ? 'the group uses the classic protocol' : 'there is no such group';
   return { ...NOTHING, errorCode: ERROR.groupIdNotFound, errorMessage, groupId };
+}
+
+/** Every topic that a description names. */
+function topicsIn({ members }: Described): Set<string> {
+  const names = new Set<string>();
+  for (const { subscribedTopicNames, assignment, targetAssignment } of members) {
+    for (const name of subscribedTopicNames) names.add(name);
+    for (const { topicName } of [...assignment.topicPartitions, ...targetAssignment.topicPartitions]) names.add(topicName);
+  }
+  return names;
 }
 
 function described(groupId: string, group: ConsumerGroup, nameOf: (topicId: string) => string | undefined): Described {

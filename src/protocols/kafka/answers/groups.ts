@@ -61,8 +61,14 @@ const DELETED: Spread<RequestOf<typeof DELETE_GROUPS>, ResponseOf<typeof DELETE_
   join: (answers) => ({ ...answers[0], results: answers.flatMap(({ results }) => results) }),
 };
 
+/** An empty filter lets everything pass. */
+function filterOf(values: readonly string[]): (value: string) => boolean {
+  const wanted = new Set(values.map((value) => value.trim().toLowerCase()));
+  return (value) => wanted.size === 0 || wanted.has(value.toLowerCase());
+}
+
 export function groupRoutes(coordinator: Coordinator): readonly Route[] {
-  const { groups, offsets } = coordinator;
+  const { groups } = coordinator;
   return [
     route(
       JOIN_GROUP,
@@ -79,7 +85,7 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
         else if (!mayUseGroup(kafka.broker, client, groupId)) reply(refused(ERROR.groupAuthorizationFailed, memberId));
         else if (sessionTimeoutMs < SESSION_MS_MIN || sessionTimeoutMs > SESSION_MS_MAX)
           reply(refused(ERROR.invalidSessionTimeout, memberId));
-        else if (!coordinator.hasRoomFor(key)) reply(refused(ERROR.coordinatorNotAvailable, memberId));
+        else if (!coordinator.hasRoomFor(key)) reply(refused(ERROR.groupMaxSizeReached, memberId));
         else {
           const group = coordinator.open(key);
           if (group === null) reply(refused(ERROR.inconsistentGroupProtocol, ''));
@@ -135,14 +141,19 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
       LEAVE_GROUP,
       ({ groupId, memberId, members }, { kafka, client, version, answer }) => {
         const key = sessionKey(client.tenantName, groupId);
-        const leave = (id: string, instanceId: string | null): ErrorCode =>
-          groups.get(key)?.leave(id, instanceId, kafka.broker.clock.monotonicMs()) ?? coordinator.consumers.leave(key, id, instanceId);
         if (!mayUseGroup(kafka.broker, client, groupId)) {
           answer({ throttleTimeMs: 0, errorCode: ERROR.groupAuthorizationFailed, members: [] });
           return;
         }
-        const errorCode = version < LEAVES_TOGETHER ? leave(memberId, null) : ERROR.none;
-        const left = members.map((member) => ({ ...member, errorCode: leave(member.memberId, member.groupInstanceId) }));
+        const leaving = version < LEAVES_TOGETHER ? [{ memberId, groupInstanceId: null }] : members;
+        const classic = groups.get(key);
+        const nowMs = kafka.broker.clock.monotonicMs();
+        const codes =
+          classic === undefined
+            ? coordinator.consumers.leave(key, leaving)
+            : leaving.map((member) => classic.leave(member.memberId, member.groupInstanceId, nowMs));
+        const errorCode = version < LEAVES_TOGETHER ? codes[0] : ERROR.none;
+        const left = members.map((member, at) => ({ ...member, errorCode: codes[at] }));
         groups.whenStored(key, () => answer({ throttleTimeMs: 0, errorCode, members: left }));
       },
       toGroup(),
@@ -150,16 +161,15 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
     route(
       DESCRIBE_GROUPS,
       ({ groups: ids }, { kafka, client, version, answer }) => {
-        const known = offsets.groups();
         answer({
           throttleTimeMs: 0,
-          groups: ids.map((groupId) => {
+          groups: [...new Set(ids)].map((groupId) => {
             const key = sessionKey(client.tenantName, groupId);
             const group = groups.get(key);
             const nothing = { groupId, groupState: '', protocolType: '', protocolData: '', members: [] };
             if (!mayDescribeGroup(kafka.broker, client, groupId)) return { ...nothing, errorCode: ERROR.groupAuthorizationFailed };
             if (group === undefined) {
-              const isKnown = known.has(key) && coordinator.consumers.get(key) === undefined;
+              const isKnown = coordinator.has(key) && coordinator.consumers.get(key) === undefined;
               const errorCode = isKnown || version < SAYS_UNKNOWN ? ERROR.none : ERROR.groupIdNotFound;
               return { ...nothing, errorCode, groupState: isKnown ? 'Empty' : 'Dead' };
             }
@@ -190,9 +200,8 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
           const groupType = coordinator.consumers.get(key) === undefined ? 'classic' : 'consumer';
           return { groupId, protocolType: groups.get(key)?.protocolType ?? 'consumer', groupState, groupType };
         });
-        const isAmong = (wanted: readonly string[], value: string): boolean =>
-          wanted.length === 0 || wanted.some((one) => one.toLowerCase() === value.toLowerCase());
-        const found = all.filter(({ groupState, groupType }) => isAmong(statesFilter, groupState) && isAmong(typesFilter, groupType));
+        const [isWantedState, isWantedType] = [statesFilter, typesFilter].map(filterOf);
+        const found = all.filter(({ groupState, groupType }) => isWantedState(groupState) && isWantedType(groupType));
         answer({ throttleTimeMs: 0, errorCode: ERROR.none, groups: found });
       },
       LISTED,
@@ -206,7 +215,7 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
           if ((coordinator.find(key)?.members.size ?? 0) > 0) return ERROR.nonEmptyGroup;
           return coordinator.forget(key) ? ERROR.none : ERROR.groupIdNotFound;
         };
-        const results = groupsNames.map((groupId) => ({ groupId, errorCode: errorOf(groupId) }));
+        const results = [...new Set(groupsNames)].map((groupId) => ({ groupId, errorCode: errorOf(groupId) }));
         whenDurable(kafka.broker, () => answer({ throttleTimeMs: 0, results }));
       },
       DELETED,

@@ -3,11 +3,12 @@ import { whenDurable } from '../../../broker/cursors/turn.js';
 import { isGroupId } from '../../../broker/groups/group-offsets.js';
 import { mayManage, mayRead } from '../../../broker/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
-import { isSubscribed } from '../groups/classic-forms.js';
+import { subscribedTopics } from '../groups/classic-forms.js';
 import type { Coordinator } from '../groups/coordinator.js';
 import { OFFSET_DELETE } from '../messages/offsets.js';
 import { type Route, route } from '../route.js';
 import { toGroup } from '../spreads.js';
+import { mayByName } from './named-topics.js';
 
 const OF_CONSUMERS = 'consumer';
 
@@ -19,14 +20,15 @@ export function offsetDeleteRoute(coordinator: Coordinator): Route {
     const group = groups.get(key);
     const hasMembers = (group?.members.size ?? 0) > 0;
     if (hasMembers && group?.protocolType !== OF_CONSUMERS) return ERROR.nonEmptyGroup; // Nobody knows what they read.
-    return hasMembers || coordinator.consumers.get(key) !== undefined || offsets.topicsOf(key).length > 0
-      ? ERROR.none
-      : ERROR.groupIdNotFound;
+    return coordinator.has(key) ? ERROR.none : ERROR.groupIdNotFound;
   };
-  const isRead = (key: string, topic: string): boolean => {
+  /** Null: the members may read any topic. */
+  const topicsRead = (key: string): ReadonlySet<string> | null => {
     const group = groups.get(key);
-    if (group !== undefined && isSubscribed(group, topic)) return true;
-    return [...(coordinator.consumers.get(key)?.members.values() ?? [])].some(({ subscribed }) => subscribed.includes(topic));
+    if (group !== undefined) return subscribedTopics(group);
+    // Members with equal subscriptions share one list.
+    const lists = new Set([...(coordinator.consumers.get(key)?.members.values() ?? [])].map(({ subscribed }) => subscribed));
+    return new Set([...lists].flat());
   };
   return route(
     OFFSET_DELETE,
@@ -35,12 +37,14 @@ export function offsetDeleteRoute(coordinator: Coordinator): Route {
       const isAllowed = mayManage(kafka.broker, client, 'delete-group', groupId);
       const fault = isAllowed ? faultOf(groupId, key) : ERROR.groupAuthorizationFailed;
       if (fault !== ERROR.none) return answer({ errorCode: fault, throttleTimeMs: 0, topics: [] });
+      const read = topicsRead(key);
       const answers = topics.map(({ name, partitions }) => {
         const topic = kafka.topics.find(client.tenantName, name);
+        const mayReadTopic = mayByName(kafka, client, name, mayRead);
         const errorOf = (partition: number): ErrorCode => {
-          if (topic !== null && !mayRead(kafka.broker, client, topic)) return ERROR.topicAuthorizationFailed;
+          if (!mayReadTopic) return ERROR.topicAuthorizationFailed;
           if (topic === null || partition < 0 || partition >= topic.partitionCount) return ERROR.unknownTopicOrPartition;
-          if (isRead(key, name)) return ERROR.groupSubscribedToTopic;
+          if (read === null || read.has(name)) return ERROR.groupSubscribedToTopic;
           offsets.forgetPartition(key, topic.topicId, partition);
           return ERROR.none;
         };

@@ -1,11 +1,13 @@
 import { producersOf } from '../../../broker/publish/producers.js';
 import { mayRead } from '../../../broker/streams/rights.js';
+import type { Client } from '../client.js';
 import { ERROR } from '../error-codes.js';
 import { DESCRIBE_PRODUCERS } from '../messages/transactions.js';
-import { type Route, route, type Spread } from '../route.js';
+import { type KafkaContext, type Route, route, type Spread } from '../route.js';
 import { joinTopics, mapValues, topicsByShard } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { localLog } from './local-log.js';
+import { distinctPartitions, mayByName } from './named-topics.js';
 
 /** The coordinator is this node, which has one epoch. */
 const COORDINATOR_EPOCH = 0;
@@ -31,24 +33,34 @@ const SPREAD: Spread<Request, Response> = {
   },
 };
 
+function describeTopic(kafka: KafkaContext, client: Client, name: string, indexes: readonly number[]): Response['topics'][number] {
+  const topic = kafka.topics.find(client.tenantName, name);
+  const isAllowed = mayByName(kafka, client, name, mayRead);
+  const partitions = indexes.map((partitionIndex) => {
+    const log = isAllowed ? localLog(kafka, client, topic, partitionIndex, () => true) : ERROR.topicAuthorizationFailed;
+    if (typeof log === 'number') return { partitionIndex, errorCode: log, errorMessage: null, activeProducers: [] };
+    const activeProducers = producersOf(log).map(({ producerId, epoch, lastSequence, usedMs }) => ({
+      producerId,
+      producerEpoch: epoch,
+      lastSequence,
+      lastTimestamp: usedMs,
+      coordinatorEpoch: COORDINATOR_EPOCH,
+      currentTxnStartOffset: log.transactions.open.get(producerId)?.first ?? -1,
+    }));
+    return { partitionIndex, errorCode: ERROR.none, errorMessage: null, activeProducers };
+  });
+  return { name, partitions };
+}
+
 /** Producers that number their records, as partitions remember them: whose transaction keeps readers waiting. */
 export const describeProducersRoute: Route = route(
   DESCRIBE_PRODUCERS,
   ({ topics }, { kafka, client, answer }) =>
     answer({
       throttleTimeMs: 0,
-      topics: topics.map(({ name, partitionIndexes }) => ({
-        name,
-        partitions: partitionIndexes.map((partitionIndex) => {
-          const log = localLog(kafka, client, kafka.topics.find(client.tenantName, name), partitionIndex, mayRead);
-          if (typeof log === 'number') return { partitionIndex, errorCode: log, errorMessage: null, activeProducers: [] };
-          const activeProducers = producersOf(log).map(({ producerId, epoch, lastSequence, usedMs }) => ({
-            ...{ producerId, producerEpoch: epoch, lastSequence, lastTimestamp: usedMs, coordinatorEpoch: COORDINATOR_EPOCH },
-            currentTxnStartOffset: log.transactions.open.get(producerId)?.first ?? -1,
-          }));
-          return { partitionIndex, errorCode: ERROR.none, errorMessage: null, activeProducers };
-        }),
-      })),
+      topics: distinctPartitions(topics.map(({ name, partitionIndexes }) => [name, partitionIndexes])).map(([name, partitions]) =>
+        describeTopic(kafka, client, name, partitions),
+      ),
     }),
   SPREAD,
 );

@@ -1,29 +1,20 @@
 import { sessionKey } from '../../../base/tenant-names.js';
 import { whenDurable } from '../../../broker/cursors/turn.js';
 import { isGroupId } from '../../../broker/groups/group-offsets.js';
-import { Expression } from '../../../broker/rewrite/expression.js';
-import { ExpressionFault } from '../../../broker/rewrite/expression-syntax.js';
-import { mayDescribeTransaction, mayUseGroup, mayUseTransaction, mayWrite } from '../../../broker/streams/rights.js';
+import { mayUseGroup, mayUseTransaction, mayWrite } from '../../../broker/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { Coordinator } from '../groups/coordinator.js';
 import { CHECK_GROUP, SETTLE_OFFSETS } from '../messages/marks.js';
-import {
-  ADD_OFFSETS_TO_TXN,
-  ADD_PARTITIONS_TO_TXN,
-  DESCRIBE_TRANSACTIONS,
-  END_TXN,
-  INIT_PRODUCER_ID,
-  LIST_TRANSACTIONS,
-  TXN_OFFSET_COMMIT,
-} from '../messages/transactions.js';
+import { ADD_OFFSETS_TO_TXN, ADD_PARTITIONS_TO_TXN, END_TXN, INIT_PRODUCER_ID, TXN_OFFSET_COMMIT } from '../messages/transactions.js';
 import { type KafkaContext, type Route, route, type Spread } from '../route.js';
-import { byShard, mapValues, toGroup } from '../spreads.js';
+import { toGroup } from '../spreads.js';
 import { newProducerId, type TransactionCoordinator } from '../transactions/coordinator.js';
 import { type Ask, askAsNode } from '../transactions/marks.js';
-import { PHASES } from '../transactions/transaction.js';
-import type { RequestOf, ResponseOf } from '../wire/api.js';
-import { faultOfCommit, takeOffsets } from './group-offsets.js';
+import type { TopicPartitions } from '../transactions/transaction.js';
+import { faultOfCommit, faultOfRoom, refuseOffsets, takeOffsets } from './group-offsets.js';
+import { distinctPartitions, mayByName } from './named-topics.js';
+import { describeTransactionsRoute, listTransactionsRoute } from './transaction-views.js';
 
 /* Transactions as producers ask for them. An id is at home where a group of its name would be. */
 
@@ -72,18 +63,16 @@ export function initRoute(coordinator: TransactionCoordinator): Route {
   );
 }
 
-type Added = RequestOf<typeof ADD_PARTITIONS_TO_TXN>['v3AndBelowTopics'];
-
-/** Why partitions cannot be added; where one cannot, none is. Null: they can. */
-function faultsOfAdded(kafka: KafkaContext, client: Client, topics: Added): ReadonlyMap<string, ErrorCode> | null {
-  const faults = new Map<string, ErrorCode>();
-  for (const { name, partitions } of topics) {
-    const topic = kafka.topics.find(client.tenantName, name);
-    if (topic !== null && !mayWrite(kafka.broker, client, topic)) faults.set(name, ERROR.topicAuthorizationFailed);
-    else if (topic === null || partitions.some((partition) => partition < 0 || partition >= topic.partitionCount))
-      faults.set(name, ERROR.unknownTopicOrPartition);
-  }
-  return faults.size === 0 ? null : faults;
+/** Why a partition cannot be added to a transaction. */
+function faultsOfAdded(kafka: KafkaContext, client: Client, topics: TopicPartitions): (name: string, partition: number) => ErrorCode {
+  const counts = new Map<string, number>();
+  for (const [name] of topics)
+    if (mayByName(kafka, client, name, mayWrite)) counts.set(name, kafka.topics.find(client.tenantName, name)?.partitionCount ?? 0);
+  return (name, partition) => {
+    const count = counts.get(name);
+    if (count === undefined) return ERROR.topicAuthorizationFailed;
+    return partition < 0 || partition >= count ? ERROR.unknownTopicOrPartition : ERROR.none;
+  };
 }
 
 /** @param check of `checkGroupRoute`. */
@@ -94,20 +83,21 @@ export function transactionRoutes(transactions: TransactionCoordinator, groups: 
       ADD_PARTITIONS_TO_TXN,
       (request, { kafka, client, version, answer }) => {
         const { v3AndBelowTransactionalId: id, v3AndBelowProducerId: producerId, v3AndBelowProducerEpoch: epoch } = request;
-        const { v3AndBelowTopics: topics } = request;
-        const reply = (codeOf: (topic: string) => ErrorCode): void => {
-          const results = topics.map(({ name, partitions }) => ({
+        const topics = distinctPartitions(request.v3AndBelowTopics.map(({ name, partitions }) => [name, partitions]));
+        const reply = (codeOf: (topic: string, partition: number) => ErrorCode): void => {
+          const results = topics.map(([name, partitions]) => ({
             name,
-            resultsByPartition: partitions.map((partitionIndex) => ({ partitionIndex, partitionErrorCode: codeOf(name) })),
+            resultsByPartition: partitions.map((partitionIndex) => ({ partitionIndex, partitionErrorCode: codeOf(name, partitionIndex) })),
           }));
           answer({ throttleTimeMs: 0, errorCode: ERROR.none, resultsByTransaction: [], resultsByTopicV3AndBelow: results });
         };
-        const faults = faultsOfAdded(kafka, client, topics);
-        const named = topics.map(({ name, partitions }) => [name, partitions] as const);
+        const faultOf = faultsOfAdded(kafka, client, topics);
+        // If one partition cannot be added, none is.
+        const hasFault = topics.some(([name, partitions]) => partitions.some((partition) => faultOf(name, partition) !== ERROR.none));
         if (!mayUseTransaction(kafka.broker, client, id)) reply(() => ERROR.transactionalIdAuthorizationFailed);
-        else if (faults !== null) reply((name) => faults.get(name) ?? ERROR.operationNotAttempted);
+        else if (hasFault) reply((name, partition) => faultOf(name, partition) || ERROR.operationNotAttempted);
         else
-          transactions.addPartitions(client.tenantName, id, { producerId, epoch }, named, (errorCode) =>
+          transactions.addPartitions(client.tenantName, id, { producerId, epoch }, topics, (errorCode) =>
             reply(() => fencedFrom(2, version, errorCode)),
           );
       },
@@ -137,7 +127,8 @@ export function transactionRoutes(transactions: TransactionCoordinator, groups: 
       toId(),
     ),
     stageRoute(groups, ask, check),
-    ...shownRoutes(transactions),
+    describeTransactionsRoute(transactions),
+    listTransactionsRoute(transactions),
   ];
 }
 
@@ -170,13 +161,12 @@ function stageRoute(groups: Coordinator, ask: Ask, check: Route): Route {
     (request, { kafka, client, version, answer }) => {
       const { transactionalId, groupId, producerId, producerEpoch, generationIdOrMemberEpoch: generation, memberId, topics } = request;
       const group = sessionKey(client.tenantName, groupId);
-      const refuse = (fault: ErrorCode): void => answer({ throttleTimeMs: 0, topics: takeOffsets(kafka, client, topics, fault, () => {}) });
+      const refuse = (fault: ErrorCode): void => answer({ throttleTimeMs: 0, topics: refuseOffsets(topics, fault) });
       const stage = (): void => {
         // Producers before KIP-447 do not say for which member they speak.
         const isAnybody = generation < 0 && memberId === '';
         const fault = isAnybody ? ERROR.none : faultOfCommit(groups, group, request, true);
-        const offsets: Parameters<typeof groups.transactions.stage>[3][number][] = [];
-        const answers = takeOffsets(kafka, client, topics, fault, (offset) => offsets.push(offset));
+        const { answers, taken: offsets } = takeOffsets(kafka, client, topics, fault || faultOfRoom(groups, group));
         const reply = (): void => answer({ throttleTimeMs: 0, topics: answers });
         if (offsets.length === 0) reply();
         else if (groups.transactions.stage(group, producerId, producerEpoch, offsets, kafka.broker.nowMs)) whenDurable(kafka.broker, reply);
@@ -188,7 +178,7 @@ function stageRoute(groups: Coordinator, ask: Ask, check: Route): Route {
         askAsNode(kafka, ask, check, CHECK_GROUP, client.tenantName, { transactionalId, producerId, producerEpoch, groupId }, (said) => {
           const fault = faultOfStaged(said?.errorCode ?? null, version);
           if (fault === ERROR.none) stage();
-          else refuse(fault);
+          else answer({ throttleTimeMs: 0, topics: takeOffsets(kafka, client, topics, fault).answers });
         });
     },
     toGroup(),
@@ -205,80 +195,4 @@ export function settleOffsetsRoute({ transactions }: Coordinator): Route {
     },
     toGroup(),
   );
-}
-
-const DESCRIBED: Spread<RequestOf<typeof DESCRIBE_TRANSACTIONS>, ResponseOf<typeof DESCRIBE_TRANSACTIONS>> = {
-  split: (request, { ofGroup }) => mapValues(byShard(request.transactionalIds, ofGroup), (transactionalIds) => ({ transactionalIds })),
-  join: (answers) => ({ ...answers[0], transactionStates: answers.flatMap(({ transactionStates }) => transactionStates) }),
-};
-
-const LISTED: Spread<RequestOf<typeof LIST_TRANSACTIONS>, ResponseOf<typeof LIST_TRANSACTIONS>> = {
-  split: (request, { all }) => new Map(all.map((shard) => [shard, request])),
-  join: (answers) => ({ ...answers[0], transactionStates: answers.flatMap(({ transactionStates }) => transactionStates) }),
-};
-
-function shownRoutes(transactions: TransactionCoordinator): readonly Route[] {
-  return [
-    route(
-      DESCRIBE_TRANSACTIONS,
-      ({ transactionalIds }, { kafka, client, answer }) => {
-        const transactionStates = transactionalIds.map((transactionalId) => {
-          const known = transactions.find(client.tenantName, transactionalId);
-          const refuse = (errorCode: ErrorCode) => ({
-            ...{ errorCode, transactionalId, transactionState: '', transactionTimeoutMs: 0 },
-            ...{ transactionStartTimeMs: NONE, producerId: NONE, producerEpoch: NONE, topics: [] },
-          });
-          if (!mayDescribeTransaction(kafka.broker, client, transactionalId)) return refuse(ERROR.transactionalIdAuthorizationFailed);
-          if (known === null) return refuse(ERROR.transactionalIdNotFound);
-          const { phase, timeoutMs, startedMs, producerId, epoch, topics } = known;
-          return {
-            ...{ errorCode: ERROR.none, transactionalId, transactionState: phase, transactionTimeoutMs: timeoutMs },
-            ...{ transactionStartTimeMs: startedMs, producerId, producerEpoch: epoch },
-            topics: topics.map(([topic, partitions]) => ({ topic, partitions })),
-          };
-        });
-        answer({ throttleTimeMs: 0, transactionStates });
-      },
-      DESCRIBED,
-    ),
-    route(
-      LIST_TRANSACTIONS,
-      ({ stateFilters, producerIdFilters, durationFilter, transactionalIdPattern }, { kafka, client, answer }) => {
-        const { nowMs } = kafka.broker;
-        const pattern = patternOf(transactionalIdPattern);
-        if (pattern === 'malformed') {
-          answer({ throttleTimeMs: 0, errorCode: ERROR.invalidRegularExpression, unknownStateFilters: [], transactionStates: [] });
-          return;
-        }
-        const wanted = transactions.all(client.tenantName).filter(([id, { phase, producerId, startedMs }]) => {
-          if (!mayDescribeTransaction(kafka.broker, client, id) || (pattern !== null && pattern.match(id) === null)) return false;
-          if (stateFilters.length > 0 && !stateFilters.includes(phase)) return false;
-          if (durationFilter >= 0 && (startedMs < 0 || nowMs - startedMs < durationFilter)) return false;
-          return producerIdFilters.length === 0 || producerIdFilters.includes(producerId);
-        });
-        answer({
-          ...{
-            throttleTimeMs: 0,
-            errorCode: ERROR.none,
-            unknownStateFilters: stateFilters.filter((state) => !PHASES.some((phase) => phase === state)),
-          },
-          transactionStates: wanted.map(([transactionalId, { producerId, phase }]) => {
-            return { transactionalId, producerId, transactionState: phase };
-          }),
-        });
-      },
-      LISTED,
-    ),
-  ];
-}
-
-/** Of whole ids; null: of all. */
-function patternOf(text: string | null): Expression | 'malformed' | null {
-  if (text === null || text === '') return null;
-  try {
-    return new Expression(`^(?:${text})$`);
-  } catch (error) {
-    if (error instanceof ExpressionFault) return 'malformed';
-    throw error;
-  }
 }

@@ -9,14 +9,12 @@ import type { ClassicGroup } from './classic-group.js';
     assignment      version:i16 [topic:text [partition:i32]] user_data:bytes
 */
 
-/** Whether a member subscribes to a topic. Where one does not say so in this form, it may be any. */
-export function isSubscribed({ members, protocol }: ClassicGroup, topic: string): boolean {
-  for (const member of members.values()) {
-    const names: string[] = [];
-    const isOfForm = read(member.metadataOf(protocol), (reader) => names.push(reader.readText(reader.readU16())));
-    if (!isOfForm || names.includes(topic)) return true;
-  }
-  return false;
+/** The topics that the members subscribe to; null if one of them does not use this form, so that it may be any topic. */
+export function subscribedTopics({ members, protocol }: ClassicGroup): Set<string> | null {
+  const names = new Set<string>();
+  for (const member of members.values())
+    if (!read(member.metadataOf(protocol), (reader) => names.add(reader.readText(reader.readU16())))) return null;
+  return names;
 }
 
 /** Calls back for each partition that a member has. Stops quietly where it is no such assignment. */

@@ -43,6 +43,8 @@ export class ClassicGroup {
   protocol: string | null = null;
   leader: string | null = null;
   readonly members: Map<string, Member> = new Map();
+  /** The static members, by instance id. */
+  readonly #statics = new Map<string, Member>();
   /** Ids that were given to clients that are to join with them, and until when. */
   readonly #promised = new Map<string, number>();
   readonly #options: GroupOptions;
@@ -73,7 +75,7 @@ export class ClassicGroup {
       member.assignment = row.assignment;
       member.keepAlive(nowMs);
       member.isPresumed = true;
-      this.members.set(row.id, member);
+      this.#enter(member);
     }
   }
 
@@ -128,7 +130,7 @@ export class ClassicGroup {
   /** @param memberId empty: of the static member with this instance id, whoever it is. */
   leave(memberId: string, instanceId: string | null, nowMs: number): ErrorCode {
     if (this.#promised.delete(memberId)) return ERROR.none;
-    const known = instanceId === null ? this.members.get(memberId) : this.#static(instanceId);
+    const known = instanceId === null ? this.members.get(memberId) : this.#statics.get(instanceId);
     if (known === undefined) return ERROR.unknownMemberId;
     if (memberId !== '' && known.id !== memberId) return ERROR.fencedInstanceId;
     this.#remove(known, nowMs);
@@ -137,7 +139,7 @@ export class ClassicGroup {
 
   /** Whether a member may speak for this generation. */
   faultOf({ memberId, instanceId, generation }: MemberPlace): ErrorCode {
-    const known = instanceId === null ? undefined : this.#static(instanceId);
+    const known = instanceId === null ? undefined : this.#statics.get(instanceId);
     if (known !== undefined && known.id !== memberId) return faultOfOther(known);
     if (!this.members.has(memberId)) return ERROR.unknownMemberId;
     return generation === this.generation ? ERROR.none : ERROR.illegalGeneration;
@@ -154,7 +156,7 @@ export class ClassicGroup {
   }
 
   #faultOfJoin({ memberId, instanceId, protocolType, protocols }: JoinRequest): ErrorCode {
-    const known = instanceId === null ? undefined : this.#static(instanceId);
+    const known = instanceId === null ? undefined : this.#statics.get(instanceId);
     if (memberId !== '' && known !== undefined && known.id !== memberId) return faultOfOther(known);
     if (memberId !== '' && !this.members.has(memberId) && !this.#promised.has(memberId)) return ERROR.unknownMemberId;
     if (protocolType === '' || protocols.length === 0) return ERROR.inconsistentGroupProtocol;
@@ -171,7 +173,7 @@ export class ClassicGroup {
   #add(id: string, request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): void {
     const member = new Member(id, request);
     member.onJoined = answer;
-    this.members.set(id, member);
+    this.#enter(member);
     this.protocolType = request.protocolType;
     if (this.state !== 'PreparingRebalance') this.#prepare(nowMs);
     else if (this.#firstUntilMs > 0) this.#untilMs = Math.min(this.#firstUntilMs, nowMs + this.#options.firstDelayMs);
@@ -196,7 +198,7 @@ export class ClassicGroup {
 
   /** A static member is back, and gets another id. Nothing changes for the others if it wants what it had. */
   #joinStatic(request: JoinRequest, instanceId: string, nowMs: number, answer: (answer: JoinAnswer) => void): void {
-    const known = this.#static(instanceId);
+    const known = this.#statics.get(instanceId);
     const id = this.#options.newMemberId(request.clientId);
     if (known === undefined) {
       this.#add(id, request, nowMs, answer);
@@ -207,7 +209,7 @@ export class ClassicGroup {
     const member = new Member(id, request);
     member.assignment = known.assignment;
     member.keepAlive(nowMs);
-    this.members.set(id, member);
+    this.#enter(member);
     const wasLeader = this.leader === known.id;
     if (wasLeader) this.leader = id;
     if (this.state === 'Stable' && known.offers(request.protocols)) {
@@ -286,6 +288,7 @@ export class ClassicGroup {
 
   #remove(member: Member, nowMs: number): void {
     this.members.delete(member.id);
+    if (member.instanceId !== null) this.#statics.delete(member.instanceId);
     this.#letGo(member, ERROR.unknownMemberId);
     if (this.state === 'Stable' || this.state === 'CompletingRebalance') this.#prepare(nowMs);
     if (this.state === 'PreparingRebalance') this.#maybeComplete(nowMs);
@@ -306,9 +309,9 @@ export class ClassicGroup {
     onSynced(answer);
   }
 
-  #static(instanceId: string): Member | undefined {
-    for (const member of this.members.values()) if (member.instanceId === instanceId) return member;
-    return undefined;
+  #enter(member: Member): void {
+    this.members.set(member.id, member);
+    if (member.instanceId !== null) this.#statics.set(member.instanceId, member);
   }
 
   #rebalanceTimeoutMs(): number {

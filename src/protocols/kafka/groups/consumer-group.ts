@@ -19,6 +19,12 @@ export interface HeartbeatAnswer {
   readonly assignment: ReadonlySet<TopicPartition> | null;
 }
 
+/** A member as LeaveGroup names it. A static member may be named by its instance id alone. */
+export interface Leaving {
+  readonly memberId: string;
+  readonly groupInstanceId: string | null;
+}
+
 /*
   One group of KIP-848: the broker divides partitions, and members hear with their heartbeats what is theirs.
 
@@ -79,13 +85,19 @@ export class ConsumerGroup {
     return { errorCode: ERROR.none, memberId: member.id, memberEpoch: member.epoch, assignment: isTold ? member.assigned : null };
   }
 
-  /** A request of an administrator, or of an older client: it goes without an epoch. */
-  leave(memberId: string, instanceId: string | null): ErrorCode {
-    const member = instanceId === null ? this.members.get(memberId) : this.#static(instanceId);
-    if (member === undefined) return ERROR.unknownMemberId;
-    if (memberId !== '' && member.id !== memberId) return ERROR.fencedInstanceId;
-    this.#remove([member]);
-    return ERROR.none;
+  /** Removes members for an administrator, who knows no epochs. The partitions are divided once, however many members leave. */
+  leave(leaving: readonly Leaving[]): ErrorCode[] {
+    const byInstance = new Map([...this.members.values()].map((member) => [member.instanceId, member]));
+    const gone = new Set<ConsumerMember>();
+    const codes = leaving.map(({ memberId, groupInstanceId }) => {
+      const member = groupInstanceId === null ? this.members.get(memberId) : byInstance.get(groupInstanceId);
+      if (member === undefined || gone.has(member)) return ERROR.unknownMemberId;
+      if (memberId !== '' && member.id !== memberId) return ERROR.fencedInstanceId;
+      gone.add(member);
+      return ERROR.none;
+    });
+    if (gone.size > 0) this.#remove([...gone]);
+    return codes;
   }
 
   /** Whether a member may say how far the group is, or ask for it. */

@@ -5,7 +5,7 @@ import { tableOfGroup } from '../../../broker/groups/group-offsets.js';
 import type { Journal } from '../../../journal/ports.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { AssignorName } from './assignors.js';
-import { ConsumerGroup } from './consumer-group.js';
+import { ConsumerGroup, type Leaving } from './consumer-group.js';
 import { ConsumerMember } from './consumer-member.js';
 import type { GroupTopic } from './subscriptions.js';
 import { byTopic, type PartitionsOfTopic, partitionsIn } from './topic-partitions.js';
@@ -108,12 +108,12 @@ export class ConsumerGroups {
   }
 
   /** See ConsumerGroup. */
-  leave(id: string, memberId: string, instanceId: string | null): ErrorCode {
+  leave(id: string, leaving: readonly Leaving[]): ErrorCode[] {
     const group = this.#groups.get(id);
-    if (group === undefined) return ERROR.unknownMemberId;
-    const fault = group.leave(memberId, instanceId);
+    if (group === undefined) return leaving.map(() => ERROR.unknownMemberId);
+    const codes = group.leave(leaving);
     this.save(group);
-    return fault;
+    return codes;
   }
 
   /** It has no members. */

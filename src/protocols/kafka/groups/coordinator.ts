@@ -16,8 +16,9 @@ const OFFSETS_MS_MAX = 7 * 86_400_000;
 const EXPIRY_EVERY_MS = 600_000;
 /** Members that were there when the process ended come back within. */
 const RETURN_MS = 3_600_000;
-/** Of a shard, with members or waiting for one. */
+/** The limit of a shard. Groups that have only offsets count too. */
 const GROUPS_MAX = 100_000;
+const RECOUNT_EVERY_MS = 1000;
 
 /** The groups of this shard, and how far they are. */
 export class Coordinator implements GroupsOfBroker {
@@ -30,8 +31,13 @@ export class Coordinator implements GroupsOfBroker {
   readonly topics: KafkaTopics;
   #consumers: ConsumerGroups | null = null;
   #expireAtMs: number;
+  readonly groupsMax: number;
+  /** The last count of the groups, plus those that were admitted since. They are counted again when it reaches the limit. */
+  #groupsAtMost = Number.POSITIVE_INFINITY;
+  #recountAtMs = 0;
 
-  constructor(context: ShardContext, topics: KafkaTopics) {
+  constructor(context: ShardContext, topics: KafkaTopics, groupsMax: number = GROUPS_MAX) {
+    this.groupsMax = groupsMax;
     this.#expireAtMs = context.clock.monotonicMs() + RETURN_MS;
     this.#context = context;
     this.topics = topics;
@@ -66,22 +72,37 @@ export class Coordinator implements GroupsOfBroker {
   }
 
   ids(): Set<string> {
-    const ids = new Set([...this.groups.keys(), ...this.offsets.groups()]);
+    const ids = new Set([...this.groups.keys(), ...this.offsets.groups(), ...this.transactions.groups()]);
     for (const { id } of this.consumers.all()) ids.add(id);
     return ids;
   }
 
-  forget(id: string): boolean {
-    const group = this.consumers.get(id);
-    if (group !== undefined) this.consumers.forget(group);
-    const hasOffsets = this.offsets.topicsOf(id).length > 0;
-    this.offsets.forget(id);
-    return hasOffsets || group !== undefined;
+  /** Whether the group exists, if only by its offsets. */
+  has(id: string): boolean {
+    return this.find(id) !== undefined || this.offsets.has(id) || this.transactions.has(id);
   }
 
-  /** Whether somebody can join it, as far as the number of groups goes. */
+  forget(id: string): boolean {
+    if (!this.has(id)) return false;
+    const group = this.consumers.get(id);
+    if (group !== undefined) this.consumers.forget(group);
+    this.groups.forget(id);
+    this.offsets.forget(id);
+    this.transactions.forget(id);
+    return true;
+  }
+
+  /** Whether the group exists or may be created. A group that may be created counts from now on. */
   hasRoomFor(id: string): boolean {
-    return this.groups.size + this.consumers.size < GROUPS_MAX || this.find(id) !== undefined;
+    if (this.has(id)) return true;
+    const nowMs = this.#context.clock.monotonicMs();
+    if (this.#groupsAtMost >= this.groupsMax && nowMs >= this.#recountAtMs) {
+      this.#groupsAtMost = this.ids().size;
+      this.#recountAtMs = nowMs + RECOUNT_EVERY_MS;
+    }
+    if (this.#groupsAtMost >= this.groupsMax) return false;
+    this.#groupsAtMost += 1;
+    return true;
   }
 
   /** Existing or new, of the classic protocol; null: it has members of the other. */
@@ -104,7 +125,6 @@ export class Coordinator implements GroupsOfBroker {
     this.#expireAtMs = nowMs + EXPIRY_EVERY_MS;
     this.offsets.expire(epochMs, OFFSETS_MS_MAX, (id) => this.groups.has(id) || (consumers.get(id)?.members.size ?? 0) > 0);
     this.transactions.expire(epochMs - OFFSETS_MS_MAX);
-    const known = this.offsets.groups();
-    for (const group of [...consumers.all()]) if (group.members.size === 0 && !known.has(group.id)) consumers.forget(group);
+    for (const group of [...consumers.all()]) if (group.members.size === 0 && !this.offsets.has(group.id)) consumers.forget(group);
   }
 }

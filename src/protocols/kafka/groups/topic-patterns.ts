@@ -1,4 +1,5 @@
-import { Expression } from '../../../broker/rewrite/expression.js';
+import { EXPRESSION_LENGTH_MAX, Expression } from '../../../broker/rewrite/expression.js';
+import { ExpressionFault } from '../../../broker/rewrite/expression-syntax.js';
 import type { KafkaTopic } from '../ports.js';
 
 /** Steps at a time: about a millisecond. The tick goes on with what is left. */
@@ -40,9 +41,7 @@ export class TopicPatterns {
     const key = `${tenant}\0${pattern}`;
     let search = this.#searches.get(key);
     if (search === undefined) {
-      const text = inOurWords(pattern);
-      new Expression(text); // By itself: `a)(b` is none.
-      search = { tenant, expression: new Expression(`^(?:${text})$`), topics: [], next: 0, matching: [], found: null, usedMs: 0 };
+      search = { tenant, expression: wholeNameExpression(pattern), topics: [], next: 0, matching: [], found: null, usedMs: 0 };
       const [oldest] = this.#searches.keys();
       if (this.#searches.size >= SEARCHES_MAX) this.#searches.delete(oldest);
       this.#searches.set(key, search);
@@ -75,6 +74,14 @@ export class TopicPatterns {
     }
     if (search.next === topics.length) search.found = search.matching;
   }
+}
+
+/** An expression that matches whole names only. @throws ExpressionFault. */
+export function wholeNameExpression(pattern: string): Expression {
+  if (pattern.length > EXPRESSION_LENGTH_MAX) throw new ExpressionFault(`longer than ${EXPRESSION_LENGTH_MAX} characters`);
+  const text = inOurWords(pattern);
+  new Expression(text); // It has to be valid by itself: `a)(b` is not.
+  return new Expression(`^(?:${text})$`);
 }
 
 /** Clients write as for RE2, which has more words for some things: `\Qquoted\E`, `(?P<name>...)`, and `\A` and `\z` for the ends. */

@@ -26,6 +26,8 @@ const EXPIRY_EVERY_MS = 600_000;
 const EPOCH_LAST = 32_700;
 /** Of a shard. */
 const IDS_MAX = 100_000;
+/** The groups of one transaction. All are stored again when one is added, and all are told of its end at once. */
+const GROUPS_MAX = 1000;
 
 /** What a producer is told. */
 export interface GivenProducer extends Producer {
@@ -55,13 +57,13 @@ export class TransactionCoordinator {
     return this.#find(sessionKey(tenant, id));
   }
 
-  /** Those of a tenant, by their ids. */
-  all(tenant: string): (readonly [id: string, transaction: Transaction])[] {
-    const found: (readonly [string, Transaction])[] = [];
+  /** The transactional ids of a tenant. */
+  idsOf(tenant: string): string[] {
+    const found: string[] = [];
     for (const table of this.#tables())
-      for (const [key, stored] of table.entries()) {
+      for (const [key] of table.entries()) {
         const { tenant: its, clientId: id } = splitSessionKey(key);
-        if (its === tenant) found.push([id, readTransaction(stored)]);
+        if (its === tenant) found.push(id);
       }
     return found;
   }
@@ -161,10 +163,12 @@ export class TransactionCoordinator {
     if (known === null || fault !== ERROR.none) return fault;
     if (isEnding(known)) return ERROR.concurrentTransactions;
     const isNew = known.phase !== 'Ongoing';
+    const allGroups = [...new Set([...(isNew ? [] : known.groups), ...groups])];
+    if (groups.length > 0 && allGroups.length > GROUPS_MAX) return ERROR.invalidRequest;
     this.#put(key, {
       ...{ ...known, phase: 'Ongoing', usedMs: nowMs, startedMs: isNew ? nowMs : known.startedMs },
       topics: withPartitions(isNew ? [] : known.topics, topics),
-      groups: [...new Set([...(isNew ? [] : known.groups), ...groups])],
+      groups: allGroups,
     });
     return ERROR.none;
   }
