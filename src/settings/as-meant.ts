@@ -29,12 +29,13 @@ export function tableAsMeant(schema: z.ZodType, table: object): { readonly value
 export function asMeant(node: SchemaNode, value: unknown, at: string, places: Places | null, remarks: Remark[]): unknown {
   if (Array.isArray(value)) {
     const items = nodeOf(node.items);
+    if (items?.type === 'string') remarkOnCommas(value, at, remarks);
     return items === null ? value : value.map((item: unknown, index) => asMeant(items, item, `${at}.${index}`, places, remarks));
   }
   if (typeof value === 'object' && value !== null && !(value instanceof Date)) {
     const { properties = {}, additionalProperties } = formFor(node, value);
     const meant = Object.entries(value).flatMap(([key, inner]: [string, unknown]): [string, unknown][] => {
-      const child = Object.hasOwn(properties, key) ? nodeOf(properties[key]) : null;
+      const child = Object.hasOwn(properties, key) ? nodeOf(properties[key]) : nodeOf(additionalProperties);
       const place = at === '' ? key : `${at}.${key}`;
       if (child !== null) return [[key, asMeant(child, inner, place, places, remarks)]];
       if (additionalProperties !== false) return [[key, inner]];
@@ -47,11 +48,21 @@ export function asMeant(node: SchemaNode, value: unknown, at: string, places: Pl
   if (isScale(node.scale)) return amountOf(node.scale, value, at, remarks);
   if (typeof value !== 'string') return value;
   if (places !== null && isPlace(node.place)) {
-    const { path, remark } = findPlace(value, node.place, places);
-    if (remark !== null) remarks.push({ at, isFault: false, what: `${at} ${remark}` });
+    const { path, remark, isFault = false } = findPlace(value, node.place, places);
+    if (remark !== null) remarks.push({ at, isFault, what: `${at} ${remark}` });
     return path;
   }
   return wordAs(node, value);
+}
+
+/** Flags and variables separate the elements of a list with commas. In a file `["a, b"]` is one element, which is rarely meant. */
+function remarkOnCommas(list: readonly unknown[], at: string, remarks: Remark[]): void {
+  const joined = list.find((item) => typeof item === 'string' && item.includes(','));
+  if (joined === undefined) return;
+  const parts = list.flatMap((item) => String(item).split(',')).map((part) => part.trim());
+  const meant = parts.filter((part) => part !== '').map((part) => JSON.stringify(part));
+  const what = `${at} has ${JSON.stringify(joined)} as one element with a comma in it; for several, write [${meant.join(', ')}]`;
+  remarks.push({ at, isFault: false, what });
 }
 
 function amountOf(scale: AmountScale, value: unknown, at: string, remarks: Remark[]): unknown {

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { count, duration, file, MIB, SECOND, size } from './forms.js';
+import { count, duration, file, MIB, SECOND, secretFile, size } from './forms.js';
 
 /* Bridges to other MQTT brokers: [[mqtt.bridges]], each with its [[mqtt.bridges.topics]]. Durations are milliseconds. */
 
@@ -57,6 +57,7 @@ const bridge = z.strictObject({
   url: z
     .string()
     .regex(/^mqtts?:\/\/(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+)(:\d{1,5})?$/, 'must be mqtt://host:port or mqtts://host:port')
+    .refine((url) => Number(/:(\d+)$/.exec(url)?.[1] ?? 0) <= 65_535, 'has a port above 65535')
     .describe('Address of the remote broker: mqtt://host:port or mqtts://host:port'),
   version: z
     .union([z.literal(4), z.literal(5)])
@@ -65,6 +66,7 @@ const bridge = z.strictObject({
   client_id: z.string().max(1024).default('').describe('Client identifier on the remote broker; empty: robustmq-<node.id>-<name>'),
   user: z.string().default('').describe('User name on the remote broker'),
   password: z.string().default('').describe('Password on the remote broker'),
+  password_file: secretFile('password'),
   keep_alive: duration(60 * SECOND, SECOND, 65_535 * SECOND, 'Keep-alive of the connection to the remote broker'),
   ca: file('CA certificates that the remote broker is verified with (PEM file); empty: those of the system'),
   cert: file('Client certificate of the bridge (PEM file)'),

@@ -7,6 +7,7 @@ import { faultsOfListeners } from './listener-schema.js';
 import { listenerNamesOf, listenersOf } from './listeners.js';
 import { faultOfRoles, faultsOfMetadata } from './metadata-schema.js';
 import type { Settings } from './schema.js';
+import { doubtsOfFilters, faultsOfFilters } from './topic-filters.js';
 
 /** What each value may be alone, but not together. */
 export function contradictionsIn(settings: Settings): (readonly [path: string, what: string])[] {
@@ -30,12 +31,17 @@ export function contradictionsIn(settings: Settings): (readonly [path: string, w
   faults.push(...faultsOfMetadata(node.id, metadata, grpc, isLoopback(grpc.host)));
   faults.push(...faultsOfAuth(settings.auth, listenerNamesOf(settings)));
   faults.push(...faultsOfBridges(mqtt.bridges));
+  faults.push(...faultsOfFilters(settings));
   if ((http.tls.cert === '') !== (http.tls.key === '')) report('http.tls.cert', 'and key are given together or not at all');
   return faults;
 }
 
 /** What works, and not as its writer may think. */
-export function doubtsIn({ http }: Settings): (readonly [path: string, what: string])[] {
+export function doubtsIn(settings: Settings): (readonly [path: string, what: string])[] {
+  return [...doubtsOfHttp(settings), ...doubtsOfFilters(settings)];
+}
+
+function doubtsOfHttp({ http }: Settings): (readonly [path: string, what: string])[] {
   if (!http.enabled || isLoopback(http.host) || http.tls.enabled || http.behind_proxy) return [];
   const what = 'is reached by other machines without TLS, so nobody can sign in to the dashboard from there';
   return [['http.host', `${what}: set http.tls.enabled, or http.behind_proxy if a proxy in front does TLS`]];

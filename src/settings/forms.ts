@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { AmountScale } from './bare-numbers.js';
 import type { PlaceKind } from './places.js';
-import { formatDuration, formatSize, parseDuration, parseSize } from './units.js';
+import { ambiguityOfDuration, formatDuration, formatSize, parseDuration, parseSize } from './units.js';
 
 // For all schemas of the process. Most of them read a few values in its life, and to compile one takes longer than that.
 z.config({ jitless: true });
@@ -27,7 +27,8 @@ function amount(scale: AmountScale, meaning: string): Amount {
       const parsed = parse(String(value));
       if (parsed === null || parsed < min || parsed > max) {
         const wanted = parsed === null ? `is not ${form}` : `is not between ${format(min)} and ${format(max)}`;
-        context.addIssue({ code: 'custom', message: `${JSON.stringify(value)} ${wanted}` });
+        const ambiguity = kind === 'duration' ? ambiguityOfDuration(String(value)) : null;
+        context.addIssue({ code: 'custom', message: ambiguity ?? `${JSON.stringify(value)} ${wanted}` });
         return z.NEVER;
       }
       return parsed;
@@ -57,6 +58,24 @@ export function percent(defaultPercent: number, meaning: string): z.ZodDefault<z
 /** A file that a setting names; what it is relative to is in places.ts. */
 export function file(meaning: string): z.ZodDefault<z.ZodString> {
   return z.string().default('').describe(meaning).meta(FILE);
+}
+
+/** The setting `<key>_file`, which every secret has beside it. secret-sources.ts reads the file into `<key>`. */
+export function secretFile(key: string): z.ZodDefault<z.ZodString> {
+  return z
+    .string()
+    .default('')
+    .describe(`File that contains the value of ${key}, as one line`)
+    .meta({ ...FILE, isSecretFile: true });
+}
+
+/** As `secretFile`, for a table whose values are secrets. */
+export function secretFiles(key: string): z.ZodDefault<z.ZodRecord<z.ZodString, z.ZodString>> {
+  return z
+    .record(z.string().max(255), z.string().min(1).meta(FILE))
+    .default({})
+    .describe(`Further entries of ${key}, each with the file that contains its value`)
+    .meta({ isSecretFile: true });
 }
 
 /** For schemas of files that have a form of their own. */

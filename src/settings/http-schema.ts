@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { count } from './forms.js';
+import { count, secretFile } from './forms.js';
+import { host } from './hosts.js';
 import { type TableSchema, TLS_FIELDS, type TlsListenerSettings } from './listener-schema.js';
 
 /* Settings of the HTTP port, by which monitoring and operators' programs reach the node. */
@@ -31,17 +32,18 @@ const HTTP_TLS_SCHEMA: TableSchema<HttpTlsSettings> = z.strictObject({
 
 export const HTTP_SCHEMA: z.ZodType<HttpSettings, Partial<Record<keyof HttpSettings, unknown>>> = z.strictObject({
   enabled: z.boolean().default(true).describe('Serve metrics, health checks and the API over HTTP'),
-  host: z.string().min(1).max(255).default('127.0.0.1').describe('Address to listen on'),
+  host: host('listen', 'Address to listen on'),
   port: count(58_080, 0, 65_535, 'Port to listen on; 0 picks a free one'),
   token: z
     .string()
     .regex(/^$|^[\x21-\x7e]{16,256}$/, 'must be 16 to 256 printable characters without blanks')
     .default('')
     .describe('Token that API requests need; empty: one is generated in data_path/secrets/http-token'),
+  token_file: secretFile('token'),
   metrics: z
     .enum(['loopback', 'anybody', 'nobody'])
     .default('loopback')
-    .describe('Who may read /metrics without the token; loopback: programs on this machine'),
+    .describe('Who may read /metrics without a token; loopback: programs on this machine'),
   behind_proxy: z
     .boolean()
     .default(false)

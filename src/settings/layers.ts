@@ -164,8 +164,8 @@ function typedValue(path: string, text: string): unknown {
   return kind === 'tables' ? parsedJson(text) : text;
 }
 
-/** The layer with its values as they are meant, and what is to be said of them. @param places of a file; null: paths stay as they are. */
-export function meantLayer(layer: Layer, places: Places | null): Layer {
+/** The layer with its values as they are meant, and what is to be said of them. */
+export function meantLayer(layer: Layer, places: Places): Layer {
   const problems = [...layer.problems];
   const warnings = [...layer.warnings];
   const entries = layer.entries.map((entry) => {

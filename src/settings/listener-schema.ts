@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { z } from 'zod';
 import { count, DAY, duration, FILE, file, SECOND } from './forms.js';
+import { host } from './hosts.js';
 import { DEFAULT_NAMES, isTlsKind, type ListenedSettings, type ListenerDefinition, listenersOf, pathOfListener } from './listeners.js';
 
 /*
@@ -52,7 +53,7 @@ export interface TlsListenerSettings {
   readonly crl: string;
   readonly verify: 'none' | 'optional' | 'required';
   readonly identity_from: 'cn' | 'san-dns' | 'san-uri' | 'san-email' | 'subject' | 'fingerprint';
-  readonly tenant_from: 'none' | 'o' | 'ou';
+  readonly tenant_from: 'none' | 'o' | 'ou' | 'client';
   readonly version_min: '1.2' | '1.3';
   readonly version_max: '1.2' | '1.3';
   readonly ciphers: string;
@@ -104,7 +105,7 @@ export type FieldsOf<T> = { readonly [Key in keyof T]: z.ZodType<T[Key], unknown
 export function baseFields(what: string, port: number): FieldsOf<BaseListenerSettings> {
   return {
     enabled: z.boolean().default(true).describe(`Open this listener${what}`),
-    host: z.string().min(1).max(255).default('127.0.0.1').describe('Address to listen on'),
+    host: host('listen', 'Address to listen on'),
     port: count(port, 0, U16_MAX, 'Port to listen on; 0 picks a free one'),
     connections_max: count(0, 0, 10_000_000, 'Open connections of this listener; 0: only mqtt.connections_max applies'),
     connections_per_second_max: count(0, 0, 1_000_000, 'New connections per second on this listener; 0: no limit'),
@@ -144,7 +145,13 @@ export const TLS_FIELDS: FieldsOf<TlsListenerSettings> = {
     .enum(['cn', 'san-dns', 'san-uri', 'san-email', 'subject', 'fingerprint'])
     .default('cn')
     .describe('Part of the client certificate that is the user name'),
-  tenant_from: z.enum(['none', 'o', 'ou']).default('none').describe('Part of the client certificate that is the tenant'),
+  tenant_from: z
+    .enum(['none', 'o', 'ou', 'client'])
+    .default('none')
+    .describe(
+      'Tenant of a client with a certificate or pre-shared key; none: that of the listener, o or ou: that part of the certificate, ' +
+        'client: any tenant that the client names',
+    ),
   version_min: z.enum(['1.2', '1.3']).default('1.2').describe('Lowest TLS version'),
   version_max: z.enum(['1.2', '1.3']).default('1.3').describe('Highest TLS version'),
   ciphers: z.string().max(4096).default('').describe('Ciphers in OpenSSL notation; empty: those of Node.js'),
@@ -247,7 +254,8 @@ function faultsOf(listener: ListenerDefinition): readonly (readonly [key: string
   if ((listener.cert === '') !== (listener.key === '')) faults.push(['cert', 'and key are given together or not at all']);
   if (listener.verify !== 'none' && listener.ca === '') faults.push(['ca', 'is needed to verify certificates of clients']);
   if (listener.crl !== '' && listener.verify === 'none') faults.push(['crl', 'needs verify']);
-  if (listener.tenant_from !== 'none' && listener.verify === 'none') faults.push(['tenant_from', 'needs verify']);
+  if ((listener.tenant_from === 'o' || listener.tenant_from === 'ou') && listener.verify === 'none')
+    faults.push(['tenant_from', 'needs verify']);
   if (listener.version_min > listener.version_max) faults.push(['version_min', 'is higher than version_max']);
   if (kind === 'ws' && listener.engine === 'uws' && listener.proxy_protocol !== 'off')
     faults.push(['engine', 'ws is needed for proxy_protocol']);

@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { count, file, MIB, size } from './forms.js';
+import { count, file, MIB, secretFile, size } from './forms.js';
+import { host, isReachableAddress } from './hosts.js';
 import { peersOf, VOTERS_MAX } from './peers.js';
 
 /* Settings of the metadata service and of the gRPC port, by which nodes and operators reach it. Sizes are bytes. */
@@ -31,10 +32,16 @@ export interface GrpcSettings {
 
 const PEER_FORM = /^([A-Za-z0-9][A-Za-z0-9._-]{0,62})=(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(\d{1,5})$/;
 const ADDRESS_FORM = /^$|^(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(\d{1,5})$/;
+const UNREACHABLE = 'must be an address that other nodes can connect to (not 0.0.0.0), with a port from 1 to 65535';
 
 export const METADATA_SCHEMA: z.ZodType<MetadataSettings, Partial<Record<keyof MetadataSettings, unknown>>> = z.strictObject({
   peers: z
-    .array(z.string().regex(PEER_FORM, 'must be name=host:port'))
+    .array(
+      z
+        .string()
+        .regex(PEER_FORM, { error: 'must be name=host:port', abort: true })
+        .refine((peer) => isReachableAddress(peer.slice(peer.indexOf('=') + 1)), UNREACHABLE),
+    )
     .max(VOTERS_MAX)
     .default([])
     .describe('Initial members of a new cluster as name=host:port, this node included; empty: the node starts alone'),
@@ -43,16 +50,18 @@ export const METADATA_SCHEMA: z.ZodType<MetadataSettings, Partial<Record<keyof M
     .regex(/^$|^[\x21-\x7e]{16,256}$/, 'must be 16 to 256 printable characters without blanks')
     .default('')
     .describe('Shared secret of the cluster, for joining nodes and for gRPC clients'),
+  token_file: secretFile('token'),
   snapshot_bytes: size(64 * MIB, 64 * 1024, 1024 * MIB, 'Size of the metadata log at which a snapshot is taken'),
 });
 
 export const GRPC_SCHEMA: z.ZodType<GrpcSettings, Partial<Record<keyof GrpcSettings, unknown>>> = z.strictObject({
   enabled: z.boolean().default(true).describe('Serve gRPC, for other nodes and for operators'),
-  host: z.string().min(1).max(255).default('127.0.0.1').describe('Address to listen on'),
+  host: host('listen', 'Address to listen on'),
   port: count(1228, 0, 65_535, 'Port to listen on; 0 picks a free one'),
   advertised: z
     .string()
-    .regex(ADDRESS_FORM, 'must be host:port')
+    .regex(ADDRESS_FORM, { error: 'must be host:port', abort: true })
+    .refine((address) => address === '' || isReachableAddress(address), UNREACHABLE)
     .default('')
     .describe('Address (host:port) at which other nodes reach this one; empty: host and port'),
   tls: z

@@ -15,7 +15,7 @@ export interface NamedFile {
 export function namedFilesIn(settings: Settings): NamedFile[] {
   const found: NamedFile[] = [];
   const walk = (node: SchemaNode | null, value: unknown, at: string): void => {
-    if (node === null) return;
+    if (node === null || node.isSecretFile === true) return; // Secrets were read with the settings.
     if (typeof value === 'string' && value !== '' && node.place === 'file') found.push({ at, path: value });
     else if (Array.isArray(value)) for (const [index, item] of value.entries()) walk(nodeOf(node.items), item, `${at}.${index}`);
     else if (typeof value === 'object' && value !== null) {
@@ -32,6 +32,7 @@ export function assignmentForOthers(assignment: string, workingDirectory: string
   const equals = assignment.indexOf('=');
   const path = assignment.slice(0, equals).trim();
   const value = assignment.slice(equals + 1).trim();
-  const namesPlace = equals > 0 && LEAF_NODES.get(path)?.place !== undefined && value !== '' && !isAbsolute(value);
+  const namesPlace =
+    equals > 0 && LEAF_NODES.get(path)?.place !== undefined && value !== '' && !isAbsolute(value) && !value.startsWith('~');
   return namesPlace ? `${path}=${resolve(workingDirectory, value)}` : assignment;
 }

@@ -15,6 +15,7 @@ import {
 } from './layers.js';
 import { DATA_PATH_DEFAULT } from './places.js';
 import { SETTINGS_SCHEMA, type Settings } from './schema.js';
+import { type Environment, fillSecrets } from './secret-sources.js';
 
 /*
   The one reader of settings: files, environment and arguments. Later layers win:
@@ -28,7 +29,7 @@ export interface SettingsInput {
   /** Arguments of `--set`, in order. */
   readonly assignments: readonly string[];
   /** Defaults to that of the process. */
-  readonly environment?: Readonly<Record<string, string | undefined>>;
+  readonly environment?: Environment;
   /** What relative paths of arguments and defaults are relative to; defaults to that of the process. */
   readonly workingDirectory?: string;
 }
@@ -94,6 +95,7 @@ export function examineSettings(input: SettingsInput): ExaminedSettings {
   const layers = [file, override, ...others.filter((layer) => layer !== file)].filter((layer) => layer !== null);
   const winners = new Map<string, LayerEntry>();
   for (const layer of layers) for (const entry of layer.entries) winners.set(entry.path, entry);
+  const remarksOnSecrets = fillSecrets(layers, winners, input.environment ?? process.env);
   const problems = layers.flatMap((layer) => layer.problems);
   const warnings = layers.flatMap((layer) => layer.warnings);
   const whereOf = (path: string): string => {
@@ -102,10 +104,17 @@ export function examineSettings(input: SettingsInput): ExaminedSettings {
   };
 
   const wrong = new Set<string>();
+  for (const { at, isFault, what } of remarksOnSecrets) {
+    (isFault ? problems : warnings).push({ where: whereOf(at), what });
+    if (isFault) wrong.add(leafOf(at));
+  }
+  const unreadSecrets = remarksOnSecrets.filter(({ isFault }) => isFault).map(({ at }) => at);
   let checked = SETTINGS_SCHEMA.safeParse(nest(winners.values()));
   for (const issue of checked.error?.issues ?? []) {
     const leaf = leafOf(issue.path.map(String).join('.'));
     const place = LEAF_KINDS.get(leaf) === 'tables' ? issue.path.map(String).join('.') : leaf;
+    // A table whose secret could not be read would also be reported for lacking it.
+    if (unreadSecrets.some((at) => at.startsWith(place))) continue;
     const what = issueText(issue, valueAt(winners.get(leaf)?.value, issue.path.slice(leaf.split('.').length)));
     problems.push({ where: whereOf(place), what: `${place}: ${what}` });
     wrong.add(leaf);
@@ -133,7 +142,8 @@ function readLayers(input: SettingsInput): { layers: Layer[]; file: FileLayer | 
     throw new BrokerError('RMQ-1001', `from ${input.configPath}: there is no such file`);
   }
   const others = [fromEnvironment(input.environment ?? process.env), ...input.assignments.map(fromAssignment)];
-  return { layers: [...(file === null ? [] : [file]), ...others.map((layer) => meantLayer(layer, null))], file, workingDirectory };
+  const meant = others.map((layer) => meantLayer(layer, { own: null, standing: workingDirectory }));
+  return { layers: [...(file === null ? [] : [file]), ...meant], file, workingDirectory };
 }
 
 /** @returns null if no layer has it. */

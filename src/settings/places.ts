@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 
 /*
@@ -8,13 +9,16 @@ import { dirname, isAbsolute, join, resolve } from 'node:path';
 
 export const DATA_PATH_DEFAULT = './data';
 
+/** What a shell would have replaced: `~`, `~user`, `$NAME` and `${NAME}`. */
+const SHELL_SYNTAX = /^~|(^|\/)\$[A-Za-z_]|\$\{/;
+
 /** What a setting names: a file that is read, the directory of everything that is kept, a socket that is made. */
 export type PlaceKind = 'file' | 'data' | 'socket';
 
 /** Two folders. */
 export interface Places {
-  /** Of the settings file. */
-  readonly own: string;
+  /** The folder of the settings file; null for variables and arguments, whose relative paths stay as they are. */
+  readonly own: string | null;
   /** That the process was started in. */
   readonly standing: string;
 }
@@ -23,10 +27,13 @@ export interface FoundPlace {
   readonly path: string;
   /** Follows the name of the setting; null: nothing is to be said. */
   readonly remark: string | null;
+  /** The remark refuses the path. */
+  readonly isFault?: boolean;
 }
 
 export function findPlace(text: string, kind: PlaceKind, { own, standing }: Places): FoundPlace {
-  if (text === '' || isAbsolute(text)) return { path: text, remark: null };
+  if (SHELL_SYNTAX.test(text)) return findShellPlace(text, kind, [own ?? standing, standing]);
+  if (text === '' || isAbsolute(text) || own === null) return { path: text, remark: null };
   const path = resolve(own, text);
   const before = resolve(standing, text);
   if (path === before) return { path: kind === 'socket' ? text : path, remark: null }; // Sockets have short paths: it stays as it is.
@@ -40,6 +47,17 @@ export function findPlace(text: string, kind: PlaceKind, { own, standing }: Plac
     return { path, remark: `= ${shown} is ${path}, relative to the file; there is another broker's data in ${before}` };
   if (kind === 'socket') return { path, remark: `= ${shown} is ${path}, relative to the file` };
   return { path, remark: null };
+}
+
+/** `~` is the home folder, and the rest of a shell's syntax is refused. A path that exists under its literal name stays in use. */
+function findShellPlace(text: string, kind: PlaceKind, folders: readonly string[]): FoundPlace {
+  const shown = JSON.stringify(text);
+  const literal = folders.map((folder) => resolve(folder, text)).find((path) => isThere(path, kind));
+  if (literal !== undefined)
+    return { path: literal, remark: isAbsolute(text) ? null : `= ${shown} is taken literally, because ${literal} exists` };
+  const rest = text.slice(1);
+  if (/^~(\/|$)/.test(text) && !SHELL_SYNTAX.test(rest)) return { path: join(homedir(), rest), remark: null };
+  return { path: text, remark: `= ${shown}: variables and ~user are not replaced in paths; write the full path`, isFault: true };
 }
 
 /** Whether a place has what a setting of such a kind names. A directory that is empty, or has a log alone, is no broker's. */

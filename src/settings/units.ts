@@ -4,8 +4,8 @@
     duration => number unit, unit: ms s m h d, or the word     "10s" "1.5h" "7d" "7 days" "0s"      to milliseconds
     size     => number unit, unit: B, kB MB GB TB (1000), KiB MiB GiB TiB (1024)                    to bytes
 
-  A bare number is milliseconds, respectively bytes; whether that was meant is judged in bare-numbers.ts. Upper and lower case are alike. Results
-  are whole, not negative, and exact.
+  A bare number is milliseconds, respectively bytes; whether that was meant is judged in bare-numbers.ts. Upper and lower case are alike, except
+  that "M" is no unit of time: it means months as often as minutes. Results are whole, not negative, and exact.
 */
 
 const MS_BY_UNIT: ReadonlyMap<string, number> = new Map([
@@ -39,7 +39,14 @@ const BYTES_BY_UNIT: ReadonlyMap<string, number> = new Map([
 
 /** @returns milliseconds, or null if the text is not a length of time. */
 export function parseDuration(text: string): number | null {
-  return parseAmount(text, MS_BY_UNIT);
+  return ambiguityOfDuration(text) === null ? parseAmount(text, MS_BY_UNIT) : null;
+}
+
+/** @returns the advice for a duration such as `6M`, which may mean months or minutes; null for any other text. */
+export function ambiguityOfDuration(text: string): string | null {
+  const amount = /^(\d{1,15}(?:\.\d{1,6})?)\s*M$/.exec(text.trim())?.[1];
+  if (amount === undefined) return null;
+  return `${text.trim()} is ambiguous: write "${Number((Number(amount) * 30).toFixed(6))}d" or "${amount}m"`;
 }
 
 /** @returns bytes, or null if the text is not a size. */

@@ -1,7 +1,8 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { SESSION_SORTS } from '../../admin/questions/mqtt-sessions.js';
 import { type AmountScale, readAmount } from '../../settings/bare-numbers.js';
-import { parseDuration } from '../../settings/units.js';
+import { faultOfHost, plainHost } from '../../settings/hosts.js';
+import { ambiguityOfDuration, parseDuration } from '../../settings/units.js';
 import type { NodeClient } from './node-client.js';
 import type { Terminal } from './terminal.js';
 
@@ -112,6 +113,7 @@ export interface TypedAmount {
 /** By the same rule as settings: a number without a unit is refused where nobody can want it. @param example of how it is written. */
 export function amountLike(example: string, scale: AmountScale): (text: string) => TypedAmount {
   return (text) => {
+    if (scale.kind === 'duration') refuseAmbiguousDuration(text);
     const { amount, remark } = readAmount(text, scale);
     if (amount === null) throw new InvalidArgumentError(`Must be a ${scale.kind} such as ${example}.`);
     if (remark?.isFault === true) throw new InvalidArgumentError(`${text} ${remark.what}.`);
@@ -119,8 +121,22 @@ export function amountLike(example: string, scale: AmountScale): (text: string) 
   };
 }
 
+/** Throws for `6M`, which may mean months or minutes. */
+export function refuseAmbiguousDuration(text: string): void {
+  const ambiguity = ambiguityOfDuration(text);
+  if (ambiguity !== null) throw new InvalidArgumentError(`${ambiguity}.`);
+}
+
+/** The value of --host, beside which there is a --port. */
+export function hostName(text: string): string {
+  const fault = faultOfHost(plainHost(text), 'connect', '--host ', '--port ');
+  if (fault !== null) throw new InvalidArgumentError(`${fault}.`);
+  return plainHost(text);
+}
+
 /** Seconds, as a number or with a unit. */
 export function wholeSeconds(text: string): number {
+  refuseAmbiguousDuration(text);
   const ms = /[a-z]/i.test(text) ? parseDuration(text) : null;
   if (ms !== null && ms % 1000 !== 0) throw new InvalidArgumentError('Must be whole seconds.');
   return ms === null ? wholeNumber(text) : ms / 1000;

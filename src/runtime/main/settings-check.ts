@@ -7,6 +7,7 @@ import { PasswordFile } from '../../auth/sources/password-file.js';
 import { describeError, systemCodeOf } from '../../base/errors.js';
 import { textOf } from '../../base/file-text.js';
 import { RecordingLogger, SILENT_LOGGER } from '../../base/logger.js';
+import { faultOfTemplate } from '../../broker/streams/key-template.js';
 import { isLoopback } from '../../settings/contradictions.js';
 import { httpTlsOf, isTlsKind, type ListenerDefinition, listenersOf, pathOfListener } from '../../settings/listeners.js';
 import { namedFilesIn } from '../../settings/named-files.js';
@@ -25,6 +26,7 @@ export type WorldFault = readonly [path: string, what: string];
 /** @param running pid of the broker that has the data directory: its ports are its own. Null: none runs. */
 export async function faultsOfWorld(settings: Settings, running: number | null): Promise<WorldFault[]> {
   const faults = [...faultsOfFiles(settings), ...faultsOfData(settings.data_path), ...faultsOfPorts(settings, running)];
+  faults.push(...faultsOfKeyTemplates(settings));
   const missing = new Set(faults.map(([path]) => path));
   for (const fault of [...faultsOfTls(settings, missing), ...(await faultsOfPasswordFiles(settings, missing))]) faults.push(fault);
   return faults;
@@ -40,6 +42,13 @@ function faultsOfFiles(settings: Settings): WorldFault[] {
       const what = code === 'ENOENT' ? 'there is no such file' : code === 'EACCES' ? 'this user may not read it' : code;
       return [[at, `${at} = "${path}": ${what}`]];
     }
+  });
+}
+
+function faultsOfKeyTemplates({ streams }: Settings): WorldFault[] {
+  return streams.flatMap(({ key }, index): WorldFault[] => {
+    const fault = faultOfTemplate(key);
+    return fault === null ? [] : [[`streams.${index}.key`, `streams.${index}.key: ${fault}`]];
   });
 }
 

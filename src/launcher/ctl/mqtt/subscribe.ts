@@ -4,7 +4,7 @@ import { Option } from 'commander';
 import { BrokerError } from '../../../base/errors.js';
 import { EXIT } from '../../command-line.js';
 import { printable } from '../columns.js';
-import { qosNumber, type RunCall, type Verb, verb, wholeNumber } from '../verb.js';
+import { hostName, qosNumber, type RunCall, type Verb, verb, wholeNumber } from '../verb.js';
 import { firstLine } from './password-file.js';
 import { type ReceivedMessage, subscribe } from './subscriber.js';
 
@@ -28,7 +28,7 @@ export const SUBSCRIBE_VERB: Verb = verb<SubscribeFlags>({
   options: [
     new Option('-q, --qos <qos>', 'highest QoS').argParser(qosNumber).default(0),
     new Option('-n, --count <messages>', 'end after this number').argParser(wholeNumber),
-    new Option('--host <host>', 'host of another broker'),
+    new Option('--host <host>', 'host of another broker').argParser(hostName),
     new Option('--port <port>', 'port of another broker').argParser(wholeNumber).default(1883),
     new Option('--user <name>', 'user name'),
     new Option('--password-file <file>', 'file with the password in its first line; - reads standard input'),

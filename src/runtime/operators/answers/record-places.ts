@@ -1,6 +1,6 @@
 import { BrokerError } from '../../../base/errors.js';
 import type { Offset, StreamId } from '../../../journal/ports.js';
-import { parseDuration } from '../../../settings/units.js';
+import { ambiguityOfDuration, parseDuration } from '../../../settings/units.js';
 import { cursorOf, partsOf } from './pages.js';
 
 /*
@@ -28,6 +28,8 @@ export function startOf(from: string, nowMs: number): RecordsStart {
     const value = Number(from);
     return value < OFFSET_MAX ? { kind: 'offset', offset: value } : { kind: 'time', timestampMs: value };
   }
+  const ambiguity = ambiguityOfDuration(from);
+  if (ambiguity !== null) throw new BrokerError('RMQ-1036', `(from: ${ambiguity})`);
   const ago = parseDuration(from);
   if (ago !== null) return { kind: 'time', timestampMs: nowMs - ago };
   const timestampMs = /^\d{4}-\d\d-\d\d/.test(from) ? Date.parse(from) : Number.NaN;
