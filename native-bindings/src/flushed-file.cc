@@ -40,6 +40,9 @@ int writeAll(int fd, const uint8_t* bytes, size_t count, size_t at) {
   return 0;
 }
 
+// The system call itself: the function fstat exists only since glibc 2.33. On x64 and arm64 the kernel has the same struct.
+bool describe(int fd, struct stat& about) { return ::syscall(SYS_fstat, fd, &about) == 0; }
+
 // Not by fstat: whoever asks for the times of a file makes its next write store new ones (Linux 6.13).
 bool isRemoved(int fd) {
 #ifdef STATX_NLINK
@@ -47,7 +50,7 @@ bool isRemoved(int fd) {
   if (::syscall(SYS_statx, fd, "", AT_EMPTY_PATH, STATX_NLINK, &about) == 0) return about.stx_nlink == 0;
 #endif
   struct stat all;
-  return ::fstat(fd, &all) == 0 && all.st_nlink == 0;
+  return describe(fd, all) && all.st_nlink == 0;
 }
 
 class FlushedFile final : public Owned {
@@ -167,7 +170,7 @@ napi_value FlushedFile::construct(napi_env env, napi_callback_info info) {
   arguments.require(arguments.has(2) && napi_typeof(env, arguments.value(2), &type) == napi_ok && type == napi_function, "the callback is not a function");
   if (!arguments.isGood()) return nullptr;
   struct stat about;
-  bool isWhole = ::fstat(fd, &about) == 0 && about.st_size >= static_cast<off_t>(length);
+  bool isWhole = describe(fd, about) && about.st_size >= static_cast<off_t>(length);
   int error = isWhole ? 0 : ::posix_fallocate(fd, 0, static_cast<off_t>(length));  // No write finds the disk full.
   if (error != 0) {
     napi_throw_error(env, nullptr, std::strerror(error));

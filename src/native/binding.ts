@@ -76,6 +76,14 @@ export interface NativeReactor {
   /** Address and port; '' and 0 without a socket. */
   peerOf(connection: number): [string, number] | undefined;
   outputBytesOf(connection: number): number | undefined;
+  setFrameLimit(connection: number, frameBytesMax: number): void;
+  /** Lets a connection read the rest of the long frame for which it asked. */
+  grantInput(connection: number): void;
+  isPaused(connection: number): boolean | undefined;
+  /** Bytes of memory that the output of all connections may take. */
+  setOutputBudget(bytes: number): void;
+  /** Closes stalled connections while output is short of memory, and returns unused pages to the system. Called every 100 ms. */
+  maintain(): void;
   /** 100 ms ticks since it was made. */
   tick(): number | undefined;
 }
@@ -137,6 +145,8 @@ export interface NativeBinding {
   readCached(descriptor: number, target: Uint8Array, from: number): number | null;
   /** Brings bytes of a file into the page cache, on another thread. Never rejects. @param ranges from, to, from, to, ... */
   prefetch(descriptor: number, ranges: Float64Array): Promise<void>;
+  /** The unit in which the file system of a path counts its blocks (`f_frsize`); 0 after an error. */
+  fragmentBytes(path: string): number;
   /** Sets the soft limit of open descriptors to the hard one. @returns the limit. */
   raiseDescriptorLimit(): number;
   closeDescriptor(descriptor: number): void;
@@ -168,6 +178,7 @@ const FUNCTIONS = [
   ...['Reactor', 'Acceptor', 'FlushedFile'],
   ...['crc32c', 'crc32cByTable', 'raiseDescriptorLimit', 'closeDescriptor', 'duplicateDescriptor'],
   ...['endProcess', 'argon2', 'setThreadSlice', 'releaseFreeMemory', 'writeRecords', 'readCached', 'prefetch'],
+  'fragmentBytes',
 ];
 
 /** The addon, or why there is none. Loading it again gives the same. */
