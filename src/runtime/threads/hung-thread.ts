@@ -9,7 +9,7 @@ const CLOSE_MS_MAX = 3000;
 /** What a thread calls its listener for, when main stops it in the middle of something: `process.emit` of this name. */
 export const CLOSE_EVENT = 'closeBeforeThreadEnds';
 
-const REQUEST = { enable: 1, pause: 2, close: 3, resume: 4 } as const;
+const REQUEST = { enable: 1, pause: 2, close: 3, resume: 4, disable: 5 } as const;
 
 interface WorkerMessage {
   readonly id?: number;
@@ -25,16 +25,21 @@ interface WorkerMessage {
  * @param threadId `worker.threadId`.
  * @param done called once, with the innermost frames first; empty if the thread did not pause (it hangs outside of JS).
  */
-export function closeHungThread(threadId: number, done: (stack: readonly string[]) => void): void {
+export function closeHungThread(threadId: number, done: (stack: readonly string[]) => void, closeMsMax: number = CLOSE_MS_MAX): void {
   const session = new Session();
   let workerSession = '';
   let stack: readonly string[] = [];
+  let isOver = false;
   const end = (): void => {
+    if (isOver) return;
+    isOver = true;
     clearTimeout(timer);
+    // A thread that is left paused, or pauses after we have gone, can never be terminated. Disabling the debugger resumes it.
+    if (workerSession !== '') send(REQUEST.disable, 'Debugger.disable');
     session.disconnect();
     done(stack);
   };
-  const timer = setTimeout(end, CLOSE_MS_MAX);
+  const timer = setTimeout(end, closeMsMax);
   const send = (id: number, method: string, params: object = {}): void =>
     session.post('NodeWorker.sendMessageToWorker', { sessionId: workerSession, message: JSON.stringify({ id, method, params }) });
 

@@ -6,6 +6,9 @@ import { BusyMeter, type LoopTime } from './busy-meter.js';
 import { SilenceWatch } from './silence-watch.js';
 import type { Thread, ThreadEvents, ThreadNotice } from './worker.js';
 
+/** How long a terminated thread may take to exit. One that is blocked in native code, or in the kernel, never does. */
+const EXIT_MS_MAX = 60_000;
+
 /** When a thread counts as hung, and how soon the next one follows one that died. */
 export interface SupervisionRules {
   /** Silence after which a thread that serves is ended, and one that starts. */
@@ -30,6 +33,8 @@ export interface SupervisedThreadOptions<Order, Notice> {
   readonly onNotice: (notice: Notice | ThreadNotice) => void;
   /** Called when it has ended, for whatever reason. @returns the death that is logged if another thread takes its place, or null. */
   readonly onExit: (exit: ThreadExit) => BrokerError | null;
+  /** Called once if a thread that failed does not exit: it still holds its sockets and files, so no other can take its place. */
+  readonly onUnstoppable?: () => void;
 }
 
 export interface ThreadExit {
@@ -71,6 +76,7 @@ export class SupervisedThread<Order, Notice extends { readonly kind: string }> {
   #failedStarts = 0;
   #lastWords: unknown = null;
   #isTerminated = false;
+  #exitByMs = Number.POSITIVE_INFINITY;
   #onStopped: () => void = () => {};
 
   constructor(options: SupervisedThreadOptions<Order, Notice>) {
@@ -141,6 +147,9 @@ export class SupervisedThread<Order, Notice extends { readonly kind: string }> {
     if (this.#phase === 'waiting' && nowMs >= this.#restartAtMs) this.start();
     else if (isSilent && (this.#phase === 'serving' || this.#phase === 'starting'))
       this.fail('hung', 'does not answer and is ended', { silentMs: this.#silence.silenceMsMax });
+    if (nowMs < this.#exitByMs) return;
+    this.#exitByMs = Number.POSITIVE_INFINITY;
+    this.#options.onUnstoppable?.();
   }
 
   /** Ends it where it stands. */
@@ -154,6 +163,7 @@ export class SupervisedThread<Order, Notice extends { readonly kind: string }> {
     const { name, what, log } = this.#options;
     log.error(`${name}.${event}`, `${what} ${sentence}`, fields);
     this.#isTerminated = true;
+    this.#exitByMs = this.#options.clock.monotonicMs() + EXIT_MS_MAX;
     this.#thread.terminate();
   }
 
@@ -195,6 +205,7 @@ export class SupervisedThread<Order, Notice extends { readonly kind: string }> {
     const livedMs = Math.round(clock.monotonicMs() - this.#startedMs);
     if (this.#phase === 'starting') this.#failedStarts += 1;
     this.#thread = null;
+    this.#exitByMs = Number.POSITIVE_INFINITY;
     this.#phase = 'ended';
     const error = onExit({ exitCode, isExpected, livedMs, lastWords: this.#lastWords, failedStarts: this.#failedStarts });
     this.#onStopped();

@@ -21,6 +21,7 @@ function setUp() {
   const log = new RecordingLogger();
   const fakes: Fake[] = [];
   const exits: ThreadExit[] = [];
+  const unstoppable: number[] = [];
   const thread = new SupervisedThread<string, Notice>({
     ...{ name: 'test', what: 'a thread', rules: RULES, clock, log },
     spawn: (events) => {
@@ -35,6 +36,7 @@ function setUp() {
       };
     },
     onNotice: () => void thread.becomeServing(),
+    onUnstoppable: () => void unstoppable.push(fakes.length),
     onExit: (exit) => {
       exits.push(exit);
       return exit.isExpected ? null : new BrokerError('RMQ-1013', '', { cause: exit.lastWords });
@@ -46,7 +48,7 @@ function setUp() {
       thread.tick();
     }
   };
-  return { thread, fakes, exits, log, pass };
+  return { thread, fakes, exits, log, pass, unstoppable };
 }
 
 test('supervised thread: the first death is followed at once, the next ones later, each with its last words', () => {
@@ -82,6 +84,19 @@ test('supervised thread: one that serves and falls silent is ended once; notices
   pass(5000);
   assert.equal(fakes[0].isTerminated, true);
   assert.equal(log.records.filter(({ event }) => event === 'test.hung').length, 1);
+});
+
+test('supervised thread: a hung thread that does not exit within a minute is reported once, and one that exits is not', () => {
+  const { thread, fakes, pass, unstoppable } = setUp();
+  thread.start();
+  fakes[0].events.onNotice({ kind: 'ready' });
+  pass(30_000);
+  fakes[0].events.onExit(1);
+  pass(100_000);
+  assert.deepEqual(unstoppable, []);
+  fakes[1].events.onNotice({ kind: 'ready' });
+  pass(200_000);
+  assert.deepEqual(unstoppable, [2]);
 });
 
 test('supervised thread: one that was given up has no successor, and its late end does not touch the next one', () => {
