@@ -5,6 +5,7 @@ import type { ShardContext } from '../context.js';
 import { isPlainRecord, messageOf, orderOf } from '../messages/record.js';
 import type { ShardId } from '../model.js';
 import type { QueueMessage, WeighedGroup, WeighedStretch } from '../ports.js';
+import { readLater } from '../read-later.js';
 import { wantedOf } from './serve-pull.js';
 
 type WeighWaiting = Extract<QueueMessage, { kind: 'weigh-waiting' }>;
@@ -36,7 +37,9 @@ export function onWeighWaiting(context: ShardContext, from: ShardId, question: W
         left.shift();
       }
     } catch (error) {
-      if (!isBusy(error)) throw error; // No descriptor is left: read it later.
+      if (!isBusy(error)) throw error;
+      readLater(context, step);
+      return;
     }
     context.later(step);
   };

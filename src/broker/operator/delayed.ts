@@ -1,8 +1,10 @@
 import { matchesFilter } from '../../base/filter-match.js';
 import type { RecordBatch } from '../../journal/ports.js';
+import { unlessBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import { whenDurable } from '../cursors/turn.js';
 import { messageOf } from '../messages/record.js';
+import { readLater } from '../read-later.js';
 import type { DelayedFacts } from './ports.js';
 
 /* Messages that wait on this shard to be published, as operators see and cancel them. They are looked through piece by piece, each in a turn of its own. */
@@ -67,14 +69,18 @@ function forEachPiece(
       const found: DelayedFacts[] = [];
       let last = from;
       let left = PIECE_RECORDS;
-      context.delayed.list(from, ({ id, dueMs, batch }) => {
-        last = id;
-        left -= 1;
-        const facts = batch === null ? null : factsOf(context, match, id, dueMs, batch);
-        if (facts !== null) found.push(facts);
-        return left > 0;
-      });
-      if (visit(found) && left === 0) context.later(() => step(last));
+      const read = (): boolean => {
+        context.delayed.list(from, ({ id, dueMs, batch }) => {
+          last = id;
+          left -= 1;
+          const facts = batch === null ? null : factsOf(context, match, id, dueMs, batch);
+          if (facts !== null) found.push(facts);
+          return left > 0;
+        });
+        return true;
+      };
+      if (!unlessBusy(read, false)) readLater(context, () => step(from));
+      else if (visit(found) && left === 0) context.later(() => step(last));
       else resolve();
     };
     step(after);

@@ -1,12 +1,13 @@
 import { matchesFilter } from '../../base/filter-match.js';
 import { eachRecord } from '../../journal/batch/each-record.js';
 import type { Offset, PartitionKey, PartitionLog, RecordBatch } from '../../journal/ports.js';
-import { isBusy } from '../../storage/ports.js';
+import { unlessBusy } from '../../storage/ports.js';
 import { FrameSink } from '../../wire/frame/frame-sink.js';
 import { isTopicNameBytes } from '../../wire/frame/properties.js';
 import type { ShardContext } from '../context.js';
 import { isTooLong, messageOf, replayProperties, topicOf } from '../messages/record.js';
 import type { ShardId } from '../model.js';
+import { readLater } from '../read-later.js';
 import { isReservedTopic } from '../topics/topic-syntax.js';
 import type { ReplayLog, ReplayMessage } from './ports.js';
 import type { OpenReplay } from './replay-state.js';
@@ -61,49 +62,40 @@ function serve(context: ShardContext, open: OpenReplay): void {
   const { from, question } = open;
   const { ticket } = question;
   if (context.openReplays.get(keyOf(from, ticket)) !== open) return;
-  const isAtEnd = question.wants === 'chosen' ? readChosen(context, question) : scan(context, open);
+  const outcome = unlessBusy(() => (question.wants === 'chosen' ? readChosen(context, question) : scan(context, open)), 'busy');
+  const isAtEnd = outcome === 'end';
   const isAnswered = question.wants === 'all' ? frames.length > 0 : isAtEnd;
   if (isAnswered) {
     context.openReplays.delete(keyOf(from, ticket));
     const latest = [...open.latest.values()].map(({ place }) => place).sort(([a, at], [b, other]) => a - b || at - other);
     context.broker.sendQueueMessage(from, { kind: 'replayed', ticket, places: [...open.places], frames: frames.cut(), latest });
   } else if (isAtEnd) open.isAtEnd = true;
+  else if (outcome === 'busy') readLater(context, () => serve(context, open));
   else context.later(() => serve(context, open));
 }
 
-/** Reads on and collects in `frames`. @returns whether it came to the end of all logs. */
-function scan(context: ShardContext, { question, places, latest }: OpenReplay): boolean {
+/** Reads on and collects in `frames`. @throws StoreError busy; `places` is then right after what was collected. */
+function scan(context: ShardContext, { question, places, latest }: OpenReplay): 'end' | 'more' {
   const piece = new Piece(context, question, question.wants === 'latest' ? latest : null);
   for (const source of context.replayLogs(question.tenant, question.filter)) {
     const { log } = source;
-    if (piece.isFull) return false;
+    if (piece.isFull) return 'more';
     const start = Math.max(places.get(log.key) ?? log.offsetForTimestamp(question.fromMs)?.offset ?? log.stableEnd, log.logStart);
-    try {
-      places.set(log.key, piece.read(source, start));
-    } catch (error) {
-      if (!isBusy(error)) throw error; // No descriptor is left: read it later.
-      return false;
-    }
-    if ((places.get(log.key) ?? 0) < log.stableEnd) return false;
+    piece.read(source, start, places);
+    if ((places.get(log.key) ?? 0) < log.stableEnd) return 'more';
   }
-  return true;
+  return 'end';
 }
 
-/** The records at the places, as far as they are there. @returns false if the log cannot be read now. */
-function readChosen(context: ShardContext, question: Question): boolean {
+/** Collects the records at the places, as far as they still exist. @throws StoreError busy. */
+function readChosen(context: ShardContext, question: Question): 'end' {
   const piece = new Piece(context, question, null);
   const sources = new Map(context.replayLogs(question.tenant, question.filter).map((source) => [source.log.key, source]));
   for (const [key, offset] of question.places) {
     const source = sources.get(key);
-    if (source === undefined || offset < source.log.logStart) continue;
-    try {
-      piece.readOne(source, offset);
-    } catch (error) {
-      if (!isBusy(error)) throw error;
-      return false;
-    }
+    if (source !== undefined && offset >= source.log.logStart) piece.readOne(source, offset);
   }
-  return true;
+  return 'end';
 }
 
 /** What one turn reads. */
@@ -127,14 +119,17 @@ class Piece {
     return this.#bytes >= SCAN_BYTES || this.#count >= FRAMES_MAX || frames.length >= FRAMES_BYTES;
   }
 
-  /** @returns where it goes on. */
-  read(source: ReplayLog, start: Offset): Offset {
+  /** Notes in `places` where the log goes on, after each batch: the next one may be in a segment that cannot be opened now. */
+  read(source: ReplayLog, start: Offset, places: OpenReplay['places']): void {
     const { log } = source;
     const end = log.stableEnd;
-    if (start >= end) return start;
+    places.set(log.key, start);
+    if (start >= end) return;
     let next = start;
+    let hasBatch = false;
     const status = log.read(start, SCAN_BYTES - this.#bytes, (batch) => {
       if (batch.baseOffset >= end) return false;
+      hasBatch = true;
       this.#bytes += batch.byteLength;
       let isWhole = true;
       if (isCertain(log, batch))
@@ -147,15 +142,17 @@ class Piece {
           return true;
         });
       if (isWhole) next = Math.max(next, batch.lastOffset + 1);
+      places.set(log.key, next);
       return isWhole && !this.isFull;
     });
-    if (status === 'ok') return next;
+    // Without a batch, compaction has removed everything up to the end.
+    if (status !== 'ok' || !hasBatch) places.set(log.key, end);
+    if (status === 'ok') return;
     this.#context.log.warn('replay.gap', 'records cannot be read and are left out of a replay', {
       partition: log.key,
       offset: next,
       status,
     });
-    return end;
   }
 
   readOne(source: ReplayLog, offset: Offset): void {

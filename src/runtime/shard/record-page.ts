@@ -4,7 +4,7 @@ import type { Partition } from '../../journal/log/partition.js';
 import { partitionKeyOf } from '../../journal/partition-key.js';
 import type { Offset, StreamId } from '../../journal/ports.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
-import { StoreError } from '../../storage/ports.js';
+import { isBusy, StoreError } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import type { PageRecord, PartitionPage, PartitionPlace, RecordLook } from './questions.js';
 import { recordOf } from './record-fields.js';
@@ -90,7 +90,8 @@ class Page {
       // Records at the end may be gone, although their offsets were given.
       if (this.#status === 'ok' && !hasMore) this.#next = Math.max(this.#next, partition.highWatermark);
     } catch (error) {
-      if (!isOfTheDisk(error)) throw error;
+      // Without a free descriptor the request fails. Treating that as damage would skip sound records.
+      if (!isOfTheDisk(error) || isBusy(error)) throw error;
       this.#status = 'corrupt';
     }
     if (this.#status === 'corrupt') this.#next = behindFault(partition, this.#next);
