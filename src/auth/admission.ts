@@ -78,7 +78,7 @@ export class Admission {
         return { kind: 'refused', why: 'bad-credentials', sentence: `${outcome.sentence} (${outcome.source})` };
       case 'unknown':
         this.#onFailure(failedKey, facts, facts.userName ?? '');
-        return { kind: 'refused', why: 'bad-credentials', sentence: 'no authentication source knows this client' };
+        return { kind: 'refused', why: 'bad-credentials', sentence: facts.namesOtherTenant === true ? UNKNOWN_IN_TENANT : UNKNOWN };
       case 'unavailable':
         return { kind: 'refused', why: 'unavailable', sentence: `authentication source ${outcome.source} does not answer` };
       case 'busy':
@@ -140,6 +140,9 @@ export class Admission {
     return hmac.update(password ?? '').digest('base64');
   }
 }
+
+const UNKNOWN = 'no authentication source knows this client';
+const UNKNOWN_IN_TENANT = `${UNKNOWN} in the tenant that it names; see tenants of the source and tenant_from of the listener`;
 
 const TOO_MANY: Refused = {
   kind: 'refused',

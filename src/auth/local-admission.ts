@@ -1,6 +1,6 @@
 import { anonymousOf } from './open.js';
 import { ANONYMOUS, type ConnectFacts, type Verdict } from './ports.js';
-import { provenName } from './sources/shown-identity.js';
+import { isValidInTenant, provenName } from './sources/shown-identity.js';
 import type { UserBook } from './user-book.js';
 
 /** What the settings say of a listener. */
@@ -33,10 +33,16 @@ export function decideLocally(rules: LoginRules, users: UserBook, facts: Connect
   for (const kind of ['certificate', 'psk'] as const) {
     const user = rules.chain.includes(kind) ? provenName(kind, facts) : ANONYMOUS;
     if (user === ANONYMOUS) continue;
+    if (!isValidInTenant(facts)) return OTHER_TENANT;
     const expiresAtMs = kind === 'certificate' ? (certificate?.notAfterMs ?? 0) : 0;
     return { kind: 'admitted', identity: { ...anonymousOf(facts), user, source: kind, expiresAtMs } };
   }
   return { kind: 'admitted', identity: anonymousOf(facts) };
 }
 
+const OTHER_TENANT: Verdict = {
+  kind: 'refused',
+  why: 'not-authorized',
+  sentence: 'the certificate or pre-shared key is valid only in the tenant of the listener',
+};
 const NAMELESS: Verdict = { kind: 'refused', why: 'bad-credentials', sentence: 'anonymous clients are not allowed' };

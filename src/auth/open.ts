@@ -14,6 +14,7 @@ export function openAuthenticator(): Authenticator {
       return 0;
     },
     abandon() {},
+    takesAnonymous: () => true,
     methodsOf: () => [],
     beginExchange: () => ({
       step: (_data, done) => done({ kind: 'refused', why: 'bad-method', sentence: 'no enhanced authentication method is configured' }),

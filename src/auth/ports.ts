@@ -37,8 +37,13 @@ export interface Origin {
   readonly certificate: CertificateIdentity | null;
   /** Identity of TLS with a pre-shared key; empty: none. */
   readonly pskIdentity: string;
-  /** Whose clients the listener takes; empty: those of any. */
+  /** Tenant of the client certificate, or else of the listener; empty: the default tenant. */
   readonly tenant: string;
+  /**
+   * `certificate`: the certificate names `tenant`, so the connection can enter no other. `client`: certificates and pre-shared keys of
+   * this listener are valid in any tenant that the client names. Absent: they are valid in `tenant` only.
+   */
+  readonly tenantFrom?: 'certificate' | 'client';
   /** Identity of a connection of this node to itself, by a bridge. It needs no login. */
   readonly internal?: Identity;
 }
@@ -47,6 +52,8 @@ export interface Origin {
 export interface ConnectFacts extends Origin {
   readonly protocol: 'mqtt' | 'kafka';
   readonly tenant: string;
+  /** The client chose a tenant other than that of its origin. Only a credential that is bound to this tenant lets it in. */
+  readonly namesOtherTenant?: boolean;
   /** Empty: none yet. */
   readonly clientId: string;
   /** Null: none was given. The tenant's name is taken out already. */
@@ -120,6 +127,8 @@ export interface Authenticator {
   authenticate(facts: ConnectFacts, done: (verdict: Verdict) => void): number;
   /** The connection is gone: `done` is not called. */
   abandon(ticket: number): void;
+  /** Whether the listener lets in clients that present no credentials. */
+  takesAnonymous(listener: string): boolean;
   /** Methods of enhanced authentication that the listener offers. */
   methodsOf(listener: string): readonly string[];
   beginExchange(method: string, facts: ConnectFacts): AuthExchange;

@@ -12,7 +12,7 @@ interface Basics<T extends string> {
   readonly type: T;
   /** Empty: all. */
   readonly listeners: readonly string[];
-  /** Empty: all. */
+  /** `*`: all. Empty: the tenant of the listener, and others only if the source is asked with ${tenant}. */
   readonly tenants: readonly string[];
   /** Milliseconds. */
   readonly timeout: number;
@@ -146,7 +146,11 @@ function basics(connections: number) {
       .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, 'must be letters, digits, . _ - (at most 63)')
       .describe('Name of the source in auth.chain'),
     listeners: z.array(z.string().max(64)).max(64).default([]).describe('Listeners whose clients the source knows; empty: all'),
-    tenants: z.array(z.string().max(255)).max(1000).default([]).describe('Tenants whose clients the source knows; empty: all'),
+    tenants: z
+      .array(z.string().max(255))
+      .max(1000)
+      .default([])
+      .describe('Tenants in which its accounts are valid; "*": all; empty: that of the listener, or all if the source checks ${tenant}'),
     timeout: duration(3 * SECOND, 10, 60 * SECOND, 'Longest wait for an answer'),
     cache_ttl: duration(5 * SECOND, 0, DAY, 'Time that an answer is cached; 0: not at all'),
     on_failure: z

@@ -4,6 +4,7 @@ import { BUILT_IN_SOURCES, chainOf } from '../../settings/auth-chain.js';
 import type { AuthSettings } from '../../settings/auth-schema.js';
 import type { PasswordChecker } from '../passwords/password-checker.js';
 import { AccountSource } from '../sources/account-source.js';
+import { checksTenant } from '../sources/checks-tenant.js';
 import { openSource } from '../sources/open-source.js';
 import { ShownIdentity } from '../sources/shown-identity.js';
 import type { Source } from '../sources/source.js';
@@ -40,7 +41,7 @@ export class AllSources {
     const { auth, users, clock, log } = parts;
     const sources = new Map<string, GuardedSource>();
     const add = (rules: SourceRules, source: Source): void => {
-      sources.set(rules.name, new GuardedSource(rules, source, clock, log));
+      sources.set(rules.name, new GuardedSource(rules, source, clock, log, true));
     };
     add({ ...BUILT_IN, name: 'users' }, new AccountSource(new CatalogueUsers(users))); // Also of enhanced authentication.
     for (const name of ['certificate', 'psk'] as const) add({ ...BUILT_IN, name }, new ShownIdentity(name, users));
@@ -69,7 +70,9 @@ export class AllSources {
         if (!named.has(settings.name)) continue;
         const known = this.byName.get(settings.name);
         const isSame = known !== undefined && JSON.stringify(known.rules) === JSON.stringify(settings);
-        const source = isSame ? known : new GuardedSource(settings, await openSource(settings, clock, log), clock, log);
+        const source = isSame
+          ? known
+          : new GuardedSource(settings, await openSource(settings, clock, log), clock, log, checksTenant(settings));
         if (!isSame) opened.push(source);
         now.set(settings.name, source);
       }

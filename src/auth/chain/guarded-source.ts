@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.js';
 import { describeError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { ConnectFacts, Identity } from '../ports.js';
+import { EVERY_TENANT } from '../sources/checks-tenant.js';
 import { type Grant, IGNORED, type Judgement, type Source, SourceFault, TooBusy } from '../sources/source.js';
 import { BoundedMemory } from './bounded-memory.js';
 import { Breaker } from './breaker.js';
@@ -76,6 +77,8 @@ export class GuardedSource {
   };
   /** Null: nothing ever did. */
   lastProblem: SourceProblem | null = null;
+  /** The source itself verifies that a credential belongs to the tenant that the client names. */
+  readonly #checksTenant: boolean;
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #gate: Gate;
@@ -90,7 +93,8 @@ export class GuardedSource {
   #faultQuietUntilMs = 0;
   #isClosed = false;
 
-  constructor(rules: SourceRules, source: Source, clock: Clock, log: Logger) {
+  constructor(rules: SourceRules, source: Source, clock: Clock, log: Logger, checksTenant = false) {
+    this.#checksTenant = checksTenant;
     this.rules = rules;
     this.source = source;
     this.#clock = clock;
@@ -116,9 +120,9 @@ export class GuardedSource {
 
   /** Never rejects. */
   judge(facts: ConnectFacts): Promise<Answer> {
-    const { listeners, tenants } = this.rules;
+    const { listeners } = this.rules;
     if (listeners.length > 0 && !listeners.includes(facts.listener)) return Promise.resolve(IGNORED);
-    if (tenants.length > 0 && !tenants.includes(facts.tenant)) return Promise.resolve(IGNORED);
+    if (!this.#servesTenant(facts)) return Promise.resolve(IGNORED);
     const parts = this.source.memoryKeyOf(facts);
     const account = new Account(facts.tenant, facts.userName ?? facts.clientId);
     if (parts === null) return this.#ask(facts.address, account, () => this.source.judge(facts));
@@ -162,6 +166,13 @@ export class GuardedSource {
     this.#isClosed = true;
     for (const end of this.#waits) end(new TooBusy('the source was closed'));
     await this.source.close();
+  }
+
+  /** Without a list of tenants, a source that cannot tell tenants apart serves only the tenant of the client's origin. */
+  #servesTenant({ tenant, namesOtherTenant }: ConnectFacts): boolean {
+    const { tenants } = this.rules;
+    if (tenants.length > 0) return tenants.includes(tenant) || tenants.includes(EVERY_TENANT);
+    return namesOtherTenant !== true || this.#checksTenant;
   }
 
   async #ask(address: string, account: Account, question: () => Promise<Judgement>): Promise<Answer> {

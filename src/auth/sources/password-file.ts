@@ -12,7 +12,7 @@ const FILE_BYTES_MAX = 256 * 1024 * 1024;
 /**
  * A file with a line `user:hash` for each user, as mosquitto_passwd and `htpasswd -B` write it; blank lines and those that begin with # say nothing, nor do
  * blanks around names and hashes. It is looked at once a second, and read again when it has changed and rested for a look: its writer may not be done. If it
- * cannot be read then, what it had stays. A user in it is one of every tenant: `tenants` of the source bounds that.
+ * cannot be read then, what it had stays. Its users are valid in the listener's tenant, or in the `tenants` of the source.
  */
 export class PasswordFile implements AccountStore {
   readonly places: readonly [] = [];

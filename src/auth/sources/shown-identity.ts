@@ -11,6 +11,11 @@ export function provenName(kind: 'certificate' | 'psk', { certificate, pskIdenti
   return userName === null || userName === '' || userName === proven ? proven : '';
 }
 
+/** A certificate or pre-shared key is valid only in the tenant of its origin, unless the listener lets clients choose. */
+export function isValidInTenant({ namesOtherTenant, tenantFrom }: ConnectFacts): boolean {
+  return namesOtherTenant !== true || tenantFrom === 'client';
+}
+
 /** Clients that have shown who they are before they said anything. */
 export class ShownIdentity implements Source {
   readonly recheck: null = null;
@@ -26,7 +31,7 @@ export class ShownIdentity implements Source {
 
   judge(facts: ConnectFacts): Promise<Judgement> {
     const user = provenName(this.#kind, facts);
-    if (user === '') return Promise.resolve(IGNORED);
+    if (user === '' || !isValidInTenant(facts)) return Promise.resolve(IGNORED);
     const isSuperuser = this.#users.find(facts.tenant, user)?.isSuperuser ?? false;
     // A session does not outlive the certificate that it stands on.
     const expiresAtMs = this.#kind === 'certificate' ? (facts.certificate?.notAfterMs ?? 0) : 0;

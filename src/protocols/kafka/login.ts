@@ -21,7 +21,10 @@ export type Outcome =
 const PLAIN = 'PLAIN';
 /** A signed token instead of a password (RFC 7628, KIP-255). */
 const BEARER = 'OAUTHBEARER';
-const TOKEN_HEAD = 'auth=Bearer ';
+/** RFC 7628 §3.1 and RFC 5801 §4: no channel binding, and an optional authorization identity in which `,` and `=` are escaped. */
+const GS2_HEADER = /^[ny],(?:a=((?:[^,=]|=2C|=3D)+))?,$/;
+/** The name of the scheme is case-insensitive (RFC 7628 §4). */
+const TOKEN_HEAD = /^auth=bearer +/i;
 const SEPARATOR = '\x01';
 /** What a client hears of a token that is not taken; it answers with one byte, and then hears that it failed. */
 const BAD_TOKEN: Uint8Array = Buffer.from('{"status":"invalid_token"}');
@@ -71,23 +74,25 @@ export class Login {
       return;
     }
     if (this.#mechanism === BEARER) {
-      const token = readBearer(bytes);
+      const said = readBearer(bytes);
       if (this.#refusal !== null) done(this.#refusal);
-      else if (token === null) done({ refusal: 'no token' });
+      else if (said === null) done({ refusal: 'no token' });
       else
-        this.#ask(context, connection, { clientId, userName: null, password: token }, (outcome) => {
+        this.#ask(context, connection, { clientId, ...said }, (outcome) => {
           if ('refusal' in outcome) this.#refusal = outcome;
           done('refusal' in outcome ? { bytes: BAD_TOKEN, isIn: false } : outcome);
         });
       return;
     }
-    const facts = this.#exchange === null ? factsOf(context, connection, { clientId, userName: null, password: null }) : null;
-    if (facts !== null) this.#exchange = context.authenticator.beginExchange(this.#mechanism, facts);
-    const exchange = this.#exchange;
-    if (exchange === null) {
-      done({ refusal: 'there is no such tenant' });
-      return;
+    if (this.#exchange === null) {
+      const facts = factsOf(context, connection, { clientId, userName: null, password: null });
+      if (typeof facts === 'string') {
+        done(refuse(context, connection, clientId, '', { why: 'not-authorized', sentence: facts }, facts));
+        return;
+      }
+      this.#exchange = context.authenticator.beginExchange(this.#mechanism, facts);
     }
+    const exchange = this.#exchange;
     exchange.step(bytes, (step: ExchangeStep) => {
       if (this.#exchange !== exchange) return; // It was abandoned.
       if (step.kind === 'continue') {
@@ -115,8 +120,8 @@ export class Login {
 
   #ask(context: ShardContext, connection: KafkaConnection, said: Said, done: (outcome: Outcome) => void): void {
     const facts = factsOf(context, connection, said);
-    if (facts === null) {
-      done({ refusal: 'there is no such tenant' });
+    if (typeof facts === 'string') {
+      done(refuse(context, connection, said.clientId, said.userName ?? '', { why: 'not-authorized', sentence: facts }, facts));
       return;
     }
     let isAnswered = false;
@@ -143,18 +148,24 @@ function readPlain(bytes: Uint8Array): Omit<Said, 'clientId'> | null {
   return { userName, password: Uint8Array.from(bytes.subarray(second + 1)) };
 }
 
-/** RFC 7628, 3.1: `n,,` and then pairs, each between bytes of 1: `auth=Bearer <token>`. Nobody can be somebody else. */
-function readBearer(bytes: Uint8Array): Uint8Array | null {
-  const [head, ...pairs] = Buffer.from(bytes).toString('latin1').split(SEPARATOR);
-  const said = pairs.find((pair) => pair.startsWith(TOKEN_HEAD));
-  return head !== 'n,,' || said === undefined ? null : Buffer.from(said.slice(TOKEN_HEAD.length), 'latin1');
+/**
+ * RFC 7628 §3.1: a GS2 header and then pairs, each between bytes of 1: `auth=Bearer <token>`. An authorization identity counts as the
+ * user name, so the source refuses it unless the token belongs to that user.
+ */
+function readBearer(bytes: Uint8Array): Omit<Said, 'clientId'> | null {
+  const [head, ...pairs] = Buffer.from(bytes).toString().split(SEPARATOR);
+  const header = GS2_HEADER.exec(head);
+  const auth = pairs.find((pair) => TOKEN_HEAD.test(pair));
+  if (header === null || auth === undefined) return null;
+  const userName = header.at(1)?.replaceAll('=2C', ',').replaceAll('=3D', '=') ?? null;
+  return { userName, password: Buffer.from(auth.replace(TOKEN_HEAD, '')) };
 }
 
-/** Null: it names a tenant that there is not. */
-function factsOf(context: ShardContext, connection: KafkaConnection, { clientId, userName, password }: Said): ConnectFacts | null {
+/** @returns the reason for a refusal if the client cannot enter the tenant that it names. */
+function factsOf(context: ShardContext, connection: KafkaConnection, { clientId, userName, password }: Said): ConnectFacts | string {
   const origin = context.originOf(connection.id);
   const choice = chooseTenant(context.tenants.facts, { clientId, username: userName, tenant: null }, origin);
-  return choice === null ? null : { ...origin, protocol: 'kafka', ...choice, password };
+  return typeof choice === 'string' ? choice : { ...origin, protocol: 'kafka', ...choice, password };
 }
 
 function letIn(context: ShardContext, connection: KafkaConnection, identity: Identity, bytes: Uint8Array): Outcome {
@@ -187,10 +198,11 @@ function refuse(
   clientId: string,
   user: string,
   { why, sentence }: { readonly why: RefusalKind; readonly sentence: string },
+  refusal: string = SENTENCES[why] ?? sentence,
 ): Outcome {
   const { tenantName: tenant, address, id } = connection;
   context.counts[AUTHENTICATION[why] + OF_KAFKA] += 1;
   context.accessEvents.refused({ what: 'authentication', why, tenant, clientId, user, address });
   context.log.debug('client.not-admitted', sentence, { connection: id, protocol: 'kafka', why, client: clientId, user, address });
-  return { refusal: SENTENCES[why] ?? sentence };
+  return { refusal };
 }

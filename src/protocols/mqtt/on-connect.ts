@@ -62,8 +62,8 @@ export function onConnect(context: MqttContext, connection: MqttConnection, pack
   connection.outboundAliases = aliases > 0 ? new OutboundAliases(aliases) : null;
   const origin = context.shard.originOf(connection.id);
   const choice = chooseTenant(context.shard.tenants.facts, packet, origin);
-  if (choice === null) {
-    refuseConnect(context, connection, REASON.notAuthorized, 'there is no such tenant');
+  if (typeof choice === 'string') {
+    refuseConnect(context, connection, REASON.notAuthorized, choice);
     return;
   }
   const { tenant, userName } = choice;
@@ -74,7 +74,7 @@ export function onConnect(context: MqttContext, connection: MqttConnection, pack
     return;
   }
   const clientId = choice.clientId === '' ? assignClientId(context) : choice.clientId;
-  const facts: ConnectFacts = { ...origin, protocol: 'mqtt', tenant, clientId, userName, password: packet.password };
+  const facts: ConnectFacts = { ...origin, protocol: 'mqtt', ...choice, clientId, password: packet.password };
   connection.phase = 'authenticating';
   connection.tenant = context.shard.tenantOf(tenant);
   const excess = enterByOrigin(context.shard, connection, origin);

@@ -103,6 +103,10 @@ export class AuthLink implements Authenticator {
     if (this.#pending.delete(ticket)) this.#tellOver(ticket); // No hash is computed for it.
   }
 
+  takesAnonymous(listener: string): boolean {
+    return this.#loginRulesOf(listener).takesAnonymous;
+  }
+
   methodsOf(listener: string): readonly string[] {
     const { auth, users } = this.#options;
     return this.#loginRulesOf(listener).chain.includes('users') && users.count > 0 ? auth.methods : NO_METHODS;

@@ -51,9 +51,12 @@ export class Origins {
   }
 }
 
-/** Whose clients they are, a certificate can say, and else the listener. */
+/** The tenant is the one that the client certificate names, or else that of the listener. */
 export function originOf({ name, tenant, tenant_from }: ListenerDefinition, facts: PeerFacts): Origin {
   const { address, port, isEncrypted, certificate, pskIdentity } = facts;
-  const ofCertificate = certificate === null || tenant_from === 'none' ? '' : certificate[tenant_from === 'o' ? 'organization' : 'unit'];
-  return { listener: name, address, port, isEncrypted, certificate, pskIdentity, tenant: ofCertificate === '' ? tenant : ofCertificate };
+  const origin: Origin = { listener: name, address, port, isEncrypted, certificate, pskIdentity, tenant };
+  if (tenant_from === 'none') return origin;
+  if (tenant_from !== 'o' && tenant_from !== 'ou') return { ...origin, tenantFrom: 'client' };
+  const named = certificate?.[tenant_from === 'o' ? 'organization' : 'unit'] ?? '';
+  return named === '' ? origin : { ...origin, tenant: named, tenantFrom: 'certificate' };
 }

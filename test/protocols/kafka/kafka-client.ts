@@ -19,6 +19,7 @@ export class KafkaClient {
   /** Resolves when the connection is closed. */
   readonly closed: Promise<void>;
   readonly #socket: Socket;
+  readonly #clientId: string;
   readonly #waiting: Waiting[] = [];
   #rest: Buffer = Buffer.alloc(0);
   #correlationId = 0;
@@ -29,7 +30,9 @@ export class KafkaClient {
     return new KafkaClient(socket);
   }
 
-  private constructor(socket: Socket) {
+  /** @param socket connected, or about to be; it may be one of TLS. */
+  constructor(socket: Socket, clientId = 'test') {
+    this.#clientId = clientId;
     this.#socket = socket;
     this.closed = new Promise((resolve) => socket.once('close', () => resolve()));
     socket.on('data', (bytes) => this.#take(bytes));
@@ -61,7 +64,7 @@ export class KafkaClient {
     writer.writeI32(0);
     writeRequestHeader(
       writer,
-      { key: api.definition.key, version, correlationId: this.#correlationId, clientId: 'test' },
+      { key: api.definition.key, version, correlationId: this.#correlationId, clientId: this.#clientId },
       api.isFlexible(version),
     );
     api.writeRequest(writer, version, request);

@@ -8,7 +8,7 @@ import { listenerOf } from '../../runtime/listener-rig.js';
 import { sharedNode } from '../../runtime/shared-node.js';
 import { KafkaClient } from './kafka-client.js';
 
-const KAFKA = ['runtime.shards=1', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'];
+const KAFKA = ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'];
 
 export interface Stage {
   readonly node: RunningNode;
