@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { z } from 'zod';
-import { count, DAY, duration, FILE, SECOND } from './forms.js';
+import { count, DAY, duration, FILE, SECOND, secretFile, secretFiles } from './forms.js';
+import { host } from './hosts.js';
 
 /*
   Sources that know who clients are. Where a text has placeholders (${username}, ${clientid}, ${tenant}, ${address}), what takes their place is
@@ -212,6 +213,7 @@ const jwt = z
       .min(1)
       .describe('Signature algorithms that are accepted'),
     secret: z.string().max(4096).default('').describe('Shared secret of HS256, HS384 and HS512; 32 bytes or more'),
+    secret_file: secretFile('secret'),
     public_key: optional().describe('Public key or certificate that signatures are verified with (PEM file)').meta(FILE),
     jwks_url: fixedUrl(['https:', 'http:']).default('').describe('URL of a JSON Web Key Set with the public keys'),
     jwks_refresh: duration(300 * SECOND, SECOND, DAY, 'Interval at which the key set is fetched again'),
@@ -239,6 +241,7 @@ const http = z.strictObject({
     .describe('URL that is asked'),
   method: z.enum(['POST', 'GET']).default('POST').describe('HTTP method; GET sends the fields of body in the query'),
   headers: z.record(z.string().max(255), z.string().max(4096)).default({}).describe('Headers of each request'),
+  headers_file: secretFiles('headers'),
   body: templates
     .default({
       username: '${username}',
@@ -265,6 +268,7 @@ const ldap = z
     tls,
     bind_dn: optional().describe('DN that searches for users; empty: an anonymous bind'),
     bind_password: z.string().max(1024).default('').describe('Password of bind_dn'),
+    bind_password_file: secretFile('bind_password'),
     base_dn: optional().describe('DN below which users are searched'),
     filter: optional(4096).describe('Search filter for the user, such as (uid=${username})'),
     user_dn: optional(4096).describe('DN of the user instead of a search, such as uid=${username},ou=people,dc=example'),
@@ -288,10 +292,11 @@ const ldap = z
 
 function database(port: number) {
   return {
-    host: z.string().min(1).max(255).default('127.0.0.1').describe('Host of the database'),
+    host: host('connect', 'Host of the database'),
     port: count(port, 1, 65_535, 'Port of the database'),
     user: optional(255).describe('User name for the database'),
     password: z.string().max(1024).default('').describe('Password for the database'),
+    password_file: secretFile('password'),
     tls,
     hash,
   };
@@ -339,6 +344,7 @@ const mongodb = z.strictObject({
     .max(4096)
     .regex(/^mongodb(\+srv)?:\/\//, 'must begin with mongodb:// or mongodb+srv://')
     .describe('Connection string of the database, mongodb:// or mongodb+srv:// and hosts'),
+  url_file: secretFile('url'),
   database: text(255).describe('Name of the database'),
   tls,
   collection: text(255).describe('Collection of users; documents must have password_hash, may have salt and is_superuser'),

@@ -84,7 +84,7 @@ async function assertValidIn(expected: readonly string[], credential: Credential
   const listeners = ['mqtt', 'kafka'].flatMap((protocol) =>
     ['tcp', 'tls'].flatMap((each) => ['enabled=true', 'port=0', 'tenant=house'].map((setting) => `${protocol}.${each}.${setting}`)),
   );
-  const node = await sharedNode('runtime.shards=3', 'auth.anonymous=false', ...listeners, ...settings);
+  const node = await sharedNode('runtime.shards=3', 'auth.anonymous=false', 'auth.backoff=0', ...listeners, ...settings);
   const operator = new Operator(node);
   for (const name of TENANT_NAMES) await operator.ask(TENANTS.put, { name });
   const [mqttPort, kafkaPort] = ['mqtt', 'kafka'].map((protocol) => listenerOf(node, `${protocol}.${kind}`).port);

@@ -56,7 +56,7 @@ export function originOf({ name, tenant, tenant_from }: ListenerDefinition, fact
   const { address, port, isEncrypted, certificate, pskIdentity } = facts;
   const origin: Origin = { listener: name, address, port, isEncrypted, certificate, pskIdentity, tenant };
   if (tenant_from === 'none') return origin;
-  if (tenant_from !== 'o' && tenant_from !== 'ou') return { ...origin, tenantFrom: 'client' };
+  if (tenant_from === 'client') return { ...origin, tenantFrom: 'client' };
   const named = certificate?.[tenant_from === 'o' ? 'organization' : 'unit'] ?? '';
   return named === '' ? origin : { ...origin, tenant: named, tenantFrom: 'certificate' };
 }

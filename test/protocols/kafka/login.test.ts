@@ -58,15 +58,25 @@ test('kafka login: a signed token is as good as a password for as long as it las
   const { port } = await withUsers(`auth.sources=${source}`, 'auth.chain=tokens', 'auth.anonymous=false');
   const tokenOf = (lifetime: string): Promise<string> =>
     new SignJWT().setProtectedHeader({ alg: 'HS256' }).setSubject('carol').setExpirationTime(lifetime).sign(Buffer.from(secret));
-  const say = async (client: KafkaClient, token: string) => {
+  const say = async (client: KafkaClient, token: string, head = 'n,,\x01auth=Bearer') => {
     assert.equal((await client.ask(SASL_HANDSHAKE, 1, { mechanism: 'OAUTHBEARER' })).errorCode, 0);
-    return client.ask(SASL_AUTHENTICATE, 2, { authBytes: Buffer.from(`n,,\x01auth=Bearer ${token}\x01\x01`) });
+    return client.ask(SASL_AUTHENTICATE, 2, { authBytes: Buffer.from(`${head} ${token}\x01\x01`) });
   };
   const carol = await KafkaClient.connect(port);
   const { errorCode, sessionLifetimeMs } = await say(carol, await tokenOf('1h'));
   assert.ok(errorCode === 0 && sessionLifetimeMs > 3_000_000 && sessionLifetimeMs < 3_700_000, `${errorCode} ${sessionLifetimeMs}`);
   assert.equal((await carol.ask(METADATA, 12, ALL_TOPICS)).errorCode, 0);
   carol.close();
+
+  for (const [head, isIn] of [
+    ['n,a=carol,\x01auth=bearer', true],
+    ['n,a=alice,\x01auth=Bearer', false],
+  ] as const) {
+    const client = await KafkaClient.connect(port);
+    const answer = await say(client, await tokenOf('1h'), head);
+    assert.equal(answer.errorCode === 0 && answer.authBytes.length === 0, isIn, 'an authorization identity must be the user of the token');
+    client.close();
+  }
 
   const late = await KafkaClient.connect(port);
   assert.equal(Buffer.from((await say(late, await tokenOf('-1h'))).authBytes).toString(), '{"status":"invalid_token"}');
