@@ -267,8 +267,13 @@ export function describeError(error: unknown): string {
   return String(error);
 }
 
+/** The number that Linux has for an exceeded disk quota, on x64 and arm64. */
+const EDQUOT = 122;
+
 /** The `code` that Node puts on errors of system calls (EADDRINUSE, ENOENT); empty for anything else. */
 export function systemCodeOf(error: unknown): string {
   if (!(error instanceof Error) || !('code' in error)) return '';
+  // Node has no name for the error of a disk quota: its code is "Unknown system error -122".
+  if ('errno' in error && error.errno === -EDQUOT) return 'EDQUOT';
   return typeof error.code === 'string' ? error.code : '';
 }
