@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { hasDisallowedCodePoint } from '../../wire/utf8.js';
 import { PAYLOAD, type Payload } from './mqtt-retained.js';
 import { DONE, type Done, type Question, tenantAsk } from './question.js';
 
@@ -16,7 +17,10 @@ export interface PublishAsk {
 }
 
 /** MQTT 5.0 §1.5.4: a string has a length of two bytes. */
-const shortText = z.string().refine((text) => new TextEncoder().encode(text).length <= 65_535, 'is longer than 65,535 bytes');
+const shortText = z
+  .string()
+  .refine((text) => new TextEncoder().encode(text).length <= 65_535, 'is longer than 65,535 bytes')
+  .refine((text) => !hasDisallowedCodePoint(text), 'has a control character or a non-character, on which some subscribers disconnect');
 
 export const PUBLISH: Question<PublishAsk, Done> = {
   name: 'mqtt-publish',

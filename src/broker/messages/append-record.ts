@@ -1,16 +1,19 @@
 import { assert } from '../../base/assert.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import type { OpenBatch } from '../../journal/ports.js';
-import { behindTopicOf, frameLength, topicOffsetOf } from '../../wire/frame/frame.js';
+import { addressChecksum, messageChecksum } from '../../journal/record-checksum.js';
+import { behindTopicOf, frameLength, topicBytesOf, topicOffsetOf } from '../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import type { LogTarget } from '../model.js';
-import { HEADER, RecordHeaders } from './record-headers.js';
+import { writeChecksum } from './delivery-headers.js';
+import { HEADER } from './header-names.js';
+import { RecordHeaders } from './record-headers.js';
 
 /*
   PUBLISH frames become records of the log; record.ts makes frames of them again.
 
     key    the stream's key template, by default the topic        value   the payload; null only where a retained message is deleted
-    headers   see record-headers.ts                               timestamp   when it came
+    headers   see header-names.ts                                 timestamp   when it came
 */
 
 /** Their count. */
@@ -49,9 +52,11 @@ export function appendPlainRun(
   const { writer } = batch;
   const retain = first & 1;
   let said = NO_HEADERS; // QoS 1 and nothing else to say, as most are.
+  let checksumAt = -1;
   if (qos !== 1 || retain === 1 || !target.keyIsTopic || arrival.own > 0 || arrival.orderUs > 0) {
     headers.begin();
     addFlags(qos, retain, target, bytes, offset, nowMs, arrival);
+    checksumAt = headers.addWrote();
     headers.finish();
     said = headers.bytes.subarray(headers.start, headers.end);
   }
@@ -67,8 +72,21 @@ export function appendPlainRun(
     places[2 * i + 1] = end - payload;
     position = end;
   }
-  writer.appendRun(nowMs, key, said, bytes, places, count);
+  if (checksumAt < 0) writer.appendRun(nowMs, key, said, bytes, places, count);
+  else {
+    // Each record has its own checksum in the headers that the run shares otherwise.
+    const address = addressOf(target, bytes, offset);
+    for (let i = 0; i < count; i += 1) {
+      writeChecksum(headers.bytes, checksumAt, messageChecksum(address, bytes, places[2 * i], places[2 * i + 1]));
+      writer.append(nowMs, key, 0, key.length, bytes, places[2 * i], places[2 * i + 1], said, 0, said.length);
+    }
+  }
   batch.added(count);
+}
+
+/** The checksum of the topic and key with which the frame at `offset` is stored. */
+function addressOf({ key, keyIsTopic }: LogTarget, bytes: Uint8Array, offset: number): number {
+  return addressChecksum(keyIsTopic ? key : topicBytesOf(bytes, offset), key);
 }
 
 /** Appends one frame of MQTT 5 with whatever properties it has. */
@@ -86,6 +104,13 @@ export function appendFrame(
   headers.begin();
   addFlags(view.qos, view.isRetained ? 1 : 0, target, bytes, offset, nowMs, arrival);
   headers.addProperties(view, bytes, nowMs);
+  const checksumAt = headers.addWrote();
+  if (checksumAt >= 0)
+    writeChecksum(
+      headers.bytes,
+      checksumAt,
+      messageChecksum(addressOf(target, bytes, offset), bytes, view.payloadOffset, view.payloadLength),
+    );
   headers.finish();
   const { key } = target;
   batch.writer.append(

@@ -1,13 +1,18 @@
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
+import type { RecordBatch } from '../../journal/ports.js';
+import { addressChecksum, messageChecksum } from '../../journal/record-checksum.js';
 import { FIELD_BYTES_MAX, PROPERTY } from '../../wire/frame/constants.js';
-import { isPropertyText, isTopicNameBytes } from '../../wire/frame/properties.js';
+import { isTopicNameBytes } from '../../wire/frame/properties.js';
+import { isDeliverableText } from '../../wire/utf8.js';
 import { WireWriter } from '../../wire/writer.js';
-import { HEADER, reservedHeader, USER_PREFIX } from './record-headers.js';
+import { type DeliveryHeader, hasChecksum, isDeliveryHeader, withoutCopied } from './delivery-headers.js';
+import { HEADER } from './header-names.js';
+import { reservedHeader, USER_PREFIX } from './record-headers.js';
 
 /*
   Headers of a record as properties of a PUBLISH. Producers of other protocols write what they like, so nothing is taken for granted:
 
-    a value that is no text     base64, followed by a user property `mq:b64` with its name
+    a value that is no text     also one with a control character or a non-character: base64, followed by a user property `mq:b64` with its name
     what else does not fit      left out: a name that is no text, no value, more than a property can have
 */
 const BASE64_NOTE: Uint8Array = Buffer.from('mq:b64');
@@ -34,11 +39,19 @@ export class FoundHeaders {
   readonly #user: number[] = [];
   #userBytes = 0;
   readonly #source: Uint8Array;
+  /** Delivery headers in their order. They apply when all headers are read, since `mqtt:wrote` may cancel some. */
+  readonly #delivery: DeliveryHeader[] = [];
+  #wrote: Uint8Array | null = null;
+  #deliveryBeforeWrote = 0;
 
-  /** @param offset of the first of `count` headers, whose lengths were checked. */
-  constructor(bytes: Uint8Array, offset: number, count: number) {
+  /**
+   * Reads the headers of the record that a batch is positioned at.
+   * @param named the topic under which the record is delivered; null: the one that it names.
+   */
+  constructor(record: RecordBatch, named: Uint8Array | null = null) {
+    const { recordsBytes: bytes, headersCount: count } = record;
     this.#source = bytes;
-    let at = offset;
+    let at = record.headersOffset;
     const readLength = (): number => {
       let value = 0;
       for (let scale = 1; at < bytes.length; scale *= 128) {
@@ -59,6 +72,7 @@ export class FoundHeaders {
         this.#take(nameAt, nameLength, at, valueLength);
       at += valueLength;
     }
+    for (const { name, value } of this.#applicable(record, named)) this.#apply(name, value);
   }
 
   get propertiesLength(): number {
@@ -104,6 +118,44 @@ export class FoundHeaders {
       return;
     }
     const value = bytes.subarray(at, at + length);
+    switch (name) {
+      case HEADER.wrote:
+        this.#wrote = value;
+        this.#deliveryBeforeWrote = this.#delivery.length;
+        break;
+      case HEADER.contentType:
+        if (isDeliverableText(bytes, at, length)) this.#contentType = value;
+        break;
+      case HEADER.responseTopic:
+        if (isTopicNameBytes(bytes, at, length)) this.#responseTopic = value;
+        break;
+      case HEADER.publisher:
+        this.publisher = textOf(value);
+        break;
+      case HEADER.tenant:
+        this.tenant = textOf(value);
+        break;
+      case HEADER.correlationData:
+        this.#correlationData = value;
+        break;
+      default:
+        if (isDeliveryHeader(name)) this.#delivery.push({ name, value });
+        else if (name.startsWith(USER_PREFIX)) this.#takeUser(nameAt + USER_PREFIX.length, nameLength - USER_PREFIX.length, at, length);
+    }
+  }
+
+  /** The delivery headers, without those that the broker wrote for another message. */
+  #applicable({ keyOffset, keyLength, valueOffset, valueLength }: RecordBatch, named: Uint8Array | null): readonly DeliveryHeader[] {
+    const headers = this.#delivery;
+    const wrote = this.#wrote;
+    if (wrote === null) return headers;
+    const key = this.#source.subarray(keyOffset, keyOffset + Math.max(0, keyLength));
+    const address = addressChecksum(named ?? headers.findLast(({ name }) => name === HEADER.topic)?.value ?? key, key);
+    const isSameMessage = valueLength >= 0 && hasChecksum(wrote, 0, messageChecksum(address, this.#source, valueOffset, valueLength));
+    return isSameMessage ? headers : withoutCopied(headers, this.#deliveryBeforeWrote, wrote);
+  }
+
+  #apply(name: string, value: Uint8Array): void {
     const digit = value.length === 1 ? value[0] - ZERO : -1;
     switch (name) {
       case HEADER.qos:
@@ -127,29 +179,12 @@ export class FoundHeaders {
       case HEADER.own:
         this.own = decimalOf(value);
         break;
-      case HEADER.contentType:
-        if (isPropertyText(bytes, at, length)) this.#contentType = value;
-        break;
-      case HEADER.responseTopic:
-        if (isTopicNameBytes(bytes, at, length)) this.#responseTopic = value;
-        break;
-      case HEADER.publisher:
-        this.publisher = textOf(value);
-        break;
-      case HEADER.tenant:
-        this.tenant = textOf(value);
-        break;
-      case HEADER.correlationData:
-        this.#correlationData = value;
-        break;
-      default:
-        if (name.startsWith(USER_PREFIX)) this.#takeUser(nameAt + USER_PREFIX.length, nameLength - USER_PREFIX.length, at, length);
     }
   }
 
   #takeUser(nameAt: number, nameLength: number, at: number, length: number): void {
-    if (nameLength > FIELD_BYTES_MAX || !isPropertyText(this.#source, nameAt, nameLength)) return;
-    const isText = isPropertyText(this.#source, at, length);
+    if (nameLength > FIELD_BYTES_MAX || !isDeliverableText(this.#source, nameAt, nameLength)) return;
+    const isText = isDeliverableText(this.#source, at, length);
     const textLength = isText ? length : 4 * Math.ceil(length / 3);
     if (textLength > FIELD_BYTES_MAX) return;
     this.#user.push(nameAt, nameLength, at, isText ? length : -length);

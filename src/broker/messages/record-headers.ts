@@ -1,44 +1,20 @@
 import { assert } from '../../base/assert.js';
 import { PROPERTY } from '../../wire/frame/constants.js';
 import type { PublishView } from '../../wire/frame/frame-view.js';
+import { CHECKSUM_DIGITS, fingerprintOf, isDeliveryHeader, writeChecksum } from './delivery-headers.js';
+import { HEADER } from './header-names.js';
 
 /*
-  What a PUBLISH has beside topic and payload, as headers of its record; the names are the same for every protocol.
-
-    mqtt:qos        '0' or '2'; 1 is not said             mq:expires-at         milliseconds since the epoch, decimal
-    mqtt:retain     '1'; 0 is not said                    mqtt:payload-format   '0' or '1'
-    mqtt:topic      where the key is not the topic        content-type, mqtt:reply-to, mqtt:corr
-    mqtt:not-for    number of the session that published it and does not get it, by No Local, decimal
-    mqtt:own        likewise, of one that gets it all the same, by its other subscriptions
-    mq:order        when it came, in microseconds from the record's timestamp on, decimal. Always the first; there where a session may wait for it
-    mq:deliver-at   of a delayed message: when it is due, milliseconds since the epoch; mq:publisher and
-                    mq:tenant: the client that sent it, and its tenant (not said: default)
-    any other name  a user property, in order. One whose name is taken or reserved is written behind `mq:user:`
-
-  Encoded as in a Kafka record: count, then name length, name, value length, value; numbers are zig-zag varints, so that lengths count twice.
+  Headers are encoded as in a Kafka record: count, then name length, name, value length, value; numbers are zig-zag varints, so that lengths
+  count twice. header-names.ts has the names and their meanings.
 */
-export const HEADER = {
-  qos: 'mqtt:qos',
-  retain: 'mqtt:retain',
-  topic: 'mqtt:topic',
-  notFor: 'mqtt:not-for',
-  own: 'mqtt:own',
-  order: 'mq:order',
-  payloadFormat: 'mqtt:payload-format',
-  expiresAt: 'mq:expires-at',
-  contentType: 'content-type',
-  responseTopic: 'mqtt:reply-to',
-  correlationData: 'mqtt:corr',
-  deliverAt: 'mq:deliver-at',
-  publisher: 'mq:publisher',
-  tenant: 'mq:tenant',
-} as const;
 
 export const USER_PREFIX = 'mq:user:';
 const USER_PREFIX_BYTES: Uint8Array = new TextEncoder().encode(USER_PREFIX);
 const RESERVED = /^(?:mqtt:|amqp:|rmq:|mq:|content-type$)/;
 /** The longest packet has 53 million user properties: 5 bytes each. */
 const COUNT_BYTES_MAX = 4;
+const WROTE_NAME: Uint8Array = Buffer.from(HEADER.wrote);
 const ORDER_NAME: Uint8Array = Buffer.from(HEADER.order);
 /** Length of the name, the name, length of the value (one byte: it has few digits). */
 const ORDER_HEAD_BYTES: number = 1 + ORDER_NAME.length + 1;
@@ -65,10 +41,13 @@ export class RecordHeaders {
   start = 0;
   end: number = COUNT_BYTES_MAX;
   #count = 0;
+  /** Fingerprints of the delivery headers that were added. */
+  readonly #fingerprints: number[] = [];
 
   begin(): void {
     this.end = COUNT_BYTES_MAX;
     this.#count = 0;
+    this.#fingerprints.length = 0;
   }
 
   addText(name: string, value: string): void {
@@ -108,6 +87,26 @@ export class RecordHeaders {
     this.#writeLength(length);
     this.#copy(value, offset, length);
     this.#count += 1;
+    if (isDeliveryHeader(name)) this.#fingerprints.push(fingerprintOf(name, value, offset, length));
+  }
+
+  /**
+   * Adds `mqtt:wrote`, if there are delivery headers. It is the last header.
+   * @returns where in `bytes` the caller writes the checksum of the message; -1 if the header is not needed.
+   */
+  addWrote(): number {
+    const fingerprints = this.#fingerprints;
+    if (fingerprints.length === 0) return -1;
+    const length = (1 + fingerprints.length) * CHECKSUM_DIGITS;
+    this.#reserve(WROTE_NAME.length + length + 10);
+    this.#writeLength(WROTE_NAME.length);
+    this.#copy(WROTE_NAME, 0, WROTE_NAME.length);
+    this.#writeLength(length);
+    const checksumAt = this.end;
+    for (let i = 0; i < fingerprints.length; i += 1) writeChecksum(this.bytes, checksumAt + (1 + i) * CHECKSUM_DIGITS, fingerprints[i]);
+    this.end += length;
+    this.#count += 1;
+    return checksumAt;
   }
 
   /** The properties of a PUBLISH that was read into `view` from `bytes`. Its topic alias and the expiry interval stay behind: neither is of the message. */

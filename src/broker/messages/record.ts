@@ -49,24 +49,27 @@ export function replayProperties(key: PartitionKey, batch: RecordBatch): Uint8Ar
 }
 
 /** The topic that a record names: UTF-8, if it is one at all. Null: none. */
-export function topicOf({ recordsBytes: bytes, keyOffset, keyLength, headersOffset, headersCount }: RecordBatch): Uint8Array | null {
-  const said = headersCount === 0 ? null : new FoundHeaders(bytes, headersOffset, headersCount).topic;
-  return said ?? (keyLength > 0 ? bytes.subarray(keyOffset, keyOffset + keyLength) : null);
+export function topicOf(batch: RecordBatch): Uint8Array | null {
+  const { recordsBytes: bytes, keyOffset, keyLength } = batch;
+  return topicHeaderOf(batch) ?? (keyLength > 0 ? bytes.subarray(keyOffset, keyOffset + keyLength) : null);
+}
+
+/** The value of the record's `mqtt:topic` header; null if it has none, or one that was copied from another message. */
+export function topicHeaderOf(batch: RecordBatch): Uint8Array | null {
+  return batch.headersCount === 0 ? null : new FoundHeaders(batch).topic;
 }
 
 /** Whether a record says that its topic has no retained message any more. */
-export function clearsRetained({ recordsBytes, valueLength, headersOffset, headersCount }: RecordBatch): boolean {
-  return valueLength < 0 && new FoundHeaders(recordsBytes, headersOffset, headersCount).retain === 1;
+export function clearsRetained(batch: RecordBatch): boolean {
+  return batch.valueLength < 0 && new FoundHeaders(batch).retain === 1;
 }
 
 /** Whether a record is too long to be made a packet of: compressed it may have been short. @param packetBytesMax of the settings. */
-export function isTooLong(
-  { recordsBytes, valueLength, headersOffset, headersLength, headersCount }: RecordBatch,
-  packetBytesMax: number,
-): boolean {
+export function isTooLong(batch: RecordBatch, packetBytesMax: number): boolean {
+  const { valueLength, headersLength } = batch;
   const room = Math.max(packetBytesMax, PACKET_BYTES_ROOM) - valueLength;
   if (headersLength > 2 * room) return true;
-  return headersLength * PROPERTY_GROWTH_MAX > room && new FoundHeaders(recordsBytes, headersOffset, headersCount).propertiesLength > room;
+  return headersLength * PROPERTY_GROWTH_MAX > room && new FoundHeaders(batch).propertiesLength > room;
 }
 
 /**
@@ -81,7 +84,7 @@ export function messageOf(
 ): LoggedMessage | null {
   if (batch.valueLength < 0) return null;
   const bytes = batch.recordsBytes;
-  const found = new FoundHeaders(bytes, batch.headersOffset, batch.headersCount);
+  const found = new FoundHeaders(batch, named);
   const key = batch.keyLength > 0 ? bytes.subarray(batch.keyOffset, batch.keyOffset + batch.keyLength) : null;
   const topic = named ?? found.topic ?? key;
   if (topic === null || topic.length === 0 || topic.length > FIELD_BYTES_MAX) return null;

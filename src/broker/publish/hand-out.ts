@@ -4,11 +4,12 @@ import { CODEC } from '../../journal/batch/layout.js';
 import type { OpenBatch, RecordBatch } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { qosOf } from '../../wire/frame/frame.js';
+import { isTopicNameBytes } from '../../wire/frame/properties.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { whenDurable } from '../cursors/turn.js';
+import { HEADER } from '../messages/header-names.js';
 import { clearsRetained, isTooLong, messageOf, orderOf, topicOf } from '../messages/record.js';
-import { HEADER } from '../messages/record-headers.js';
 import type { Route } from '../ports.js';
 import { planOf } from '../routes/compile-plan.js';
 import type { Tenant } from '../tenants/tenants.js';
@@ -155,7 +156,7 @@ function take(
 }
 
 function isTopicIn(context: ShardContext, tenant: Tenant<Session>, stream: number, topicBytes: Uint8Array): boolean {
-  const topic = context.transport.internTopic(topicBytes);
+  const topic = isTopicNameBytes(topicBytes, 0, topicBytes.length) ? context.transport.internTopic(topicBytes) : -1;
   return topic >= 0 && routeOf(context, tenant, topic).log?.stream === stream;
 }
 

@@ -1,5 +1,6 @@
 import { fitsName } from '../../base/name-length.js';
 import { isRoutingName } from '../../base/tenant-names.js';
+import { hasDisallowedCodePoint } from '../../wire/utf8.js';
 
 /*
   Topic names and filters, MQTT 5.0 §4.7 and §4.8.2 (the same in MQTT 3.1.1, which gives `$share` no meaning; we do).
@@ -10,7 +11,7 @@ import { isRoutingName } from '../../base/tenant-names.js';
 
   Text that comes here was UTF-8 once, so it has no lone surrogates. U+0000 is refused, and so are other control characters,
   as §1.5.4 permits: they have no place in a name and break the terminal that prints it. What is longer than a field is refused too: it was put
-  together here, and no packet has room for it.
+  together here, and no packet has room for it. A topic name has no Unicode non-character either, since subscribers may disconnect on one.
 */
 
 /** `ok`: an ordinary filter. `shared`: a well-formed shared one. `deep`: well-formed, with more levels than allowed. */
@@ -28,12 +29,7 @@ const HASH = 0x23;
 const PLUS = 0x2b;
 
 export function isTopicName(text: string): boolean {
-  if (text.length === 0 || !fitsName(text)) return false;
-  for (let i = 0; i < text.length; i += 1) {
-    const unit = text.charCodeAt(i);
-    if (unit === HASH || unit === PLUS || isControl(unit)) return false;
-  }
-  return true;
+  return text.length > 0 && fitsName(text) && !text.includes('#') && !text.includes('+') && !hasDisallowedCodePoint(text);
 }
 
 /** A filter as it is known from here on: `$queue/...` is a shared one. */

@@ -44,6 +44,7 @@ export function checkConnect(reader: WireReader): ConnectOutline {
   let will: PropertyScan | null = null;
   if ((flags & CONNECT_FLAG.will) !== 0) {
     if (version === 5) will = readProperties(reader, PROPERTIES_OF_WILL);
+    if (will?.hasDisallowedText === true) throw malformed('a property of the will has a control character or a non-character');
     skipName(reader); // Its wildcards are for the decoder, which has it as text.
     skipBinary(reader);
   }

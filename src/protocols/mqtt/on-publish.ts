@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.js';
 import type { Cause } from '../../broker/cause.js';
 import { CAUSE } from '../../broker/cause.js';
 import { releaseReceived } from '../../broker/cursors/received-ids.js';
+import { notePublishRefused } from '../../broker/observe/note-refusals.js';
 import { acknowledgeRepeated } from '../../broker/publish/answer-run.js';
 import { publishRun as publishToBroker } from '../../broker/publish/publish.js';
 import { takeFrame } from '../../broker/publish/spread.js';
@@ -58,7 +59,9 @@ export function refusePublish(context: MqttContext, connection: MqttConnection, 
       context,
       connection,
       reasonForCause(cause),
-      cause === CAUSE.storageFull ? 'the tenant stores as much as it may' : 'the message cannot be delayed like that',
+      cause === CAUSE.storageFull
+        ? 'the tenant stores as much as it may'
+        : 'the topic has a non-character, or is not a valid $delayed topic',
     );
   else onPublishRefused(context, connection, cause === CAUSE.notAuthorized ? context.limits.offer.denialCode : reasonForCause(cause));
 }
@@ -153,7 +156,7 @@ function publishDecoded(context: MqttContext, connection: MqttConnection, topic:
   run.set(SPACE_ARENA, context.transport.arena, offset, length, 1, 5);
   run.connection = connection.id;
   run.session = connection.session;
-  publishRun(context, connection, topic, true);
+  publishChecked(context, connection, topic);
 }
 
 /** The same frame with its topic written out and the alias gone: from here on nobody sees the difference. */
@@ -161,7 +164,21 @@ function publishAliased(context: MqttContext, connection: MqttConnection, topicB
   const writer = new WireWriter(new Uint8Array(rewrittenLength(view, topicBytes.length)));
   rewritePublish(writer, context.transport.arena, view, topicBytes);
   const topic = takeFrame(context.shard, connection, topicBytes, writer.bytes, 5);
-  publishRun(context, connection, topic, true);
+  publishChecked(context, connection, topic);
+}
+
+/**
+ * Publishes the frame in `context.run`, unless a subscriber could disconnect on its properties (MQTT 5.0 §5.4.9). The acknowledgement
+ * carries the refusal: after a disconnect the publisher would send the same message again, and block its own session.
+ */
+function publishChecked(context: MqttContext, connection: MqttConnection, topic: TopicId): void {
+  if (!view.properties.hasDisallowedText) {
+    publishRun(context, connection, topic, true);
+    return;
+  }
+  context.counts[DROP.disallowedText] += 1;
+  notePublishRefused(context.shard, connection, context.transport.topicName(topic), 'disallowedText', 1);
+  onPublishRefused(context, connection, REASON.implementationSpecificError);
 }
 
 function sessionOf(connection: MqttConnection): MqttSession {

@@ -99,6 +99,8 @@ export interface PageRecord {
   readonly key: FieldText;
   readonly value: FieldText;
   readonly headers: readonly { readonly name: string; readonly value: FieldText }[];
+  /** The `mqtt:topic` header that applies to the record; null if there is none. */
+  readonly topicHeader: FieldText;
   /** Of the value, whole. */
   readonly bytes: number;
   /** A part of it is longer than was asked for. */

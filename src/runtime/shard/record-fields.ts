@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { topicHeaderOf } from '../../broker/messages/record.js';
 import { BatchError } from '../../journal/batch/batch-error.js';
 import type { BatchView } from '../../journal/batch/batch-view.js';
 import type { FieldText, PageRecord } from './questions.js';
@@ -27,8 +28,10 @@ export function recordOf(batch: BatchView, fieldBytesMax: number): { readonly co
   });
   const key = fieldText(bytes, batch.keyOffset, keyLength, fieldBytesMax);
   const value = fieldText(bytes, batch.valueOffset, valueLength, fieldBytesMax);
+  const named = topicHeaderOf(batch);
+  const topicHeader = named === null ? null : fieldText(named, 0, named.length);
   const length = RECORD_BYTES + lengthOf(key) + lengthOf(value) + Math.min(headersBytes, fieldBytesMax) * 2;
-  return { content: { offset, timestampMs, key, value, headers, bytes: Math.max(0, valueLength), isCut }, bytes: length };
+  return { content: { offset, timestampMs, key, value, headers, topicHeader, bytes: Math.max(0, valueLength), isCut }, bytes: length };
 }
 
 /** Visits the headers of the record that the batch is at, until `visit` is false. A value without bytes has the length -1. @throws BatchError. */

@@ -1,11 +1,11 @@
-import { HEADER } from '../../broker/messages/record-headers.js';
+import { HEADER } from '../../broker/messages/header-names.js';
 import type { BatchView } from '../../journal/batch/batch-view.js';
 import { CODEC } from '../../journal/batch/layout.js';
 import type { RecordLook } from './questions.js';
 import { forEachHeader } from './record-fields.js';
 
 /** Headers that the broker writes for itself: nobody looks for them. */
-export const HEADERS_OF_BROKER: ReadonlySet<string> = new Set([HEADER.order, HEADER.notFor, HEADER.own]);
+export const HEADERS_OF_BROKER: ReadonlySet<string> = new Set([HEADER.order, HEADER.notFor, HEADER.own, HEADER.wrote]);
 
 const NOTHING: Buffer = Buffer.alloc(0);
 

@@ -25,6 +25,7 @@ export const DROP = {
   storageFull: 41,
   topicTooLong: 42,
   receiverRefused: 43,
+  disallowedText: 44,
 } as const;
 
 export type DropName = keyof typeof DROP;
@@ -160,6 +161,12 @@ export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
     reason: 'receiver-refused',
     of: 'delivery',
     sentence: 'its client refused it with an error code; for a bridge `robust-server status -o json` says why',
+    settings: [],
+  },
+  disallowedText: {
+    reason: 'disallowed-text',
+    of: 'publish',
+    sentence: 'its topic or a property had a control character or a Unicode non-character, which makes some subscribers disconnect',
     settings: [],
   },
 };

@@ -1,5 +1,5 @@
 import type { WireReader } from '../reader.js';
-import { scanUtf8, TEXT_HAS_NUL, TEXT_MALFORMED } from '../utf8.js';
+import { isDeliverableText, scanUtf8, TEXT_HAS_NUL, TEXT_MALFORMED } from '../utf8.js';
 import { varintLength } from '../varint.js';
 import { WireWriter } from '../writer.js';
 import { PACKET, PROPERTY } from './constants.js';
@@ -72,6 +72,8 @@ export class PropertyScan {
   /** First byte after the length, and bytes from there. */
   offset = 0;
   length = 0;
+  /** A text has a code point on which some clients disconnect. It is well-formed, but must not be passed on to subscribers. */
+  hasDisallowedText = false;
   readonly #numbers = new Float64Array(COUNT);
   readonly #offsets = new Int32Array(COUNT);
   readonly #lengths = new Int32Array(COUNT);
@@ -86,6 +88,7 @@ export class PropertyScan {
   clear(): void {
     this.offset = 0;
     this.length = 0;
+    this.hasDisallowedText = false;
     this.#seenLow = 0;
     this.#seenHigh = 0;
   }
@@ -115,8 +118,7 @@ export class PropertyScan {
    * @throws ProtocolViolation, and WireViolation where the data ends too early.
    */
   read(reader: WireReader, place: number): void {
-    this.#seenLow = 0;
-    this.#seenHigh = 0;
+    this.clear();
     const length = reader.readVarint();
     const outerEnd = reader.end;
     const start = reader.position;
@@ -176,14 +178,20 @@ export class PropertyScan {
   #readText(reader: WireReader, identifier: number): void {
     const length = reader.readU16();
     const offset = reader.skip(length);
-    if (!isPropertyText(reader.bytes, offset, length)) throw malformed('a property is not UTF-8 text');
+    if (!isDeliverableText(reader.bytes, offset, length)) {
+      const found = scanUtf8(reader.bytes, offset, offset + length);
+      if (found === TEXT_MALFORMED || (found & TEXT_HAS_NUL) !== 0) throw malformed('a property is not UTF-8 text');
+      this.hasDisallowedText = true;
+    }
     this.#offsets[identifier] = offset;
     this.#lengths[identifier] = length;
   }
 
   #checkRule(reader: WireReader, identifier: number, rule: number): void {
     if (rule === RULE.topicName) {
-      if (!isTopicNameBytes(reader.bytes, this.#offsets[identifier], this.#lengths[identifier])) {
+      const offset = this.#offsets[identifier];
+      const length = this.#lengths[identifier];
+      if (!hasFormOfName(reader.bytes, offset, length) || scanUtf8(reader.bytes, offset, offset + length) !== 0) {
         throw protocolError('the response topic is not a topic name');
       }
       return;
@@ -197,20 +205,19 @@ export class PropertyScan {
   }
 }
 
-/** UTF-8 without NUL. Other control characters are text here, such as a line break in a user property; only names refuse them. */
-export function isPropertyText(bytes: Uint8Array, offset: number, length: number): boolean {
-  const found = scanUtf8(bytes, offset, offset + length);
-  return found !== TEXT_MALFORMED && (found & TEXT_HAS_NUL) === 0;
+/** UTF-8, not empty, and without wildcards, control characters and non-characters. */
+export function isTopicNameBytes(bytes: Uint8Array, offset: number, length: number): boolean {
+  return hasFormOfName(bytes, offset, length) && isDeliverableText(bytes, offset, length);
 }
 
-/** UTF-8, not empty, no wildcard, no control character. */
-export function isTopicNameBytes(bytes: Uint8Array, offset: number, length: number): boolean {
+/** Not empty, and without wildcards. */
+function hasFormOfName(bytes: Uint8Array, offset: number, length: number): boolean {
   if (length === 0) return false;
   for (let at = offset; at < offset + length; at += 1) {
     const byte = bytes[at];
     if (byte === 0x23 || byte === 0x2b) return false; // '#', '+'
   }
-  return scanUtf8(bytes, offset, offset + length) === 0;
+  return true;
 }
 
 /** Subscription identifiers as the properties that stand in a PUBLISH to their subscriber (§3.3.2.3.8), in the order given. */

@@ -1,5 +1,5 @@
 import { plainName, routingName } from '../../../base/tenant-names.js';
-import { HEADER } from '../../../broker/messages/record-headers.js';
+import { HEADER } from '../../../broker/messages/header-names.js';
 import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../../broker/streams/definition.js';
 import { StreamResolver } from '../../../broker/streams/stream-resolver.js';
 import { topicOfDottedName } from '../../../broker/streams/topic-name.js';
@@ -17,9 +17,8 @@ export class RecordTopics {
   }
 
   /** Null: the record is no message of a topic. */
-  of(stream: StreamDefinition, { key, headers }: PageRecord): string | null {
-    const named = headers.find(({ name }) => name === HEADER.topic)?.value;
-    if (typeof named === 'string') return named;
+  of(stream: StreamDefinition, { key, headers, topicHeader }: PageRecord): string | null {
+    if (typeof topicHeader === 'string') return topicHeader;
     const isNamed = typeof key === 'string' && key !== '';
     if (stream.name === RETAINED) return isNamed ? plainName(key) : null;
     // Clients of MQTT said so, even if the topic goes elsewhere by now.
