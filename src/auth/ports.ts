@@ -166,13 +166,19 @@ export interface Ruling {
 export interface Rights {
   /** No topic is forbidden, whatever is asked. */
   readonly isUnlimited: boolean;
+  /** There are rules about MQTT topics in its tenant or from its source. */
+  readonly hasTopicRules: boolean;
   mayPublish(topic: string, qos: 0 | 1 | 2, isRetained: boolean): boolean;
-  /** Whatever the filter matches, retained or not, with QoS 1. */
-  mayPublishAll(filter: string): boolean;
+  /** Whether topic rules allow all that the filters of a stream match, with QoS 1. Asked where no stream rule decides. */
+  coversStream(action: TopicAction, filters: readonly string[]): boolean;
   /** The filter without `$share/group/`. */
   maySubscribe(filter: string, qos: 0 | 1 | 2): SubscribeAnswer;
   /** Whether a message of this topic may be delivered: asked for guarded subscriptions. */
   mayReceive(topic: string): boolean;
+  /** Likewise for a record that is read from a stream, which need not be the one that its topic goes to now. */
+  mayReplay(streamId: number, topic: string): boolean;
+  /** Whether stream rules withhold none of the tenant's streams from it. */
+  mayReadEveryStream(): boolean;
   rulingOn(action: NamedAction, name: string): Ruling;
   /** The answer of `mayPublish` or `maySubscribe`, and which rules decide. */
   decide(action: TopicAction, topic: string, qos: 0 | 1 | 2, isRetained: boolean): Decision;
@@ -185,18 +191,40 @@ const OPEN: Ruling = { verdict: 'open', rule: '' };
 /** Where there are no rules. */
 export const UNLIMITED: Rights = {
   isUnlimited: true,
+  hasTopicRules: false,
   mayPublish: () => true,
-  mayPublishAll: () => true,
+  coversStream: () => true,
   maySubscribe: () => 'yes',
   mayReceive: () => true,
+  mayReplay: () => true,
+  mayReadEveryStream: () => true,
   rulingOn: () => OPEN,
   decide: () => ({ verdict: 'allow', rules: [] }),
   explain: () => 'there are no rules',
 };
 
+/** A stream, as far as access rules need it. */
+export interface IndexedStream {
+  readonly name: string;
+  /** Topic filters that are bound to it. */
+  readonly filters: readonly string[];
+  readonly origin: 'system' | 'settings' | 'command';
+}
+
+/** Which streams there are, and which MQTT topics belong to them. */
+export interface StreamIndex {
+  /** The stream that a message to the topic goes to, followed by other streams whose records are delivered under that topic. */
+  ofTopic(tenant: string, topic: string): readonly IndexedStream[];
+  /** Without the stream of retained messages, which has no topics of its own. */
+  ofTenant(tenant: string): Iterable<IndexedStream>;
+  byId(id: number): IndexedStream | undefined;
+  /** All topic filters whose messages can be in the stream. */
+  filtersOf(stream: IndexedStream): readonly string[];
+}
+
 /** The rules of all tenants on one shard. */
 export interface RightsBook {
-  /** Raised by every change of a rule: compiled rights are made anew then. */
+  /** Raised by every change of a rule, or of streams that rules depend on: compiled rights are made anew then. */
   readonly version: number;
   compile(identity: Identity): Rights;
   /** Called after `version` was raised. Set once by the broker. */

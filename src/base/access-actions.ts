@@ -46,3 +46,22 @@ export const ACCESS_ACTION_WORDS: readonly AccessAction[] = Object.keys(ACCESS_A
 export function thingOf(actions: readonly AccessAction[]): AccessThing {
   return ACCESS_ACTIONS[actions[0]];
 }
+
+export function actionsOn(thing: AccessThing): readonly AccessAction[] {
+  return ACCESS_ACTION_WORDS.filter((action) => ACCESS_ACTIONS[action] === thing);
+}
+
+/** The order that marks a closing rule. */
+export const ORDER_CLOSING = 2_000_000_000;
+
+interface RuleShape {
+  readonly order: number;
+  readonly permission: 'allow' | 'deny';
+  readonly principal: { readonly kind: string };
+  readonly actions: readonly AccessAction[];
+}
+
+/** A closing rule stands where a Kafka ACL was deleted. It keeps what the ACL named closed, and overrides no rule that allows. */
+export function isClosingRule({ order, permission, principal, actions }: RuleShape): boolean {
+  return order === ORDER_CLOSING && permission === 'deny' && principal.kind === 'any' && thingOf(actions) !== 'topic';
+}

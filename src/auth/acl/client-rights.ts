@@ -19,6 +19,7 @@ const VERDICTS = { yes: 'allow', no: 'deny', guarded: 'partly' } as const satisf
  */
 export class ClientRights implements Rights {
   readonly isUnlimited = false;
+  readonly hasTopicRules = true;
   readonly #publish: readonly ParsedRule[];
   readonly #subscribe: readonly ParsedRule[];
   /** Rules that were left out, as the name of the client does not fit into them. */
@@ -37,7 +38,12 @@ export class ClientRights implements Rights {
     return this.#ruleOfPublish(topic, qos, isRetained)?.isAllowing === true;
   }
 
-  mayPublishAll(filter: string): boolean {
+  coversStream(action: TopicAction, filters: readonly string[]): boolean {
+    return filters.every((filter) => (action === 'publish' ? this.#mayPublishAll(filter) : this.maySubscribe(filter, 1) === 'yes'));
+  }
+
+  /** Retained or not. */
+  #mayPublishAll(filter: string): boolean {
     const pattern = parsePattern(filter);
     const isAllowed = (retainBit: number): boolean =>
       answerTo(
@@ -56,6 +62,14 @@ export class ClientRights implements Rights {
 
   mayReceive(topic: string): boolean {
     return this.#ruleOfReceive(topic)?.isAllowing === true;
+  }
+
+  mayReplay(_streamId: number, topic: string): boolean {
+    return this.mayReceive(topic);
+  }
+
+  mayReadEveryStream(): boolean {
+    return true;
   }
 
   rulingOn(action: NamedAction, name: string): Ruling {

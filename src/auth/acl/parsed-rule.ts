@@ -1,4 +1,4 @@
-import { type AccessThing, thingOf } from '../../base/access-actions.js';
+import { type AccessThing, isClosingRule, thingOf } from '../../base/access-actions.js';
 import type { AccessRule, Identity } from '../ports.js';
 import { hasPlaceholder, substitute } from './placeholders.js';
 import { parsePattern, type TopicPattern } from './topic-pattern.js';
@@ -12,6 +12,8 @@ export interface ParsedRule {
   readonly name: string;
   readonly order: number;
   readonly isAllowing: boolean;
+  /** See `isClosingRule`. */
+  readonly isClosing: boolean;
   /** Of others than topics, `actions` and `filter` say all (named-rights.ts). */
   readonly thing: AccessThing;
   readonly actions: AccessRule['actions'];
@@ -32,6 +34,7 @@ export function parseRule(name: string, rule: AccessRule): ParsedRule {
     name,
     order: rule.order,
     isAllowing: rule.permission === 'allow',
+    isClosing: isClosingRule(rule),
     thing: thingOf(rule.actions),
     actions: rule.actions,
     isOfPublish: rule.actions.includes('publish'),

@@ -3,6 +3,7 @@ import { containsAddress, type IpNetwork, parseAddress, parseNetwork } from '../
 import { AddressTable } from '../address-table.js';
 import type { AccessRule, Identity } from '../ports.js';
 import { type ParsedRule, parseRule } from './parsed-rule.js';
+import { StreamNames } from './stream-names.js';
 
 type Bucket = Map<string, ParsedRule>;
 
@@ -18,6 +19,7 @@ interface Place {
  * A rule with an invalid address concerns no client.
  */
 export class RuleSet {
+  readonly streamNames: StreamNames = new StreamNames();
   readonly #places = new Map<string, Place>();
   /** How many rules are about each kind of thing. */
   readonly #counts = new Map<AccessThing, number>();
@@ -32,10 +34,12 @@ export class RuleSet {
 
   put(name: string, rule: AccessRule): void {
     this.delete(name);
-    const place = this.#placeOf(rule.principal);
     const parsed = parseRule(name, rule);
+    // A closing rule decides for no client: it only counts as a rule about its kind, and names its streams.
+    const place = parsed.isClosing ? nowhere() : this.#placeOf(rule.principal);
     place.bucket.set(name, parsed);
     this.#count(parsed.thing, 1);
+    if (parsed.thing === 'stream') this.streamNames.add(parsed);
     this.#places.set(name, place);
   }
 
@@ -45,6 +49,7 @@ export class RuleSet {
     this.#places.delete(name);
     const gone = place.bucket.get(name);
     if (gone !== undefined) this.#count(gone.thing, -1);
+    if (gone?.thing === 'stream') this.streamNames.delete(gone);
     place.bucket.delete(name);
     if (place.bucket.size === 0) place.close();
   }
@@ -81,7 +86,7 @@ export class RuleSet {
         return { bucket: bucketOf(this.#clients, value), close: () => this.#clients.delete(value) };
       case 'address': {
         const network = parseNetwork(value);
-        if (network === null) return { bucket: new Map(), close: () => {} };
+        if (network === null) return nowhere();
         return { bucket: this.#bucketOfNetwork(network), close: () => this.#networks.delete(network) };
       }
     }
@@ -94,6 +99,11 @@ export class RuleSet {
     this.#networks.set(network, bucket);
     return bucket;
   }
+}
+
+/** The place of a rule that concerns no client. */
+function nowhere(): Place {
+  return { bucket: new Map(), close: () => {} };
 }
 
 function bucketOf(buckets: Map<string, Bucket>, value: string): Bucket {

@@ -1,8 +1,13 @@
-import { type AccessRule, type Identity, type Rights, type RightsBook, UNLIMITED } from '../ports.js';
+import type { AccessThing } from '../../base/access-actions.js';
+import { type AccessRule, type Identity, type Rights, type RightsBook, type StreamIndex, UNLIMITED } from '../ports.js';
 import { ClientRights } from './client-rights.js';
 import { NamedRights } from './named-rights.js';
 import { byOrder, type ParsedRule, parseRule, ruleFor } from './parsed-rule.js';
 import { concerns, RuleSet } from './rule-set.js';
+import { StreamNames } from './stream-names.js';
+import { StreamRights } from './stream-rights.js';
+
+const NO_STREAMS: StreamIndex = { ofTopic: () => [], ofTenant: () => [], byId: () => undefined, filtersOf: () => [] };
 
 /** So that explain() does not say that there are no rules. */
 const SUPERUSER: Rights = {
@@ -22,6 +27,9 @@ export class RulesBook implements RightsBook {
   #version = 1;
   #isDirty = false;
   readonly #tenants = new Map<string, RuleSet>();
+  #streams: StreamIndex = NO_STREAMS;
+  /** Some rights that were compiled since the last change must be compiled again when the streams change. */
+  #dependsOnStreams = false;
 
   get version(): number {
     return this.#version;
@@ -56,6 +64,17 @@ export class RulesBook implements RightsBook {
   commit(): void {
     if (!this.#isDirty) return;
     this.#isDirty = false;
+    this.#raiseVersion();
+  }
+
+  /** The streams have changed, so topics may belong to other streams now. */
+  takeStreams(streams: StreamIndex): void {
+    this.#streams = streams;
+    if (this.#dependsOnStreams) this.#raiseVersion();
+  }
+
+  #raiseVersion(): void {
+    this.#dependsOnStreams = false;
     this.#version += 1;
     this.onChanged();
   }
@@ -71,21 +90,49 @@ export class RulesBook implements RightsBook {
     const unfit: ParsedRule[] = [];
     const own = identity.rules === null ? [] : ownRules(identity, identity.rules);
     const all = [...own, ...found];
+    const speaksOf = (thing: AccessThing): boolean => set?.speaksOf(thing) === true || own.some((rule) => rule.thing === thing);
     const named = new NamedRights(
       all.filter(({ thing }) => thing !== 'topic'),
-      (thing) => set?.speaksOf(thing) === true || own.some((rule) => rule.thing === thing),
+      speaksOf,
       identity,
     );
-    if (identity.rules === null && set?.speaksOf('topic') !== true)
-      return { ...UNLIMITED, rulingOn: (action, name) => named.rulingOn(action, name) };
     for (const rule of all) {
       if (rule.thing !== 'topic') continue;
       const fitting = ruleFor(rule, identity);
       if (fitting === null) unfit.push(rule);
       else rules.push(fitting);
     }
-    return new ClientRights(rules, unfit, named);
+    const hasTopicRules = identity.rules !== null || speaksOf('topic');
+    const base: Rights = hasTopicRules
+      ? new ClientRights(rules, unfit, named)
+      : { ...UNLIMITED, rulingOn: (action, name) => named.rulingOn(action, name), explain: () => 'there are no rules about topics' };
+    if (!speaksOf('stream')) return base;
+    this.#dependsOnStreams = true;
+    const ownNames = streamNamesOf(own);
+    return new StreamRights({
+      tenant: identity.tenant,
+      streams: this.#streams,
+      base,
+      specific: new ClientRights(rules.filter(isSpecific), unfit, named),
+      ruleNaming: (stream, isExact) => ownNames?.ruleNaming(stream, isExact) ?? set?.streamNames.ruleNaming(stream, isExact) ?? null,
+    });
   }
+}
+
+/** Rules that deny always count; one that allows must name part of the topic. A client picks its own identifier, so that names nothing. */
+function isSpecific({ isAllowing, filter }: ParsedRule): boolean {
+  return !isAllowing || /[^+#/]/.test(filter.replaceAll('${clientid}', ''));
+}
+
+/** @returns null if none of the rules is about streams. */
+function streamNamesOf(rules: readonly ParsedRule[]): StreamNames | null {
+  let names: StreamNames | null = null;
+  for (const rule of rules) {
+    if (rule.thing !== 'stream') continue;
+    names ??= new StreamNames();
+    names.add(rule);
+  }
+  return names;
 }
 
 /** Those of the client's source that are about it. Most are about `any`: they came with this client. */

@@ -40,3 +40,12 @@ export function matchesTopic({ levels, isOpen }: TopicPattern, topic: readonly s
   for (let depth = 0; depth < count; depth += 1) if (!matchesLevel(levels[depth], topic[depth], depth)) return false;
   return true;
 }
+
+/** Whether some topic matches both patterns. */
+export function overlap(left: TopicPattern, right: TopicPattern): boolean {
+  const [shorter, longer] = left.levels.length <= right.levels.length ? [left, right] : [right, left];
+  if (shorter.levels.length < longer.levels.length && !shorter.isOpen) return false;
+  return shorter.levels.every(
+    (level, depth) => matchesLevel(level, longer.levels[depth], depth) || matchesLevel(longer.levels[depth], level, depth),
+  );
+}

@@ -22,19 +22,19 @@ export function decideOnName(
 function sentenceOfRule({ verdict, rule }: Ruling, isAllowed: boolean, name: string): string | null {
   if (verdict === 'deny') return `rule "${rule}" forbids ${name}`;
   if (verdict !== 'allow') return null;
-  if (!isAllowed) return `only the broker itself does this with ${name}`;
+  if (!isAllowed) return `${name} belongs to the broker: clients cannot write it, and read it only if they may read all messages in it`;
   return rule === '' ? 'a superuser may do everything' : `rule "${rule}" allows ${name}`;
 }
 
 /** What follows where no rule is about the name: see streams/rights.ts. */
-function sentenceWithout({ verdict }: Ruling, isAllowed: boolean, action: NamedAction, name: string, { isUnlimited }: Rights): string {
+function sentenceWithout({ verdict }: Ruling, isAllowed: boolean, action: NamedAction, name: string, { hasTopicRules }: Rights): string {
   const isOfStream = ACCESS_ACTIONS[action] === 'stream';
   if (isAllowed) {
-    if (verdict === 'open' && (isUnlimited || !isOfStream)) return 'there are no rules about such names';
+    if (verdict === 'open' && (!hasTopicRules || !isOfStream)) return 'there are no rules about such names';
     if (action.startsWith('describe-')) return `no rule is about seeing ${name}, but other rules let the client use it`;
     return `no rule is about ${name}, but rules allow all MQTT topics whose messages are in it`;
   }
   if (verdict === 'open') return `no rule allows ${name}, and there are rules about MQTT topics`;
   const others = `no rule is about ${name}, though there are rules about others`;
-  return isOfStream && !isUnlimited ? `${others}, and rules do not allow all MQTT topics whose messages are in it` : others;
+  return isOfStream && hasTopicRules ? `${others}, and no topic rules name and allow all MQTT topics whose messages are in it` : others;
 }

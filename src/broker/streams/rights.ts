@@ -1,15 +1,13 @@
-import type { Identity, Rights, RightsBook, Ruling } from '../../auth/ports.js';
+import type { Identity, Rights, RightsBook } from '../../auth/ports.js';
 import type { NamedAction } from '../../base/access-actions.js';
 import { isSessionKey } from '../../base/tenant-names.js';
 import type { ShardContext } from '../context.js';
 import type { HeldTopics } from './held-topics.js';
 
 /*
-  What a client may do with a stream is what a rule says that names it. Where none does, it follows from the rules about the MQTT topics whose
-  messages are in it: who may subscribe to all of them may read it, and who may publish to all of them may write to it. So what is kept from a client by one
-  protocol is kept from it by the other, unless somebody gives it the whole stream.
-
-  Where there are rules about streams, and none about MQTT topics, only the first count.
+  What a client may do with a whole stream is what a stream rule says for it. Where none does, it follows from the rules about the MQTT
+  topics whose messages are in the stream: a client that may subscribe to all of them may read it, and one that may publish to all of them
+  may write to it. Once there are stream rules, only topic rules that name these topics count (auth/acl/stream-rights.ts).
 */
 
 const MANAGING_STREAMS = ['alter-stream', 'configure-stream', 'delete-stream'] as const;
@@ -35,24 +33,17 @@ function mayDo(
   return verdict === 'allow' || (verdict !== 'deny' && otherwise(verdict));
 }
 
-function mayReadAll({ rights }: ShardContext, client: Claimant, filters: readonly string[], verdict: Ruling['verdict']): boolean {
-  const own = client.rightsBy(rights);
-  return own.isUnlimited ? verdict === 'open' : filters.every((filter) => own.maySubscribe(filter, 1) === 'yes');
-}
-
-function mayWriteAll({ rights }: ShardContext, client: Claimant, filters: readonly string[], verdict: Ruling['verdict']): boolean {
-  const own = client.rightsBy(rights);
-  return own.isUnlimited ? verdict === 'open' : filters.every((filter) => own.mayPublishAll(filter));
-}
-
 export function mayRead(context: ShardContext, client: Claimant, { name, isInternal, filters }: HeldTopics): boolean {
-  // Messages of all tenants are in it.
-  if (isInternal && context.tenants.facts.size > 1 && client.identity?.isSuperuser !== true) return false;
-  return mayDo(context, client, 'read-stream', name, (verdict) => mayReadAll(context, client, filters, verdict));
+  const own = client.rightsBy(context.rights);
+  // The retained messages of all tenants and of all streams are in it.
+  if (isInternal && client.identity?.isSuperuser !== true && (context.tenants.facts.size > 1 || !own.mayReadEveryStream())) return false;
+  return mayDo(context, client, 'read-stream', name, () => own.coversStream('subscribe', filters));
 }
 
 export function mayWrite(context: ShardContext, client: Claimant, { name, isInternal, filters }: HeldTopics): boolean {
-  return !isInternal && mayDo(context, client, 'write-stream', name, (verdict) => mayWriteAll(context, client, filters, verdict));
+  return (
+    !isInternal && mayDo(context, client, 'write-stream', name, () => client.rightsBy(context.rights).coversStream('publish', filters))
+  );
 }
 
 /** Whether it may know that the topic is there. */
@@ -67,18 +58,19 @@ export function mayDescribe(context: ShardContext, client: Claimant, topic: Held
 
 /** Who makes a topic without a rule that says so is to use it both ways. @param filters of MQTT topics whose messages would be in it. */
 export function mayCreate(context: ShardContext, client: Claimant, name: string, filters: readonly string[]): boolean {
+  const own = client.rightsBy(context.rights);
   return mayDo(
     context,
     client,
     'create-stream',
     name,
-    (verdict) => mayReadAll(context, client, filters, verdict) && mayWriteAll(context, client, filters, verdict),
+    () => own.coversStream('subscribe', filters) && own.coversStream('publish', filters),
   );
 }
 
 /** What changes or takes away what others have: without a rule that allows it, it is for tenants without rules, and for superusers. */
 export function mayManage(context: ShardContext, client: Claimant, action: Managing, name: string): boolean {
-  return mayDo(context, client, action, name, (verdict) => verdict === 'open' && client.rightsBy(context.rights).isUnlimited);
+  return mayDo(context, client, action, name, (verdict) => verdict === 'open' && !client.rightsBy(context.rights).hasTopicRules);
 }
 
 /** Groups are open to all users of their tenant until a rule is about groups, and so are transactional ids. */

@@ -85,10 +85,14 @@ export class StreamResolver {
     const topic = plainName(routing);
     const bound = streams.boundTo(topic);
     if (bound !== null) return this.#target(bound, keyOf(bound.key, topic), bound.key === WHOLE_TOPIC, bound.takesQos0);
-    const named = streams.byName.get(topic) ?? streams.byName.get(dottedName(topic) ?? '');
-    if (named !== undefined && named.origin !== 'system') return this.#target(named, topic, true, named.takesQos0);
-    const all = streams.byName.get(CATCH_ALL);
-    return all === undefined ? null : this.#target(all, topic, true, all.takesQos0);
+    const stream = streams.ofUnbound(topic);
+    return stream === undefined ? null : this.#target(stream, topic, true, stream.takesQos0);
+  }
+
+  /** The stream of the log that `resolve` gives. @param topic as the tenant's clients name it. */
+  streamOf(tenant: string, topic: string): StreamDefinition | undefined {
+    const streams = this.#tenants.get(tenant);
+    return streams?.boundTo(topic) ?? streams?.ofUnbound(topic);
   }
 
   /** The log of the retained message of a topic. */
@@ -141,6 +145,12 @@ class TenantStreams {
         order += 1;
         if (this.#bindings.get(filter) === undefined) this.#bindings.set(filter, { order, stream });
       }
+  }
+
+  /** The stream of a topic that no filter binds. */
+  ofUnbound(topic: string): StreamDefinition | undefined {
+    const named = this.byName.get(topic) ?? this.byName.get(dottedName(topic) ?? '');
+    return named !== undefined && named.origin !== 'system' ? named : this.byName.get(CATCH_ALL);
   }
 
   boundTo(topic: string): StreamDefinition | null {

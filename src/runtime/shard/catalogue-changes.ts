@@ -1,4 +1,5 @@
 import { METER, METERS_COUNT, type TenantLimits } from '../../broker/quotas/ports.js';
+import { ResolvedStreams } from '../../broker/streams/stream-index.js';
 import type { TenantFacts } from '../../broker/tenants/tenants.js';
 import { NO_QUOTAS, type TenantQuotas } from '../../metadata/catalogue/resources.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
@@ -15,6 +16,7 @@ export function followCatalogue(parts: ShardParts, catalogue: ThreadCatalogue, t
     mqtt.onAutoSubscriptionsChanged(catalogue.autoSubscriptions);
   };
   const takeClientQuotas = (): void => engine.onClientQuotasChanged(catalogue.clientQuotas);
+  access.rules.takeStreams(new ResolvedStreams(resolver));
   takeTenants();
   takeTopicRules();
   takeClientQuotas();
@@ -25,6 +27,7 @@ export function followCatalogue(parts: ShardParts, catalogue: ThreadCatalogue, t
   catalogue.onStreams = (streams, wereSomeDeleted) =>
     turns.run(() => {
       resolver.update(streams);
+      access.rules.takeStreams(new ResolvedStreams(resolver));
       applySettings(journal, streams);
       broker.onStreamsChanged();
       takeTenants();

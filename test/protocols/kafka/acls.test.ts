@@ -71,8 +71,19 @@ test('kafka acls: bindings are rules of access, by which clients are judged; one
 
   const { filterResults } = await root.ask(DELETE_ACLS, 3, { filters: [everything] });
   assert.equal(filterResults[0].matchingAcls.length, 3);
-  await eventually('all is open again', async () => (await produce('secret-one')) === 0);
-  assert.deepEqual(await list(root), []);
+  await eventually('removing ACLs opens nothing', async () => (await produce('invoices')) === 29);
+  assert.deepEqual([await list(root), await produce('secret-one')], [[], 29]);
+  assert.deepEqual(await create(root, acl), [0]);
+  await eventually('closing rules override no ACL', async () => (await produce('invoices')) === 0);
+  await root.ask(DELETE_ACLS, 3, { filters: [everything] });
+  const { items } = await operator.ask(ACL_RULES.list, {});
+  assert.deepEqual(items.map(({ name, filter }) => `${name.slice(0, 14)} ${filter}`).sort(), [
+    'closed-streams *',
+    'closed-streams invoices',
+    'closed-streams secret-*',
+  ]);
+  for (const { name } of items) await operator.erase(name);
+  await eventually('an operator opens the streams again', async () => (await produce('secret-one')) === 0);
   for (const client of [root, alice]) client.close();
 });
 
@@ -83,7 +94,7 @@ test('kafka acls: what no rule can say is refused in words, and a rule with seve
   const creations = [
     ...[
       { ...acl, resourceType: CLUSTER },
-      { ...acl, operation: DESCRIBE_CONFIGS },
+      { ...acl, operation: DESCRIBE_CONFIGS, permissionType: DENY },
       { ...acl, host: '10.0.0.1' },
     ],
     ...[
@@ -111,5 +122,21 @@ test('kafka acls: what no rule can say is refused in words, and a rule with seve
     'topics: publish,subscribe',
   ]);
   for (const name of ['groups', 'topics', 'many']) await operator.erase(name);
+  root.close();
+});
+
+test('kafka acls: DescribeConfigs reads back as written, and closing rules of topics that do not exist do not pile up', async () => {
+  const { operator, port } = await withUsers();
+  await operator.ask(USER_PUT, { name: 'root', password: 'secret', isSuperuser: true });
+  const root = await loggedIn(port, 'root');
+  for (const resourceName of ['gone-1', 'gone-2']) {
+    const configs = { ...acl, resourceName, operation: DESCRIBE_CONFIGS };
+    assert.deepEqual(await create(root, configs, { ...configs, resourceType: GROUP }), [0, 0]);
+    const shown = [TOPIC, GROUP].map((type) => `${type} ${LITERAL} ${resourceName} ${DESCRIBE_CONFIGS} ${ALLOW} User:alice *`);
+    assert.deepEqual((await list(root)).sort(), shown);
+    await root.ask(DELETE_ACLS, 3, { filters: [{ ...everything, operation: DESCRIBE_CONFIGS }] });
+  }
+  const { items } = await operator.ask(ACL_RULES.list, {});
+  assert.deepEqual(items.map(({ name, filter }) => `${name.slice(0, 13)} ${filter}`).sort(), ['closed-groups *', 'closed-stream gone-2']);
   root.close();
 });

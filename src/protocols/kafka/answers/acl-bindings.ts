@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { ACCESS_ACTION_WORDS, ACCESS_ACTIONS, type AccessAction, type AccessThing, thingOf } from '../../../base/access-actions.js';
+import { type AccessAction, type AccessThing, actionsOn, isClosingRule, thingOf } from '../../../base/access-actions.js';
 import type { StoredAclRule } from '../../../metadata/ports.js';
 
 /*
@@ -12,7 +12,10 @@ import type { StoredAclRule } from '../../../metadata/ports.js';
   The first rule decides, and of ACLs one that denies: so those get the lowest order, and others a high one. Operators who give orders of their own may have
   it otherwise. A rule with several actions is several bindings, and one with all of them is one for ALL.
 
-  Not shown are rules that Kafka has no words for: about MQTT topics, client identifiers, networks, and those with placeholders.
+  Not shown are rules that Kafka has no words for: about MQTT topics, client identifiers, networks, those with placeholders, and closing rules.
+
+  Settings are shown to clients that may describe the resource, so DESCRIBE_CONFIGS is stored as a rule for describing. The name of that rule
+  records the operation, so that the binding reads back as it was written.
 */
 
 /** As Kafka's ResourceType, AclOperation, AclPermissionType and PatternType. */
@@ -22,6 +25,9 @@ export const PREFIXED = 4;
 const DENY = 2;
 const ALLOW = 3;
 const ALL = 2;
+const DESCRIBE = 8;
+const DESCRIBE_CONFIGS = 10;
+const CONFIGS_SUFFIX = '-configs';
 
 const THINGS: ReadonlyMap<number, Exclude<AccessThing, 'topic'>> = new Map([
   [2, 'stream'],
@@ -71,9 +77,10 @@ export function ruleOf(tenant: string, binding: Binding): StoredAclRule | string
   if (filter === null) return 'the name of a resource is no name here, or the pattern is neither literal nor prefixed';
   const principal = principalOf(binding);
   if (typeof principal === 'string') return principal;
-  const action = OPERATIONS[thing].get(binding.operation);
-  if (action === undefined && binding.operation !== ALL)
-    return `there is no such operation on a ${thing}; settings are shown to who may describe it`;
+  const isOfConfigs = binding.operation === DESCRIBE_CONFIGS && thing !== 'transaction';
+  const action = OPERATIONS[thing].get(isOfConfigs ? DESCRIBE : binding.operation);
+  if (action === undefined && binding.operation !== ALL) return `there is no such operation on a ${thing}`;
+  if (isOfConfigs && binding.permissionType === DENY) return 'DescribeConfigs cannot be denied by itself, because Describe includes it';
   if (binding.permissionType !== ALLOW && binding.permissionType !== DENY) return 'a rule allows or denies';
   const permission = binding.permissionType === ALLOW ? 'allow' : 'deny';
   const rule: Omit<StoredAclRule, 'name'> = {
@@ -83,7 +90,7 @@ export function ruleOf(tenant: string, binding: Binding): StoredAclRule | string
   const digest = createHash('sha256')
     .update(JSON.stringify([rule.permission, principal, rule.actions, filter]))
     .digest('hex');
-  return { ...rule, name: `kafka-${digest.slice(0, NAME_DIGITS)}` }; // The same binding again is the same rule.
+  return { ...rule, name: `kafka-${digest.slice(0, NAME_DIGITS)}${isOfConfigs ? CONFIGS_SUFFIX : ''}` }; // The same binding again is the same rule.
 }
 
 /** The bindings of a rule, and of which actions each is. */
@@ -91,7 +98,7 @@ export function bindingsOf(rule: StoredAclRule): readonly { readonly binding: Bi
   const thing = thingOf(rule.actions);
   const { kind, value } = rule.principal;
   const isShown = (kind === 'any' || kind === 'user' || (kind === 'address' && !value.includes('/'))) && !rule.filter.includes(PLACEHOLDER);
-  if (thing === 'topic' || !isShown) return [];
+  if (thing === 'topic' || !isShown || isClosingRule(rule)) return [];
   const [resourceType] = [...THINGS].find(([, each]) => each === thing) ?? [0];
   const isPrefix = rule.filter.endsWith(EVERY) && rule.filter !== EVERY;
   const place = {
@@ -100,13 +107,13 @@ export function bindingsOf(rule: StoredAclRule): readonly { readonly binding: Bi
     ...{ principal: USER + (kind === 'user' ? value : EVERY), host: kind === 'address' ? value : EVERY },
   };
   if (rule.actions.length === actionsOn(thing).length) return [{ binding: { ...place, operation: ALL }, actions: rule.actions }];
+  const isOfConfigs = rule.name.startsWith('kafka-') && rule.name.endsWith(CONFIGS_SUFFIX);
   return [...OPERATIONS[thing]]
     .filter(([, action]) => rule.actions.includes(action))
-    .map(([operation, action]) => ({ binding: { ...place, operation }, actions: [action] }));
-}
-
-function actionsOn(thing: AccessThing): readonly AccessAction[] {
-  return ACCESS_ACTION_WORDS.filter((action) => ACCESS_ACTIONS[action] === thing);
+    .map(([operation, action]) => ({
+      binding: { ...place, operation: isOfConfigs && operation === DESCRIBE ? DESCRIBE_CONFIGS : operation },
+      actions: [action],
+    }));
 }
 
 function filterOf({ resourceName: name, patternType }: Binding): string | null {

@@ -7,6 +7,7 @@ import { isSuperuser, nameOf } from '../rights.js';
 import { type KafkaContext, type Route, route } from '../route.js';
 import type { RequestOf } from '../wire/api.js';
 import { ANY, type Binding, bindingsOf, LITERAL, PREFIXED, ruleOf } from './acl-bindings.js';
+import { closingRulesFor, obsoleteClosingRules } from './closing-rules.js';
 
 /* Rules of access about streams, groups and transactional ids, as admin clients see and change them. */
 
@@ -105,9 +106,33 @@ export const deleteAclsRoute: Route = route(DELETE_ACLS, ({ filters }, { kafka, 
     answer({ throttleTimeMs: 0, filterResults });
   };
   const commands = [...gone.values()].map(({ rule, actions }) => without(rule, actions));
+  const deleted = [...gone.values()].filter(({ rule, actions }) => actions.size === rule.actions.length).map(({ rule }) => rule);
   if (commands.length === 0) reply([]);
-  else kafka.catalogue.change(commands, nameOf(client), reply);
+  else closeAndChange(kafka, client, closingRulesFor(deleted), commands, reply);
 });
+
+/** Writes the closing rules first, and deletes nothing if that fails: there is no moment at which everything is open. */
+function closeAndChange(
+  kafka: KafkaContext,
+  client: Client,
+  closing: readonly StoredAclRule[],
+  commands: readonly CatalogueCommand[],
+  done: (faults: readonly (string | null)[]) => void,
+): void {
+  const { catalogue } = kafka;
+  const change = (faults: readonly (string | null)[]): void => {
+    const fault = faults.find((each) => each !== null);
+    if (fault !== undefined) {
+      done(commands.map(() => fault));
+      return;
+    }
+    const streamExists = (name: string): boolean => catalogue.reader.get('stream', { tenant: client.tenantName, name }) !== null;
+    catalogue.change([...commands, ...obsoleteClosingRules(rulesOf(kafka, client), closing, streamExists)], nameOf(client), done);
+  };
+  const puts = closing.map((value): CatalogueCommand => ({ kind: 'put-acl-rule', value, expected: null }));
+  if (puts.length === 0) change([]);
+  else catalogue.change(puts, nameOf(client), change);
+}
 
 function without(rule: KnownRule, gone: ReadonlySet<AccessAction>): CatalogueCommand {
   const { tenant, name, revision: expected } = rule;
