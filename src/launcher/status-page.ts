@@ -90,6 +90,7 @@ export function statusTable(report: StatusReport, isColored: boolean): string {
   const table = new Table({ style: { head: [], border: isColored ? ['grey'] : [] } });
   const unwell = unwellOf(report.node);
   const listeners = report.listeners.map((listener) => `${listener.name}  ${listener.url}`);
+  const scheme = report.settings['http.tls.enabled']?.value === true ? 'https' : 'http';
   table.push(
     ['State', unwell.length === 0 ? report.state : `${report.state}, but not well`],
     ...unwell.map((sentence) => ['', sentence]),
@@ -99,7 +100,7 @@ export function statusTable(report: StatusReport, isColored: boolean): string {
     ['Node', report.nodeId],
     ['Listeners', listeners.length === 0 ? 'none' : listeners.join('\n')],
     ['gRPC', report.grpcAddress === '' ? 'none' : report.grpcAddress],
-    ['HTTP', report.httpAddress === '' ? 'none' : `http://${report.httpAddress}`],
+    ['HTTP', report.httpAddress === '' ? 'none' : `${scheme}://${report.httpAddress}`],
     ['Shards', String(report.shards)],
     ['Connections', String(report.connections)],
     ['Transport', report.transport],

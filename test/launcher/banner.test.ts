@@ -121,3 +121,10 @@ test('status: a node that is ready and refuses publishes says so, and why', () =
   assert.match(table, /ready, but not well/);
   assert.ok(table.includes(sentence) && !table.includes('all shards serve'));
 });
+
+test('status: the address of an HTTP port with TLS begins with https', () => {
+  for (const [value, url] of [[true, ' https://a:1'] as const, [false, ' http://a:1'] as const]) {
+    const settings = { 'http.tls.enabled': { value, source: 'file', where: '' } };
+    assert.ok(statusTable({ ...REPORT, httpAddress: 'a:1', settings }, false).includes(url));
+  }
+});

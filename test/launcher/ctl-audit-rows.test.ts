@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { auditEntries } from '../../src/launcher/ctl/audit-rows.js';
+import { auditEntries, auditTable } from '../../src/launcher/ctl/audit-rows.js';
 
 const T = '2026-03-01T12:00:00.000Z';
 
@@ -45,4 +45,17 @@ test('audit rows: what was refused or failed says why', () => {
 
 test('audit rows: a damaged line is shown as it is', () => {
   assert.deepEqual(auditEntries(['{"seq":'])[0].about, '{"seq":');
+});
+
+test('audit rows: a reload of many settings and a long client identifier do not widen the table', () => {
+  const applied = Array.from({ length: 12 }, (_, index) => `mqtt.setting_number_${index}`);
+  const changes = applied.map((path) => ({ path, before: 1, after: 2, why: '' }));
+  const records = [
+    { event: 'settings.reloaded', by: 'control socket', applied, changes },
+    { event: 'authentication.refused', clientId: 'x'.repeat(20_000), user: 'ann', address: '10.0.0.9', why: 'wrong password' },
+  ];
+  const table = auditTable(auditEntries(records.map((record) => JSON.stringify({ time: T, ...record }))));
+  for (const line of table.split('\n')) assert.ok(line.length <= 160, line);
+  for (const word of [...applied, 'user ann', '10.0.0.9']) assert.ok(table.includes(word), word);
+  assert.ok(table.split('\n').length < 32);
 });

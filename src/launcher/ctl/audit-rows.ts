@@ -1,3 +1,5 @@
+import { columns, printable } from './columns.js';
+
 /*
   The audit log as people read it: one row for each event.
 
@@ -28,11 +30,29 @@ interface Read extends AuditEntry {
 /** Between the two records of a change: time, and other records. */
 const APART_MS_MAX = 5000;
 const APART_MAX = 100;
+/** One line of a cell, of at most 40 characters. */
+const CELL_LINE = /\S.{0,39}(?= |$)|\S{40}/gsu;
+const CELL_LINES_MAX = 16;
 const DEFAULT_TENANT = 'default';
 /** Fields that name what something is about, where it has no name of its own. */
 const NAMING = ['key', 'clientId', 'user', 'client', 'group', 'topic', 'filter', 'address'] as const;
-/** Fields that are in other columns, or are of the chain. */
-const SHOWN = new Set(['seq', 'time', 'event', 'previous', 'hash', 'by', 'error', 'why', 'count', 'tenant', 'clientId', 'user', 'address']);
+/** Fields that are in other columns, or are of the chain. `changes` repeats the settings of a reload with their values. */
+const SHOWN = new Set([
+  'changes',
+  'seq',
+  'time',
+  'event',
+  'previous',
+  'hash',
+  'by',
+  'error',
+  'why',
+  'count',
+  'tenant',
+  'clientId',
+  'user',
+  'address',
+]);
 /** Refusals whose reason is the topic. */
 const ABOUT_TOPICS = new Set(['publish', 'subscribe', 'will']);
 
@@ -46,6 +66,22 @@ export function auditEntries(lines: readonly string[]): readonly AuditEntry[] {
     if (asked !== undefined) told.add(asked);
     return asked === undefined;
   });
+}
+
+/** The table of `audit tail`. Long cells continue on further lines, so that one of them does not widen every row. */
+export function auditTable(entries: readonly AuditEntry[]): string {
+  const rows = entries.flatMap(({ time, who, what, about, outcome }) => {
+    const cells = [time, who || '-', what, about || '-', outcome].map(wrapped);
+    const height = Math.max(...cells.map((lines) => lines.length));
+    return Array.from({ length: height }, (_, line) => cells.map((lines) => lines[line] ?? ''));
+  });
+  return columns(['TIME', 'WHO', 'WHAT', 'ABOUT', 'OUTCOME'], rows);
+}
+
+/** Breaks at blanks where it can. A very long text loses its middle: its end may hold the user and the address. */
+function wrapped(text: string): string[] {
+  const lines = [...printable(text).matchAll(CELL_LINE)].map(([line]) => line.trimEnd());
+  return lines.length <= CELL_LINES_MAX ? lines : [...lines.slice(0, CELL_LINES_MAX - 3), '...', ...lines.slice(-2)];
 }
 
 /** Whether it is the question that made this change. */

@@ -4,8 +4,8 @@ import { Option } from 'commander';
 import { BrokerError } from '../../base/errors.js';
 import { latestAudit, verifyAudit } from '../../telemetry/audit/audit-log.js';
 import { EXIT } from '../command-line.js';
-import { auditEntries } from './audit-rows.js';
-import { columns, numberText } from './columns.js';
+import { auditEntries, auditTable } from './audit-rows.js';
+import { numberText } from './columns.js';
 import { json } from './stream-verbs.js';
 import { type RunCall, type VerbGroup, verb, wholeNumber } from './verb.js';
 
@@ -37,8 +37,7 @@ export const AUDIT: VerbGroup = {
           return EXIT.ok;
         }
         const entries = auditEntries(latestAudit(directory, count * RECORDS_MAX)).slice(-count);
-        const rows = entries.map(({ time, who, what, about, outcome }) => [time, who || '-', what, about || '-', outcome]);
-        await call.terminal.out(columns(['TIME', 'WHO', 'WHAT', 'ABOUT', 'OUTCOME'], rows));
+        await call.terminal.out(auditTable(entries));
         return EXIT.ok;
       },
     }),

@@ -73,14 +73,16 @@ export const OPERATORS: VerbGroup = {
       run: async (call, [name], flags) =>
         await tellDone(call, OPERATOR_CHANGE, { name, password: await passwordFor(call.terminal, name, flags) }),
     }),
-    verb<{ readonly tenant?: string }>({
+    verb<{ readonly tenant?: string; readonly allTenants?: boolean }>({
       verb: 'role',
       summary: 'Change the role of an operator',
+      description: 'Change the role of an operator. A restriction to a tenant stays, unless --tenant or --all-tenants is given',
       args: ['<name>', `<${ROLES.join('|')}>`],
-      options: [tenant()],
-      examples: ['operator role ann operator', 'operator role ann viewer --tenant acme', 'operator role ann admin -o json'],
+      options: [tenant(), new Option('--all-tenants', 'remove the restriction to a tenant').conflicts('tenant')],
+      examples: ['operator role ann operator', 'operator role ann viewer --tenant acme', 'operator role ann admin --all-tenants'],
       faultOf: ([, wanted]) => (roleOf(wanted) === undefined ? `the role is one of ${ROLES.join(', ')}` : null),
-      run: (call, [name, wanted], { tenant: of }) => tellDone(call, OPERATOR_CHANGE, { name, role: roleOf(wanted), tenant: of ?? null }),
+      run: (call, [name, wanted], flags) =>
+        tellDone(call, OPERATOR_CHANGE, { name, role: roleOf(wanted), tenant: flags.allTenants === true ? null : flags.tenant }),
     }),
     verb<YesFlag>({
       verb: 'delete',

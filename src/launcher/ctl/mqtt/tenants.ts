@@ -1,26 +1,32 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { Option } from 'commander';
 import { TENANT_CLEAR, TENANTS, type Tenant } from '../../../admin/questions/mqtt-rules.js';
+import { RemoteError } from '../../control-client.js';
 import { showList, tellDone } from '../pages.js';
 import { confirm } from '../terminal.js';
-import { amountLike, type LimitFlag, limit, type VerbGroup, verb, wholeNumber, type YesFlag, yes } from '../verb.js';
+import { amountLike, type LimitFlag, limit, type RunCall, type VerbGroup, verb, wholeNumber, type YesFlag, yes } from '../verb.js';
 
 interface SetFlags {
-  readonly connections: number;
-  readonly messageRate: number;
-  readonly byteRate: number;
-  readonly sessions: number;
-  readonly subscriptions: number;
-  readonly retained: number;
-  readonly storage: number;
-  readonly streams: number;
-  readonly comment: string;
+  readonly connections?: number;
+  readonly messageRate?: number;
+  readonly byteRate?: number;
+  readonly sessions?: number;
+  readonly subscriptions?: number;
+  readonly retained?: number;
+  readonly storage?: number;
+  readonly streams?: number;
+  readonly comment?: string;
 }
 
 interface DeleteFlags extends YesFlag {
   readonly withEverything?: boolean;
 }
 
-const quota = (flags: string, what: string): Option => new Option(flags, `${what}; 0: no limit`).default(0);
+const quota = (flags: string, what: string): Option => new Option(flags, `${what}; 0 or none removes the limit`);
+
+/** Attempts of `tenant set` while others change the same tenant, or this node's copy of the catalogue is behind. */
+const ATTEMPTS_MAX = 10;
+const RETRY_MS = 100;
 
 export const TENANT_VERBS: VerbGroup = {
   topic: 'tenant',
@@ -37,36 +43,26 @@ export const TENANT_VERBS: VerbGroup = {
     }),
     verb<SetFlags>({
       verb: 'set',
-      summary: 'Create a tenant, or replace its quotas',
-      description: 'Create a tenant, or replace its quotas: those that are not given have no limit',
+      summary: 'Create a tenant, or change its quotas',
+      description: 'Create a tenant, or change its quotas. Those that are not given stay as they are; a new tenant has no limits',
       args: ['<name>'],
       options: [
-        quota('--connections <count>', 'connections').argParser(wholeNumber),
-        quota('--message-rate <count>', 'messages per second').argParser(wholeNumber),
-        quota('--byte-rate <size>', 'bytes per second').argParser(bytes),
-        quota('--sessions <count>', 'sessions').argParser(wholeNumber),
-        quota('--subscriptions <count>', 'subscriptions').argParser(wholeNumber),
-        quota('--retained <count>', 'retained messages').argParser(wholeNumber),
-        quota('--storage <size>', 'bytes in streams and retained messages, on each node').argParser(bytes),
-        quota('--streams <count>', 'streams').argParser(wholeNumber),
-        new Option('--comment <text>', 'comment, for operators').default(''),
+        quota('--connections <count>', 'connections').argParser(orNone(wholeNumber)),
+        quota('--message-rate <count>', 'messages per second').argParser(orNone(wholeNumber)),
+        quota('--byte-rate <size>', 'bytes per second').argParser(orNone(bytes)),
+        quota('--sessions <count>', 'sessions').argParser(orNone(wholeNumber)),
+        quota('--subscriptions <count>', 'subscriptions').argParser(orNone(wholeNumber)),
+        quota('--retained <count>', 'retained messages').argParser(orNone(wholeNumber)),
+        quota('--storage <size>', 'bytes in streams and retained messages, on each node').argParser(orNone(bytes)),
+        quota('--streams <count>', 'streams').argParser(orNone(wholeNumber)),
+        new Option('--comment <text>', 'comment, for operators'),
       ],
       examples: [
         'mqtt tenant set acme',
         'mqtt tenant set acme --connections 1000 --message-rate 5000 --byte-rate 4MiB',
-        'mqtt tenant set acme --storage 10GiB --comment "on trial"',
+        'mqtt tenant set acme --storage 10GiB --connections none --comment "on trial"',
       ],
-      run: (call, [name], flags) =>
-        tellDone(call, TENANTS.put, {
-          name,
-          quotas: {
-            ...{ connections: flags.connections, messagesPerSecond: flags.messageRate, bytesPerSecond: flags.byteRate },
-            ...{ sessions: flags.sessions, subscriptions: flags.subscriptions, retained: flags.retained },
-            ...{ storageBytes: flags.storage, streams: flags.streams },
-          },
-          comment: flags.comment,
-          expected: null,
-        }),
+      run: (call, [name], flags) => setTenant(call, name, flags),
     }),
     verb<DeleteFlags>({
       verb: 'delete',
@@ -83,6 +79,41 @@ export const TENANT_VERBS: VerbGroup = {
     }),
   ],
 };
+
+/** Reads the tenant and writes it back at the same revision, so that a concurrent change of another quota is not lost. */
+async function setTenant(call: RunCall, name: string, flags: SetFlags): Promise<number> {
+  for (let attempt = 1; ; attempt += 1) {
+    const { items } = await call.node.put(TENANTS.list, { after: '', limit: 1, tenant: name, prefix: '' });
+    const known = items.find((tenant) => tenant.name === name);
+    const before = known?.quotas;
+    const quotas = {
+      connections: flags.connections ?? before?.connections ?? 0,
+      messagesPerSecond: flags.messageRate ?? before?.messagesPerSecond ?? 0,
+      bytesPerSecond: flags.byteRate ?? before?.bytesPerSecond ?? 0,
+      sessions: flags.sessions ?? before?.sessions ?? 0,
+      subscriptions: flags.subscriptions ?? before?.subscriptions ?? 0,
+      retained: flags.retained ?? before?.retained ?? 0,
+      storageBytes: flags.storage ?? before?.storageBytes ?? 0,
+      streams: flags.streams ?? before?.streams ?? 0,
+    };
+    try {
+      return await tellDone(call, TENANTS.put, {
+        name,
+        quotas,
+        comment: flags.comment ?? known?.comment ?? '',
+        expected: known?.revision ?? 0,
+      });
+    } catch (error) {
+      const isConflict = error instanceof RemoteError && error.code === 'RMQ-1030';
+      if (!isConflict || attempt === ATTEMPTS_MAX) throw error;
+      await delay(RETRY_MS);
+    }
+  }
+}
+
+function orNone(parse: (text: string) => number): (text: string) => number {
+  return (text) => (text === 'none' ? 0 : parse(text));
+}
 
 /** Without a quota there is no limit. */
 function bytes(text: string): number {
