@@ -37,16 +37,24 @@ export function whenSignedOut(listener: () => void): void {
   onSignedOut = listener;
 }
 
-/** Text of strangers as one part of a path. */
-export function part(text: string): string {
-  return encodeURIComponent(text.toWellFormed());
+/**
+ * Any text as one segment of a path for `urlOf`. Browsers remove the segments `.` and `..`, so these are marked to go into the query.
+ * @param field the name of that segment in the API.
+ */
+export function part(text: string, field = 'name'): string {
+  return text === '.' || text === '..' ? `{${field}=${text}}` : encodeURIComponent(text.toWellFormed());
 }
 
 export function urlOf(path: string, fields: Fields = {}): string {
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries(fields))
     if (value !== undefined && value !== '' && value !== null && value !== false) query.set(name, String(value));
-  return `/api/v1${path}${query.size === 0 ? '' : `?${query}`}`;
+  const plain = path.replace(/\{(\w+)=(\.+)\}/g, (_, field: string, dots: string) => {
+    query.set(field, dots);
+    return '-';
+  });
+  // Relative to /dashboard/, because a proxy may serve the node below a path.
+  return `../api/v1${plain}${query.size === 0 ? '' : `?${query}`}`;
 }
 
 /** @throws Problem, also when the server is away. */

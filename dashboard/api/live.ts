@@ -1,5 +1,6 @@
 import { useEffect, useRef } from 'preact/hooks';
 import type { NodeRates, NodeTotals } from '../../src/admin/questions/overview.js';
+import { urlOf } from './ask.js';
 import { onAnswer, onSilence, presenceNow, whenPresenceChanges } from './presence.js';
 
 /*
@@ -83,11 +84,9 @@ function reconsider(): void {
 function urlOfWishes(): string {
   if (wishes.size === 0) return '';
   const all = [...wishes.keys()];
-  const query = new URLSearchParams({ topics: [...new Set(['numbers', ...all.flatMap(({ topics }) => topics)])].join() });
+  const topics = [...new Set(['numbers', ...all.flatMap((wish) => wish.topics)])].join();
   const { filter = '', tenant = '' } = all.findLast((wish) => wish.filter !== undefined) ?? {};
-  if (filter !== '') query.set('filter', filter);
-  if (tenant !== '') query.set('tenant', tenant);
-  return `/api/v1/events?${query}`;
+  return urlOf('/events', { topics, filter, tenant });
 }
 
 function open(url: string): void {

@@ -42,7 +42,7 @@ async function look(): Promise<void> {
 
 async function isServing(): Promise<boolean> {
   try {
-    return (await fetch('/health/startup', { signal: AbortSignal.timeout(ANSWER_MS_MAX) })).ok;
+    return (await fetch('../health/startup', { signal: AbortSignal.timeout(ANSWER_MS_MAX) })).ok;
   } catch {
     return false; // It is away, or takes too long: that is what was asked.
   }

@@ -23,24 +23,24 @@ export interface ClientActionsProps {
 
 export function ClientActions({ tenant, clientId, isConnected, hasSession, isBanned, onDone }: ClientActionsProps): JSX.Element {
   const onDisconnect = async (): Promise<string> => {
-    const { text } = await change<{ readonly text: string }>('DELETE', `/mqtt/clients/${part(clientId)}`, { tenant });
+    const { text } = await change<{ readonly text: string }>('DELETE', `/mqtt/clients/${part(clientId, 'clientId')}`, { tenant });
     onDone();
     return text;
   };
   const onBan = async (fields: FormData): Promise<string> => {
     const time = BAN_MS[textOf(fields, 'time') as BanTime];
     const ban = { tenant, untilMs: time === 0 ? 0 : Date.now() + time, reason: textOf(fields, 'reason') };
-    await change('PUT', `/mqtt/bans/client/${part(clientId)}`, ban);
+    await change('PUT', `/mqtt/bans/client/${part(clientId, 'value')}`, ban);
     onDone();
     return t.client.banned;
   };
   const onUnban = async (): Promise<string> => {
-    await change('DELETE', `/mqtt/bans/client/${part(clientId)}`, { tenant });
+    await change('DELETE', `/mqtt/bans/client/${part(clientId, 'value')}`, { tenant });
     onDone();
     return '';
   };
   const onEnd = async (): Promise<string> => {
-    await change('DELETE', `/mqtt/sessions/${part(clientId)}`, { tenant });
+    await change('DELETE', `/mqtt/sessions/${part(clientId, 'clientId')}`, { tenant });
     onDone();
     return t.client.ended;
   };

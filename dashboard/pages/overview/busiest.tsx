@@ -2,11 +2,12 @@ import type { JSX } from 'preact';
 import type { ClientRow } from '../../../src/admin/questions/mqtt-clients.js';
 import type { SessionRow } from '../../../src/admin/questions/mqtt-sessions.js';
 import { List, useList } from '../../parts/list.js';
-import { count, duration, rate, sizeRate } from '../../parts/numbers.js';
+import { duration, rate, sizeRate } from '../../parts/numbers.js';
 import { Box } from '../../parts/page.js';
 import { linkTo } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 import { ClientLink } from '../clients/client-link.js';
+import { waitingText } from '../clients/client-session.js';
 
 const ROWS = 5;
 const AGAIN_MS = 3000;
@@ -48,7 +49,7 @@ export function BusiestSessions(): JSX.Element {
         columns={[
           { name: t.overview.client, cell: (row) => <ClientLink of={row} /> },
           { name: t.overview.oldest, cell: (row) => duration(row.behindMs), isNumber: true },
-          { name: t.overview.waiting, cell: (row) => count(row.waiting), isNumber: true },
+          { name: t.overview.waiting, cell: waitingText, isNumber: true },
         ]}
       />
     </Box>

@@ -70,9 +70,9 @@ function Retained({ tenant, topic }: TopicProps): JSX.Element {
   // Asked as a list first: that there is none is no error.
   const found = useAnswer<typeof RETAINED_LIST>(/[+#]/.test(topic) ? null : '/mqtt/retained', { tenant, filter: topic, limit: 1 });
   const row = found.value?.items[0];
-  const { value } = useAnswer<typeof RETAINED_SHOW>(row === undefined ? null : `/mqtt/retained/${part(topic)}`, { tenant });
+  const { value } = useAnswer<typeof RETAINED_SHOW>(row === undefined ? null : `/mqtt/retained/${part(topic, 'topic')}`, { tenant });
   const onDelete = async (): Promise<string> => {
-    const { text } = await change<{ readonly text: string }>('DELETE', `/mqtt/retained/${part(topic)}`, { tenant });
+    const { text } = await change<{ readonly text: string }>('DELETE', `/mqtt/retained/${part(topic, 'topic')}`, { tenant });
     found.again();
     return text;
   };

@@ -13,6 +13,7 @@ import { metricsPage } from './metrics-page.js';
 import { openApi } from './openapi.js';
 import { PROBLEM_TYPE, problem, problemOf } from './problem.js';
 import { askOf, routesOf } from './question-routes.js';
+import { PARAMETER_LENGTH_MAX } from './request-limits.js';
 import { ADMIN_OF_ALL, askOfCaller, checkNeed, type Need, needOf } from './roles.js';
 import { isSameOrigin } from './same-origin.js';
 import { addSessionRoutes } from './session-routes.js';
@@ -21,7 +22,7 @@ import type { Sessions } from './sessions.js';
 /*
   The HTTP port of a node that serves. Loaded with the first request, so that the start does not wait for it.
 
-    /metrics          for whoever the settings let, and with the token
+    /metrics          for the addresses that http.metrics allows, and for viewers of all tenants
     /health/...       for everybody, in one word; with the token and ?verbose in sentences
     /dashboard/...    for everybody: the page, without any data
     /api/v1/session   for everybody: to sign in
@@ -45,11 +46,11 @@ declare module 'fastify' {
 
 const TO_ANYBODY = { config: { isOpenTo: () => true } };
 const TO_VIEWERS: Need = { role: 'viewer', tenant: 'any' };
+/** Metrics name the consumer groups and topics of every tenant. */
+const TO_SCRAPERS: Need = { role: 'viewer', tenant: 'none' };
 
 /** Largest body: a message with its payload as base64. */
 const BODY_BYTES_MAX = 4 * 1024 * 1024;
-/** A topic has up to 65,535 bytes, each of which may be written as %xx. */
-const PARAMETER_LENGTH_MAX = 200_000;
 const REQUEST_MS_MAX = 30_000;
 const NODE_CHECKS = ['shards', 'journal', 'descriptors'];
 const CLUSTER_CHECKS = ['metadata'];
@@ -137,7 +138,9 @@ export async function openAdminApp({
   addDashboard(app);
   addSessionRoutes(app, { access, token, callers, sessions });
   const isOpenTo = (request: FastifyRequest): boolean => metrics === 'anybody' || (metrics === 'loopback' && isLoopback(request.ip));
-  app.get('/metrics', { config: { isOpenTo } }, async (_request, reply) => reply.type(EXPOSITION_TYPE).send(await metricsPage(access)));
+  app.get('/metrics', { config: { isOpenTo, needs: TO_SCRAPERS } }, async (_request, reply) =>
+    reply.type(EXPOSITION_TYPE).send(await metricsPage(access)),
+  );
   const routes = routesOf(await access.questions());
   for (const route of routes) {
     const { url, http, question } = route;

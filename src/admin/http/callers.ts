@@ -50,7 +50,8 @@ export class Callers {
   /** As they are now: answers that go on for long ask again. @param address of the caller. @returns null if it is nobody who may ask. */
   of(request: IncomingMessage, address: string): Caller | null {
     const { authorization, cookie } = request.headers;
-    if (authorization !== undefined) return this.#ofToken(authorization, address);
+    // A proxy that asks for a password itself forwards the browser's `Authorization: Basic`, which is not meant for the broker.
+    if (authorization !== undefined && /^bearer\b/i.test(authorization)) return this.#ofToken(authorization, address);
     const id = cookie === undefined ? null : valueIn(cookie, this.cookieOf(request));
     const session = id === null ? null : this.#options.sessions.find(id);
     return session === null ? null : this.ofSession(session, address);

@@ -64,7 +64,8 @@ class PageFile {
 export function addDashboard(app: FastifyInstance, folder: string = FOLDER): void {
   const config = { isOpenTo: () => true };
   const files = new Map(namesIn(folder).map((name) => [name, new PageFile(folder, name)]));
-  for (const url of ['/', '/dashboard']) app.get(url, { config }, async (_request, reply) => reply.redirect(PLACE));
+  // The redirect is relative, so that it also works behind a proxy that serves the port below a path.
+  for (const url of ['/', '/dashboard']) app.get(url, { config }, async (_request, reply) => reply.redirect(`.${PLACE}`));
   app.get(`${PLACE}*`, { config }, async (request: FastifyRequest<{ Params: { '*': string } }>, reply) => {
     reply.header('content-security-policy', CONTENT_SECURITY_POLICY).header('referrer-policy', 'no-referrer');
     const wanted = request.params['*'];

@@ -5,13 +5,13 @@ import type { Logger } from '../../base/logger.js';
 import type { Listening, NodeEvents } from '../ports.js';
 import { AFTER_LENGTH_MAX, EVENTS_READ, type EventsAsk, type NodeEvent } from '../questions/events.js';
 import type { Caller, Callers } from './callers.js';
+import { refusalOfStream } from './event-shares.js';
 import { EventStream } from './event-stream.js';
 import { API_PREFIX } from './question-routes.js';
 import { askOfCaller, type Need } from './roles.js';
 
 /* `GET /api/v1/events`: what happens on the node, as long as somebody listens. */
 
-const STREAMS_MAX = 32;
 const TICK_MS = 1000;
 const HEADERS = {
   'content-type': 'text/event-stream; charset=utf-8',
@@ -36,6 +36,7 @@ interface Open {
   readonly request: FastifyRequest;
   /** As of now. */
   caller: Caller;
+  readonly hasFilter: boolean;
   readonly stream: EventStream;
   readonly listening: Listening;
 }
@@ -69,9 +70,11 @@ export function addEvents(app: FastifyInstance<Server>, { events, callers, log }
     if (caller === null) throw new BrokerError('RMQ-1032', '(nobody listens without signing in)');
     const ask = askOf(request, caller);
     const listening = await events.listen(ask);
-    if (open.size >= STREAMS_MAX) {
+    const hasFilter = ask.filter !== '';
+    const refusal = refusalOfStream([...open], { caller, hasFilter });
+    if (refusal !== null) {
       listening.close();
-      throw new BrokerError('RMQ-1033', `(${STREAMS_MAX} listeners of events)`, { cure: 'Close pages and programs that nobody needs' });
+      throw refusal;
     }
     reply.hijack();
     if (reply.raw.destroyed) {
@@ -79,7 +82,7 @@ export function addEvents(app: FastifyInstance<Server>, { events, callers, log }
       return;
     }
     const stream = new EventStream(reply.raw, () => performance.now());
-    const opened: Open = { request, caller, stream, listening };
+    const opened: Open = { request, caller, hasFilter, stream, listening };
     open.add(opened);
     reply.raw.on('close', () => close(opened));
     reply.headers(HEADERS);

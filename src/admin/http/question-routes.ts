@@ -8,6 +8,9 @@ import type { AnyQuestion, HttpPlace } from '../questions/question.js';
 
 export const API_PREFIX = '/api/v1';
 
+/** Stands in a path for a name that is in the query: `/mqtt/retained/-?topic=..`. Clients remove `.` and `..` from paths, even if escaped. */
+const NAME_IN_QUERY = '-';
+
 export interface QuestionRoute {
   readonly question: AnyQuestion;
   readonly http: HttpPlace;
@@ -56,7 +59,8 @@ export function askOf(
   body: unknown,
 ): object {
   const given = hasBody && typeof body === 'object' && body !== null ? body : {};
-  const texts = hasBody ? params : { ...query, ...params };
+  const names = Object.entries(params).map(([name, text]) => [name, text === NAME_IN_QUERY ? (query[name] ?? text) : text]);
+  const texts = { ...(hasBody ? {} : query), ...Object.fromEntries(names) };
   return { ...given, ...Object.fromEntries(Object.entries(texts).map(([name, value]) => [name, typed(value, fields[name])])) };
 }
 

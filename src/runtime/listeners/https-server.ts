@@ -1,5 +1,6 @@
 import type { Server } from 'node:http';
 import { createServer } from 'node:https';
+import { HEADER_BYTES_MAX } from '../../admin/http/request-limits.js';
 import type { HttpTlsSettings } from '../../settings/http-schema.js';
 import { contextOptionsOf, ServerNames, type TlsMaterial } from '../../transport/tls/material.js';
 
@@ -13,7 +14,7 @@ export interface HttpsServer {
 export function openTls({ version_min: versionMin, version_max: versionMax, ciphers }: HttpTlsSettings): HttpsServer {
   const rules = { verify: 'none', versionMin, versionMax, ciphers } as const;
   let names: ServerNames | null = null;
-  const server = createServer({ SNICallback: (name, done) => done(null, names?.contextOf(name)) });
+  const server = createServer({ maxHeaderSize: HEADER_BYTES_MAX, SNICallback: (name, done) => done(null, names?.contextOf(name)) });
   return {
     server,
     secure(material) {

@@ -138,7 +138,7 @@ test('dashboard: everybody gets the page, with its guards, and / leads there', a
   const app = await open(new StubAccess());
   for (const url of ['/', '/dashboard']) {
     const { statusCode, headers } = await app.inject({ url });
-    assert.deepEqual([statusCode, headers.location], [302, '/dashboard/']);
+    assert.deepEqual([statusCode, headers.location], [302, './dashboard/']);
   }
   const { headers } = await app.inject({ url: '/dashboard/' });
   assert.match(String(headers['content-security-policy']), /^default-src 'none'; script-src 'self';/);
