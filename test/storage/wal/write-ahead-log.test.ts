@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { SeededRandom } from '../../../src/base/random.js';
 import { openLmdbStore } from '../../../src/storage/lmdb/lmdb-store.js';
+import { pageFrom } from '../../../src/storage/lmdb/long-commits.js';
 import { AHEAD_FILE, dataName, segmentName } from '../../../src/storage/lmdb/names.js';
 import type { SegmentEntry, SegmentStore, WritableSegment } from '../../../src/storage/ports.js';
 import { HALF_BYTES, readFrames } from '../../../src/storage/wal/read-frames.js';
@@ -150,7 +151,7 @@ test('write-ahead log: of a segment that is set aside there is what it had not g
 });
 
 const LONG = 300_000;
-const LONG_ON_DISK = Math.ceil(LONG / 4096) * 4096;
+const LONG_ON_DISK = pageFrom(LONG);
 
 /** What the power left of long commits. */
 function cutData(directory: string, bytes: number): void {
@@ -242,7 +243,7 @@ test(`write-ahead log: after ${LIVES} ends while long and short commits are unde
     // The second crash comes where the first one left something.
     for (let crashes = 0; crashes < 2; crashes += 1) {
       let answered = index;
-      let flushedBytes = dataBytesOf(directory);
+      let flushedBytes = pageFrom(dataBytesOf(directory)); // After a cut the file ends anywhere, and the next commit begins on a page.
       const last = index + 3 + random.below(12);
       const all: Promise<void>[] = [];
       while (index < last) {
@@ -262,7 +263,8 @@ test(`write-ahead log: after ${LIVES} ends while long and short commits are unde
       const kept = flushedBytes;
       for (const name of readdirSync(directory)) if (!name.endsWith('-lock')) copyFileSync(join(directory, name), join(left, name));
       // Of what nobody was told of the disk may have as little as it likes.
-      if (existsSync(join(left, dataName(segmentName(1))))) cutData(left, kept + random.below(2 * LONG_ON_DISK));
+      const extraBytes = random.below(4) === 0 ? 0 : random.below(2 * LONG_ON_DISK);
+      if (existsSync(join(left, dataName(segmentName(1))))) cutData(left, kept + extraBytes);
       await Promise.all(all);
       await store.close();
       store = openLmdbStore({ directory: left, flushDeadlineMs: 5000, isEntry });
