@@ -160,7 +160,7 @@ export class Compaction {
     );
     const sieve: Sieve = {
       keptFrom: (key) => partitionOf.get(key)?.keptFrom ?? Number.POSITIVE_INFINITY,
-      highWatermarkOf: (key) => partitionOf.get(key)?.highWatermark ?? 0,
+      stableEndOf: (key) => partitionOf.get(key)?.stableEnd ?? 0,
       latest,
     };
     const before = bytesOf(lane, from);

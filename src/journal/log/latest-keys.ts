@@ -5,9 +5,12 @@ import { CODEC } from '../batch/layout.js';
 import type { Offset, PartitionKey } from '../ports.js';
 import type { Cleaned } from './cleaned.js';
 import type { Partition } from './partition.js';
+import { SpentMarkers } from './spent-markers.js';
 
 /** A key counts for its bytes, and for so many more. */
 const KEY_EXTRA_BYTES = 80;
+/** Markers that one round removes at most, of all partitions: their offsets are held in memory. */
+const MARKERS_MAX = 500_000;
 
 /** The newest offset of each key that one partition got since it was clean, up to an end. */
 interface PartitionKeys {
@@ -18,6 +21,10 @@ interface PartitionKeys {
   end: Offset;
   /** What tombstones before it deleted has been gone for their time. */
   readonly seenEnd: Offset;
+  /** The last stable offset when the round began. The batch that ends there stays: without it a consumer never gets that far. */
+  readonly stableEnd: Offset;
+  /** Offsets of the transaction markers that are removed. */
+  readonly markers: Set<Offset>;
 }
 
 /*
@@ -25,6 +32,13 @@ interface PartitionKeys {
   `tombstoneMs`; by then every older record of its key is gone, for segments are written again from the oldest on.
 
     from        clean: looked up in the keys        cleanEnd        its keys are collected, as many as there is room for        end
+
+  Transactions go in three steps, each durable before the next, so that a fetch or a crash between them finds a consistent log:
+
+    1. The records of an aborted transaction are removed.
+    2. When no record is left, and `tombstoneMs` has passed since the marker was first cleaned, the partition forgets the abort.
+       Any earlier, consumers would take the records for committed ones.
+    3. The marker is removed. Any earlier, consumers would be told of an abort that never ends, and drop the producer's later records.
 */
 export class LatestKeys {
   /** Sealed segments with records that are not wanted. */
@@ -33,6 +47,7 @@ export class LatestKeys {
   readonly #nowMs: number;
   /** Bytes of memory that are left for keys. */
   #room: number;
+  #markersLeft = MARKERS_MAX;
 
   constructor(nowMs: number, bytesMax = 0) {
     this.#nowMs = nowMs;
@@ -48,7 +63,8 @@ export class LatestKeys {
     const { logStart: from, stableEnd: end, settings } = partition;
     const { tombstoneMs, pace } = settings;
     const youngestMs = pace === undefined || pace.lagMsMin === 0 ? Number.POSITIVE_INFINITY : this.#nowMs - pace.lagMsMin;
-    const keys: PartitionKeys = { partition, newest: new Map(), from, end, seenEnd: cleaned.endAt(this.#nowMs - tombstoneMs) };
+    const seenEnd = cleaned.endAt(this.#nowMs - tombstoneMs);
+    const keys: PartitionKeys = { partition, newest: new Map(), from, end, seenEnd, stableEnd: end, markers: new Set() };
     const unwanted = new UnwantedIn(partition);
     const cleanEnd = Math.max(from, cleaned.end);
     const collect = (record: BatchView): void => {
@@ -62,22 +78,41 @@ export class LatestKeys {
     const lookUp = (record: BatchView): void => {
       if (!this.#stays(keys, record)) unwanted.note(record.offset);
     };
+    const onAborted = (batch: BatchView): void => {
+      if (!isLastStable(keys, batch)) unwanted.note(batch.baseOffset);
+    };
     const scan = (start: Offset, before: Offset, covers: (batch: BatchView) => boolean, visit: (record: BatchView) => void) =>
-      scanKeys(partition, { start, before, portionBytes, pause }, covers, visit);
+      scanKeys(partition, { start, before, portionBytes, pause, onAborted }, covers, visit);
     const reached = await scan(cleanEnd, end, ({ maxTimestamp }) => maxTimestamp <= youngestMs && !this.isFull, collect);
     if (reached === null) return null;
     keys.end = reached;
-    if ((await scan(from, cleanEnd, () => true, lookUp)) === null) return null;
+    const spent = new SpentMarkers(this.#markersLeft);
+    const seeAll = (batch: BatchView): boolean => {
+      if (batch.baseOffset < seenEnd && !isLastStable(keys, batch)) spent.see(batch);
+      return true;
+    };
+    if ((await scan(from, cleanEnd, seeAll, lookUp)) === null) return null;
+    this.#markersLeft -= spent.offsets.size;
+    if (spent.offsets.size > 0) partition.transactions.forgetAborts(spent.offsets);
+    for (const marker of spent.offsets) {
+      if (!partition.transactions.isForgotten(marker)) continue;
+      keys.markers.add(marker);
+      unwanted.note(marker);
+    }
     this.#byPartition.set(partition.key, keys);
     for (const segment of unwanted.segments()) this.segments.add(segment);
     return reached;
   }
 
-  /** Whether records of the batch may be taken out. Markers of transactions stay, and what was aborted: nobody looked at its keys. */
-  covers(key: PartitionKey, batch: BatchView): boolean {
+  /** What becomes of a batch: it stays as it is, it goes as a whole, or `wants` decides for each of its records. */
+  fateOf(key: PartitionKey, batch: BatchView): 'stays' | 'goes' | 'sifted' {
     const keys = this.#byPartition.get(key);
-    if (keys === undefined || batch.lastOffset < keys.from || batch.baseOffset >= keys.end) return false;
-    return !batch.isControl && !keys.partition.transactions.isAborted(batch);
+    if (keys === undefined || batch.lastOffset < keys.from || batch.baseOffset >= keys.end) return 'stays';
+    // A transaction is open again if the commit with its marker was lost.
+    if (batch.baseOffset >= keys.partition.stableEnd) return 'stays';
+    if (batch.isControl) return keys.markers.has(batch.baseOffset) ? 'goes' : 'stays';
+    if (!keys.partition.transactions.isAborted(batch)) return 'sifted';
+    return isLastStable(keys, batch) ? 'stays' : 'goes';
   }
 
   /** Whether the record that the batch is at stays. */
@@ -97,17 +132,23 @@ export class LatestKeys {
   }
 }
 
+function isLastStable({ stableEnd }: PartitionKeys, { lastOffset }: BatchView): boolean {
+  return lastOffset + 1 >= stableEnd;
+}
+
 interface Scan {
   readonly start: Offset;
   readonly before: Offset;
   readonly portionBytes: number;
   readonly pause: () => Promise<void>;
+  /** Gets the batches of aborted transactions, whose records replace nothing. */
+  readonly onAborted: (batch: BatchView) => void;
 }
 
 /** Visits the records with a key, up to the first batch that `covers` does not want. @returns where it ended; null if the partition cannot be read. */
 async function scanKeys(
   partition: Partition,
-  { start, before, portionBytes, pause }: Scan,
+  { start, before, portionBytes, pause, onAborted }: Scan,
   covers: (batch: BatchView) => boolean,
   visit: (record: BatchView) => void,
 ): Promise<Offset | null> {
@@ -123,8 +164,11 @@ async function scanKeys(
         return false;
       }
       next = batch.lastOffset + 1;
-      // What was aborted replaces nothing.
-      if (batch.isControl || partition.transactions.isAborted(batch)) return true;
+      if (batch.isControl) return true;
+      if (partition.transactions.isAborted(batch)) {
+        onAborted(batch);
+        return true;
+      }
       isWhole = eachRecord(batch, () => {
         if (batch.keyLength >= 0) visit(batch);
         return true;

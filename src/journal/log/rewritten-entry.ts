@@ -34,8 +34,8 @@ export interface KeptBatch {
 export interface Sieve {
   /** Records below may go; infinite if the partition is gone. */
   keptFrom(key: PartitionKey): Offset;
-  /** The end of the partition: a record of the batch that ends there stays, for the next offset is known by it. Not all: no key is there twice. */
-  highWatermarkOf(key: PartitionKey): Offset;
+  /** One record stays of the batch that ends at the last stable offset: consumers get there by it, and a start finds the next offset. */
+  stableEndOf(key: PartitionKey): Offset;
   readonly latest: LatestKeys;
 }
 
@@ -97,12 +97,13 @@ const GZIP_LEVEL = 1;
  * @returns the batch in `view` with the records that stay, empty if there are none; null if it stays as it is. What is left of a transaction
  * is certain, and no longer part of one; but subscribers may still be getting it, and it is found by its producer.
  */
-function siftBatch(key: PartitionKey, end: Offset, { latest, highWatermarkOf }: Sieve): Uint8Array | null {
-  if (!latest.covers(key, view)) return null;
+function siftBatch(key: PartitionKey, end: Offset, { latest, stableEndOf }: Sieve): Uint8Array | null {
+  const fate = latest.fateOf(key, view);
+  if (fate !== 'sifted') return fate === 'goes' ? NOTHING : null;
   const { baseOffset, baseTimestamp, recordCount, lastOffsetDelta, codec, attributes, maxTimestamp } = view;
   writer.begin(baseOffset, baseTimestamp);
   while (view.next()) {
-    const isLastLeft = writer.count === 0 && view.index === recordCount - 1 && end >= highWatermarkOf(key);
+    const isLastLeft = writer.count === 0 && view.index === recordCount - 1 && end >= stableEndOf(key);
     if (!isLastLeft && !latest.wants(key, view)) continue;
     const { recordsBytes: from, offsetDelta, timestamp, keyOffset, keyLength, valueOffset, valueLength } = view;
     const recordKey = keyLength < 0 ? null : from;

@@ -16,6 +16,7 @@ const ABORTED_BYTES = 14;
 /** What a partition needs of its group. */
 interface Tables {
   table(name: string): StateTable;
+  isSaved(table: string, key: string): boolean;
 }
 
 export class Transactions implements PartitionTransactions {
@@ -24,6 +25,8 @@ export class Transactions implements PartitionTransactions {
   readonly #tables: Tables;
   /** By the offsets of their markers, rising. */
   #aborted: AbortedTransaction[] = [];
+  /** The same by producer id. */
+  readonly #abortedOf = new Map<number, AbortedTransaction[]>();
 
   constructor(key: PartitionKey, tables: Tables) {
     this.#key = key;
@@ -56,7 +59,7 @@ export class Transactions implements PartitionTransactions {
     this.#tables.table(OPEN_TABLE).delete(`${this.#key}.${producerId}`);
     if (known === undefined || known.first < 0 || isCommitted) return;
     const { first } = known;
-    this.#aborted.push({ producerId, first, last: marker });
+    this.#addAborted({ producerId, first, last: marker });
     const value = new Uint8Array(ABORTED_BYTES);
     new DataView(value.buffer).setFloat64(0, producerId);
     writeU48(value, 8, first);
@@ -65,8 +68,7 @@ export class Transactions implements PartitionTransactions {
 
   reopen(producerId: number, transaction: OpenTransaction, marker: Offset): void {
     this.#setOpen(producerId, transaction);
-    this.#aborted = this.#aborted.filter(({ last }) => last !== marker);
-    this.#tables.table(ABORTED_TABLE).delete(`${this.#key}.${marker}`);
+    this.#forget((last) => last === marker);
   }
 
   abortedIn(from: Offset, to: Offset): readonly AbortedTransaction[] {
@@ -76,13 +78,33 @@ export class Transactions implements PartitionTransactions {
 
   isAborted({ isTransactional, producerId, baseOffset }: BatchView): boolean {
     if (!isTransactional) return false;
-    return this.#aborted.some((it) => it.producerId === producerId && it.first <= baseOffset && baseOffset <= it.last);
+    // The transactions of one producer do not overlap: only the first that ends at or after the batch can contain it.
+    const own = this.#abortedOf.get(producerId);
+    if (own === undefined) return false;
+    let low = 0;
+    let high = own.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (own[middle].last >= baseOffset) high = middle;
+      else low = middle + 1;
+    }
+    return low < own.length && own[low].first <= baseOffset;
+  }
+
+  /** Forgets the aborted transactions that end at these markers. Compaction has removed all their records. */
+  forgetAborts(markers: ReadonlySet<Offset>): void {
+    this.#forget((last) => markers.has(last));
+  }
+
+  /** Whether no aborted transaction is known to end at the marker, not even after a crash. */
+  isForgotten(marker: Offset): boolean {
+    const key = `${this.#key}.${marker}`;
+    return this.#tables.table(ABORTED_TABLE).get(key) === undefined && this.#tables.isSaved(ABORTED_TABLE, key);
   }
 
   /** Records before `offset` are gone: nobody asks about them any more. */
   forgetBelow(offset: Offset): void {
-    for (const { last } of this.#aborted) if (last < offset) this.#tables.table(ABORTED_TABLE).delete(`${this.#key}.${last}`);
-    this.#aborted = this.#aborted.filter(({ last }) => last >= offset);
+    this.#forget((last) => last < offset);
   }
 
   forgetAll(): void {
@@ -98,7 +120,25 @@ export class Transactions implements PartitionTransactions {
   /** In the order of their markers. */
   restoreAborted(marker: Offset, value: Uint8Array): void {
     const producerId = new DataView(value.buffer, value.byteOffset).getFloat64(0);
-    this.#aborted.push({ producerId, first: readU48(value, 8), last: marker });
+    this.#addAborted({ producerId, first: readU48(value, 8), last: marker });
+  }
+
+  #addAborted(transaction: AbortedTransaction): void {
+    this.#aborted.push(transaction);
+    const own = this.#abortedOf.get(transaction.producerId);
+    if (own === undefined) this.#abortedOf.set(transaction.producerId, [transaction]);
+    else own.push(transaction);
+  }
+
+  #forget(isMeant: (marker: Offset) => boolean): void {
+    const all = this.#aborted;
+    if (!all.some(({ last }) => isMeant(last))) return;
+    this.#aborted = [];
+    this.#abortedOf.clear();
+    for (const transaction of all) {
+      if (isMeant(transaction.last)) this.#tables.table(ABORTED_TABLE).delete(`${this.#key}.${transaction.last}`);
+      else this.#addAborted(transaction);
+    }
   }
 
   #setOpen(producerId: number, transaction: OpenTransaction): void {

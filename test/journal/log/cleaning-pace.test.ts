@@ -130,7 +130,7 @@ test('cleaning: a tiny setting of one stream does not make thousands of segments
   await rig.journal.close();
 });
 
-test('cleaning: records that were compressed or sent in a transaction are compacted too, and those of an aborted one replace nothing', async () => {
+test('cleaning: records that were compressed or sent in a transaction are compacted too, and those of an aborted one go and replace nothing', async () => {
   const disk = new MemoryDisk();
   const rig = rigOn(disk);
   const settings = compacted({ lagMsMax: 10_000 });
@@ -161,14 +161,14 @@ test('cleaning: records that were compressed or sent in a transaction are compac
   await rig.settle();
   await write(rig, settings, ['a', 'a2'], ['t', 't2']);
   await rig.elapse(20_000);
-  const wanted = [`b1 ${long}`, `c1 ${long}`, 'committed', 'aborted', 'aborted', 'a2', 't2'];
+  const wanted = [`b1 ${long}`, `c1 ${long}`, 'committed', 'a2', 't2'];
   assert.deepEqual(rig.read(STREAM, 0, 0, settings), wanted);
   const codecs: number[] = [];
   partition.read(0, 1, ({ codec }) => codecs.push(codec) > 0);
   assert.deepEqual(codecs, [CODEC.gzip]);
   const producers: number[] = [];
   partition.read(0, 1 << 20, ({ producerId, isIntact }) => producers.push(isIntact ? producerId : 0) > 0);
-  assert.deepEqual(producers, [-1, PRODUCER, PRODUCER, -1, -1], 'who hands out a transaction finds what is left of it');
+  assert.deepEqual(producers, [-1, PRODUCER, -1, -1], 'who hands out a transaction finds what is left of it');
   await rig.journal.close();
   const again = rigOn(disk);
   assert.deepEqual(again.read(STREAM, 0, 0, settings), wanted);
