@@ -16,14 +16,14 @@ export function BansPage(): JSX.Element {
   const list = useList<Ban>('/mqtt/bans', {});
   const onCreate = async (fields: FormData): Promise<string> => {
     const time = BAN_MS[textOf(fields, 'time') as BanTime];
-    const path = `/mqtt/bans/${part(textOf(fields, 'kind'))}/${part(textOf(fields, 'value'))}`;
+    const path = `/mqtt/bans/${part(textOf(fields, 'kind'))}/${part(textOf(fields, 'value'), 'value')}`;
     const ban = { tenant: ownTenant(), untilMs: time === 0 ? 0 : Date.now() + time, reason: textOf(fields, 'reason') };
     const { text } = await change<{ readonly text: string }>('PUT', path, ban);
     list.again();
     return text;
   };
   const onLift = async ({ tenant, kind, value }: Ban): Promise<string> => {
-    const { text } = await change<{ readonly text: string }>('DELETE', `/mqtt/bans/${part(kind)}/${part(value)}`, { tenant });
+    const { text } = await change<{ readonly text: string }>('DELETE', `/mqtt/bans/${part(kind)}/${part(value, 'value')}`, { tenant });
     list.again();
     return text;
   };

@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.js';
 import { DROP, type DropName } from '../../telemetry/metrics/drops.js';
 import type { TopicId } from '../../transport/ports.js';
 import { frameLength, packetIdOf } from '../../wire/frame/frame.js';
+import { hasDisallowedCodePoint } from '../../wire/utf8.js';
 import { CAUSE, type Cause } from '../cause.js';
 import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
@@ -78,8 +79,9 @@ function take(
   return CAUSE.none;
 }
 
-/** Topics that begin with $ and mean something of their own. */
+/** Topics that begin with $ and mean something of their own, and topics with a code point that MQTT clients reject. */
 function takeSetApart(context: ShardContext, connection: Connection, { topic }: Route<Session>, tenant: Tenant<Session>): Cause {
+  if (hasDisallowedCodePoint(topic)) return refused(context, connection, topic, 'disallowedText', CAUSE.topicInvalid);
   if (!isDelayedTopic(topic)) return refused(context, connection, topic, 'reservedTopic', CAUSE.notAuthorized);
   if (tenant.isStorageFull) return refused(context, connection, topic, 'storageFull', CAUSE.storageFull);
   const cause = delayRun(context, connection, sessionOf(connection), topic);

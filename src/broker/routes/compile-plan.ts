@@ -1,4 +1,5 @@
 import { hashOfBytes } from '../../base/fnv.js';
+import { hasDisallowedCodePoint } from '../../wire/utf8.js';
 import type { Protocol } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
@@ -47,7 +48,7 @@ function compilePlan(context: ShardContext, route: Route<Session>): Plan {
     topicHash: route.shared.length === 0 ? 0 : topicHashOf(route.topic),
     denied,
     isUnheard: route.receivers.length === 0 && route.shards.length === 0 && route.shared.length === 0,
-    isSetApart: isReservedTopic(route.topic) || isDelayedTopic(route.topic),
+    isSetApart: isReservedTopic(route.topic) || isDelayedTopic(route.topic) || hasDisallowedCodePoint(route.topic),
     shared: route.shared.map((group) => ({
       group,
       queue: context.broker.queues.find(group.key),

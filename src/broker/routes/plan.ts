@@ -24,7 +24,7 @@ export interface Plan {
   readonly denied: number;
   /** Nobody on any shard is subscribed. */
   readonly isUnheard: boolean;
-  /** A topic that clients do not publish to as to others: only the server writes it, or its messages are delayed. */
+  /** A topic that clients do not publish to as to others: it is reserved for the server, delayed, or has a non-character. */
   readonly isSetApart: boolean;
   /**
    * Subscribers of this shard with No Local, to whom their own publishes are not as those of others; null: there are none. True: they have other
