@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
+import { host } from './hosts.js';
 import { PARTITIONS_MAX } from './journal-schema.js';
 import { type BaseListenerSettings, baseFields, type TableSchema, TLS_FIELDS, type TlsListenerSettings } from './listener-schema.js';
 
@@ -32,11 +33,10 @@ function listenerFields(what: string, port: number) {
   return {
     ...baseFields(what, port),
     enabled: z.boolean().default(false).describe(`Open this listener${what}`),
-    advertised_host: z
-      .string()
-      .max(255)
-      .default('')
-      .describe('Host name or address by which clients reach this listener; empty: host, or an address of this machine where that is any'),
+    advertised_host: host(
+      'advertise',
+      'Host name or address by which clients reach this listener; empty: host, or an address of this machine where that is any',
+    ),
     advertised_port: count(0, 0, U16_MAX, 'Port by which clients reach this listener; 0: port'),
   };
 }

@@ -3,7 +3,7 @@ import type { z } from 'zod';
 import { tableAsMeant } from '../../settings/as-meant.js';
 import { faultsOfStream, STREAM_CHANGES_SCHEMA, STREAM_SCHEMA } from '../../settings/journal-schema.js';
 import { parseDuration } from '../../settings/units.js';
-import { appendList, wholeNumber } from './verb.js';
+import { appendList, refuseAmbiguousDuration, wholeNumber } from './verb.js';
 import type { CtlAction, Flags, TailStart, VerbPage } from './verbs.js';
 
 /* `robust-ctl stream`: what its verbs take, and what they come to. */
@@ -162,6 +162,7 @@ function changeAction(name: string, flags: Flags): CtlAction | string {
 export function tailStart(text: string): TailStart {
   if (text === 'earliest' || text === 'latest') return { kind: text };
   if (/^\d{1,15}$/.test(text)) return { kind: 'offset', offset: Number(text) };
+  refuseAmbiguousDuration(text);
   const ms = parseDuration(text);
   if (ms !== null) return { kind: 'ago', ms };
   const timestampMs = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : Number.NaN;

@@ -19,7 +19,7 @@ export type CtlAction =
   | { readonly kind: 'session-delete'; readonly clientId: string; readonly isConfirmed: boolean }
   | { readonly kind: 'cluster-status' }
   | { readonly kind: 'cluster-members' }
-  | { readonly kind: 'cluster-join'; readonly address: string; readonly token: string }
+  | { readonly kind: 'cluster-join'; readonly address: string; readonly token: string; readonly tokenFile?: string | undefined }
   | { readonly kind: 'cluster-leave'; readonly node: string; readonly discardsMessages: boolean; readonly isConfirmed: boolean }
   | { readonly kind: 'cluster-begin-anew'; readonly isConfirmed: boolean }
   | { readonly kind: 'cluster-transfer'; readonly node: string }
@@ -84,6 +84,7 @@ export interface Flags {
   readonly match?: string;
   readonly sort?: SessionsAsk['sort'];
   readonly token?: string;
+  readonly tokenFile?: string;
   readonly discardMessages?: boolean;
 }
 
@@ -192,14 +193,21 @@ const CLUSTER_PAGES: readonly VerbPage[] = [
     description:
       'Join the cluster of another node. This node gives up its own metadata, so it must not have streams, users or rules of its own',
     name: 'address',
-    options: [new Option('--token <token>', 'secret of the cluster (metadata.token)').makeOptionMandatory()],
+    options: [
+      new Option('--token <token>', 'secret of the cluster (metadata.token)').conflicts('tokenFile'),
+      new Option('--token-file <file>', 'file with the secret in its first line; - reads standard input'),
+    ],
     examples: [
-      'cluster join 10.0.0.1:1228 --token s3cret-of-the-cluster',
+      'cluster join 10.0.0.1:1228 --token-file cluster.token',
       'cluster join node-1.example.org:1228 --token "$TOKEN" --data-path ./data',
       'cluster join 127.0.0.1:1228 --token "$TOKEN" -o json',
     ],
-    action: (address, { token = '' }) =>
-      /^\S+:\d{1,5}$/.test(address) ? { kind: 'cluster-join', address, token } : 'the address must be host:port',
+    action: (address, { token, tokenFile }) => {
+      if (token === undefined && tokenFile === undefined) return 'give the secret of the cluster with --token-file or --token';
+      return /^\S+:\d{1,5}$/.test(address)
+        ? { kind: 'cluster-join', address, token: token ?? '', tokenFile }
+        : 'the address must be host:port';
+    },
   },
   {
     verb: 'leave',
