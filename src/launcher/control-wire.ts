@@ -43,11 +43,12 @@ export interface ReloadRequest {
 
 /** What the node is asked. */
 export type ControlQuestion =
-  | { readonly verb: 'stream-list' }
-  | { readonly verb: 'stream-describe'; readonly name: string }
-  | { readonly verb: 'stream-create'; readonly stream: StreamSettings }
-  | { readonly verb: 'stream-change'; readonly name: string; readonly changes: StreamChanges }
-  | { readonly verb: 'stream-delete'; readonly name: string }
+  /** Without a tenant, these are about the tenant `default`. A list with a tenant of null has all tenants. */
+  | { readonly verb: 'stream-list'; readonly tenant?: string | null | undefined }
+  | { readonly verb: 'stream-describe'; readonly name: string; readonly tenant?: string | undefined }
+  | { readonly verb: 'stream-create'; readonly stream: StreamSettings; readonly tenant?: string | undefined }
+  | { readonly verb: 'stream-change'; readonly name: string; readonly changes: StreamChanges; readonly tenant?: string | undefined }
+  | { readonly verb: 'stream-delete'; readonly name: string; readonly tenant?: string | undefined }
   | {
       readonly verb: 'stream-read';
       readonly stream: number;
@@ -70,18 +71,20 @@ export type ControlQuestion =
   | { readonly verb: 'cluster-leave'; readonly node: string; readonly discardsMessages: boolean };
 
 const whole = z.int().min(0);
+const tenant = z.string().optional();
 
 export const CONTROL_REQUEST: z.ZodType<ControlRequest, unknown> = z.discriminatedUnion('verb', [
   z.strictObject({
-    verb: z.enum(['status', 'stop', 'stream-list', 'journal-status', 'cluster-status', 'cluster-members', 'cluster-begin-anew']),
+    verb: z.enum(['status', 'stop', 'journal-status', 'cluster-status', 'cluster-members', 'cluster-begin-anew']),
   }),
   z.strictObject({
     verb: z.enum(['reload', 'compare']),
     other: z.strictObject({ config: z.string().nullable(), set: z.array(z.string()) }).optional(),
   }),
-  z.strictObject({ verb: z.enum(['stream-describe', 'stream-delete']), name: z.string() }),
-  z.strictObject({ verb: z.literal('stream-create'), stream: STREAM_SCHEMA }),
-  z.strictObject({ verb: z.literal('stream-change'), name: z.string(), changes: STREAM_CHANGES_SCHEMA }),
+  z.strictObject({ verb: z.literal('stream-list'), tenant: tenant.nullable() }),
+  z.strictObject({ verb: z.enum(['stream-describe', 'stream-delete']), name: z.string(), tenant }),
+  z.strictObject({ verb: z.literal('stream-create'), stream: STREAM_SCHEMA, tenant }),
+  z.strictObject({ verb: z.literal('stream-change'), name: z.string(), changes: STREAM_CHANGES_SCHEMA, tenant }),
   z.strictObject({
     ...{ verb: z.literal('stream-read'), stream: whole, from: z.array(z.tuple([whole, whole])).max(PLACES_MAX) },
     ...{ key: z.string().optional(), search: z.string().optional() },

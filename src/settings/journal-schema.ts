@@ -5,6 +5,7 @@ import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
 
 export interface JournalSettings {
   readonly groups: number;
+  readonly partitions_max: number;
   readonly segment_bytes: number;
   readonly segment_age: number;
   readonly interval_flush: number;
@@ -34,12 +35,19 @@ export interface StreamSettings {
 const TIB = 2 ** 40;
 export const PARTITIONS_MAX = 100_000;
 export const PARTITIONS_DEFAULT = 16;
+export const NODE_PARTITIONS_DEFAULT = 200_000;
 export const RETENTION_TIME_DEFAULT: number = 7 * DAY;
 export const RETENTION_BYTES_DEFAULT: number = 1024 * MIB;
 const YEARS_100 = 36_500 * DAY;
 
 export const JOURNAL_SCHEMA: z.ZodType<JournalSettings, Partial<Record<keyof JournalSettings, unknown>>> = z.strictObject({
   groups: count(16, 1, 1024, 'Groups that partitions are spread over; as many shards can share the log. Fixed when data_path is created'),
+  partitions_max: count(
+    NODE_PARTITIONS_DEFAULT,
+    1,
+    1_000_000,
+    'Partitions of all streams beyond which clients and commands cannot add more',
+  ),
   segment_bytes: size(128 * MIB, MIB, 1024 * MIB, 'Size at which a segment file is closed'),
   segment_age: duration(DAY, SECOND, YEARS_100, 'Age at which a segment file is closed'),
   interval_flush: duration(10, 1, 60 * SECOND, 'Interval at which streams with flush = "interval" are flushed and delivered'),

@@ -62,7 +62,7 @@ export const KAFKA_SCHEMA: z.ZodType<KafkaSettings, Partial<Record<keyof KafkaSe
     0,
     0,
     PARTITIONS_MAX,
-    "Partitions of a topic that a client creates without a number (Kafka's num.partitions); 0: 1, or 16 in data from before that default",
+    "Partitions of a topic that a client creates without a number (Kafka's num.partitions); 0: one, but 16 with a data directory of version 0.1",
   ),
   transaction_timeout_max: duration(
     15 * 60 * SECOND,

@@ -57,6 +57,7 @@ test('ctl command line: a stream to create is checked and complete', () => {
       tombstone_time: 86_400_000,
       qos0: false,
     },
+    tenant: 'default',
     warnings: [],
     mayExist: false,
   });
@@ -112,6 +113,7 @@ test('ctl command line: tail begins at an offset, an end, a time or some time ag
   assert.deepEqual(parsed('stream', 'tail', 'orders', '-p', '3', '-n', '5', '-f', '--search', '4711').action, {
     kind: 'stream-tail',
     name: 'orders',
+    tenant: 'default',
     partition: 3,
     from: null,
     isFollowing: true,
@@ -124,6 +126,7 @@ test('ctl command line: export takes a file, and -o json like every other verb',
   assert.deepEqual(parsed('stream', 'export', 'orders', '-o', 'json', '--output', 'x.jsonl').action, {
     kind: 'stream-export',
     name: 'orders',
+    tenant: 'default',
     path: 'x.jsonl',
   });
 });

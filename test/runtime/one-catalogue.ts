@@ -1,8 +1,10 @@
+import assert from 'node:assert/strict';
 import { Catalogue } from '../../src/metadata/catalogue/catalogue.js';
 import { encodeBatch } from '../../src/metadata/catalogue/command-codec.js';
 import type { Command, CommandOutcome } from '../../src/metadata/catalogue/commands.js';
 import { encodeDelta } from '../../src/metadata/catalogue/delta-codec.js';
 import { RESOURCE_KINDS } from '../../src/metadata/catalogue/record-forms.js';
+import type { TopicConfig } from '../../src/metadata/catalogue/resources.js';
 import type { LegacyStreams } from '../../src/runtime/data-directory/legacy-streams.js';
 import { firstCommands } from '../../src/runtime/metadata/first-commands.js';
 import { StreamCatalogue, streamDefaults } from '../../src/runtime/operators/stream-catalogue.js';
@@ -32,6 +34,13 @@ export class OneCatalogue {
     this.apply(firstCommands({ ...cluster, self: SELF, legacy, streamDefaults: streamDefaults() }));
     this.#catalogue.isReporting = true;
     this.copy.load([...this.#catalogue.encodeFull(RESOURCE_KINDS)]);
+  }
+
+  /** Gives a stream of the default tenant settings of a Kafka topic. */
+  setTopicConfigs(name: string, topicConfigs: readonly TopicConfig[]): void {
+    const stream = this.copy.find(name);
+    assert.ok(stream !== undefined);
+    this.apply([{ kind: 'change-stream', stream: { ...stream, topicConfigs }, expected: null }]);
   }
 
   apply(commands: readonly Command[]): readonly CommandOutcome[] {

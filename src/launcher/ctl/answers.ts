@@ -7,6 +7,7 @@ const silent = z.array(z.int());
 
 export interface StreamDefinition {
   readonly id: number;
+  readonly tenant: string;
   readonly name: string;
   readonly partitions: number;
   readonly storage: string;
@@ -24,6 +25,7 @@ export interface StreamDefinition {
 
 const DEFINITION: z.ZodType<StreamDefinition> = z.looseObject({
   id: z.int(),
+  tenant: z.string(),
   name: z.string(),
   partitions: z.int(),
   storage: z.string(),

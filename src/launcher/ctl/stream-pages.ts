@@ -1,9 +1,10 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { z } from 'zod';
+import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import { tableAsMeant } from '../../settings/as-meant.js';
 import { faultsOfStream, STREAM_CHANGES_SCHEMA, STREAM_SCHEMA } from '../../settings/journal-schema.js';
 import { parseDuration } from '../../settings/units.js';
-import { appendList, refuseAmbiguousDuration, wholeNumber } from './verb.js';
+import { appendList, refuseAmbiguousDuration, tenant as tenantOption, wholeNumber } from './verb.js';
 import type { CtlAction, Flags, TailStart, VerbPage } from './verbs.js';
 
 /* `robust-ctl stream`: what its verbs take, and what they come to. */
@@ -13,23 +14,24 @@ export const STREAM_PAGES: readonly VerbPage[] = [
     verb: 'list',
     summary: 'List the streams, with their size and retention',
     name: null,
-    options: [],
-    examples: ['stream list', 'stream list -o json', 'stream list --data-path ./data'],
-    action: () => ({ kind: 'stream-list' }),
+    options: [tenantOption(), new Option('--all-tenants', 'list the streams of all tenants').conflicts('tenant')],
+    examples: ['stream list', 'stream list --all-tenants -o json', 'stream list --tenant acme --data-path ./data'],
+    action: (_name, flags) => ({ kind: 'stream-list', tenant: flags.allTenants === true ? null : tenantOf(flags) }),
   },
   {
     verb: 'describe',
     summary: 'Show the settings of a stream, and its partitions with their offsets',
     name: 'stream',
-    options: [],
+    options: [tenantOption()],
     examples: ['stream describe mqtt', 'stream describe orders -o json', 'stream describe orders --config config/server.toml'],
-    action: (name) => ({ kind: 'stream-describe', name }),
+    action: (name, flags) => ({ kind: 'stream-describe', name, tenant: tenantOf(flags) }),
   },
   {
     verb: 'create',
     summary: 'Create a stream, and choose the topics that it stores',
     name: 'stream',
     options: [
+      tenantOption(),
       ...settingOptions(true),
       new Option('--storage <where>', 'memory: lost when the broker ends, and needs --flush none (lmdb)').choices(['lmdb', 'memory']),
       new Option('--compact', 'keep only the last record of each key'),
@@ -47,6 +49,7 @@ export const STREAM_PAGES: readonly VerbPage[] = [
     summary: 'Change settings of a stream; others stay as they are',
     name: 'stream',
     options: [
+      tenantOption(),
       ...settingOptions(false),
       new Option('--compact', 'keep only the last record of each key'),
       new Option('--no-compact', 'keep all records until their retention ends'),
@@ -62,9 +65,15 @@ export const STREAM_PAGES: readonly VerbPage[] = [
     verb: 'delete',
     summary: 'Delete a stream with all its records',
     name: 'stream',
-    options: [new Option('-y, --yes', 'do not ask'), new Option('--if-exists', 'do nothing if it does not exist')],
+    options: [tenantOption(), new Option('-y, --yes', 'do not ask'), new Option('--if-exists', 'do nothing if it does not exist')],
     examples: ['stream delete orders', 'stream delete orders --yes', 'stream delete orders --yes --if-exists'],
-    action: (name, { yes = false, ifExists = false }) => ({ kind: 'stream-delete', name, isConfirmed: yes, mayBeGone: ifExists }),
+    action: (name, { yes = false, ifExists = false, ...flags }) => ({
+      kind: 'stream-delete',
+      name,
+      tenant: tenantOf(flags),
+      isConfirmed: yes,
+      mayBeGone: ifExists,
+    }),
   },
   {
     verb: 'tail',
@@ -72,6 +81,7 @@ export const STREAM_PAGES: readonly VerbPage[] = [
     description: 'Show the last records of a stream, or those since an offset or time. With -o json a line for each record',
     name: 'stream',
     options: [
+      tenantOption(),
       new Option('-p, --partition <number>', 'this partition only').argParser(wholeNumber),
       new Option('--from <place>', 'offset, earliest, latest, a time (2026-05-01T12:00:00Z), or how long ago (10m)').argParser(tailStart),
       new Option('-f, --follow', 'also show new records, until Ctrl-C'),
@@ -80,9 +90,9 @@ export const STREAM_PAGES: readonly VerbPage[] = [
       new Option('-n, --count <records>', 'number of records (20; with --from and --follow all)').argParser(wholeNumber),
     ],
     examples: ['stream tail mqtt -n 5', 'stream tail orders --from 10m --follow', 'stream tail orders --search 4711 -o json'],
-    action: (name, { partition = null, from = null, follow = false, count = null, key, search }) => {
+    action: (name, { partition = null, from = null, follow = false, count = null, key, search, ...flags }) => {
       const wanted = { ...(key === undefined ? {} : { key }), ...(search === undefined ? {} : { search }) };
-      return { kind: 'stream-tail', name, partition, from, isFollowing: follow, count, wanted };
+      return { kind: 'stream-tail', name, tenant: tenantOf(flags), partition, from, isFollowing: follow, count, wanted };
     },
   },
   {
@@ -91,15 +101,19 @@ export const STREAM_PAGES: readonly VerbPage[] = [
     description:
       'Write all records that a stream has now as lines of JSON, partition by partition. Bytes that are not UTF-8 are written as {"base64": ...}',
     name: 'stream',
-    options: [new Option('--output <file>', 'file to write; default: standard output')],
+    options: [tenantOption(), new Option('--output <file>', 'file to write; default: standard output')],
     examples: [
       'stream export orders --output orders.jsonl',
       'stream export orders | gzip > orders.jsonl.gz',
       'stream export mqtt.retained',
     ],
-    action: (name, { output = null }) => ({ kind: 'stream-export', name, path: output }),
+    action: (name, { output = null, ...flags }) => ({ kind: 'stream-export', name, tenant: tenantOf(flags), path: output }),
   },
 ];
+
+function tenantOf({ tenant = DEFAULT_TENANT }: Flags): string {
+  return tenant;
+}
 
 /** Options of streams that can change. @param isNew the usual value of each is told. */
 function settingOptions(isNew: boolean): Option[] {
@@ -149,14 +163,24 @@ function createAction(name: string, flags: Flags): CtlAction | string {
   const stream = checked(STREAM_SCHEMA, tableOf(name, flush === undefined ? flags : { ...flags, flush }));
   if (typeof stream === 'string') return stream;
   const [fault] = faultsOfStream(stream.data);
-  return fault ?? { kind: 'stream-create', stream: stream.data, warnings: stream.warnings, mayExist: flags.ifNotExists === true };
+  return (
+    fault ?? {
+      kind: 'stream-create',
+      stream: stream.data,
+      tenant: tenantOf(flags),
+      warnings: stream.warnings,
+      mayExist: flags.ifNotExists === true,
+    }
+  );
 }
 
 function changeAction(name: string, flags: Flags): CtlAction | string {
   const { name: _, ...table } = tableOf(name, flags);
   if (Object.keys(table).length === 0) return 'say what changes: --partitions, --retention-time, ...';
   const changes = checked(STREAM_CHANGES_SCHEMA, table);
-  return typeof changes === 'string' ? changes : { kind: 'stream-change', name, changes: changes.data, warnings: changes.warnings };
+  return typeof changes === 'string'
+    ? changes
+    : { kind: 'stream-change', name, tenant: tenantOf(flags), changes: changes.data, warnings: changes.warnings };
 }
 
 export function tailStart(text: string): TailStart {

@@ -1,8 +1,9 @@
+import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import { formatDuration, formatSize } from '../../settings/units.js';
 import { EXIT } from '../command-line.js';
 import { RemoteError } from '../control-client.js';
 import { STREAM_CHANGE, STREAM_LIST, STREAM_PAGE, type StreamDefinition, type StreamPage } from './answers.js';
-import { bytesText, columns, facts, numberText } from './columns.js';
+import { bytesText, columns, facts, numberText, printable } from './columns.js';
 import { type NodeClient, warnOfSilence } from './node-client.js';
 import { confirm, type Terminal } from './terminal.js';
 import type { CtlAction } from './verbs.js';
@@ -18,10 +19,22 @@ export function json(value: unknown): string {
   return `${JSON.stringify(value, null, 2)}\n`;
 }
 
-export async function listStreams({ node, form, terminal }: Call<'stream-list'>): Promise<number> {
-  const answer = await node.ask({ verb: 'stream-list' }, STREAM_LIST);
-  const head = ['NAME', '>PARTITIONS', '>RECORDS', '>BYTES', 'STORAGE', 'FLUSH', 'RETENTION', 'FILTERS', 'ORIGIN'];
+export async function listStreams({ action: { tenant }, node, form, terminal }: Call<'stream-list'>): Promise<number> {
+  const answer = await node.ask({ verb: 'stream-list', tenant }, STREAM_LIST);
+  const head = [
+    ...(tenant === null ? ['TENANT'] : []),
+    'NAME',
+    '>PARTITIONS',
+    '>RECORDS',
+    '>BYTES',
+    'STORAGE',
+    'FLUSH',
+    'RETENTION',
+    'FILTERS',
+    'ORIGIN',
+  ];
   const rows = answer.streams.map(({ definition, records, bytes }) => [
+    ...(tenant === null ? [printable(definition.tenant)] : []),
     definition.name,
     String(definition.partitions),
     numberText(records),
@@ -37,36 +50,36 @@ export async function listStreams({ node, form, terminal }: Call<'stream-list'>)
 }
 
 export async function describeStream({ action, node, form, terminal }: Call<'stream-describe'>): Promise<number> {
-  const answer = await node.ask({ verb: 'stream-describe', name: action.name }, STREAM_PAGE);
+  const answer = await node.ask({ verb: 'stream-describe', name: action.name, tenant: action.tenant }, STREAM_PAGE);
   await terminal.out(form === 'json' ? json(answer) : pageText(answer));
   return warnOfSilence(terminal, answer) ? EXIT.failure : EXIT.ok;
 }
 
 export async function createStream({ action, node, form, terminal }: Call<'stream-create'>): Promise<number> {
   for (const warning of action.warnings) terminal.err(`${warning}\n`);
-  const known = action.mayExist ? await find(node, action.stream.name) : null;
+  const known = action.mayExist ? await find(node, action.stream.name, action.tenant) : null;
   if (known !== null) {
     await terminal.out(form === 'json' ? json(known.definition) : `stream "${known.definition.name}" exists, and stays as it is\n`);
     return EXIT.ok;
   }
-  const answer = await node.ask({ verb: 'stream-create', stream: action.stream }, STREAM_CHANGE);
+  const answer = await node.ask({ verb: 'stream-create', stream: action.stream, tenant: action.tenant }, STREAM_CHANGE);
   const { name, partitions } = answer.definition;
   await terminal.out(form === 'json' ? json(answer.definition) : `created stream "${name}" with ${counted(partitions, 'partition')}\n`);
   return EXIT.ok; // A shard that is silent takes it over when it starts.
 }
 
 export async function changeStream({ action, node, form, terminal }: Call<'stream-change'>): Promise<number> {
-  const { name, changes, warnings } = action;
+  const { name, tenant, changes, warnings } = action;
   for (const warning of warnings) terminal.err(`${warning}\n`);
-  const { definition } = await node.ask({ verb: 'stream-change', name, changes }, STREAM_CHANGE);
+  const { definition } = await node.ask({ verb: 'stream-change', name, tenant, changes }, STREAM_CHANGE);
   await terminal.out(form === 'json' ? json(definition) : `changed stream "${name}"\n`);
   return EXIT.ok;
 }
 
 /** Null: there is none. */
-async function find(node: NodeClient, name: string): Promise<StreamPage | null> {
+async function find(node: NodeClient, name: string, tenant: string): Promise<StreamPage | null> {
   try {
-    return await node.ask({ verb: 'stream-describe', name }, STREAM_PAGE);
+    return await node.ask({ verb: 'stream-describe', name, tenant }, STREAM_PAGE);
   } catch (error) {
     if (error instanceof RemoteError && error.code === 'RMQ-1023') return null;
     throw error;
@@ -74,16 +87,17 @@ async function find(node: NodeClient, name: string): Promise<StreamPage | null> 
 }
 
 export async function deleteStream({ action, node, form, terminal }: Call<'stream-delete'>): Promise<number> {
-  const { name, isConfirmed, mayBeGone } = action;
-  const known = mayBeGone ? await find(node, name) : await node.ask({ verb: 'stream-describe', name }, STREAM_PAGE);
+  const { name, tenant, isConfirmed, mayBeGone } = action;
+  const known = mayBeGone ? await find(node, name, tenant) : await node.ask({ verb: 'stream-describe', name, tenant }, STREAM_PAGE);
   if (known === null) {
     await terminal.out(form === 'json' ? json(null) : `there is no stream "${name}"\n`);
     return EXIT.ok;
   }
   const { partitions } = known;
   const records = partitions.reduce((sum, partition) => sum + partition.records, 0);
-  await confirm(terminal, isConfirmed, `Delete stream "${name}" and its ${counted(records, 'record')} for good?`);
-  const answer = await node.ask({ verb: 'stream-delete', name }, STREAM_CHANGE);
+  const ofTenant = tenant === DEFAULT_TENANT ? '' : ` of tenant "${tenant}"`;
+  await confirm(terminal, isConfirmed, `Delete stream "${name}"${ofTenant} and its ${counted(records, 'record')} for good?`);
+  const answer = await node.ask({ verb: 'stream-delete', name, tenant }, STREAM_CHANGE);
   await terminal.out(form === 'json' ? json(answer.definition) : `deleted stream "${name}" and its ${counted(records, 'record')}\n`);
   return EXIT.ok;
 }

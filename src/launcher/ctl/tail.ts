@@ -14,7 +14,7 @@ const FOLLOW_MS = 250;
 /** Ends with what there is, or with Ctrl-C. */
 export async function tailStream(call: Call<'stream-tail'>): Promise<number> {
   const { action, node, terminal } = call;
-  const page = await node.ask({ verb: 'stream-describe', name: action.name }, STREAM_PAGE);
+  const page = await node.ask({ verb: 'stream-describe', name: action.name, tenant: action.tenant }, STREAM_PAGE);
   const isSilent = warnOfSilence(terminal, page);
   if (action.from?.kind === 'offset' && action.partition === null && page.definition.partitions > 1) {
     terminal.err('error: an offset is of one partition: add --partition\n');
@@ -107,7 +107,7 @@ class Tail {
   async #follow(): Promise<void> {
     const { action, node, terminal } = this.#call;
     while (this.#room > 0 && !terminal.signal.aborted) {
-      const page = await node.ask({ verb: 'stream-describe', name: action.name }, STREAM_PAGE);
+      const page = await node.ask({ verb: 'stream-describe', name: action.name, tenant: action.tenant }, STREAM_PAGE);
       if (page.definition.id !== this.#page.definition.id)
         throw new BrokerError('RMQ-1023', `(stream "${action.name}" was deleted; there is a new one of this name)`);
       // A partition that is new begins to be followed where it begins.

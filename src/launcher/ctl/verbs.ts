@@ -7,13 +7,20 @@ import { type RunCall, sessionOrder, wholeNumber } from './verb.js';
 /* Every verb of robust-ctl: what it takes, what its help says, and what it comes to. */
 
 export type CtlAction =
-  | { readonly kind: 'stream-list' }
-  | { readonly kind: 'stream-describe'; readonly name: string }
-  | { readonly kind: 'stream-create'; readonly stream: StreamSettings; readonly warnings: readonly string[]; readonly mayExist: boolean }
-  | { readonly kind: 'stream-change'; readonly name: string; readonly changes: StreamChanges; readonly warnings: readonly string[] }
-  | { readonly kind: 'stream-delete'; readonly name: string; readonly isConfirmed: boolean; readonly mayBeGone: boolean }
+  /** A tenant of null lists the streams of all tenants. */
+  | { readonly kind: 'stream-list'; readonly tenant: string | null }
+  | (NamedStream & { readonly kind: 'stream-describe' })
+  | {
+      readonly kind: 'stream-create';
+      readonly stream: StreamSettings;
+      readonly tenant: string;
+      readonly warnings: readonly string[];
+      readonly mayExist: boolean;
+    }
+  | (NamedStream & { readonly kind: 'stream-change'; readonly changes: StreamChanges; readonly warnings: readonly string[] })
+  | (NamedStream & { readonly kind: 'stream-delete'; readonly isConfirmed: boolean; readonly mayBeGone: boolean })
   | TailAction
-  | { readonly kind: 'stream-export'; readonly name: string; readonly path: string | null }
+  | (NamedStream & { readonly kind: 'stream-export'; readonly path: string | null })
   | { readonly kind: 'session-list'; readonly limit: number; readonly match: string; readonly sort: SessionsAsk['sort'] }
   | { readonly kind: 'session-show'; readonly clientId: string }
   | { readonly kind: 'session-delete'; readonly clientId: string; readonly isConfirmed: boolean }
@@ -34,9 +41,13 @@ export interface WantedRecords {
   readonly search?: string;
 }
 
-export interface TailAction {
-  readonly kind: 'stream-tail';
+export interface NamedStream {
   readonly name: string;
+  readonly tenant: string;
+}
+
+export interface TailAction extends NamedStream {
+  readonly kind: 'stream-tail';
   /** Null: all. */
   readonly partition: number | null;
   /** Null: so that `count` records come. */
@@ -62,6 +73,8 @@ export interface Flags {
   readonly set?: readonly string[];
   readonly output?: string;
   readonly yes?: boolean;
+  readonly tenant?: string;
+  readonly allTenants?: boolean;
   readonly partitions?: number;
   readonly filters?: readonly string[];
   readonly key?: string;

@@ -29,18 +29,36 @@ export interface TopicConfig {
   readonly value: string;
 }
 
-/** What is said of a new topic; the rest is as of any stream. */
-export interface TopicWish {
+/** One operation of IncrementalAlterConfigs. */
+export interface ConfigChange {
   readonly name: string;
-  /** Undefined: as of any stream. */
-  readonly partitionCount?: number | undefined;
-  /** 0: for ever. */
-  readonly retentionMs?: number | undefined;
-  /** 0: no limit. */
-  readonly retentionBytes?: number | undefined;
-  readonly isCompacted?: boolean | undefined;
-  readonly tombstoneMs?: number | undefined;
-  readonly topicConfigs?: readonly TopicConfig[] | undefined;
+  readonly operation: 'set' | 'delete' | 'append' | 'subtract';
+  /** Empty for `delete`. */
+  readonly value: string;
+}
+
+/** The id keeps a change away from a newer topic of the same name. */
+type ExistingTopic = Pick<KafkaTopic, 'name' | 'topicId'>;
+
+export type TopicChange =
+  | { readonly kind: 'create'; readonly name: string; readonly partitionCount: number; readonly configs: readonly ConfigChange[] }
+  | (ExistingTopic & { readonly kind: 'grow'; readonly partitionCount: number })
+  | (ExistingTopic & { readonly kind: 'configure'; readonly configs: readonly ConfigChange[]; readonly replacesAll: boolean })
+  | (ExistingTopic & { readonly kind: 'delete' });
+
+/** `by` names the client in the audit log. */
+export type AuthoredChange = TopicChange & { readonly tenant: string; readonly by: string };
+
+/** Why a change was not made. After `unavailable` it is unknown whether it was. */
+export interface TopicFault {
+  readonly kind: 'exists' | 'missing' | 'limit' | 'invalid' | 'unavailable';
+  readonly message: string;
+}
+
+/** Counts what one request adds, against the partition limit of the node and the tenant's quota of streams. */
+export interface TopicAllowance {
+  /** @param before the partitions of the topic now; 0 for a new topic. @returns a sentence that names the exceeded limit, or null. */
+  take(before: number, after: number): string | null;
 }
 
 /** What the runtime knows of streams. */
@@ -53,12 +71,11 @@ export interface KafkaTopics {
   filtersOf(name: string): readonly string[];
   /** The log of a partition; null if the topic is gone. */
   logOf(tenant: string, topic: KafkaTopic, partition: number): LogTarget | null;
-  /** `done` when the topic can be found here, or with why there is none, as a sentence. */
-  create(tenant: string, wish: TopicWish, done: (fault: string | null) => void): void;
-  /** Likewise, when it is so. What is not said stays. */
-  alter(tenant: string, wish: TopicWish, done: (fault: string | null) => void): void;
-  /** Likewise, when it cannot be found any more. */
-  delete(tenant: string, name: string, done: (fault: string | null) => void): void;
+  /** Finds a topic whose name differs from this one only in `.` and `_`. */
+  findColliding(tenant: string, name: string): KafkaTopic | null;
+  allowanceOf(tenant: string): TopicAllowance;
+  /** Calls `done` in a later turn, when this shard knows the result of the change. */
+  change(change: AuthoredChange, done: (fault: TopicFault | null) => void): void;
 }
 
 /** The catalogue of the cluster, as far as admin clients see and change it. */

@@ -13,7 +13,10 @@ const NAMES = {
 
 /** What settings of a topic say of how soon its records go; undefined: nothing. */
 export function paceOf(topicConfigs: readonly TopicConfig[]): CleaningPace | undefined {
+  if (topicConfigs.length === 0) return undefined;
   const said = new Map(topicConfigs.map(({ name, value }) => [name, Number(value)]));
+  const internalBytes = said.get('internal.segment.bytes');
+  if (internalBytes !== undefined) said.set(NAMES.segmentBytes, internalBytes);
   if (!Object.values(NAMES).some((name) => said.has(name))) return undefined;
   const limitOf = (name: string): number => {
     const limit = said.get(name) ?? 0;

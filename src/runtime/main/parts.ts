@@ -32,6 +32,7 @@ import { HeldOrders } from './held-orders.js';
 import type { MetadataLink } from './metadata-link.js';
 import { QuotaMemory } from './quota-memory.js';
 import type { SettingsInForce } from './settings-in-force.js';
+import { StreamChangeQueue } from './stream-change-queue.js';
 import { Supervisor } from './supervisor.js';
 import { TenantStreams } from './tenant-streams.js';
 import type { TransportKind } from './transport-choice.js';
@@ -109,7 +110,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     certificates: () => listeners.certificates.expiries,
     sources: () => auth.status?.sources ?? {},
   });
-  const catalogue = new StreamCatalogue(metadata.catalogue, propose);
+  const catalogue = new StreamCatalogue(metadata.catalogue, propose, () => inForce().journal.partitions_max);
   const enquiries = new Enquiries(supervisor);
   const links = new SignInLinks(clock);
   const answers = new NodeAnswers({
@@ -219,7 +220,8 @@ function wireShards(parts: NodeParts, topology: Topology): void {
   supervisor.onAnswer = (ticket, answer) => enquiries.onAnswer(ticket, answer);
   supervisor.onTraced = (traced) => watch.onTraced(traced);
   supervisor.onEvents = (part) => watch.events.onShard(part);
-  supervisor.onChangeStream = (change, done) => void catalogue.change(change).then(done);
+  const streamChanges = new StreamChangeQueue(catalogue, (commands) => metadata.propose(commands), audit);
+  supervisor.onChangeStream = (change, done) => streamChanges.add(change, done);
   supervisor.onChangeCatalogue = (changes, done) =>
     void changeForClient((commands) => metadata.propose(commands), audit, changes).then(done);
   supervisor.onAccessReport = ({ refusals, connects, missing }) => {

@@ -10,7 +10,7 @@ import type { Topology } from '../links/topology.js';
 import type { ClientChanges } from '../shard/kafka-catalogue.js';
 import type { ShardAnswer, ShardFailure, ShardHandOver, ShardNotice, ShardOrder, ShardStatus } from '../shard/orders.js';
 import type { SpawnShard } from '../shard/spawn.js';
-import type { StreamChange } from '../shard/stream-requests.js';
+import type { StreamChange, StreamFault } from '../shard/stream-requests.js';
 import type { LoopTime } from '../threads/busy-meter.js';
 import { SupervisedThread, type ThreadExit } from '../threads/supervised-thread.js';
 import type { ThreadCells } from '../threads/thread-cells.js';
@@ -65,7 +65,7 @@ export class Supervisor {
   onTraced: (parts: readonly TracePart[]) => void = () => {};
   /** What clients do and publish, while somebody listens. */
   onEvents: (part: EventPart) => void = () => {};
-  onChangeStream: (change: StreamChange, done: (fault: string | null) => void) => void = () => {};
+  onChangeStream: (change: StreamChange, done: (fault: StreamFault) => void) => void = () => {};
   onChangeCatalogue: (changes: ClientChanges, done: (faults: readonly (string | null)[]) => void) => void = () => {};
   /** Shards do not come up: at the first start one that fails is enough. Called once. */
   onFatal: (error: unknown) => void = () => {};

@@ -3,6 +3,7 @@ import type { Command } from '../../metadata/catalogue/commands.js';
 import { type StreamWish, TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
 import type { StreamDefaults } from '../../metadata/grpc/ports.js';
 import type { LegacyStreams } from '../data-directory/legacy-streams.js';
+import { RECORD_DEFAULT_PARTITIONS } from './default-partitions.js';
 
 export interface FirstFacts {
   readonly clusterId: string;
@@ -31,7 +32,8 @@ export function firstCommands({
     const { nextId, nextMemoryId, streams, deleted } = legacy;
     return [cluster, member, { kind: 'import', streamIdNext: nextId, memoryStreamIdNext: nextMemoryId, streams, deleted }];
   }
-  return [cluster, member, ...systemStreams(streamDefaults).map((stream): Command => ({ kind: 'create-stream', stream }))];
+  const streams = systemStreams(streamDefaults).map((stream): Command => ({ kind: 'create-stream', stream }));
+  return [cluster, member, ...streams, RECORD_DEFAULT_PARTITIONS];
 }
 
 /** The catch-all keeps topics that no stream is bound to; the retained messages stay until they are cleared. */

@@ -7,6 +7,7 @@ import type { StreamDefinition } from '../../broker/streams/definition.js';
 import { groupOf, type JournalShape, shardOf } from '../../journal/placement.js';
 import type { StreamId } from '../../journal/ports.js';
 import type { Command, CommandOutcome } from '../../metadata/catalogue/commands.js';
+import { TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
 import type { ClusterQuestion } from '../metadata/orders.js';
 import type { PartitionExtent, PartitionPage, PartitionPlace, RecordLook } from '../shard/questions.js';
@@ -101,13 +102,13 @@ export class NodeAnswers {
   async answer(question: NodeQuestion): Promise<object> {
     switch (question.verb) {
       case 'stream-list':
-        return this.#listStreams();
+        return this.#listStreams(question.tenant);
       case 'stream-describe':
         return this.#describe(question.name, question.tenant);
       case 'stream-create':
-        return this.#changed(await this.#node.catalogue.create(question.stream, [], question.tenant));
+        return this.#changed(await this.#node.catalogue.create(question.stream, question.tenant));
       case 'stream-change':
-        return this.#changed(await this.#node.catalogue.alter(question.name, question.changes, undefined, question.tenant));
+        return this.#changed(await this.#node.catalogue.alter(question.name, question.changes, question.tenant));
       case 'stream-delete':
         return this.#changed(await this.#node.catalogue.delete(question.name, question.tenant));
       case 'stream-read':
@@ -138,18 +139,19 @@ export class NodeAnswers {
     }
   }
 
-  async #listStreams(): Promise<Silent & { readonly streams: readonly StreamRow[] }> {
+  async #listStreams(tenant: string | null = TENANT_DEFAULT): Promise<Silent & { readonly streams: readonly StreamRow[] }> {
+    const { catalogue, reader } = this.#node;
+    if (tenant !== null && reader.get('tenant', { name: tenant }) === null) throw new BrokerError('RMQ-1023', `(tenant "${tenant}")`);
     const { bodies, silent } = await this.#poll.all({ kind: 'totals', streams: null });
-    const streams = this.#node.catalogue.streams.map((definition): StreamRow => {
-      let [records, bytes] = [0, 0];
-      for (const [, totals] of bodies)
-        for (const total of totals) {
-          if (total.stream !== definition.id) continue;
-          records += total.records;
-          bytes += total.bytes;
-        }
-      return { stream: definition.id, definition, records, bytes };
-    });
+    const sums = new Map<StreamId, { records: number; bytes: number }>();
+    for (const [, totals] of bodies)
+      for (const { stream, records, bytes } of totals) {
+        const sum = sums.get(stream) ?? { records: 0, bytes: 0 };
+        sums.set(stream, { records: sum.records + records, bytes: sum.bytes + bytes });
+      }
+    const streams = catalogue.all
+      .filter((definition) => tenant === null || definition.tenant === tenant)
+      .map((definition): StreamRow => ({ stream: definition.id, definition, records: 0, bytes: 0, ...sums.get(definition.id) }));
     return { streams, silent };
   }
 

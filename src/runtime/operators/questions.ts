@@ -8,12 +8,12 @@ import type { PartitionExtent, PartitionPage, PartitionPlace, RecordLook, Stream
 
 /** What an operator asks the node. */
 export type NodeQuestion =
-  | { readonly verb: 'stream-list' }
-  /** Without a tenant: of the tenant `default`. */
-  | { readonly verb: 'stream-describe'; readonly name: string; readonly tenant?: string }
-  | { readonly verb: 'stream-create'; readonly stream: StreamSettings; readonly tenant?: string }
-  | { readonly verb: 'stream-change'; readonly name: string; readonly changes: StreamChanges; readonly tenant?: string }
-  | { readonly verb: 'stream-delete'; readonly name: string; readonly tenant?: string }
+  /** Without a tenant, these are about the tenant `default`. A list with a tenant of null has all tenants. */
+  | { readonly verb: 'stream-list'; readonly tenant?: string | null | undefined }
+  | { readonly verb: 'stream-describe'; readonly name: string; readonly tenant?: string | undefined }
+  | { readonly verb: 'stream-create'; readonly stream: StreamSettings; readonly tenant?: string | undefined }
+  | { readonly verb: 'stream-change'; readonly name: string; readonly changes: StreamChanges; readonly tenant?: string | undefined }
+  | { readonly verb: 'stream-delete'; readonly name: string; readonly tenant?: string | undefined }
   /** `stream` is the number: a stream of the same name that was made meanwhile is another one. */
   | {
       readonly verb: 'stream-read';

@@ -7,8 +7,14 @@ import { checkFilter } from '../../broker/topics/topic-syntax.js';
 import type { Command, CommandOutcome } from '../../metadata/catalogue/commands.js';
 import { type StreamWish, TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
 import type { StreamDefaults } from '../../metadata/grpc/ports.js';
-import { faultsOfStream, STREAM_SCHEMA, type StreamChanges, type StreamSettings } from '../../settings/journal-schema.js';
-import type { ConfigChange, StreamChange } from '../shard/stream-requests.js';
+import {
+  faultsOfStream,
+  NODE_PARTITIONS_DEFAULT,
+  STREAM_SCHEMA,
+  type StreamChanges,
+  type StreamSettings,
+} from '../../settings/journal-schema.js';
+import { StreamAllowance } from '../threads/stream-allowance.js';
 import { definitionOf, type ThreadCatalogue } from '../threads/thread-catalogue.js';
 
 const LEVELS_MAX = 65_535;
@@ -20,9 +26,11 @@ export type Propose = (commands: readonly Command[]) => Promise<readonly Command
 export class StreamCatalogue {
   readonly #catalogue: ThreadCatalogue;
   readonly #propose: Propose;
-  #altering: Promise<unknown> = Promise.resolve();
+  readonly #partitionsMax: () => number;
+  #lastChange: Promise<unknown> = Promise.resolve();
 
-  constructor(catalogue: ThreadCatalogue, propose: Propose) {
+  constructor(catalogue: ThreadCatalogue, propose: Propose, partitionsMax: () => number = () => NODE_PARTITIONS_DEFAULT) {
+    this.#partitionsMax = partitionsMax;
     this.#catalogue = catalogue;
     this.#propose = propose;
   }
@@ -43,16 +51,19 @@ export class StreamCatalogue {
   }
 
   /** @throws BrokerError RMQ-1022, RMQ-1029. */
-  async create(
-    wanted: StreamSettings,
-    topicConfigs: StreamWish['topicConfigs'] = [],
-    tenant: string = TENANT_DEFAULT,
-  ): Promise<StreamDefinition> {
+  create(wanted: StreamSettings, tenant: string = TENANT_DEFAULT): Promise<StreamDefinition> {
+    return this.inOrder(() => this.#create(wanted, tenant));
+  }
+
+  async #create(wanted: StreamSettings, tenant: string): Promise<StreamDefinition> {
     const [fault] = faultsOfStream(wanted);
     if (fault !== undefined) throw refusal(wanted.name, fault);
     checkBindings(wanted);
     if (this.find(wanted.name, tenant) !== undefined) throw refusal(wanted.name, 'a stream of this name already exists');
-    await this.#change({ kind: 'create-stream', stream: { ...wishOf(wanted, 'command', tenant), topicConfigs } }, wanted.name);
+    if (wanted.name === RETAINED) throw refusal(wanted.name, 'the name is reserved');
+    const exceeded = this.allowance().take(tenant, 0, wanted.partitions);
+    if (exceeded !== null) throw refusal(wanted.name, exceeded);
+    await this.#change({ kind: 'create-stream', stream: wishOf(wanted, 'command', tenant) }, wanted.name);
     const stream = this.find(wanted.name, tenant);
     if (stream === undefined) throw new BrokerError('RMQ-1023', `(stream "${wanted.name}", which was deleted at the same time)`);
     return stream;
@@ -66,47 +77,32 @@ export class StreamCatalogue {
     return stream;
   }
 
-  /** What a client of a protocol wants. @returns why it is not so, in words; null: it is. */
-  async change(change: StreamChange): Promise<string | null> {
-    try {
-      if (change.kind === 'delete') await this.delete(change.name);
-      else if (change.kind === 'alter') {
-        const { kind: _, name, topicConfigs, ...changes } = change;
-        await this.alter(name, changes, topicConfigs);
-      } else {
-        const { kind: _, topicConfigs, ...wanted } = change;
-        await this.create(STREAM_SCHEMA.parse(wanted), topicConfigs);
-      }
-      return null;
-    } catch (error) {
-      return error instanceof Error ? error.message : String(error);
-    }
+  /** What is not said stays. @throws BrokerError RMQ-1022, RMQ-1023, RMQ-1029. */
+  alter(name: string, changes: StreamChanges, tenant: string = TENANT_DEFAULT): Promise<StreamDefinition> {
+    return this.inOrder(() => this.#alter(name, changes, tenant));
   }
 
-  /** What is not said stays, so one change follows the other. @throws BrokerError RMQ-1022, RMQ-1023, RMQ-1029. */
-  alter(
-    name: string,
-    changes: StreamChanges,
-    configs: readonly ConfigChange[] = [],
-    tenant: string = TENANT_DEFAULT,
-  ): Promise<StreamDefinition> {
-    const altered = this.#altering.then(() => this.#alter(name, changes, configs, tenant));
-    this.#altering = altered.catch(() => {});
-    return altered;
+  /** Runs a change after those before it, so that it starts from their results and counts their partitions. */
+  inOrder<Result>(change: () => Promise<Result>): Promise<Result> {
+    const result = this.#lastChange.then(change);
+    this.#lastChange = result.catch(() => {});
+    return result;
   }
 
-  async #alter(name: string, changes: StreamChanges, configs: readonly ConfigChange[], tenant: string): Promise<StreamDefinition> {
+  allowance(): StreamAllowance {
+    return new StreamAllowance(this.#catalogue, this.#partitionsMax());
+  }
+
+  async #alter(name: string, changes: StreamChanges, tenant: string): Promise<StreamDefinition> {
     const stream = this.find(name, tenant);
     if (stream === undefined) throw new BrokerError('RMQ-1023', `(stream "${name}")`);
     if (stream.origin === 'settings') throw refusal(name, 'the settings file says what it is like');
     const said = Object.fromEntries(Object.entries(changes).filter(([, value]) => value !== undefined));
     const wanted: StreamSettings = { ...settingsOf(stream), ...said };
-    const [fault] = faultsOfStream(wanted);
-    if (fault !== undefined) throw refusal(name, fault);
+    const fault = faultsOfStream(wanted).at(0) ?? this.allowance().take(tenant, stream.partitions, wanted.partitions);
+    if (fault !== null) throw refusal(name, fault);
     checkBindings(wanted);
-    const values = new Map([...stream.topicConfigs, ...configs].map((config) => [config.name, config.value]));
-    const topicConfigs = [...values].flatMap(([key, value]) => (value === null ? [] : [{ name: key, value }]));
-    const wish = { ...wishOf(wanted, stream.origin, tenant), topicConfigs };
+    const wish = { ...wishOf(wanted, stream.origin, tenant), topicConfigs: stream.topicConfigs };
     await this.#change({ kind: 'change-stream', stream: wish, expected: null }, name);
     return this.find(name, tenant) ?? stream;
   }

@@ -1,8 +1,8 @@
 import { hostname, networkInterfaces } from 'node:os';
 import type { CatalogueReader } from '../../metadata/ports.js';
 import type { KafkaAddress, KafkaNode, KafkaNodeSettings } from '../../protocols/kafka/ports.js';
-import { PARTITIONS_DEFAULT } from '../../settings/journal-schema.js';
 import type { KafkaSettings } from '../../settings/kafka-schema.js';
+import { defaultPartitionsOf } from '../metadata/default-partitions.js';
 import type { ListenerHandOver } from './orders.js';
 
 const ANY = ['0.0.0.0', '::'];
@@ -30,7 +30,7 @@ export class AdvertisedNode implements KafkaNode {
     if (this.#converted?.from !== from) {
       const settings = {
         autoCreatesTopics: from.auto_create_topics,
-        defaultPartitions: from.default_partitions || PARTITIONS_DEFAULT,
+        defaultPartitions: from.default_partitions || defaultPartitionsOf(this.#catalogue.reader),
         transactionTimeoutMsMax: from.transaction_timeout_max,
         requestBytesMax: from.request_bytes_max,
       };

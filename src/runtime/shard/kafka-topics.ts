@@ -1,45 +1,53 @@
 import { createHash } from 'node:crypto';
-import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import type { LogTarget } from '../../broker/model.js';
-import type { StreamDefinition } from '../../broker/streams/definition.js';
-import { heldTopics, ownTopicOf, topicsOfName } from '../../broker/streams/held-topics.js';
+import { RETAINED, type StreamDefinition } from '../../broker/streams/definition.js';
+import { type HeldTopics, heldTopics, ownTopicOf, topicsOfName } from '../../broker/streams/held-topics.js';
 import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
-import type { KafkaTopic, KafkaTopics, TopicWish } from '../../protocols/kafka/ports.js';
-import type { StreamChange, StreamRequests } from './stream-requests.js';
+import type { AuthoredChange, KafkaTopic, KafkaTopics, TopicAllowance, TopicFault } from '../../protocols/kafka/ports.js';
+import { StreamAllowance } from '../threads/stream-allowance.js';
+import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
+import type { StreamRequests } from './stream-requests.js';
 
 /** Hexadecimal digits of a topic's id that say whose cluster it is; the others are the number of its stream, which is never used again. */
 const CLUSTER_DIGITS = 24;
+
+export function streamIdOf(topicId: string): number {
+  return Number.parseInt(topicId.slice(CLUSTER_DIGITS), 16);
+}
+
+/** What is derived from the streams of one tenant, when it is first needed. */
+interface TenantIndex {
+  topics?: readonly KafkaTopic[];
+  /** Streams with `.` or `_` in their names, by the name with `_` for both. */
+  byPlainName?: ReadonlyMap<string, StreamDefinition>;
+}
 
 /** Streams as topics of Kafka. */
 export class StreamTopics implements KafkaTopics {
   readonly #resolver: StreamResolver;
   readonly #requests: StreamRequests;
-  readonly #clusterId: () => string;
+  readonly #catalogue: ThreadCatalogue;
+  readonly #partitionsMax: () => number;
   #cluster = '';
   /** Made once for each definition. */
   readonly #topics = new WeakMap<StreamDefinition, KafkaTopic>();
-  /** By tenant, made once for all streams as they are. */
-  #lists = new Map<string, readonly KafkaTopic[]>();
-  #listed: Iterable<StreamDefinition> = [];
+  /** Valid while the resolver has the streams `#indexed`. */
+  #indexes = new Map<string, TenantIndex>();
+  #indexed: Iterable<StreamDefinition> = [];
 
-  constructor(resolver: StreamResolver, requests: StreamRequests, clusterId: () => string) {
+  constructor(resolver: StreamResolver, requests: StreamRequests, catalogue: ThreadCatalogue, partitionsMax: () => number) {
     this.#resolver = resolver;
     this.#requests = requests;
-    this.#clusterId = clusterId;
+    this.#catalogue = catalogue;
+    this.#partitionsMax = partitionsMax;
   }
 
   all(tenant: string): readonly KafkaTopic[] {
-    const { streams } = this.#resolver;
-    if (streams !== this.#listed) {
-      this.#listed = streams;
-      this.#lists = new Map();
-    }
-    const known = this.#lists.get(tenant);
-    if (known !== undefined) return known;
-    const own = [...streams].filter((stream) => stream.tenant === tenant);
-    const list = own.map((stream) => this.#topicOf(stream)).sort((a, b) => (a.name < b.name ? -1 : 1));
-    this.#lists.set(tenant, list);
-    return list;
+    const index = this.#indexOf(tenant);
+    index.topics ??= this.#streamsOf(tenant)
+      .map((stream) => this.#topicOf(stream))
+      .sort((a, b) => (a.name < b.name ? -1 : 1));
+    return index.topics;
   }
 
   find(tenant: string, name: string): KafkaTopic | null {
@@ -48,10 +56,21 @@ export class StreamTopics implements KafkaTopics {
   }
 
   findById(tenant: string, topicId: string): KafkaTopic | null {
-    if (!topicId.startsWith(this.#prefix())) return null;
-    const id = Number.parseInt(topicId.slice(CLUSTER_DIGITS), 16);
-    for (const stream of this.#resolver.streams) if (stream.id === id && stream.tenant === tenant) return this.#topicOf(stream);
-    return null;
+    const stream = this.#catalogue.reader.streamOfId(streamIdOf(topicId));
+    const topic = stream === null ? null : this.find(tenant, stream.name);
+    return topic?.topicId === topicId ? topic : null;
+  }
+
+  findColliding(tenant: string, name: string): KafkaTopic | null {
+    if (!/[._]/.test(name)) return null;
+    const index = this.#indexOf(tenant);
+    if (index.byPlainName === undefined) {
+      const streams = new Map<string, StreamDefinition>();
+      for (const stream of this.#streamsOf(tenant)) if (/[._]/.test(stream.name)) streams.set(plainNameOf(stream.name), stream);
+      index.byPlainName = streams;
+    }
+    const other = index.byPlainName.get(plainNameOf(name));
+    return other === undefined || other.name === name ? null : this.#topicOf(other);
   }
 
   logOf(tenant: string, { name }: KafkaTopic, partition: number): LogTarget | null {
@@ -63,68 +82,85 @@ export class StreamTopics implements KafkaTopics {
     return topicsOfName(name);
   }
 
-  create(tenant: string, wish: TopicWish, done: (fault: string | null) => void): void {
-    this.#change(tenant, { kind: 'create', ...saidOf(wish) }, done);
+  allowanceOf(tenant: string): TopicAllowance {
+    const allowance = new StreamAllowance(this.#catalogue, this.#partitionsMax());
+    return { take: (before, after) => allowance.take(tenant, before, after) };
   }
 
-  alter(tenant: string, wish: TopicWish, done: (fault: string | null) => void): void {
-    const topic = this.find(tenant, wish.name);
-    if (topic === null) done(`there is no topic "${wish.name}"`);
-    else this.#change(tenant, changeOf(topic, wish), done);
+  change(change: AuthoredChange, done: (fault: TopicFault | null) => void): void {
+    this.#requests.ask(change, done);
   }
 
-  delete(tenant: string, name: string, done: (fault: string | null) => void): void {
-    this.#change(tenant, { kind: 'delete', name }, done);
+  #streamsOf(tenant: string): StreamDefinition[] {
+    return [...this.#resolver.streams].filter((stream) => stream.tenant === tenant);
   }
 
-  #change(tenant: string, change: StreamChange, done: (fault: string | null) => void): void {
-    if (tenant === DEFAULT_TENANT) this.#requests.ask(change, done);
-    else done('topics of this tenant are made by operators');
+  #indexOf(tenant: string): TenantIndex {
+    const { streams } = this.#resolver;
+    if (streams !== this.#indexed) {
+      this.#indexed = streams;
+      this.#indexes = new Map();
+    }
+    const index = this.#indexes.get(tenant) ?? {};
+    this.#indexes.set(tenant, index);
+    return index;
   }
 
   #topicOf(stream: StreamDefinition): KafkaTopic {
     const known = this.#topics.get(stream);
     if (known !== undefined) return known;
-    const { id, name, partitions, filters, settings, topicConfigs } = stream;
-    const topicId = this.#prefix() + id.toString(16).padStart(32 - CLUSTER_DIGITS, '0');
-    const own = ownTopicOf(name);
-    const topic: KafkaTopic = {
-      ...{ topicId, partitionCount: partitions, settings, topicConfigs },
-      ...heldTopics(name, filters),
-      records: { own, hasOthers: filters.length > 0 || own !== name },
-    };
+    const topic = new StreamTopic(stream, this.#prefix() + stream.id.toString(16).padStart(32 - CLUSTER_DIGITS, '0'));
     this.#topics.set(stream, topic);
     return topic;
   }
 
   #prefix(): string {
-    if (this.#cluster === '') this.#cluster = createHash('sha256').update(this.#clusterId()).digest('hex').slice(0, CLUSTER_DIGITS);
+    if (this.#cluster === '') {
+      const clusterId = this.#catalogue.reader.get('cluster', {})?.id ?? '';
+      this.#cluster = createHash('sha256').update(clusterId).digest('hex').slice(0, CLUSTER_DIGITS);
+    }
     return this.#cluster;
   }
 }
 
-/** As settings of streams have it. */
-function saidOf({ name, partitionCount, retentionMs, retentionBytes, isCompacted, tombstoneMs, topicConfigs }: TopicWish) {
-  const limits = { retention_time: retentionMs, retention_bytes: retentionBytes };
-  return { name, partitions: partitionCount, ...limits, compact: isCompacted, tombstone_time: tombstoneMs, topicConfigs };
+/** The MQTT topics of a stream are costly to derive from its name, and a list of all topics is made in one turn, so they are lazy. */
+class StreamTopic implements KafkaTopic {
+  readonly name: string;
+  readonly topicId: string;
+  readonly partitionCount: number;
+  readonly settings: KafkaTopic['settings'];
+  readonly topicConfigs: KafkaTopic['topicConfigs'];
+  readonly #boundFilters: readonly string[];
+  #held: HeldTopics | null = null;
+  #records: KafkaTopic['records'] | null = null;
+
+  constructor({ name, partitions, filters, settings, topicConfigs }: StreamDefinition, topicId: string) {
+    this.name = name;
+    this.topicId = topicId;
+    this.partitionCount = partitions;
+    this.settings = settings;
+    this.topicConfigs = topicConfigs;
+    this.#boundFilters = filters;
+  }
+
+  get isInternal(): boolean {
+    return this.name === RETAINED;
+  }
+
+  get filters(): readonly string[] {
+    this.#held ??= heldTopics(this.name, this.#boundFilters);
+    return this.#held.filters;
+  }
+
+  get records(): KafkaTopic['records'] {
+    if (this.#records === null) {
+      const own = ownTopicOf(this.name);
+      this.#records = { own, hasOthers: this.#boundFilters.length > 0 || own !== this.name };
+    }
+    return this.#records;
+  }
 }
 
-/** What the wish has that the topic has not, as this shard knows it. */
-function changeOf({ settings, topicConfigs: before }: KafkaTopic, wish: TopicWish): StreamChange {
-  const other = <Value>(wanted: Value | undefined, now: Value): Value | undefined => (wanted === now ? undefined : wanted);
-  const { topicConfigs: after = before } = wish;
-  const isIn = (configs: typeof before, name: string, value?: string): boolean =>
-    configs.some((config) => config.name === name && (value === undefined || config.value === value));
-  return {
-    ...{ kind: 'alter', name: wish.name, partitions: wish.partitionCount },
-    ...{
-      retention_time: other(wish.retentionMs, settings.retention.timeMs),
-      retention_bytes: other(wish.retentionBytes, settings.retention.bytes),
-    },
-    ...{ compact: other(wish.isCompacted, settings.isCompacted), tombstone_time: other(wish.tombstoneMs, settings.tombstoneMs) },
-    topicConfigs: [
-      ...after.filter(({ name, value }) => !isIn(before, name, value)),
-      ...before.filter(({ name }) => !isIn(after, name)).map(({ name }) => ({ name, value: null })),
-    ],
-  };
+function plainNameOf(name: string): string {
+  return name.replaceAll('.', '_');
 }

@@ -14,7 +14,7 @@ import type { PeerRings } from '../links/links.js';
 import type { ThreadNotice } from '../threads/worker.js';
 import type { ClientChanges } from './kafka-catalogue.js';
 import type { ShardAnswers, ShardQuestion } from './questions.js';
-import type { StreamChange } from './stream-requests.js';
+import type { StreamChange, StreamFault } from './stream-requests.js';
 
 /*
   What main and a shard tell each other beside the rings: rare, and able to carry shared memory, which a ring is not. It goes by
@@ -86,8 +86,8 @@ export type ShardOrder =
   | ({ readonly kind: 'settings'; readonly settings: Settings } & Pick<ShardHandOver, 'listeners' | 'tls'>)
   /** Certificates and keys of a listener, from now on. */
   | { readonly kind: 'tls'; readonly tag: number; readonly material: TlsMaterial }
-  /** What became of `change-stream`: why not, in words, or null. */
-  | { readonly kind: 'stream-changed'; readonly ticket: number; readonly fault: string | null }
+  /** What became of `change-stream`. */
+  | { readonly kind: 'stream-changed'; readonly ticket: number; readonly fault: StreamFault }
   /** What became of `change-catalogue`: of each command why not, in words, or null. */
   | { readonly kind: 'catalogue-changed'; readonly ticket: number; readonly faults: readonly (string | null)[] }
   /** Every shard serves: all of them know all subscriptions. Also said again when one was replaced. */

@@ -132,7 +132,7 @@ export function buildShard(
   const mqtt = new MqttEngine(engine, { ...rules, connectionsOfNode: () => base.listenerCells.total });
   const kafka = new KafkaEngine(
     engine,
-    new StreamTopics(resolver, base.streamRequests, () => base.kafkaNode.clusterId),
+    new StreamTopics(resolver, base.streamRequests, catalogue, () => handOver.settings.journal.partitions_max),
     base.kafkaNode,
     new ShardCatalogue(catalogue.reader, base.catalogueRequests),
   );

@@ -24,6 +24,8 @@ export class ThreadCatalogue {
   /** Quotas of users and clients changed. */
   onClientQuotas: () => void = () => {};
   readonly #view = new CatalogueView();
+  /** A stream that did not change keeps its definition, and with it everything that was derived from that object. */
+  readonly #definitions = new WeakMap<ResourceRecord<'stream'>, StreamDefinition>();
   #streams: readonly StreamDefinition[] = [];
   #wereSomeDeleted = false;
   #hasNewStreams = false;
@@ -136,8 +138,16 @@ export class ThreadCatalogue {
     this.#hasNewStreams = false;
     const wereSomeDeleted = this.#wereSomeDeleted;
     this.#wereSomeDeleted = false;
-    this.#streams = this.reader.list('stream', { limit: STREAMS_MAX }).map(definitionOf);
+    this.#streams = this.reader.list('stream', { limit: STREAMS_MAX }).map((record) => this.#definitionOf(record));
     this.onStreams(this.#streams, wereSomeDeleted);
+  }
+
+  #definitionOf(record: ResourceRecord<'stream'>): StreamDefinition {
+    const known = this.#definitions.get(record);
+    if (known !== undefined) return known;
+    const definition = definitionOf(record);
+    this.#definitions.set(record, definition);
+    return definition;
   }
 }
 

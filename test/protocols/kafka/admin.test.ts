@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BatchView } from '../../../src/journal/batch/batch-view.js';
 import { AT, CODEC } from '../../../src/journal/batch/layout.js';
-import { wishOfChange } from '../../../src/protocols/kafka/answers/topic-settings.js';
+import { applyConfigChanges } from '../../../src/protocols/kafka/answers/topic-settings.js';
 import { DESCRIBE_CLUSTER, LIST_PARTITION_REASSIGNMENTS } from '../../../src/protocols/kafka/messages/cluster.js';
 import { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from '../../../src/protocols/kafka/messages/configs.js';
 import { DELETE_RECORDS, FETCH, OFFSET_FOR_LEADER_EPOCH, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
@@ -23,7 +23,7 @@ const INVALID_PARTITIONS = 37;
 
 /** A client, and the topic `kept` with its own settings. */
 async function withTopic(): Promise<KafkaClient> {
-  const { port } = listenerOf(await sharedNode('runtime.shards=1', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'), 'kafka.tcp');
+  const { port } = listenerOf(await sharedNode('runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'), 'kafka.tcp');
   const client = await KafkaClient.connect(port);
   await client.ask(METADATA, 12, metadataOf(['kept'], true));
   return client;
@@ -51,8 +51,8 @@ test('kafka admin: settings of a topic are shown, changed one by one or as a who
     'retention.ms': '3600000',
     'cleanup.policy': 'compact',
   });
-  assert.deepEqual(await set('remote.storage.enable', 'true'), [INVALID_CONFIG, 'remote.storage.enable is not offered']);
-  assert.deepEqual(await set('compression.type', 'rar'), [INVALID_CONFIG, 'compression.type cannot be rar']);
+  assert.deepEqual(await set('remote.storage', 'true'), [INVALID_CONFIG, 'unknown topic setting "remote.storage"']);
+  assert.match((await set('compression.type', 'rar')).join(), /^40,invalid value "rar" for compression.type: it must be one of producer,/);
   assert.deepEqual(await set('compression.type', 'producer'), [0, null]);
   assert.deepEqual(await set('max.compaction.lag.ms', '1000'), [0, null]);
   const impossible = 'min.compaction.lag.ms cannot be longer than max.compaction.lag.ms';
@@ -234,6 +234,7 @@ test('kafka admin: the retention that an operator gave a compacted topic outlive
   ] as const) {
     const settings = { isCompacted: true, retention: { timeMs, bytes: 0, records: 0 }, tombstoneMs: 1, flush: 'commit' };
     const topic = { settings, topicConfigs: [{ name: 'cleanup.policy', value: policy }] } as unknown as KafkaTopic;
-    assert.equal(wishOfChange(topic, [{ name: 'delete.retention.ms', value: '7' }]).retentionMs, timeMs, policy);
+    const changed = applyConfigChanges(topic, [{ name: 'delete.retention.ms', operation: 'set', value: '7' }]);
+    assert.equal(typeof changed === 'string' ? changed : changed.retentionMs, timeMs, policy);
   }
 });

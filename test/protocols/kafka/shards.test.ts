@@ -26,7 +26,10 @@ let port = 0;
 before(async () => {
   const settings = settingsFor(TRANSPORTS[0], 3);
   const { kafka } = settings;
-  node = await startNode({ ...settings, kafka: { ...kafka, tcp: { ...kafka.tcp, enabled: true, port: 0 } } }, SILENT_LOGGER);
+  node = await startNode(
+    { ...settings, kafka: { ...kafka, default_partitions: PARTITIONS, tcp: { ...kafka.tcp, enabled: true, port: 0 } } },
+    SILENT_LOGGER,
+  );
   ({ port } = listenerOf(node, 'kafka.tcp'));
   const client = await KafkaClient.connect(port);
   const { topics } = await client.ask(METADATA, 12, metadataOf([TOPIC], true));

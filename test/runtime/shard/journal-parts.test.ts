@@ -10,9 +10,11 @@ import { OneCatalogue } from '../one-catalogue.js';
 const PARTITIONS = [0, 1, 2, 3, 4, 5];
 
 test('streams: what a topic of Kafka says of compaction holds for all that is on the disk, from the start on and when it changes', async () => {
-  const { streams, copy } = new OneCatalogue();
+  const catalogue = new OneCatalogue();
+  const { streams, copy } = catalogue;
   const lag = (value: string) => [{ name: 'max.compaction.lag.ms', value }];
-  const { id, settings } = await streams.create(STREAM_SCHEMA.parse({ name: 'orders', compact: true }), lag('60000'));
+  const { id, settings } = await streams.create(STREAM_SCHEMA.parse({ name: 'orders', compact: true }));
+  catalogue.setTopicConfigs('orders', lag('60000'));
   const disk = new MemoryDisk();
   const before = new JournalRig({ store: openMemoryStore(disk) });
   for (const value of ['old', 'new']) {
@@ -26,7 +28,7 @@ test('streams: what a topic of Kafka says of compaction holds for all that is on
   const found = (): string[] => PARTITIONS.map((partition) => rig.read(id, partition, 0, copy.find('orders')?.settings).join());
   await rig.elapse(40_000);
   assert.deepEqual(new Set(found()), new Set(['old,new']));
-  await streams.alter('orders', {}, lag('30000'));
+  catalogue.setTopicConfigs('orders', lag('30000'));
   applySettings(rig.journal, copy.streams);
   await rig.elapse(10_000);
   assert.deepEqual(new Set(found()), new Set(['new']));

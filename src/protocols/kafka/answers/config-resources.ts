@@ -1,20 +1,29 @@
 import { mayDescribe } from '../../../broker/streams/rights.js';
 import { ERROR } from '../error-codes.js';
 import { LIST_CONFIG_RESOURCES } from '../messages/configs.js';
-import { type Route, route } from '../route.js';
+import { type Exchange, type Route, route } from '../route.js';
+import { answerInSlices, encodedList, type Sliced } from '../slices.js';
+import type { ResponseOf } from '../wire/api.js';
+import { RESOURCE_TYPE } from './configs.js';
 import { NODE_ID } from './metadata.js';
 
-/** As Kafka's ConfigResource.Type. */
-const TOPIC = 2;
-const BROKER = 4;
-/** Before it clients ask for settings of their metrics, and there are none. */
-const NAMES_TYPES = 1;
+/** Earlier versions ask only for the settings of client metrics, and there are none. */
+const TYPES_VERSION = 1;
 
-/** What has settings, as far as the client may know of it. */
-export const configResourcesRoute: Route = route(LIST_CONFIG_RESOURCES, ({ resourceTypes }, { kafka, client, version, answer }) => {
-  const isWanted = (type: number): boolean => version >= NAMES_TYPES && (resourceTypes.length === 0 || resourceTypes.includes(type));
-  const topics = isWanted(TOPIC) ? kafka.topics.all(client.tenantName).filter((topic) => mayDescribe(kafka.broker, client, topic)) : [];
-  const configResources = topics.map(({ name }) => ({ resourceName: name, resourceType: TOPIC }));
-  if (isWanted(BROKER)) configResources.push({ resourceName: String(NODE_ID), resourceType: BROKER });
-  answer({ throttleTimeMs: 0, errorCode: ERROR.none, configResources });
-});
+type Response = ResponseOf<typeof LIST_CONFIG_RESOURCES>;
+
+/** Lists the resources that have settings, as far as the client may know of them. */
+export const configResourcesRoute: Route = route(LIST_CONFIG_RESOURCES, ({ resourceTypes }, exchange) =>
+  answerInSlices(exchange, listResources(resourceTypes, exchange)),
+);
+
+function* listResources(types: readonly number[], { kafka, client, version }: Exchange<Response>): Sliced<Response> {
+  const isWanted = (type: number): boolean => version >= TYPES_VERSION && (types.length === 0 || types.includes(type));
+  const configResources = encodedList(LIST_CONFIG_RESOURCES, LIST_CONFIG_RESOURCES.definition.response.configResources, version);
+  for (const topic of isWanted(RESOURCE_TYPE.topic) ? kafka.topics.all(client.tenantName) : []) {
+    if (mayDescribe(kafka.broker, client, topic)) configResources.add({ resourceName: topic.name, resourceType: RESOURCE_TYPE.topic });
+    yield;
+  }
+  if (isWanted(RESOURCE_TYPE.broker)) configResources.add({ resourceName: String(NODE_ID), resourceType: RESOURCE_TYPE.broker });
+  return { throttleTimeMs: 0, errorCode: ERROR.none, configResources };
+}

@@ -1,147 +1,184 @@
-import { mayDescribe, mayManage } from '../../../broker/streams/rights.js';
+import { mayManage } from '../../../broker/streams/rights.js';
+import { isStreamName } from '../../../broker/streams/topic-name.js';
 import type { Client } from '../client.js';
-import { ERROR, type ErrorCode } from '../error-codes.js';
+import { ERROR } from '../error-codes.js';
 import { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from '../messages/configs.js';
-import type { KafkaTopic, TopicWish } from '../ports.js';
-import { type KafkaContext, type Route, route } from '../route.js';
-import type { ResponseOf } from '../wire/api.js';
+import type { ConfigChange, KafkaTopic } from '../ports.js';
+import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
+import { answerInSlices, encodedList, type Sliced } from '../slices.js';
+import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { NODE_ID } from './metadata.js';
 import {
-  faultOfSettings,
-  isList,
-  MESSAGE_BYTES_LAST,
-  type SaidSetting,
-  type ShownSetting,
-  showSettings,
-  usualOf,
-  wishOfChange,
-  wishOfSettings,
-} from './topic-settings.js';
+  changeTopics,
+  DONE,
+  distinct,
+  INVALID_NAME,
+  NAME_LENGTH_MAX,
+  type Outcome,
+  type Plan,
+  refusal,
+  visibleTopic,
+} from './topic-changes.js';
+import { MESSAGE_BYTES_MAX } from './topic-rules.js';
+import { CONFIG_TYPE, defaultOf, TOPIC_SETTINGS } from './topic-setting-table.js';
+import { applyConfigChanges, type ShownSetting, showSettings } from './topic-settings.js';
 
-/* Settings of topics, and what there is to say of the broker's. */
+/*
+  DescribeConfigs shows the settings of topics, and the few of the broker that tools ask for. AlterConfigs replaces all settings of a
+  topic, and IncrementalAlterConfigs changes those that it names.
+*/
 
-/** As Kafka's ConfigResource.Type, ConfigSource and AlterConfigOp. */
-const TOPIC = 2;
-const BROKER = 4;
-const OF_TOPIC = 1;
-const BY_OPERATOR = 4;
-const BY_DEFAULT = 5;
-const SET = 0;
-const DELETE = 1;
+/** Kafka's ConfigResource.Type and ConfigSource. */
+export const RESOURCE_TYPE = { topic: 2, broker: 4 } as const;
+export const CONFIG_SOURCE = { topic: 1, staticBroker: 4, default: 5 } as const;
 
-const APPEND = 2;
-const SUBTRACT = 3;
+/** A response lists no more settings once it is this long, which is after about 20,000 topics. */
+export const SETTINGS_BYTES_MAX: number = 30 * 2 ** 20;
+const TOO_LONG = refusal(ERROR.policyViolation, 'the response is too long; describe fewer topics in one request');
 
-const ofBroker = ({ node }: KafkaContext, { listener }: Client): readonly ShownSetting[] => [
-  { name: 'advertised.listeners', value: node.advertisedOf(listener), type: 2, isUsual: false },
-  { name: 'auto.create.topics.enable', value: 'true', type: 1, isUsual: true },
-  { name: 'default.replication.factor', value: '1', type: 3, isUsual: true },
-  { name: 'message.max.bytes', value: String(MESSAGE_BYTES_LAST), type: 3, isUsual: true },
-];
+type Request = RequestOf<typeof DESCRIBE_CONFIGS>;
+type Response = ResponseOf<typeof DESCRIBE_CONFIGS>;
+type Resource = Request['resources'][number];
+type Config = Response['results'][number]['configs'][number];
 
-type Described = ResponseOf<typeof DESCRIBE_CONFIGS>['results'][number];
+export const describeConfigsRoute: Route = route(DESCRIBE_CONFIGS, (request, exchange) =>
+  answerInSlices(exchange, describeConfigs(request, exchange)),
+);
 
-export const describeConfigsRoute: Route = route(DESCRIBE_CONFIGS, ({ resources, includeSynonyms }, { kafka, client, answer }) => {
-  const results = resources.map(({ resourceType, resourceName, configurationKeys }): Described => {
-    const place = { resourceType, resourceName, errorMessage: null };
-    const of = (settings: readonly ShownSetting[], source: number): Described => ({
-      ...{ ...place, errorCode: ERROR.none },
-      configs: settings
-        .filter(({ name }) => configurationKeys === null || configurationKeys.includes(name))
-        .map(({ name, value, type, isUsual }) => ({
-          ...{ name, value, readOnly: source === BY_OPERATOR, isDefault: isUsual, configSource: isUsual ? BY_DEFAULT : source },
-          ...{
-            isSensitive: false,
-            synonyms: includeSynonyms ? synonymsOf(name, value, isUsual ? BY_DEFAULT : source) : [],
-            configType: type,
-            documentation: null,
-          },
-        })),
-    });
-    if (resourceType === BROKER && (resourceName === '' || resourceName === String(NODE_ID)))
-      return of(ofBroker(kafka, client), BY_OPERATOR);
-    if (resourceType !== TOPIC)
-      return { ...place, errorCode: ERROR.invalidRequest, errorMessage: 'there is no such resource', configs: [] };
-    const topic = topicFor(kafka, client, resourceName);
-    return typeof topic === 'number' ? { ...place, errorCode: topic, configs: [] } : of(showSettings(topic), OF_TOPIC);
-  });
-  answer({ throttleTimeMs: 0, results });
-});
-
-/** Where a value comes from, and what would be without it. */
-function synonymsOf(name: string, value: string, source: number): { name: string; value: string | null; source: number }[] {
-  const usual = { name, value: usualOf(name) ?? value, source: BY_DEFAULT };
-  return source === BY_DEFAULT ? [usual] : [{ name, value, source }, usual];
+function* describeConfigs({ resources, includeSynonyms }: Request, { kafka, client, version }: Exchange<Response>): Sliced<Response> {
+  const results = encodedList(DESCRIBE_CONFIGS, DESCRIBE_CONFIGS.definition.response.results, version);
+  const keyOf = (resource: Resource): string | null => (resource.configurationKeys?.length ? null : resourceKeyOf(resource));
+  for (const { entry } of yield* distinct(resources, keyOf)) {
+    const { resourceType, resourceName, configurationKeys: keys } = entry;
+    const settings = results.writer.position < SETTINGS_BYTES_MAX ? settingsOf(kafka, client, entry) : TOO_LONG;
+    if ('errorCode' in settings) results.add({ resourceType, resourceName, ...settings, configs: [] });
+    else {
+      const source = resourceType === RESOURCE_TYPE.topic ? CONFIG_SOURCE.topic : CONFIG_SOURCE.staticBroker;
+      const configs = settings.filter(({ name }) => keys === null || keys.length === 0 || keys.includes(name));
+      results.add({ resourceType, resourceName, ...DONE, configs: configs.map((setting) => configOf(setting, source, includeSynonyms)) });
+    }
+    yield;
+  }
+  return { throttleTimeMs: 0, results };
 }
 
-function topicFor({ broker, topics }: KafkaContext, client: Client, name: string): KafkaTopic | ErrorCode {
-  const topic = topics.find(client.tenantName, name);
-  if (topic === null) return ERROR.unknownTopicOrPartition;
-  return mayDescribe(broker, client, topic) ? topic : ERROR.topicAuthorizationFailed;
+function resourceKeyOf({ resourceType, resourceName }: Pick<Resource, 'resourceType' | 'resourceName'>): string {
+  return `${resourceType} ${resourceName}`;
 }
 
-interface Altered {
+function settingsOf(kafka: KafkaContext, client: Client, { resourceType, resourceName }: Resource): readonly ShownSetting[] | Outcome {
+  if (resourceType === RESOURCE_TYPE.broker && (resourceName === '' || resourceName === String(NODE_ID)))
+    return brokerSettings(kafka, client);
+  if (resourceType !== RESOURCE_TYPE.topic) return refusal(ERROR.invalidRequest, 'there is no such resource');
+  const topic: KafkaTopic | Outcome = isStreamName(resourceName) ? visibleTopic(kafka, client, resourceName) : INVALID_NAME;
+  return 'errorCode' in topic ? topic : showSettings(topic);
+}
+
+function brokerSettings({ node }: KafkaContext, { listener }: Client): readonly ShownSetting[] {
+  const { autoCreatesTopics, defaultPartitions, requestBytesMax, transactionTimeoutMsMax } = node.settings;
+  const number = (name: string, value: number, isDefault: boolean): ShownSetting => {
+    return { name, value: String(value), type: CONFIG_TYPE.int, isDefault };
+  };
+  return [
+    { name: 'advertised.listeners', value: node.advertisedOf(listener), type: CONFIG_TYPE.text, isDefault: false },
+    { name: 'auto.create.topics.enable', value: String(autoCreatesTopics), type: CONFIG_TYPE.flag, isDefault: autoCreatesTopics },
+    number('default.replication.factor', 1, true),
+    number('message.max.bytes', MESSAGE_BYTES_MAX, true),
+    number('num.partitions', defaultPartitions, defaultPartitions === 1),
+    number('socket.request.max.bytes', requestBytesMax, false),
+    number('transaction.max.timeout.ms', transactionTimeoutMsMax, false),
+  ];
+}
+
+/** The synonyms say where the value comes from, and what it would be without that source. */
+function configOf({ name, value, type, isDefault }: ShownSetting, source: number, hasSynonyms: boolean): Config {
+  const synonyms: Config['synonyms'][number][] = [];
+  const defaultValue = isDefault ? value : defaultOf(name);
+  if (hasSynonyms && !isDefault) synonyms.push({ name, value, source });
+  if (hasSynonyms && defaultValue !== null) synonyms.push({ name, value: defaultValue, source: CONFIG_SOURCE.default });
+  return {
+    name,
+    value,
+    readOnly: source === CONFIG_SOURCE.staticBroker,
+    isDefault,
+    configSource: isDefault ? CONFIG_SOURCE.default : source,
+    isSensitive: false,
+    synonyms,
+    configType: type,
+    documentation: null,
+  };
+}
+
+/** By Kafka's AlterConfigOp.OpType. */
+const OPERATIONS: readonly ConfigChange['operation'][] = ['set', 'delete', 'append', 'subtract'];
+/** Kafka has about 40 topic settings; MirrorMaker names all that its source cluster knows. */
+const CONFIGS_MAX = 1000;
+
+interface AlterResource {
   readonly resourceType: number;
   readonly resourceName: string;
-}
-interface Outcome extends Altered {
-  readonly errorCode: number;
-  readonly errorMessage: string | null;
+  readonly configs: readonly { readonly name: string; readonly value: string | null; readonly configOperation?: number }[];
 }
 
-/** `done` when all of them are so, or not. @param wishOf what one of them is to be; a sentence: why it cannot. */
-function alter<R extends Altered>(
-  kafka: KafkaContext,
-  client: Client,
-  resources: readonly R[],
-  validateOnly: boolean,
-  wishOf: (resource: R, topic: KafkaTopic) => Partial<TopicWish> | string,
-  done: (outcomes: readonly Outcome[]) => void,
-): void {
-  const outcomes: Outcome[] = [];
-  let open = resources.length;
-  if (open === 0) done([]);
-  for (const [at, resource] of resources.entries()) {
-    const { resourceType, resourceName } = resource;
-    const settle = (errorCode: ErrorCode, errorMessage: string | null = null): void => {
-      outcomes[at] = { resourceType, resourceName, errorCode, errorMessage };
-      open -= 1;
-      if (open === 0) done(outcomes);
-    };
-    const topic = resourceType === TOPIC ? topicFor(kafka, client, resourceName) : ERROR.invalidRequest;
-    const wish = typeof topic === 'number' ? '' : wishOf(resource, topic);
-    if (typeof topic === 'number') settle(topic);
-    else if (!mayManage(kafka.broker, client, 'configure-stream', resourceName))
-      settle(ERROR.topicAuthorizationFailed, `not authorized to change ${resourceName}`);
-    else if (typeof wish === 'string') settle(ERROR.invalidConfig, wish);
-    else if (validateOnly) settle(ERROR.none);
-    else
-      kafka.topics.alter(client.tenantName, { ...wish, name: resourceName }, (fault) =>
-        settle(fault === null ? ERROR.none : ERROR.invalidConfig, fault),
-      );
-  }
+interface AlterRequest {
+  readonly resources: readonly AlterResource[];
+  readonly validateOnly: boolean;
 }
 
-export const alterConfigsRoute: Route = route(ALTER_CONFIGS, ({ resources, validateOnly }, { kafka, client, answer }) => {
-  const wishOf = ({ configs }: { readonly configs: readonly SaidSetting[] }) => faultOfSettings(configs) ?? wishOfSettings(configs); // What is not said is as usual.
-  alter(kafka, client, resources, validateOnly, wishOf, (responses) => answer({ throttleTimeMs: 0, responses }));
-});
+type AlterResponse = ResponseOf<typeof ALTER_CONFIGS>;
 
-export const incrementalAlterConfigsRoute: Route = route(
-  INCREMENTAL_ALTER_CONFIGS,
-  ({ resources, validateOnly }, { kafka, client, answer }) => {
-    const wishOf = ({ configs }: (typeof resources)[number], topic: KafkaTopic): Partial<TopicWish> | string => {
-      const odd = configs.find(({ name, configOperation }) => configOperation > SUBTRACT || (configOperation >= APPEND && !isList(name)));
-      if (odd !== undefined) return `${odd.name}: nothing can be added to it or taken away`;
-      const shown = new Map(showSettings(topic).map(({ name, value }) => [name, value]));
-      const changed = configs.map(({ name, value, configOperation }) => {
-        if (configOperation === SET || configOperation === DELETE) return { name, value: configOperation === DELETE ? null : value };
-        const named = (value ?? '').split(',');
-        const rest = (shown.get(name) ?? '').split(',').filter((part) => part !== '' && !named.includes(part));
-        return { name, value: (configOperation === APPEND ? [...rest, ...named] : rest).join(',') };
-      });
-      return faultOfSettings(changed, topic.topicConfigs) ?? wishOfChange(topic, changed);
-    };
-    alter(kafka, client, resources, validateOnly, wishOf, (responses) => answer({ throttleTimeMs: 0, responses }));
-  },
+export const alterConfigsRoute: Route = route(ALTER_CONFIGS, (request, exchange) =>
+  answerInSlices(exchange, alterConfigs(ALTER_CONFIGS, request, exchange)),
 );
+
+export const incrementalAlterConfigsRoute: Route = route(INCREMENTAL_ALTER_CONFIGS, (request, exchange) =>
+  answerInSlices(exchange, alterConfigs(INCREMENTAL_ALTER_CONFIGS, request, exchange)),
+);
+
+function* alterConfigs(
+  api: typeof ALTER_CONFIGS | typeof INCREMENTAL_ALTER_CONFIGS,
+  { resources, validateOnly }: AlterRequest,
+  { kafka, client, version }: Exchange<AlterResponse>,
+): Sliced<AlterResponse> {
+  const replacesAll = api === ALTER_CONFIGS;
+  const entries = yield* distinct(resources, resourceKeyOf);
+  const planOf = ({ entry, isRepeated }: (typeof entries)[number]): Plan => {
+    const { resourceType, resourceName: name } = entry;
+    if (isRepeated) return refusal(ERROR.invalidRequest, 'the request names the resource more than once');
+    if (resourceType !== RESOURCE_TYPE.topic) return refusal(ERROR.invalidRequest, 'only the settings of topics can be changed');
+    const configs = changesOf(entry);
+    if ('errorCode' in configs) return configs;
+    const topic = visibleTopic(kafka, client, name);
+    if ('errorCode' in topic) return topic;
+    if (!mayManage(kafka.broker, client, 'configure-stream', name))
+      return refusal(ERROR.topicAuthorizationFailed, `not authorized to change ${name}`);
+    const configuration = applyConfigChanges(replacesAll ? null : topic, configs);
+    if (typeof configuration === 'string') return refusal(ERROR.invalidConfig, configuration);
+    return validateOnly ? DONE : { kind: 'configure', name, topicId: topic.topicId, configs, replacesAll };
+  };
+  const outcomes = yield* changeTopics(kafka, client, entries, planOf, ERROR.invalidConfig);
+  const responses = encodedList(api, api.definition.response.responses, version);
+  for (const [at, { entry }] of entries.entries()) {
+    responses.add({ resourceType: entry.resourceType, resourceName: entry.resourceName, ...outcomes[at] });
+    yield;
+  }
+  return { throttleTimeMs: 0, responses };
+}
+
+/** Deleting an unknown setting does nothing, so it is left out. */
+function changesOf({ configs }: AlterResource): readonly ConfigChange[] | Outcome {
+  if (configs.length > CONFIGS_MAX) return refusal(ERROR.invalidRequest, `a resource can have at most ${CONFIGS_MAX} changes`);
+  const names = new Set<string>();
+  const changes: ConfigChange[] = [];
+  for (const { name, value, configOperation = 0 } of configs) {
+    const operation: ConfigChange['operation'] | undefined = OPERATIONS[configOperation];
+    if (operation === undefined) return refusal(ERROR.invalidRequest, `unknown operation ${configOperation}`);
+    if (names.has(name)) return refusal(ERROR.invalidRequest, `the request names ${name} more than once`);
+    if (name.length <= NAME_LENGTH_MAX) names.add(name);
+    if (operation === 'delete') {
+      if (TOPIC_SETTINGS.has(name)) changes.push({ name, operation, value: '' });
+    } else if (value === null) return refusal(ERROR.invalidRequest, 'a topic setting cannot be null');
+    else changes.push({ name, operation, value });
+  }
+  return changes;
+}

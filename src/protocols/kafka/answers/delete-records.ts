@@ -1,43 +1,80 @@
 import { whenDurable } from '../../../broker/cursors/turn.js';
-import { mayManage, type mayRead } from '../../../broker/streams/rights.js';
-import { ERROR } from '../error-codes.js';
+import { mayManage } from '../../../broker/streams/rights.js';
+import { storedPartition } from '../../../broker/streams/stored-partition.js';
+import { ERROR, type ErrorCode } from '../error-codes.js';
 import { DELETE_RECORDS } from '../messages/records.js';
-import { type Route, route, type Spread } from '../route.js';
+import type { KafkaTopic } from '../ports.js';
+import { type Exchange, type Route, route, type Spread } from '../route.js';
+import { answerInSlices, type Sliced } from '../slices.js';
 import { toPartitions } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
-import { localLog } from './local-log.js';
+import { visibleTopic } from './topic-changes.js';
+import { deletesRecords } from './topic-settings.js';
 
 const TO_THE_END = -1;
 const NONE = -1;
 
-type Answer = ResponseOf<typeof DELETE_RECORDS>['topics'][number]['partitions'][number];
+type Request = RequestOf<typeof DELETE_RECORDS>;
+type Response = ResponseOf<typeof DELETE_RECORDS>;
+type Answer = Response['topics'][number]['partitions'][number];
 
-const SPREAD: Spread<RequestOf<typeof DELETE_RECORDS>, ResponseOf<typeof DELETE_RECORDS>> = toPartitions(
+const SPREAD: Spread<Request, Response> = toPartitions(
   ({ name }) => name,
   ({ partitionIndex }) => partitionIndex,
 );
 
-const mayDelete: typeof mayRead = (context, client, { name }) => mayManage(context, client, 'delete-stream', name);
-
-/** Records before an offset are gone for readers of every protocol; the disk has its room back with the retention of segments. */
+/** Records before an offset are gone for readers of every protocol; the disk space comes back with the retention of segments. */
 export const deleteRecordsRoute: Route = route(
   DELETE_RECORDS,
-  ({ topics }, { kafka, client, answer }) => {
-    const { journal } = kafka.broker;
-    const deleteBelow = (name: string, partitionIndex: number, wanted: number): Answer => {
-      const log = localLog(kafka, client, kafka.topics.find(client.tenantName, name), partitionIndex, mayDelete);
-      if (typeof log === 'number') return { partitionIndex, lowWatermark: NONE, errorCode: log };
-      const below = wanted === TO_THE_END ? log.highWatermark : wanted;
-      if (below < 0 || below > log.highWatermark) return { partitionIndex, lowWatermark: NONE, errorCode: ERROR.offsetOutOfRange };
-      journal.truncate(log.key, below);
-      return { partitionIndex, lowWatermark: log.logStart, errorCode: ERROR.none };
-    };
-    const answers = topics.map(({ name, partitions }) => {
-      return { name, partitions: partitions.map(({ partitionIndex, offset }) => deleteBelow(name, partitionIndex, offset)) };
-    });
-    const reply = (): void => answer({ throttleTimeMs: 0, topics: answers });
-    if (answers.some(({ partitions }) => partitions.some(({ errorCode }) => errorCode === ERROR.none))) whenDurable(kafka.broker, reply);
-    else reply();
-  },
+  (request, exchange) => answerInSlices(exchange, deleteRecords(request, exchange)),
   SPREAD,
 );
+
+function* deleteRecords(request: Request, exchange: Exchange<Response>): Sliced<Response> {
+  const { kafka, client } = exchange;
+  const topics: Response['topics'][number][] = [];
+  let hasDeleted = false;
+  for (const { name, partitions: wanted } of request.topics) {
+    const topic = visibleTopic(kafka, client, name);
+    const isAllowed = !('errorCode' in topic) && mayManage(kafka.broker, client, 'delete-stream', name);
+    const policyError = isAllowed && !deletesRecords(topic) ? ERROR.policyViolation : ERROR.none;
+    const partitions: Answer[] = [];
+    for (const { partitionIndex, offset } of wanted) {
+      const refused = refusedAnswer(partitionIndex, 'errorCode' in topic ? topic.errorCode : ERROR.topicAuthorizationFailed);
+      const answer = isAllowed ? deleteBelow(exchange, topic, partitionIndex, offset, policyError) : refused;
+      hasDeleted ||= answer.errorCode === ERROR.none;
+      partitions.push(answer);
+      yield;
+    }
+    topics.push({ name, partitions });
+    yield;
+  }
+  if (hasDeleted) yield (resume) => whenDurable(kafka.broker, resume);
+  return { throttleTimeMs: 0, topics };
+}
+
+function deleteBelow(
+  { kafka: { broker, topics }, client }: Exchange<Response>,
+  topic: KafkaTopic,
+  partitionIndex: number,
+  offset: number,
+  policyError: ErrorCode,
+): Answer {
+  // The topic may have been replaced since an earlier slice.
+  const isThere =
+    partitionIndex >= 0 && partitionIndex < topic.partitionCount && topics.findById(client.tenantName, topic.topicId) !== null;
+  const target = isThere ? topics.logOf(client.tenantName, topic, partitionIndex) : null;
+  if (target === null) return refusedAnswer(partitionIndex, ERROR.unknownTopicOrPartition);
+  if (target.owner !== broker.broker.shard) return refusedAnswer(partitionIndex, ERROR.notLeaderOrFollower);
+  if (policyError !== ERROR.none) return refusedAnswer(partitionIndex, policyError);
+  const log = storedPartition(broker, target);
+  const end = log?.highWatermark ?? 0;
+  const below = offset === TO_THE_END ? end : offset;
+  if (below < 0 || below > end) return refusedAnswer(partitionIndex, ERROR.offsetOutOfRange);
+  if (log !== undefined) broker.journal.truncate(log.key, below);
+  return { partitionIndex, lowWatermark: log?.logStart ?? 0, errorCode: ERROR.none };
+}
+
+function refusedAnswer(partitionIndex: number, errorCode: ErrorCode): Answer {
+  return { partitionIndex, lowWatermark: NONE, errorCode };
+}

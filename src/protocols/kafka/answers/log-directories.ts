@@ -1,18 +1,22 @@
 import { mayDescribe } from '../../../broker/streams/rights.js';
+import { storedPartition } from '../../../broker/streams/stored-partition.js';
 import { ERROR } from '../error-codes.js';
 import { DESCRIBE_LOG_DIRS } from '../messages/cluster.js';
-import { type Route, route, type Spread } from '../route.js';
+import type { KafkaTopic } from '../ports.js';
+import { type Exchange, type Route, route, type Spread } from '../route.js';
+import { answerInSlices, type Sliced } from '../slices.js';
 import { joinTopics } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
-import { localLog } from './local-log.js';
 
 /** Where it is on the disk is for operators alone. */
 const DIRECTORY = 'journal';
 
+type Request = RequestOf<typeof DESCRIBE_LOG_DIRS>;
 type Response = ResponseOf<typeof DESCRIBE_LOG_DIRS>;
+type TopicSizes = Response['results'][number]['topics'][number];
 
 /** Each shard tells of the partitions that it has. */
-const SPREAD: Spread<RequestOf<typeof DESCRIBE_LOG_DIRS>, Response> = {
+const SPREAD: Spread<Request, Response> = {
   split: (request, { all }) => new Map(all.map((shard) => [shard, request])),
   join: ([first, ...others]) => {
     const topics = [first, ...others].flatMap(({ results }) => results.flatMap((result) => result.topics));
@@ -20,21 +24,36 @@ const SPREAD: Spread<RequestOf<typeof DESCRIBE_LOG_DIRS>, Response> = {
   },
 };
 
-/** How many bytes topics have that a client may know of. */
+/** Reports the sizes of the partitions of topics that the client may know of. */
 export const logDirectoriesRoute: Route = route(
   DESCRIBE_LOG_DIRS,
-  ({ topics: wanted }, { kafka, client, answer }) => {
-    const { topics: known } = kafka;
-    const topics = known.all(client.tenantName).flatMap((topic) => {
-      const asked = wanted === null ? null : wanted.find((each) => each.topic === topic.name);
-      if (asked === undefined || !mayDescribe(kafka.broker, client, topic)) return [];
-      const partitions = (asked?.partitions ?? Array.from({ length: topic.partitionCount }, (_, at) => at)).flatMap((partitionIndex) => {
-        const log = localLog(kafka, client, topic, partitionIndex, mayDescribe);
-        return typeof log === 'number' ? [] : [{ partitionIndex, partitionSize: log.bytes, offsetLag: 0, isFutureKey: false }];
-      });
-      return partitions.length === 0 ? [] : [{ name: topic.name, partitions }];
-    });
-    answer({ throttleTimeMs: 0, errorCode: ERROR.none, results: [{ errorCode: ERROR.none, logDir: DIRECTORY, topics }] });
-  },
+  (request, exchange) => answerInSlices(exchange, describeSizes(request, exchange)),
   SPREAD,
 );
+
+function* describeSizes({ topics: wanted }: Request, { kafka, client }: Exchange<Response>): Sliced<Response> {
+  const { broker, topics: known } = kafka;
+  const asked = new Map<KafkaTopic, Set<number>>();
+  for (const { topic: name, partitions } of wanted ?? []) {
+    const topic = known.find(client.tenantName, name);
+    if (topic === null) continue;
+    const indexes = asked.get(topic) ?? new Set();
+    for (const index of partitions) if (index >= 0 && index < topic.partitionCount) indexes.add(index);
+    asked.set(topic, indexes);
+    yield;
+  }
+  const topics: TopicSizes[] = [];
+  for (const topic of wanted === null ? known.all(client.tenantName) : asked.keys()) {
+    const partitions: TopicSizes['partitions'][number][] = [];
+    const indexes = mayDescribe(broker, client, topic) ? (asked.get(topic) ?? new Array(topic.partitionCount).keys()) : [];
+    for (const partitionIndex of indexes) {
+      const target = known.logOf(client.tenantName, topic, partitionIndex);
+      if (target?.owner === broker.broker.shard)
+        partitions.push({ partitionIndex, partitionSize: storedPartition(broker, target)?.bytes ?? 0, offsetLag: 0, isFutureKey: false });
+      yield;
+    }
+    if (partitions.length > 0) topics.push({ name: topic.name, partitions });
+    yield;
+  }
+  return { throttleTimeMs: 0, errorCode: ERROR.none, results: [{ errorCode: ERROR.none, logDir: DIRECTORY, topics }] };
+}

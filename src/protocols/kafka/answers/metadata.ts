@@ -1,76 +1,121 @@
 import { mayCreate, mayDescribe } from '../../../broker/streams/rights.js';
 import { isStreamName } from '../../../broker/streams/topic-name.js';
 import type { Client } from '../client.js';
-import { ERROR } from '../error-codes.js';
+import { ERROR, type ErrorCode } from '../error-codes.js';
 import { METADATA } from '../messages/topics.js';
 import { type KafkaTopic, NO_TOPIC_ID } from '../ports.js';
-import { type KafkaContext, type Route, route } from '../route.js';
-import type { ResponseOf } from '../wire/api.js';
-import { wishOfSettings } from './topic-settings.js';
-import { faultOfName } from './topics.js';
+import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
+import { answerInSlices, encodedList, type Sliced } from '../slices.js';
+import type { RequestOf, ResponseOf } from '../wire/api.js';
+import { changeTopics, DONE, distinct, type Outcome, type Plan, refusal, refusalOfNewName, visibleTopic } from './topic-changes.js';
 
 /** A node is one broker to clients, which leads all partitions. */
 export const NODE_ID = 0;
 export const LEADER_EPOCH = 0;
-/** Nobody asked for them. */
-const NO_OPERATIONS = -2_147_483_648;
+const REPLICAS: readonly number[] = [NODE_ID];
+const NO_NODES: readonly number[] = [];
+/** A topic with more partitions is encoded over several slices. */
+const PARTITIONS_PER_STEP = 1000;
+/** A response lists no more partitions once it is this long. Only a node far above `journal.partitions_max` gets there. */
+const PARTITION_BYTES_MAX = 56 * 2 ** 20;
+/** Earlier versions do not allow a topic without a name in the response. */
+const NULL_NAME_VERSION = 12;
 
-type TopicAnswer = ResponseOf<typeof METADATA>['topics'][number];
+type Request = RequestOf<typeof METADATA>;
+type Response = ResponseOf<typeof METADATA>;
+type Wanted = NonNullable<Request['topics']>[number];
+type Partition = Response['topics'][number]['partitions'][number];
 
-export const metadataRoute: Route = route(METADATA, (request, { kafka, client, version, answer }) => {
-  const { node, topics } = kafka;
-  const { tenantName: tenant } = client;
-  const { allowAutoTopicCreation } = request;
-  // Who asks by an id leaves the name out, or empty.
-  const wanted = request.topics?.map(({ name, topicId }) => ({ name: topicId === NO_TOPIC_ID ? name : null, topicId })) ?? null;
-  const isAll = wanted === null || (version === 0 && wanted.length === 0);
-  const visible = (): KafkaTopic[] => topics.all(tenant).filter((topic) => mayDescribe(kafka.broker, client, topic));
-  const reply = (): void =>
-    answer({
-      throttleTimeMs: 0,
-      errorCode: ERROR.none,
-      brokers: [{ nodeId: NODE_ID, ...node.addressOf(client.listener) }],
-      clusterId: node.clusterId,
-      controllerId: NODE_ID,
-      topics: isAll ? visible().map(answerOf) : wanted.map(({ name, topicId }) => answerOfWanted(kafka, client, name, topicId)),
-    });
-  const names = isAll || !allowAutoTopicCreation ? [] : wanted.flatMap(({ name }) => (name === null ? [] : [name]));
-  const missing = names.filter(
-    (name) =>
-      topics.find(tenant, name) === null &&
-      faultOfName(topics, tenant, name) === null &&
-      mayCreate(kafka.broker, client, name, topics.filtersOf(name)),
-  );
-  let open = missing.length;
-  if (open === 0) reply();
-  // Clients expect it with its leader in this very answer.
-  for (const name of missing)
-    topics.create(tenant, { name, ...wishOfSettings([]) }, () => {
-      open -= 1;
-      if (open === 0) reply();
-    });
-});
+export const metadataRoute: Route = route(METADATA, (request, exchange) => answerInSlices(exchange, metadata(request, exchange)));
 
-export function answerOfWanted({ broker, topics }: KafkaContext, client: Client, name: string | null, topicId: string): TopicAnswer {
-  const { tenantName: tenant } = client;
-  const topic = name === null ? topics.findById(tenant, topicId) : topics.find(tenant, name);
-  const isHidden = topic !== null && !mayDescribe(broker, client, topic);
-  if (topic !== null && !isHidden) return answerOf(topic);
-  const unknown = name === null ? ERROR.unknownTopicId : isStreamName(name) ? ERROR.unknownTopicOrPartition : ERROR.invalidTopic;
-  const errorCode = isHidden ? ERROR.topicAuthorizationFailed : unknown;
-  return { errorCode, name, topicId, isInternal: false, partitions: [] };
+function* metadata({ topics: wanted, allowAutoTopicCreation }: Request, exchange: Exchange<Response>): Sliced<Response> {
+  const { kafka, client, version } = exchange;
+  const topics = encodedList(METADATA, METADATA.definition.response.topics, version);
+  if (wanted === null || (version === 0 && wanted.length === 0)) {
+    for (const topic of kafka.topics.all(client.tenantName)) {
+      if (mayDescribe(kafka.broker, client, topic)) topics.add(yield* describe(topic, version, topics.writer.position));
+      yield;
+    }
+  } else {
+    const entries = yield* distinct(wanted, ({ name, topicId }) => (topicId === NO_TOPIC_ID ? (name ?? '') : `/${topicId}`));
+    // Clients expect a new topic, with its leader, in this very response.
+    const creations = allowAutoTopicCreation && kafka.node.settings.autoCreatesTopics ? yield* createMissing(exchange, entries) : [];
+    for (const [at, { entry }] of entries.entries()) {
+      const topic = lookUp(kafka, client, entry);
+      if (typeof topic === 'number') {
+        const name = entry.topicId === NO_TOPIC_ID || version < NULL_NAME_VERSION ? (entry.name ?? '') : null;
+        const errorCode = topic === ERROR.unknownTopicOrPartition ? errorOfCreation(creations[at] ?? DONE) : topic;
+        topics.add({ errorCode, name, topicId: entry.topicId, partitions: [] });
+      } else topics.add(yield* describe(topic, version, topics.writer.position));
+      yield;
+    }
+  }
+  return {
+    throttleTimeMs: 0,
+    errorCode: ERROR.none,
+    brokers: [{ nodeId: NODE_ID, ...kafka.node.addressOf(client.listener) }],
+    clusterId: kafka.node.clusterId,
+    controllerId: NODE_ID,
+    topics,
+  };
 }
 
-export function answerOf({ name, topicId, partitionCount, isInternal }: KafkaTopic): TopicAnswer {
-  const place = { errorCode: ERROR.none, leaderId: NODE_ID, leaderEpoch: LEADER_EPOCH };
+function createMissing({ kafka, client }: Exchange<Response>, entries: readonly { readonly entry: Wanted }[]): Sliced<readonly Outcome[]> {
+  const { topics, broker, node } = kafka;
+  const allowance = topics.allowanceOf(client.tenantName);
+  const partitionCount = node.settings.defaultPartitions;
+  const planOf = ({ entry }: (typeof entries)[number]): Plan => {
+    const { name } = entry;
+    if (name === null || lookUp(kafka, client, entry) !== ERROR.unknownTopicOrPartition) return DONE;
+    if (!mayCreate(broker, client, name, topics.filtersOf(name))) return refusal(ERROR.topicAuthorizationFailed, 'not authorized');
+    const refusedName = refusalOfNewName(kafka, client, name);
+    if (refusedName !== null) return refusedName;
+    const exceeded = allowance.take(0, partitionCount);
+    return exceeded === null ? { kind: 'create', name, partitionCount, configs: [] } : refusal(ERROR.policyViolation, exceeded);
+  };
+  return changeTopics(kafka, client, entries, planOf, ERROR.invalidTopic);
+}
+
+/** The error for a topic that is still missing. Kafka reports only a missing right; a limit is reported too, so that producers log it. */
+function errorOfCreation({ errorCode }: Outcome): ErrorCode {
+  return errorCode === ERROR.topicAuthorizationFailed || errorCode === ERROR.policyViolation ? errorCode : ERROR.unknownTopicOrPartition;
+}
+
+/** Finds a topic by its id, or else by its name. */
+export function lookUp(kafka: KafkaContext, client: Client, { name, topicId }: Wanted): KafkaTopic | ErrorCode {
+  if (topicId !== NO_TOPIC_ID) {
+    const topic = kafka.topics.findById(client.tenantName, topicId);
+    if (topic === null) return ERROR.unknownTopicId;
+    return mayDescribe(kafka.broker, client, topic) ? topic : ERROR.topicAuthorizationFailed;
+  }
+  if (name === null || !isStreamName(name)) return ERROR.invalidTopic;
+  const topic = visibleTopic(kafka, client, name);
+  return 'errorCode' in topic ? topic.errorCode : topic;
+}
+
+function* describe(topic: KafkaTopic, version: number, writtenBytes: number): Sliced<Response['topics'][number]> {
+  const { name, topicId, partitionCount, isInternal } = topic;
+  if (writtenBytes > PARTITION_BYTES_MAX) return { errorCode: ERROR.policyViolation, name, topicId, isInternal, partitions: [] };
+  if (partitionCount <= PARTITIONS_PER_STEP) {
+    const partitions = Array.from({ length: partitionCount }, (_, index) => describePartition(index));
+    return { errorCode: ERROR.none, name, topicId, isInternal, partitions };
+  }
+  const partitions = encodedList(METADATA, METADATA.definition.response.topics.list.partitions, version);
+  for (let index = 0; index < partitionCount; index += 1) {
+    partitions.add(describePartition(index));
+    if (index % PARTITIONS_PER_STEP === 0) yield;
+  }
+  return { errorCode: ERROR.none, name, topicId, isInternal, partitions };
+}
+
+export function describePartition(partitionIndex: number): Partition {
   return {
     errorCode: ERROR.none,
-    name,
-    topicId,
-    isInternal,
-    partitions: Array.from({ length: partitionCount }, (_, partitionIndex) => {
-      return { ...place, partitionIndex, replicaNodes: [NODE_ID], isrNodes: [NODE_ID], offlineReplicas: [] };
-    }),
-    topicAuthorizedOperations: NO_OPERATIONS,
+    partitionIndex,
+    leaderId: NODE_ID,
+    leaderEpoch: LEADER_EPOCH,
+    replicaNodes: REPLICAS,
+    isrNodes: REPLICAS,
+    offlineReplicas: NO_NODES,
   };
 }

@@ -1,47 +1,65 @@
 import { mayDescribe } from '../../../broker/streams/rights.js';
+import { ERROR } from '../error-codes.js';
 import { DESCRIBE_TOPIC_PARTITIONS } from '../messages/topics.js';
 import { NO_TOPIC_ID } from '../ports.js';
-import { type Route, route } from '../route.js';
-import type { ResponseOf } from '../wire/api.js';
-import { answerOf, answerOfWanted } from './metadata.js';
+import { type Exchange, type Route, route } from '../route.js';
+import { answerInSlices, encodedList, type Sliced } from '../slices.js';
+import type { RequestOf, ResponseOf } from '../wire/api.js';
+import { describePartition, lookUp } from './metadata.js';
+import { distinct } from './topic-changes.js';
 
-/** So many partitions are in an answer, also if more are wanted. */
+/** Partitions in one response, even if the client asks for more. */
 const PARTITIONS_MAX = 2000;
 
-/** Java's client takes no null for an answer. */
+/** Java's client does not accept null for these. */
 const NO_OTHER_LEADERS = { eligibleLeaderReplicas: [], lastKnownElr: [] } as const;
 
+type Request = RequestOf<typeof DESCRIBE_TOPIC_PARTITIONS>;
 type Response = ResponseOf<typeof DESCRIBE_TOPIC_PARTITIONS>;
+type Topic = Response['topics'][number] & { readonly name: string };
+type Cursor = NonNullable<Request['cursor']>;
 
-/** Topics by name, from a partition of one of them on, and where the next answer begins (KIP-966). */
-export const topicPagesRoute: Route = route(DESCRIBE_TOPIC_PARTITIONS, (request, { kafka, client, answer }) => {
-  const { topics: wanted, responsePartitionLimit, cursor } = request;
-  const visible = (): string[] =>
-    kafka.topics
-      .all(client.tenantName)
-      .filter((topic) => mayDescribe(kafka.broker, client, topic))
-      .map(({ name }) => name);
-  const names = wanted.length === 0 ? visible() : [...new Set(wanted.map(({ name }) => name))].sort();
-  const topics: Response['topics'][number][] = [];
+/** Describes topics in the order of their names, one page at a time (KIP-966). */
+export const topicPagesRoute: Route = route(DESCRIBE_TOPIC_PARTITIONS, (request, exchange) =>
+  answerInSlices(exchange, describePage(request, exchange)),
+);
+
+function* describePage({ topics: wanted, responsePartitionLimit, cursor }: Request, exchange: Exchange<Response>): Sliced<Response> {
+  const { kafka, client, version } = exchange;
+  const topics = encodedList(DESCRIBE_TOPIC_PARTITIONS, DESCRIBE_TOPIC_PARTITIONS.definition.response.topics, version);
+  const isCursorInvalid =
+    cursor !== null && (cursor.partitionIndex < 0 || (wanted.length > 0 && !wanted.some(({ name }) => name === cursor.topicName)));
+  const firstName = cursor?.topicName ?? '';
+  // The sorted list of all topics gives the order, so the names of the request need no sorting.
+  const names = new Set<string>();
+  const errors: Topic[] = [];
+  for (const { entry } of yield* distinct(wanted, ({ name }) => name)) {
+    const found = isCursorInvalid ? ERROR.invalidRequest : lookUp(kafka, client, { name: entry.name, topicId: NO_TOPIC_ID });
+    if (typeof found !== 'number') names.add(found.name);
+    else if (isCursorInvalid || entry.name >= firstName)
+      errors.push({ errorCode: found, name: entry.name, topicId: NO_TOPIC_ID, partitions: [] });
+    yield;
+  }
   let left = Math.max(1, Math.min(responsePartitionLimit, PARTITIONS_MAX));
-  let nextCursor: Response['nextCursor'] = null;
-  for (const name of names) {
-    if (cursor !== null && name < cursor.topicName) continue;
+  let nextCursor: Cursor | null = null;
+  for (const topic of isCursorInvalid ? [] : kafka.topics.all(client.tenantName)) {
+    const { name, topicId, isInternal, partitionCount } = topic;
+    if (name < firstName || (wanted.length > 0 && !names.has(name))) continue;
+    yield;
+    if (!mayDescribe(kafka.broker, client, topic)) continue;
     const from = cursor?.topicName === name ? cursor.partitionIndex : 0;
-    if (left === 0) {
-      nextCursor = { topicName: name, partitionIndex: 0 };
-      break;
-    }
-    const topic = kafka.topics.find(client.tenantName, name);
-    const { partitions, ...whole } =
-      wanted.length === 0 && topic !== null ? answerOf(topic) : answerOfWanted(kafka, client, name, NO_TOPIC_ID);
-    const some = partitions.slice(from, from + left);
-    topics.push({ ...whole, partitions: some.map((partition) => ({ ...partition, ...NO_OTHER_LEADERS })) });
-    left -= some.length;
-    if (from + some.length < partitions.length) {
-      nextCursor = { topicName: name, partitionIndex: from + some.length };
+    const length = Math.max(0, Math.min(left, partitionCount - from));
+    const partitions = Array.from({ length }, (_, at) => ({ ...describePartition(from + at), ...NO_OTHER_LEADERS }));
+    if (left > 0) topics.add({ errorCode: ERROR.none, name, topicId, isInternal, partitions });
+    left -= length;
+    if (from + length < partitionCount) {
+      nextCursor = { topicName: name, partitionIndex: from + length };
       break;
     }
   }
-  answer({ throttleTimeMs: 0, topics, nextCursor });
-});
+  for (const error of errors) {
+    if (nextCursor === null || error.name < nextCursor.topicName) topics.add(error);
+    yield;
+  }
+  return { throttleTimeMs: 0, topics, nextCursor };
+}

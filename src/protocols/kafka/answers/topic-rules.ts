@@ -1,6 +1,9 @@
 import { type BatchRules, COMPRESSIONS } from '../../../broker/publish/checked-batch.js';
 import type { KafkaTopic } from '../ports.js';
-import { usualOf } from './topic-settings.js';
+import { defaultOf } from './topic-setting-table.js';
+
+/** The longest batch that is stored, even if `max.message.bytes` allows more. */
+export const MESSAGE_BYTES_MAX: number = 15 * 2 ** 20;
 
 /** Read once for each definition of a topic. */
 const known = new WeakMap<KafkaTopic, BatchRules>();
@@ -9,15 +12,18 @@ const known = new WeakMap<KafkaTopic, BatchRules>();
 export function rulesOf(topic: KafkaTopic): BatchRules {
   let rules = known.get(topic);
   if (rules === undefined) {
-    const configOf = (name: string): string => topic.topicConfigs.find((said) => said.name === name)?.value ?? usualOf(name) ?? '';
+    const setOf = (name: string): string | undefined => topic.topicConfigs.find((config) => config.name === name)?.value;
+    const configOf = (name: string): string => setOf(name) ?? defaultOf(name) ?? '';
+    // Before Kafka 4, one setting limited both directions.
+    const skewOf = (name: string): number => Number(setOf(name) ?? setOf('message.timestamp.difference.max.ms') ?? defaultOf(name));
     const codec = COMPRESSIONS[configOf('compression.type')];
     const level = `compression.${configOf('compression.type')}.level`;
     rules = {
-      batchBytesMax: Number(configOf('max.message.bytes')),
-      behindMsMax: Number(configOf('message.timestamp.before.max.ms')),
-      aheadMsMax: Number(configOf('message.timestamp.after.max.ms')),
+      batchBytesMax: Math.min(MESSAGE_BYTES_MAX, Number(configOf('max.message.bytes'))),
+      behindMsMax: skewOf('message.timestamp.before.max.ms'),
+      aheadMsMax: skewOf('message.timestamp.after.max.ms'),
       hasAppendTime: configOf('message.timestamp.type') === 'LogAppendTime',
-      compression: codec === undefined ? null : { codec, level: usualOf(level) === configOf(level) ? null : Number(configOf(level)) },
+      compression: codec === undefined ? null : { codec, level: defaultOf(level) === configOf(level) ? null : Number(configOf(level)) },
       needsKeys: topic.settings.isCompacted,
       allowsZstd: true,
     };

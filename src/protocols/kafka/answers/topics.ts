@@ -1,105 +1,206 @@
-import { mayCreate, mayManage } from '../../../broker/streams/rights.js';
+import { assert } from '../../../base/assert.js';
+import { mayCreate, mayDescribe, mayManage } from '../../../broker/streams/rights.js';
 import { isStreamName } from '../../../broker/streams/topic-name.js';
-import { ERROR, type ErrorCode } from '../error-codes.js';
+import { ERROR } from '../error-codes.js';
 import { CREATE_PARTITIONS, CREATE_TOPICS, DELETE_TOPICS } from '../messages/topics.js';
-import { type KafkaTopics, NO_TOPIC_ID } from '../ports.js';
-import { type Route, route } from '../route.js';
-import type { ResponseOf } from '../wire/api.js';
-import { faultOfSettings, wishOfSettings } from './topic-settings.js';
+import { type ConfigChange, NO_TOPIC_ID, type TopicAllowance } from '../ports.js';
+import { type Exchange, type Route, route } from '../route.js';
+import { answerInSlices, encodedList, type Sliced } from '../slices.js';
+import type { RequestOf, ResponseOf } from '../wire/api.js';
+import { CONFIG_SOURCE, SETTINGS_BYTES_MAX } from './configs.js';
+import { NODE_ID } from './metadata.js';
+import { mayByName } from './named-topics.js';
+import {
+  changeTopics,
+  type Distinct,
+  DONE,
+  distinct,
+  INVALID_NAME,
+  type Plan,
+  refusal,
+  refusalOfNewName,
+  visibleTopic,
+} from './topic-changes.js';
+import { TOPIC_SETTINGS } from './topic-setting-table.js';
+import { applyConfigChanges, showConfiguration } from './topic-settings.js';
 
-const AS_USUAL = -1;
-/** This node is all. */
+/* CreateTopics, CreatePartitions and DeleteTopics. The checks are in Kafka's order, so an entry with several faults gets the same error. */
+
+const DEFAULT = -1;
 const REPLICAS = 1;
-type Created = ResponseOf<typeof CREATE_TOPICS>['topics'][number];
-type Deleted = ResponseOf<typeof DELETE_TOPICS>['responses'][number];
+/** The first version of CreateTopics whose response has the settings (KIP-525). */
+const SETTINGS_VERSION = 5;
+const REPEATED = refusal(ERROR.invalidRequest, 'the request names the topic more than once');
+const INVALID_REPLICAS = refusal(ERROR.invalidReplicaAssignment, `each new partition needs exactly one replica, on broker ${NODE_ID}`);
 
-/** Whether a topic may get this name. `a.b` and `a_b` are one in the names of Kafka's metrics: who has one cannot have the other. */
-export function faultOfName(topics: KafkaTopics, tenant: string, name: string): string | null {
-  if (!isStreamName(name)) return 'a topic has letters, digits, . _ and -, at most 249';
-  const alike = name.replaceAll('.', '_');
-  const other = topics.all(tenant).find((topic) => topic.name !== name && topic.name.replaceAll('.', '_') === alike);
-  return other === undefined ? null : `the name collides with existing topic ${other.name}`;
+type Request = RequestOf<typeof CREATE_TOPICS>;
+type Response = ResponseOf<typeof CREATE_TOPICS>;
+type NewTopic = Request['topics'][number];
+
+export const createTopicsRoute: Route = route(CREATE_TOPICS, (request, exchange) =>
+  answerInSlices(exchange, createTopics(request, exchange)),
+);
+
+function* createTopics({ topics: wanted, validateOnly }: Request, exchange: Exchange<Response>): Sliced<Response> {
+  const { kafka, client, version } = exchange;
+  const entries = yield* distinct(wanted, ({ name }) => name);
+  const allowance = kafka.topics.allowanceOf(client.tenantName);
+  const planOf = ({ entry, isRepeated }: Distinct<NewTopic>): Plan => {
+    const plan = isRepeated ? REPEATED : planTopic(exchange, entry, allowance);
+    return validateOnly && 'kind' in plan ? DONE : plan;
+  };
+  const outcomes = yield* changeTopics(kafka, client, entries, planOf, ERROR.invalidConfig);
+  const topics = encodedList(CREATE_TOPICS, CREATE_TOPICS.definition.response.topics, version);
+  for (const [at, { entry }] of entries.entries()) {
+    const hasDetails = outcomes[at] === DONE && version >= SETTINGS_VERSION;
+    const details = hasDetails ? detailsOf(exchange, entry, topics.writer.position < SETTINGS_BYTES_MAX) : {};
+    topics.add({ name: entry.name, topicId: NO_TOPIC_ID, configs: [], ...outcomes[at], ...details });
+    yield;
+  }
+  return { throttleTimeMs: 0, topics };
 }
 
-export const createTopicsRoute: Route = route(CREATE_TOPICS, ({ topics: wanted, validateOnly }, { kafka, client, answer }) => {
-  const { topics } = kafka;
-  const { tenantName: tenant } = client;
-  const answers: Created[] = [];
-  let open = wanted.length;
-  const settle = (at: number, created: Partial<Created>): void => {
-    answers[at] = { name: wanted[at].name, topicId: NO_TOPIC_ID, errorCode: ERROR.none, ...created };
-    open -= 1;
-    if (open === 0) answer({ throttleTimeMs: 0, topics: answers });
+function planTopic(exchange: Exchange<Response>, topic: NewTopic, allowance: TopicAllowance): Plan {
+  const { kafka, client } = exchange;
+  const { name, numPartitions, replicationFactor, assignments } = topic;
+  if (!isStreamName(name)) return INVALID_NAME;
+  if (!mayCreate(kafka.broker, client, name, kafka.topics.filtersOf(name)))
+    return refusal(ERROR.topicAuthorizationFailed, `not authorized to create ${name}`);
+  if (kafka.topics.find(client.tenantName, name) !== null) return refusal(ERROR.topicAlreadyExists, `topic ${name} already exists`);
+  const refusedName = refusalOfNewName(kafka, client, name);
+  if (refusedName !== null) return refusedName;
+  if (topic.configs.some(({ value }) => value === null)) return refusal(ERROR.invalidConfig, 'a topic setting cannot be null');
+  const configs = configsOf(topic);
+  const configuration = applyConfigChanges(null, configs);
+  if (typeof configuration === 'string') return refusal(ERROR.invalidConfig, configuration);
+  if (assignments.length > 0) {
+    if (numPartitions !== DEFAULT || replicationFactor !== DEFAULT)
+      return refusal(ERROR.invalidRequest, 'with a replica assignment, the number of partitions and the replication factor must be -1');
+    const indexes = Int32Array.from(assignments, ({ partitionIndex }) => partitionIndex).sort();
+    if (indexes.some((index, at) => index !== at))
+      return refusal(ERROR.invalidReplicaAssignment, 'the assigned partitions must be numbered from 0 without gaps');
+    if (!assignments.every(isOnThisNode)) return INVALID_REPLICAS;
+  }
+  if (replicationFactor === 0 || replicationFactor < DEFAULT)
+    return refusal(ERROR.invalidReplicationFactor, 'the replication factor must be positive, or -1 for the default');
+  if (numPartitions === 0 || numPartitions < DEFAULT) return refusal(ERROR.invalidPartitions, 'a topic has at least one partition');
+  if (replicationFactor > REPLICAS) return refusal(ERROR.invalidReplicationFactor, 'the replication factor must be 1: there is one broker');
+  const partitionCount = partitionCountOf(exchange, topic);
+  const exceeded = allowance.take(0, partitionCount);
+  return exceeded === null ? { kind: 'create', name, partitionCount, configs } : refusal(ERROR.policyViolation, exceeded);
+}
+
+/** The last value of a repeated name counts. The list ends at the first unknown name, which makes it invalid. */
+function configsOf({ configs }: NewTopic): readonly ConfigChange[] {
+  const byName = new Map<string, ConfigChange>();
+  for (const { name, value } of configs) {
+    byName.set(name, { name, operation: 'set', value: value ?? '' });
+    if (!TOPIC_SETTINGS.has(name)) break;
+  }
+  return [...byName.values()];
+}
+
+function partitionCountOf({ kafka }: Exchange<Response>, { numPartitions, assignments }: NewTopic): number {
+  return assignments.length || (numPartitions === DEFAULT ? kafka.node.settings.defaultPartitions : numPartitions);
+}
+
+function isOnThisNode({ brokerIds }: { readonly brokerIds: readonly number[] }): boolean {
+  return brokerIds.length === REPLICAS && brokerIds[0] === NODE_ID;
+}
+
+/** Describes a topic that was created, or that passed validation. */
+function detailsOf(exchange: Exchange<Response>, entry: NewTopic, hasRoom: boolean): Partial<Response['topics'][number]> {
+  const { kafka, client } = exchange;
+  const topicId = kafka.topics.find(client.tenantName, entry.name)?.topicId ?? NO_TOPIC_ID;
+  if (!mayByName(kafka, client, entry.name, mayDescribe)) return { topicId, topicConfigErrorCode: ERROR.topicAuthorizationFailed };
+  if (!hasRoom) return { topicId, topicConfigErrorCode: ERROR.policyViolation };
+  const configuration = applyConfigChanges(null, configsOf(entry));
+  assert(typeof configuration !== 'string', 'the settings of an accepted topic are valid');
+  const configs = showConfiguration(configuration).map(({ name, value, isDefault }) => ({
+    name,
+    value,
+    readOnly: false,
+    configSource: isDefault ? CONFIG_SOURCE.default : CONFIG_SOURCE.topic,
+    isSensitive: false,
+  }));
+  return { topicId, numPartitions: partitionCountOf(exchange, entry), replicationFactor: REPLICAS, configs };
+}
+
+type GrowRequest = RequestOf<typeof CREATE_PARTITIONS>;
+type GrowResponse = ResponseOf<typeof CREATE_PARTITIONS>;
+
+export const createPartitionsRoute: Route = route(CREATE_PARTITIONS, (request, exchange) =>
+  answerInSlices(exchange, createPartitions(request, exchange)),
+);
+
+function* createPartitions({ topics, validateOnly }: GrowRequest, exchange: Exchange<GrowResponse>): Sliced<GrowResponse> {
+  const { kafka, client, version } = exchange;
+  const entries = yield* distinct(topics, ({ name }) => name);
+  const allowance = kafka.topics.allowanceOf(client.tenantName);
+  const planOf = ({ entry: { name, count, assignments }, isRepeated }: (typeof entries)[number]): Plan => {
+    if (isRepeated) return REPEATED;
+    const topic = visibleTopic(kafka, client, name);
+    if ('errorCode' in topic) return topic;
+    if (!mayManage(kafka.broker, client, 'alter-stream', name))
+      return refusal(ERROR.topicAuthorizationFailed, `not authorized to change ${name}`);
+    const added = count - topic.partitionCount;
+    if (added <= 0) return refusal(ERROR.invalidPartitions, `the topic has ${topic.partitionCount} partitions; the number can only grow`);
+    if (assignments !== null && (assignments.length !== added || !assignments.every(isOnThisNode))) return INVALID_REPLICAS;
+    const exceeded = allowance.take(topic.partitionCount, count);
+    if (exceeded !== null) return refusal(ERROR.policyViolation, exceeded);
+    return validateOnly ? DONE : { kind: 'grow', name, topicId: topic.topicId, partitionCount: count };
   };
-  if (wanted.length === 0) answer({ throttleTimeMs: 0, topics: [] });
-  for (const [at, { name, numPartitions, replicationFactor, assignments, configs }] of wanted.entries()) {
-    const refuse = (errorCode: ErrorCode, errorMessage: string): void => settle(at, { errorCode, errorMessage });
-    const nameFault = faultOfName(topics, tenant, name);
-    const settingsFault = faultOfSettings(configs);
-    const partitionCount = assignments.length > 0 ? assignments.length : numPartitions;
-    if (nameFault !== null) refuse(ERROR.invalidTopic, nameFault);
-    else if (!mayCreate(kafka.broker, client, name, topics.filtersOf(name)))
-      refuse(ERROR.topicAuthorizationFailed, `not authorized to create ${name}`);
-    else if (topics.find(tenant, name) !== null) refuse(ERROR.topicAlreadyExists, `topic ${name} already exists`);
-    else if (partitionCount !== AS_USUAL && partitionCount <= 0) refuse(ERROR.invalidPartitions, 'a topic has at least one partition');
-    else if (replicationFactor !== AS_USUAL && replicationFactor !== REPLICAS) refuse(ERROR.invalidReplicationFactor, 'there is one node');
-    else if (settingsFault !== null) refuse(ERROR.invalidConfig, settingsFault);
-    else if (validateOnly) settle(at, {});
-    else
-      topics.create(
-        tenant,
-        { name, partitionCount: partitionCount === AS_USUAL ? undefined : partitionCount, ...wishOfSettings(configs) },
-        (fault) => {
-          const topic = topics.find(tenant, name);
-          if (fault !== null || topic === null) refuse(ERROR.invalidConfig, fault ?? 'it was deleted at the same time');
-          else settle(at, { topicId: topic.topicId, numPartitions: topic.partitionCount, replicationFactor: REPLICAS, configs: [] });
-        },
-      );
+  const outcomes = yield* changeTopics(kafka, client, entries, planOf, ERROR.invalidPartitions);
+  const results = encodedList(CREATE_PARTITIONS, CREATE_PARTITIONS.definition.response.results, version);
+  for (const [at, { entry }] of entries.entries()) {
+    results.add({ name: entry.name, ...outcomes[at] });
+    yield;
   }
-});
+  return { throttleTimeMs: 0, results };
+}
 
-export const deleteTopicsRoute: Route = route(DELETE_TOPICS, ({ topics: byEither, topicNames }, { kafka, client, answer }) => {
-  const { topics } = kafka;
-  const { tenantName: tenant } = client;
-  const wanted = topicNames.length > 0 ? topicNames.map((name) => ({ name, topicId: NO_TOPIC_ID })) : byEither;
-  const answers: Deleted[] = [];
-  let open = wanted.length;
-  if (wanted.length === 0) answer({ throttleTimeMs: 0, responses: [] });
-  for (const [at, { name, topicId }] of wanted.entries()) {
-    const topic = name === null ? topics.findById(tenant, topicId) : topics.find(tenant, name);
-    const settle = (errorCode: ErrorCode, errorMessage: string | null): void => {
-      answers[at] = { name: topic?.name ?? name, topicId: topic?.topicId ?? topicId, errorCode, errorMessage };
-      open -= 1;
-      if (open === 0) answer({ throttleTimeMs: 0, responses: answers });
-    };
-    if (topic === null) settle(ERROR.unknownTopicOrPartition, null);
-    else if (!mayManage(kafka.broker, client, 'delete-stream', topic.name))
-      settle(ERROR.topicAuthorizationFailed, `not authorized to delete ${topic.name}`);
-    else topics.delete(tenant, topic.name, (fault) => settle(fault === null ? ERROR.none : ERROR.invalidTopic, fault));
-  }
-});
+type DeleteRequest = RequestOf<typeof DELETE_TOPICS>;
+type DeleteResponse = ResponseOf<typeof DELETE_TOPICS>;
+type Named = DeleteRequest['topics'][number];
 
-export const createPartitionsRoute: Route = route(CREATE_PARTITIONS, ({ topics: wanted, validateOnly }, { kafka, client, answer }) => {
-  const { broker, topics } = kafka;
-  const { tenantName: tenant } = client;
-  const results: { name: string; errorCode: ErrorCode; errorMessage: string | null }[] = [];
-  let open = wanted.length;
-  if (open === 0) answer({ throttleTimeMs: 0, results });
-  for (const [at, { name, count }] of wanted.entries()) {
-    const settle = (errorCode: ErrorCode, errorMessage: string | null = null): void => {
-      results[at] = { name, errorCode, errorMessage };
-      open -= 1;
-      if (open === 0) answer({ throttleTimeMs: 0, results });
-    };
-    const topic = topics.find(tenant, name);
-    if (topic === null) settle(ERROR.unknownTopicOrPartition);
-    else if (!mayManage(broker, client, 'alter-stream', name)) settle(ERROR.topicAuthorizationFailed, `not authorized to change ${name}`);
-    else if (count <= topic.partitionCount)
-      settle(ERROR.invalidPartitions, `it has ${topic.partitionCount} partitions, and gets more of them only`);
-    else if (validateOnly) settle(ERROR.none);
-    else
-      topics.alter(tenant, { name, partitionCount: count }, (fault) =>
-        settle(fault === null ? ERROR.none : ERROR.invalidPartitions, fault),
-      );
+/** The name and id are those that the response may show to the client. */
+interface Deletion extends Named {
+  readonly plan: Plan;
+}
+
+const FORBIDDEN = refusal(ERROR.topicAuthorizationFailed, 'not authorized to delete this topic');
+
+export const deleteTopicsRoute: Route = route(DELETE_TOPICS, (request, exchange) =>
+  answerInSlices(exchange, deleteTopics(request, exchange)),
+);
+
+function* deleteTopics({ topics, topicNames }: DeleteRequest, exchange: Exchange<DeleteResponse>): Sliced<DeleteResponse> {
+  const { kafka, client, version } = exchange;
+  const wanted = topicNames.length > 0 ? topicNames.map((name) => ({ name, topicId: NO_TOPIC_ID })) : topics;
+  const deletions: Deletion[] = [];
+  for (const entry of yield* distinct(wanted, ({ name, topicId }) => (topicId === NO_TOPIC_ID ? name : `/${topicId}${name ?? ''}`))) {
+    deletions.push(deletionOf(exchange, entry));
+    yield;
   }
-});
+  const outcomes = yield* changeTopics(kafka, client, deletions, ({ plan }) => plan, ERROR.invalidTopic);
+  const responses = encodedList(DELETE_TOPICS, DELETE_TOPICS.definition.response.responses, version);
+  for (const [at, { name, topicId }] of deletions.entries()) {
+    responses.add({ name, topicId, ...outcomes[at] });
+    yield;
+  }
+  return { throttleTimeMs: 0, responses };
+}
+
+function deletionOf({ kafka, client }: Exchange<DeleteResponse>, { entry, isRepeated }: Distinct<Named>): Deletion {
+  const refused = (plan: Plan): Deletion => ({ ...entry, plan });
+  if ((entry.name === null) === (entry.topicId === NO_TOPIC_ID))
+    return refused(refusal(ERROR.invalidRequest, 'a topic is given either by its name or by its id'));
+  if (isRepeated) return refused(REPEATED);
+  const topic = entry.name === null ? kafka.topics.findById(client.tenantName, entry.topicId) : visibleTopic(kafka, client, entry.name);
+  if (topic === null) return refused(refusal(ERROR.unknownTopicId, 'no topic has this id'));
+  if ('errorCode' in topic) return refused(topic);
+  if (!mayDescribe(kafka.broker, client, topic)) return refused(FORBIDDEN);
+  const { name, topicId } = topic;
+  if (!mayManage(kafka.broker, client, 'delete-stream', name)) return { name, topicId: entry.topicId, plan: FORBIDDEN };
+  return { name, topicId, plan: { kind: 'delete', name, topicId } };
+}

@@ -32,7 +32,7 @@ let node: RunningNode;
 let client: KafkaClient;
 
 before(async () => {
-  node = await sharedNode('kafka.tcp.enabled=true', 'kafka.tcp.port=0');
+  node = await sharedNode('kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'kafka.default_partitions=16');
   client = await KafkaClient.connect(listenerOf(node, 'kafka.tcp').port);
   await client.ask(METADATA, 12, metadataOf(['orders'], true));
   const values = Array.from({ length: EACH }, (_, at) => String(at));

@@ -1,0 +1,129 @@
+import { describeError } from '../../base/errors.js';
+import type { Command, CommandOutcome, RefusalCode } from '../../metadata/catalogue/commands.js';
+import type { StreamWish } from '../../metadata/catalogue/resources.js';
+import { applyConfigChanges } from '../../protocols/kafka/answers/topic-settings.js';
+import type { ConfigChange, TopicFault } from '../../protocols/kafka/ports.js';
+import type { AuditTrail } from '../audit/audit-trail.js';
+import { changedByCommand } from '../audit/audited-changes.js';
+import { type Propose, type StreamCatalogue, streamDefaults } from '../operators/stream-catalogue.js';
+import { streamIdOf } from '../shard/kafka-topics.js';
+import type { StreamChange, StreamFault } from '../shard/stream-requests.js';
+import type { StreamAllowance } from '../threads/stream-allowance.js';
+
+/** Changes in one entry of the metadata log. */
+const BATCH_CHANGES_MAX = 500;
+
+const FAULT_KINDS: Readonly<Record<RefusalCode, TopicFault['kind']>> = {
+  exists: 'exists',
+  'not-found': 'missing',
+  limit: 'limit',
+  invalid: 'invalid',
+  'in-use': 'invalid',
+  conflict: 'unavailable',
+};
+
+interface Waiting {
+  readonly change: StreamChange;
+  readonly done: (fault: StreamFault) => void;
+}
+
+/**
+ * Makes the changes of streams that clients ask for, on the main thread. Every proposal makes all shards compile their routes again, so
+ * changes that wait are proposed together. The queue is bounded by the shards, which send a limited number for each connection.
+ */
+export class StreamChangeQueue {
+  readonly #streams: StreamCatalogue;
+  readonly #propose: Propose;
+  readonly #audit: Pick<AuditTrail, 'onChanged'>;
+  readonly #defaults = streamDefaults();
+  readonly #waiting: Waiting[] = [];
+  #isRunning = false;
+
+  constructor(streams: StreamCatalogue, propose: Propose, audit: Pick<AuditTrail, 'onChanged'>) {
+    this.#streams = streams;
+    this.#propose = propose;
+    this.#audit = audit;
+  }
+
+  add(change: StreamChange, done: (fault: StreamFault) => void): void {
+    this.#waiting.push({ change, done });
+    if (!this.#isRunning) void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    while (this.#waiting.length > 0) await this.#streams.inOrder(() => this.#proposeBatch());
+    this.#isRunning = false;
+  }
+
+  async #proposeBatch(): Promise<void> {
+    const allowance = this.#streams.allowance();
+    const batch: (Waiting & { readonly command: Command })[] = [];
+    for (const { change, done } of this.#takeBatch()) {
+      const command = this.#commandOf(change, allowance);
+      if ('message' in command) done(command);
+      else batch.push({ change, done, command });
+    }
+    if (batch.length === 0) return;
+    const faults = await this.#propose(batch.map(({ command }) => command)).then(
+      (outcomes) => outcomes.map(faultOf),
+      (error: unknown) => batch.map((): StreamFault => ({ kind: 'unavailable', message: describeError(error) })),
+    );
+    for (const [at, { change, done, command }] of batch.entries()) {
+      const audited = changedByCommand(command);
+      if (audited !== null) this.#audit.onChanged([{ ...audited, by: change.by, error: faults[at]?.message ?? null }]);
+      done(faults[at]);
+    }
+  }
+
+  /** A batch ends before the second change of a stream, which must start from the result of the first. */
+  #takeBatch(): readonly Waiting[] {
+    const keys = new Set<string>();
+    for (const { change } of this.#waiting) {
+      const key = `${change.name} ${change.tenant}`;
+      if (keys.has(key) || keys.size === BATCH_CHANGES_MAX) break;
+      keys.add(key);
+    }
+    return this.#waiting.splice(0, keys.size);
+  }
+
+  #commandOf(change: StreamChange, allowance: StreamAllowance): Command | TopicFault {
+    const { tenant, name } = change;
+    const current = this.#streams.find(name, tenant);
+    if (change.kind === 'create') {
+      if (current !== undefined) return { kind: 'exists', message: `topic ${name} already exists` };
+      const exceeded = allowance.take(tenant, 0, change.partitionCount);
+      if (exceeded !== null) return { kind: 'limit', message: exceeded };
+      const plain: StreamWish = { ...this.#defaults, tenant, name, partitions: change.partitionCount, origin: 'command' };
+      const stream = configured(plain, change.configs, true);
+      return 'message' in stream ? stream : { kind: 'create-stream', stream };
+    }
+    if (current === undefined || current.id !== streamIdOf(change.topicId)) return { kind: 'missing', message: 'the topic does not exist' };
+    if (change.kind === 'delete') return { kind: 'delete-stream', key: { tenant, name }, expected: null };
+    if (current.origin === 'settings')
+      return { kind: 'invalid', message: `topic ${name} is defined in the settings file; change it there` };
+    const { id: _, ...wish } = current;
+    const stream =
+      change.kind === 'grow' ? grown(wish, change.partitionCount, allowance) : configured(wish, change.configs, change.replacesAll);
+    return 'message' in stream ? stream : { kind: 'change-stream', stream, expected: null };
+  }
+}
+
+function grown(stream: StreamWish, partitions: number, allowance: StreamAllowance): StreamWish | TopicFault {
+  if (partitions <= stream.partitions) return { kind: 'invalid', message: `the topic already has ${stream.partitions} partitions` };
+  const exceeded = allowance.take(stream.tenant, stream.partitions, partitions);
+  return exceeded === null ? { ...stream, partitions } : { kind: 'limit', message: exceeded };
+}
+
+function configured(stream: StreamWish, changes: readonly ConfigChange[], replacesAll: boolean): StreamWish | TopicFault {
+  const configuration = applyConfigChanges(replacesAll ? null : stream, changes);
+  if (typeof configuration === 'string') return { kind: 'invalid', message: configuration };
+  const { isCompacted, retentionMs, retentionBytes, tombstoneMs, topicConfigs } = configuration;
+  const { flush, retention } = stream.settings;
+  const limits = { timeMs: retentionMs, bytes: retentionBytes, records: retention.records };
+  return { ...stream, settings: { flush, retention: limits, isCompacted, tombstoneMs }, topicConfigs };
+}
+
+function faultOf(outcome: CommandOutcome): StreamFault {
+  return outcome.isOk ? null : { kind: FAULT_KINDS[outcome.code], message: outcome.detail };
+}

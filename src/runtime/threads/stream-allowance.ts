@@ -1,0 +1,62 @@
+import type { StreamDefinition } from '../../broker/streams/definition.js';
+import { PARTITIONS_MAX } from '../../metadata/catalogue/limits.js';
+import type { ThreadCatalogue } from './thread-catalogue.js';
+
+interface Totals {
+  readonly partitions: number;
+  readonly streamsByTenant: ReadonlyMap<string, number>;
+}
+
+/** Counted once for each list of streams. */
+const knownTotals = new WeakMap<readonly StreamDefinition[], Totals>();
+
+/**
+ * Counts the streams and partitions that a series of changes adds, against the limit of the node and the quotas of tenants. What exists
+ * already is never refused: a node above its limit starts and serves, but does not grow.
+ */
+export class StreamAllowance {
+  readonly #catalogue: ThreadCatalogue;
+  readonly #streams: readonly StreamDefinition[];
+  readonly #partitionsMax: number;
+  readonly #addedStreams = new Map<string, number>();
+  #addedPartitions = 0;
+
+  constructor(catalogue: ThreadCatalogue, partitionsMax: number) {
+    this.#catalogue = catalogue;
+    this.#streams = catalogue.streams;
+    this.#partitionsMax = partitionsMax;
+  }
+
+  /**
+   * Counts the growth of a stream if it is within the limits.
+   * @param before its partitions now; 0 for a new stream. @returns a sentence that names the exceeded limit, or null.
+   */
+  take(tenant: string, before: number, after: number): string | null {
+    if (after <= before) return null;
+    if (after > PARTITIONS_MAX) return `a topic can have at most ${PARTITIONS_MAX} partitions`;
+    const totals = totalsOf(this.#streams);
+    const partitions = totals.partitions + this.#addedPartitions + after - before;
+    if (partitions > this.#partitionsMax)
+      return `the node would have ${partitions} partitions, and journal.partitions_max allows ${this.#partitionsMax}`;
+    if (before === 0) {
+      const quota = this.#catalogue.reader.get('tenant', { name: tenant })?.quotas.streams ?? 0;
+      const added = (this.#addedStreams.get(tenant) ?? 0) + 1;
+      if (quota > 0 && (totals.streamsByTenant.get(tenant) ?? 0) + added > quota) return `the tenant "${tenant}" may have ${quota} streams`;
+      this.#addedStreams.set(tenant, added);
+    }
+    this.#addedPartitions += after - before;
+    return null;
+  }
+}
+
+function totalsOf(streams: readonly StreamDefinition[]): Totals {
+  const known = knownTotals.get(streams);
+  if (known !== undefined) return known;
+  const totals = { partitions: 0, streamsByTenant: new Map<string, number>() };
+  for (const { tenant, partitions } of streams) {
+    totals.partitions += partitions;
+    totals.streamsByTenant.set(tenant, (totals.streamsByTenant.get(tenant) ?? 0) + 1);
+  }
+  knownTotals.set(streams, totals);
+  return totals;
+}
