@@ -209,8 +209,11 @@ test('kafka admin: a fetch session is told what is new, and one that is not know
   const unknown = await client.ask(FETCH, 11, { ...fetchOf('followed', 0, 0), topics: [], sessionId: 7, sessionEpoch: 1 });
   assert.equal(unknown.errorCode, 70);
   const [{ partitions: one, ...topic }] = both;
-  const tooMany = Array.from({ length: 200_000 }, (_, partition) => ({ ...one[0], partition }));
-  assert.equal((await next(4, [{ ...topic, partitions: tooMany }])).errorCode, 70, 'a session does not grow without end');
+  const many = (first: number) => [
+    { ...topic, partitions: Array.from({ length: 70_000 }, (_, at) => ({ ...one[0], partition: first + at })) },
+  ];
+  assert.equal((await next(4, many(0))).errorCode, 0);
+  assert.equal((await next(5, many(70_000))).errorCode, 70, 'a session does not grow without end');
   client.close();
 });
 
