@@ -227,6 +227,11 @@ export class MqttStage {
       },
       ...{
         outputBytesOf: () => 0,
+        inputBudget: { bytesMax: Number.POSITIVE_INFINITY, isFull: false, hold: unused, release: unused },
+        setBudgets: unused,
+        onTick: unused,
+        setFrameLimit: unused,
+        outputRoom: () => Number.POSITIVE_INFINITY,
         registerSpace: unused,
         unregisterSpace: unused,
         internTopic: () => TOPIC,

@@ -24,6 +24,9 @@ enum class Phase : uint8_t {
   closed,   // Gone, the number is still taken: the protocol has yet to say `release`.
 };
 
+// Whether the frame at the front of `carry` has room in the input budget (src/transport/input-budget.ts).
+enum class InputGrant : uint8_t { none, requested, granted };
+
 struct ConnectionOptions {
   uint8_t framing;
   bool gated;
@@ -70,6 +73,7 @@ struct alignas(64) Connection {
   uint32_t outputBytesMax = 0;
   uint32_t frameBytesMax = 0;
   uint32_t need = 0;  // Length of the incomplete frame at the front of `carry`, 0 if not known yet.
+  InputGrant grant = InputGrant::none;
   int32_t error = 0;
   uint32_t lingerMs = 0;
   uint64_t lingerUntilMs = 0;
@@ -77,6 +81,8 @@ struct alignas(64) Connection {
   Buffer pending;  // Output the kernel did not take.
 
   bool isLive() const { return phase == Phase::open || phase == Phase::connecting; }
+  // What a peer that has hung up left in the kernel is read without a grant: there is little of it, and epoll would spin.
+  bool waitsForGrant() const { return grant == InputGrant::requested && !isHungUp; }
   bool takesInput() const {
     return phase == Phase::open && !isPaused && !isFaulted && !(isGated && isGateShut);
   }

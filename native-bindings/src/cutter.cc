@@ -27,10 +27,11 @@ bool Cutter::continues(const Run& run, const uint8_t* body, uint32_t remaining, 
   return version != 5 || *after == 0;
 }
 
-void Cutter::fault(Connection& connection, RowBatch& batch, int32_t number) {
+void Cutter::fault(Connection& connection, RowBatch& batch, int32_t number, uint64_t frameBytes) {
   connection.isFaulted = true;
   int32_t* row = batch.add(EVENT_FAULT, connection.id);
-  row[ROW_OFFSET] = row[ROW_LENGTH] = row[ROW_COUNT] = row[ROW_HEADER] = row[ROW_EXTRA] = 0;
+  row[ROW_OFFSET] = row[ROW_COUNT] = row[ROW_HEADER] = row[ROW_EXTRA] = 0;
+  row[ROW_LENGTH] = frameBytes < INT32_MAX ? static_cast<int32_t>(frameBytes) : INT32_MAX;
   row[ROW_NUMBER] = number;
 }
 
@@ -156,7 +157,7 @@ uint32_t Cutter::cutMqtt(Connection& connection, uint32_t from, uint32_t end, Ro
     uint32_t header = 1 + static_cast<uint32_t>(varint);
     uint32_t total = header + remaining;
     if (total > frameBytesMax) {
-      fault(connection, batch, FAULT_TOO_LARGE);
+      fault(connection, batch, FAULT_TOO_LARGE, total);
       break;
     }
     if (available < total) {
@@ -230,7 +231,12 @@ uint32_t Cutter::cutPrefixed(Connection& connection, uint32_t from, uint32_t end
       total = static_cast<uint64_t>(readU32(arena_ + at + (isAmqp ? 3 : 0))) + header + (isAmqp ? 1 : 0);
     }
     if (total > connection.frameBytesMax) {
-      fault(connection, batch, FAULT_TOO_LARGE);
+      // The frames before it may be a login that raises the limit, so the protocol sees them first.
+      if (at > from) {
+        connection.isHeld = true;
+      } else {
+        fault(connection, batch, FAULT_TOO_LARGE, total);
+      }
       break;
     }
     if (available < total) {

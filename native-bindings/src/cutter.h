@@ -51,7 +51,7 @@ class Cutter {
   static int32_t publishFault(uint8_t version, const uint8_t* frame, uint32_t header, uint32_t total, uint32_t& topicLength, bool& hasProperties);
   // FAULT_* or 0; `topic` may be TopicTable::full.
   int32_t topicFault(Connection& connection, const uint8_t* name, uint32_t length, int32_t& topic);
-  void fault(Connection& connection, RowBatch& batch, int32_t number);
+  void fault(Connection& connection, RowBatch& batch, int32_t number, uint64_t frameBytes = 0);
 
   const uint8_t* arena_;
   TopicTable& topics_;

@@ -51,6 +51,7 @@ namespace robust {
   X(COUNTER_ACCEPT_ERRORS, 7)                                                                                         \
   X(COUNTER_OUTPUT_BYTES, 8)                                                                                          \
   X(COUNTER_FRAMES_OUT, 9)                                                                                            \
+  X(COUNTER_CLOSED_FOR_INPUT, 10)                                                                                     \
   X(COUNTERS_COUNT, 16)                                                                                               \
   X(TRAFFIC_MESSAGES_IN, 0)                                                                                            \
   X(TRAFFIC_MESSAGES_OUT, 1)                                                                                           \
@@ -74,7 +75,10 @@ namespace robust {
   X(VIRTUAL_INTS, 4)                                                                                                  \
   X(VIRTUAL_OUTPUT, 1)                                                                                                \
   X(VIRTUAL_READABLE, 2)                                                                                              \
-  X(VIRTUAL_CLOSE, 3)
+  X(VIRTUAL_CLOSE, 3)                                                                                                 \
+  X(VIRTUAL_WANTS_INPUT, 4)                                                                                           \
+  X(VIRTUAL_RELEASES_INPUT, 5)                                                                                        \
+  X(UNBUDGETED_INPUT_BYTES, 131072)
 
 enum Layout : int32_t {
 #define X(name, value) name = value,

@@ -2,6 +2,9 @@
 // one turn.
 #pragma once
 
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include <cstdint>
 #include <cstdlib>
 #include <cstring>
@@ -9,9 +12,19 @@
 
 namespace robust {
 
+// Gives the whole pages of a range back to the system. They read as zeros afterwards.
+inline void discardPages(uint8_t* bytes, size_t length) {
+  uintptr_t page = static_cast<uintptr_t>(sysconf(_SC_PAGESIZE));
+  uintptr_t from = (reinterpret_cast<uintptr_t>(bytes) + page - 1) & ~(page - 1);
+  uintptr_t to = (reinterpret_cast<uintptr_t>(bytes) + length) & ~(page - 1);
+  if (from < to) madvise(reinterpret_cast<void*>(from), to - from, MADV_DONTNEED);
+}
+
 // A queue of bytes: appended at the end, consumed at the front. Owns no memory while it is empty, so that an idle
 // connection costs its struct only.
 struct Buffer {
+  static constexpr uint32_t shrinkHeadBytes = 256 * 1024;
+
   uint8_t* data = nullptr;
   uint32_t head = 0;
   uint32_t length = 0;  // From head.
@@ -49,7 +62,14 @@ struct Buffer {
   void consume(uint32_t count) {
     head += count;
     length -= count;
-    if (length == 0) release();
+    if (length == 0) {
+      release();
+    } else if (head >= shrinkHeadBytes && length < head / 4) {
+      Buffer rest;  // A few bytes behind a long frame must not keep its memory.
+      rest.append(front(), length);
+      release();
+      *this = rest;
+    }
   }
 
   void release() {

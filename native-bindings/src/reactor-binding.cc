@@ -359,13 +359,34 @@ napi_value outputBytesOfOf(Arguments& arguments, ReactorBinding* binding) {
   return connection == nullptr ? nullptr : toNumber(arguments.env(), connection->waiting);
 }
 
+napi_value setFrameLimitOf(Arguments& arguments, ReactorBinding* binding) {
+  Connection* connection = connectionAt(arguments, binding, 0);
+  int64_t bytes = arguments.integer(1, 1, binding->reactor()->frameBytesMax());
+  if (arguments.isGood()) connection->frameBytesMax = static_cast<uint32_t>(bytes);
+  return nullptr;
+}
+
+napi_value grantInputOf(Arguments& arguments, ReactorBinding* binding) {
+  Connection* connection = connectionAt(arguments, binding, 0);
+  if (connection != nullptr) binding->reactor()->grantInput(*connection);
+  return nullptr;
+}
+
+napi_value isPausedOf(Arguments& arguments, ReactorBinding* binding) {
+  Connection* connection = connectionAt(arguments, binding, 0);
+  return connection == nullptr ? nullptr : toBoolean(arguments.env(), connection->isPaused);
+}
+
+napi_value maintainOf(Arguments&, ReactorBinding* binding) { return binding->reactor()->maintain(), nullptr; }
+
 napi_value serveVirtualOf(Arguments&, ReactorBinding* binding) { return binding->reactor()->turn(), nullptr; }
 
 napi_value tickOf(Arguments& arguments, ReactorBinding* binding) { return toNumber(arguments.env(), binding->reactor()->tick()); }
 
 #define ROBUST_METHODS(X) \
   X(start) X(close) X(submit) X(drain) X(adopt) X(connect) X(openVirtual) X(pushVirtual) X(serveVirtual) X(acknowledgeOutput) X(closeVirtual) X(setList) \
-  X(registerSpace) X(unregisterSpace) X(internTopic) X(topicName) X(topicTicks) X(peerOf) X(outputBytesOf) X(tick)
+  X(registerSpace) X(unregisterSpace) X(internTopic) X(topicName) X(topicTicks) X(peerOf) X(outputBytesOf) X(tick) \
+  X(setFrameLimit) X(grantInput) X(isPaused) X(maintain)
 
 namespace methods {
 #define X(name) ROBUST_METHOD(name)

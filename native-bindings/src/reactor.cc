@@ -204,6 +204,7 @@ void Reactor::beginClose(Connection& connection, uint32_t lingerMs) {
   connection.phase = Phase::closing;
   connection.lingerMs = isConnecting ? 0 : lingerMs;
   connection.carry.release();
+  releaseInput(connection);
   connection.isHeld = false;
   output_.markDirty(connection);
 }
@@ -252,7 +253,7 @@ void Reactor::finishConnection(Connection& connection) {
     return;
   }
   uint8_t wantsWrite = (connection.pending.length > 0 && !connection.isOutputDead) || connection.phase == Phase::connecting ? watchWrite : 0;
-  watch(connection, (connection.takesInput() ? watchRead : 0) | wantsWrite);
+  watch(connection, (connection.takesInput() && !connection.waitsForGrant() ? watchRead : 0) | wantsWrite);
 }
 
 void Reactor::updateMarks(Connection& connection) {
@@ -326,10 +327,19 @@ void Reactor::closeNow(Connection& connection, int32_t reason, int32_t error) {
   connection.armed = 0;
   connection.carry.release();
   connection.pending.release();
+  releaseInput(connection);
   connection.isHeld = false;
   output_.subtractWaiting(connection, connection.waiting);
   if (connection.isVirtual && !connection.isAtEnd) notices_.push_back(Notice{VIRTUAL_CLOSE, connection.id});
   emit(EVENT_CLOSED, connection, 0, reason, error);
+}
+
+void Reactor::maintain() {
+  if (isInTurn_) return;
+  if (arenaTouched_ > arenaKeptBytes && tick() - arenaTouchedTick_ >= arenaIdleTicks) {
+    discardPages(memory_.arena + arenaKeptBytes, arenaTouched_ - arenaKeptBytes);
+    arenaTouched_ = 0;
+  }
 }
 
 void Reactor::flushAll() {

@@ -95,6 +95,10 @@ class Reactor {
   void flushAll();
   // The batch of commands is over.
   void finishCommands();
+  // Lets the connection read the rest of the long frame for which it asked.
+  void grantInput(Connection& connection);
+  // Periodic work, every 100 ms.
+  void maintain();
   // The topic number, or -1.
   int32_t internTopic(const uint8_t* bytes, uint32_t length) { return topics_.intern(bytes, length); }
 
@@ -117,6 +121,9 @@ class Reactor {
   static constexpr uint64_t turnNsMax = 2'000'000;
   static constexpr uint32_t longFrameBytes = 16 * 1024;
   static constexpr uint32_t unadmittedReadBytes = 64 * 1024;
+  // The arena keeps this much memory. What longer frames touch is given back when none has come for arenaIdleTicks.
+  static constexpr uint32_t arenaKeptBytes = 2 * 1024 * 1024;
+  static constexpr int32_t arenaIdleTicks = 3;
   static constexpr uint32_t pushBytesMax = 64 * 1024;
   static constexpr uint32_t pushBytesBeyondFrame = 4 * 1024 * 1024;
 
@@ -129,6 +136,8 @@ class Reactor {
   void readLongFrame(Connection& connection);
   void cutCarry(Connection& connection);
   void cutFresh(Connection& connection, uint32_t from, uint32_t end);
+  void maybeRequestInput(Connection& connection);
+  void releaseInput(Connection& connection);
   void endOfInput(Connection& connection, ssize_t received, int error);
   void discardInput(Connection& connection);
   void scheduleSoon();
@@ -187,6 +196,8 @@ class Reactor {
   Output output_;
   RowBatch batch_;
   uint32_t arenaFill_ = 0;
+  uint32_t arenaTouched_ = 0;  // End of the longest frame since the arena's pages were last given back.
+  int32_t arenaTouchedTick_ = 0;
   std::vector<Connection*> ready_;  // Served in this round,
   std::vector<Connection*> later_;  // and in the next.
   std::vector<Row> events_;         // Rows that arose outside the cutter; they go first in the next batch.
@@ -195,6 +206,7 @@ class Reactor {
   struct Notice {
     int32_t kind;
     uint32_t connection;
+    uint32_t bytes = 0;
   };
   std::vector<Notice> notices_;
   std::vector<Space> spaces_;

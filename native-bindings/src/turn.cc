@@ -114,6 +114,8 @@ void Reactor::serveReady(Connection& connection) {
   }
   if (connection.isHeld || connection.isVirtual) {
     cutCarry(connection);
+  } else if (connection.waitsForGrant()) {
+    output_.markDirty(connection);  // Most grants come at once, so epoll is told only now.
   } else if (connection.need > longFrameBytes) {
     readLongFrame(connection);
   } else {
@@ -148,6 +150,7 @@ void Reactor::cutFresh(Connection& connection, uint32_t from, uint32_t end) {
   uint32_t stopped = cutter_.cut(connection, from, end, batch_);
   arenaFill_ = stopped;
   if (!connection.isFaulted && stopped < end) connection.carry.append(memory_.arena + stopped, end - stopped);
+  maybeRequestInput(connection);
   if (connection.isHeld && connection.takesInput()) markReady(connection);
   if (!connection.takesInput()) output_.markDirty(connection);  // Gate or fault: reading stops at the end of the turn.
 }
@@ -155,12 +158,13 @@ void Reactor::cutFresh(Connection& connection, uint32_t from, uint32_t end) {
 // A long frame grows in the carry as it arrives and is copied to the arena once.
 void Reactor::readLongFrame(Connection& connection) {
   Buffer& carry = connection.carry;
-  if (carry.room() == 0) {
-    uint32_t missing = connection.need - carry.length;
+  uint32_t missing = connection.need - carry.length;
+  if (connection.grant == InputGrant::granted) {
+    carry.reserve(missing);
+  } else if (carry.room() == 0) {
     uint32_t more = carry.length > longFrameBytes ? carry.length : longFrameBytes;
     carry.reserve(missing < more ? missing : more);
   }
-  uint32_t missing = connection.need - carry.length;
   ssize_t received = ::recv(connection.fd, carry.end(), missing < carry.room() ? missing : carry.room(), MSG_DONTWAIT);
   memory_.counters[COUNTER_READS] += 1;
   if (received <= 0) {
@@ -169,7 +173,32 @@ void Reactor::readLongFrame(Connection& connection) {
   }
   countReceived(connection, static_cast<uint32_t>(received), tick_);
   carry.length += static_cast<uint32_t>(received);
-  if (carry.length == connection.need) cutCarry(connection);
+  if (carry.length == connection.need) {
+    cutCarry(connection);
+  } else {
+    maybeRequestInput(connection);
+  }
+}
+
+// A peer asks for room only after it has sent the unbudgeted part of its frame, so announcing a length reserves nothing.
+void Reactor::maybeRequestInput(Connection& connection) {
+  uint32_t length = connection.carry.length;
+  if (length < UNBUDGETED_INPUT_BYTES || length >= connection.need || connection.grant != InputGrant::none) return;
+  connection.grant = InputGrant::requested;
+  notices_.push_back(Notice{VIRTUAL_WANTS_INPUT, connection.id, connection.need});
+}
+
+void Reactor::grantInput(Connection& connection) {
+  if (connection.grant != InputGrant::requested) return;
+  connection.grant = InputGrant::granted;
+  output_.markDirty(connection);
+  markReady(connection);
+}
+
+void Reactor::releaseInput(Connection& connection) {
+  if (connection.grant == InputGrant::none) return;
+  connection.grant = InputGrant::none;
+  notices_.push_back(Notice{VIRTUAL_RELEASES_INPUT, connection.id});
 }
 
 // Held bytes, a complete long frame, or what was pushed into a virtual connection.
@@ -183,6 +212,11 @@ void Reactor::cutCarry(Connection& connection) {
     std::memcpy(memory_.arena + from, carry.front(), length);
     uint32_t stopped = cutter_.cut(connection, from, from + length, batch_);
     arenaFill_ = stopped;
+    if (from + length > arenaKeptBytes) {
+      if (from + length > arenaTouched_) arenaTouched_ = from + length;
+      arenaTouchedTick_ = tick_;
+    }
+    if (stopped > from || connection.isFaulted) releaseInput(connection);
     if (connection.isFaulted) {
       carry.release();
     } else {
@@ -193,8 +227,9 @@ void Reactor::cutCarry(Connection& connection) {
   }
   if (connection.isHeld && connection.takesInput()) markReady(connection);
   if (!connection.takesInput()) output_.markDirty(connection);
+  maybeRequestInput(connection);
   // Also where more of a long frame is missing than its pusher has been let in with.
-  bool wantsMore = connection.carry.length <= pushBytesMax / 2 || connection.carry.length < connection.need;
+  bool wantsMore = connection.carry.length <= pushBytesMax / 2 || (connection.carry.length < connection.need && !connection.waitsForGrant());
   if (connection.isVirtual && connection.isThrottled && wantsMore) {
     connection.isThrottled = false;
     notices_.push_back(Notice{VIRTUAL_READABLE, connection.id});

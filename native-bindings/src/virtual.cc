@@ -1,4 +1,6 @@
 // Reactor: connections without a socket. JS pushes their input, and is handed their output in batches.
+#include <algorithm>
+
 #include "reactor.h"
 
 namespace robust {
@@ -21,7 +23,8 @@ bool Reactor::pushVirtual(Connection& connection, const uint8_t* bytes, uint32_t
   memory_.counters[COUNTER_READS] += 1;
   connection.isHeld = true;
   markReady(connection);
-  uint32_t limit = connection.need > pushBytesMax ? connection.need : pushBytesMax;
+  uint32_t allowed = connection.grant == InputGrant::granted ? connection.need : std::min<uint32_t>(connection.need, UNBUDGETED_INPUT_BYTES);
+  uint32_t limit = std::max(allowed, pushBytesMax);
   connection.isThrottled = connection.carry.length > limit;
   return !connection.isThrottled;
 }
@@ -88,7 +91,8 @@ void Reactor::deliverVirtual() {
       int32_t* row = memory_.virtualRows + static_cast<size_t>(rows++) * VIRTUAL_INTS;
       row[0] = notices_[told].kind;
       row[1] = static_cast<int32_t>(notices_[told].connection);
-      row[2] = row[3] = 0;
+      row[2] = 0;
+      row[3] = static_cast<int32_t>(notices_[told].bytes);
     }
     notices_.erase(notices_.begin(), notices_.begin() + static_cast<std::ptrdiff_t>(told));
     if (rows > 0) host_.onVirtual(rows);

@@ -83,7 +83,10 @@ export const CLOSE = { byPeer: 0, byUs: 1, error: 2, budget: 3 } as const;
 export const FAULT = {
   /** Remaining length longer than four bytes, or not minimal. */
   badLength: 1,
-  /** The frame is longer than the connection's limit. Nothing of its body was buffered. */
+  /**
+   * The frame is longer than the connection's limit; length = its announced length. Nothing of its body was buffered. With a length prefix
+   * the row comes in a later turn than the frames before it, and not while the connection is paused: a login can raise the limit in time.
+   */
   tooLarge: 2,
   /** PUBLISH: bad topic (encoding, wildcard, empty where not allowed), QoS 3, DUP with QoS 0, packet id 0, or a body shorter than its fields. */
   badPublish: 3,
@@ -175,7 +178,7 @@ export interface CommandSink {
 
 export interface ConnectionOptions {
   readonly framing: Framing;
-  /** Bytes of one frame that are accepted before `admit` (MQTT) or at all (others). */
+  /** Bytes of one frame that are accepted until `admit` (MQTT) or `setFrameLimit` (others). */
   readonly frameBytesMax: number;
   readonly highMarkBytes: number;
   readonly lowMarkBytes: number;
@@ -227,6 +230,8 @@ export const COUNTER = {
   acceptErrors: 7,
   outputBytes: 8,
   framesOut: 9,
+  /** Connections that were closed because they stalled in a long frame while others waited for the input budget. */
+  closedForInput: 10,
 } as const;
 export const COUNTERS_COUNT = 16;
 
@@ -241,6 +246,32 @@ export const TRAFFIC = {
 } as const;
 export const TRAFFIC_CELLS = 8;
 
+/** Bytes of a frame that a connection may buffer without room in the input budget. */
+export const UNBUDGETED_INPUT_BYTES: number = 128 * 1024;
+
+/** What a protocol sees of the memory for the input of one shard. See input-budget.ts. */
+export interface InputAccount {
+  readonly bytesMax: number;
+  /** While this is true, a protocol pauses connections that already have requests in flight. */
+  readonly isFull: boolean;
+  /** Counts input that the protocol keeps beyond the turn. Long frames wait for it, so it must not be kept for long. */
+  hold(bytes: number): void;
+  release(bytes: number): void;
+}
+
+/** Lets one shard of the process at a time read a frame that is longer than its own budget. */
+export interface OversizeLock {
+  tryLock(): boolean;
+  unlock(): void;
+}
+
+/** Memory for the buffers of all connections of one transport. Without a call of `setBudgets` there is no limit. */
+export interface BufferBudgets {
+  readonly inputBytes: number;
+  readonly outputBytes: number;
+  readonly oversizeLock: OversizeLock | null;
+}
+
 export interface Transport {
   readonly kind: 'native' | 'node';
   readonly commands: CommandSink;
@@ -253,6 +284,7 @@ export interface Transport {
   readonly traffic: Float64Array;
   readonly counters: Float64Array;
   readonly topicsMax: number;
+  readonly inputBudget: InputAccount;
 
   /** Starts turning. `onTurn` gets the number of rows. Call once. */
   start(onTurn: (rowCount: number) => void): void;
@@ -260,6 +292,9 @@ export interface Transport {
   submit(): void;
   /** 100 ms ticks since start, as in `activity`. */
   now(): number;
+  setBudgets(budgets: BufferBudgets): void;
+  /** Enforces the budgets' deadlines. Call it every 100 ms, outside a turn and with no commands unsubmitted. */
+  onTick(): void;
 
   /** What `onAccepted` gave, as a socket of node:net, for carriers. */
   takeSocket(descriptor: number): Socket;
@@ -281,6 +316,10 @@ export interface Transport {
   acknowledgeOutput(connection: ConnectionId, bytes: number): void;
   /** The peer of a virtual connection is gone; a `closed` row follows. */
   closeVirtual(connection: ConnectionId, reason: number): void;
+  /** Changes the longest frame that a connection may send, at once. */
+  setFrameLimit(connection: ConnectionId, frameBytesMax: number): void;
+  /** Bytes that are left of the output budget. */
+  outputRoom(): number;
   peerOf(connection: ConnectionId): PeerAddress;
   /** Bytes of output waiting for a connection. */
   outputBytesOf(connection: ConnectionId): number;

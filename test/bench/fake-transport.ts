@@ -114,6 +114,14 @@ export class FakeTransport implements Transport {
     this.connections[connection].commands.push(command);
   }
 
+  get inputBudget(): Transport['inputBudget'] {
+    return unused();
+  }
+
+  setBudgets: Transport['setBudgets'] = unused;
+  onTick: Transport['onTick'] = unused;
+  setFrameLimit: Transport['setFrameLimit'] = unused;
+  outputRoom: Transport['outputRoom'] = unused;
   adopt: () => number = unused;
   takeSocket: Transport['takeSocket'] = unused;
   refuse: Transport['refuse'] = unused;

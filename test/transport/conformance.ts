@@ -1,5 +1,6 @@
 import { blockConformance } from './conformance-blocks.js';
 import { cuttingConformance } from './conformance-cutting.js';
+import { inputBudgetConformance } from './conformance-input-budget.js';
 import { outputConformance } from './conformance-output.js';
 import { socketConformance } from './conformance-sockets.js';
 import { topicConformance } from './conformance-topics.js';
@@ -11,6 +12,7 @@ export function transportConformance(name: string, create: CreateUnderTest): voi
   cuttingConformance(name, create);
   topicConformance(name, create);
   blockConformance(name, create);
+  inputBudgetConformance(name, create);
   outputConformance(name, create);
   socketConformance(name, create);
   trafficConformance(name, create);

@@ -1,14 +1,11 @@
-import { totalmem } from 'node:os';
 import type { OverloadLimits } from '../../broker/flow/overload.js';
 import { METER, METERS_COUNT, type NodeQuotas, type Rates, type SharedLimits } from '../../broker/quotas/ports.js';
 import { QuotaTable } from '../../broker/quotas/quota-table.js';
 import type { RateSettings, SharedLimitSettings } from '../../settings/limits-schema.js';
 import type { Settings } from '../../settings/schema.js';
 import { residentBytes } from '../threads/resident-memory.js';
+import { memoryMaxBytes } from './memory-budgets.js';
 import type { ShardHandOver } from './orders.js';
-
-/** Share of the memory that there is, if the settings say nothing. */
-const MEMORY_SHARE = 0.9;
 
 /** What a shard's clients are limited to. */
 export function nodeQuotas({ quotas, shard, peers, hashSeed, settings }: ShardHandOver): NodeQuotas {
@@ -24,18 +21,13 @@ export function nodeQuotas({ quotas, shard, peers, hashSeed, settings }: ShardHa
 }
 
 /** When a shard sheds. */
-export function overloadLimits({ mqtt: { overload } }: Settings): OverloadLimits {
+export function overloadLimits(settings: Settings): OverloadLimits {
+  const { overload } = settings.mqtt;
   return {
     lagMaxMs: overload.enabled ? overload.lag_max : Number.POSITIVE_INFINITY,
-    memoryMaxBytes: overload.memory_max > 0 ? overload.memory_max : memoryOfMachine() * MEMORY_SHARE,
+    memoryMaxBytes: memoryMaxBytes(settings),
     memoryBytes: residentBytes,
   };
-}
-
-/** What this process may have at most: of the machine, or of its control group. */
-function memoryOfMachine(): number {
-  const limit = process.constrainedMemory();
-  return limit > 0 && limit < totalmem() ? limit : totalmem();
 }
 
 function sharedOf(settings: SharedLimitSettings): SharedLimits | null {

@@ -5,6 +5,7 @@ import type { MqttLimits } from '../../protocols/mqtt/limits.js';
 import type { MqttRules } from '../../protocols/mqtt/rules.js';
 import type { JournalSettings } from '../../settings/journal-schema.js';
 import type { Settings } from '../../settings/schema.js';
+import { shardBudgets } from './memory-budgets.js';
 import { nodeQuotas, overloadLimits } from './node-quotas.js';
 import type { ShardHandOver } from './orders.js';
 import type { ShardParts } from './parts.js';
@@ -32,6 +33,20 @@ export function takeSettings(parts: ShardParts, handOver: ShardHandOver, before:
   journal.takeLimits(journalLimits(settings.journal));
   delayed.messagesMax = delayedMax(settings, peers.length);
   accessEvents.countsConnects = settings.mqtt.flapping.enabled;
+  setBudgets(parts, handOver);
+}
+
+/** Gives the shard its share of the memory for buffers. */
+export function setBudgets({ transport, cells }: ShardParts, { settings, shard, peers }: ShardHandOver): void {
+  const { inputBytes, outputBytes } = shardBudgets(settings, peers.length);
+  transport.setBudgets({
+    inputBytes,
+    outputBytes,
+    oversizeLock: {
+      tryLock: () => cells.tryLockOversize(shard),
+      unlock: () => cells.unlockOversize(shard),
+    },
+  });
 }
 
 export function mqttRules(handOver: ShardHandOver): MqttRules {

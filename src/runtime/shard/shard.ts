@@ -9,7 +9,7 @@ import { ShardListeners } from './listeners.js';
 import type { ShardHandOver, ShardNotice, ShardOrder } from './orders.js';
 import { buildShard, ENGINES, type OpenProtocol, type ShardParts } from './parts.js';
 import type { ShardQuestion } from './questions.js';
-import { takeSettings } from './settings.js';
+import { setBudgets, takeSettings } from './settings.js';
 import { shardStatus } from './status.js';
 import { Turns } from './turns.js';
 
@@ -67,6 +67,7 @@ export class Shard {
     const turns = new Turns(parts, handOver.shard, () => this.#publishCount());
     this.#parts = parts;
     this.#turns = turns;
+    setBudgets(parts, handOver);
     followCatalogue(parts, catalogue, turns);
     const { journal, engine, auth } = parts;
     auth.inTurn = (run) => turns.run(run);
@@ -129,6 +130,7 @@ export class Shard {
     this.#beat();
     this.#turns.onTick();
     const { transport, metrics } = this.#parts;
+    transport.onTick();
     metrics.settleSent(transport.counters[COUNTER.droppedQos0]);
     metrics.settleBytes(transport.counters[COUNTER.bytesIn], transport.counters[COUNTER.bytesOut]);
     this.#listeners.tick();

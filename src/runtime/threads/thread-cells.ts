@@ -5,7 +5,7 @@ import { DOORBELL_CELLS } from '../../ring/doorbell.js';
   A few numbers that every thread of the node can see, 32 bits each. One block per shard, then one of the node:
 
     shard:  +0 doorbell (a line pair of its own)   +32 heartbeat   +33 connections   +34 adopted   +35 must close
-    node:   +0 log level   +1 the process ends
+    node:   +0 log level   +1 the process ends   +2 the shard, plus 1, that reads an oversize frame
 
   heartbeat, connections and must close are written by the shard, and read by main.
   adopted counts, modulo 2^32, the descriptors the shard took from main: what main dealt less this is still on its way.
@@ -17,6 +17,7 @@ const ADOPTED = DOORBELL_CELLS + 2;
 const MUST_CLOSE = DOORBELL_CELLS + 3;
 const LOG_LEVEL = 0;
 const PROCESS_ENDS = 1;
+const OVERSIZE_READER = 2;
 
 export class ThreadCells {
   readonly memory: SharedArrayBuffer;
@@ -105,6 +106,16 @@ export class ThreadCells {
   clearShard(shard: number): void {
     Atomics.store(this.cells, this.#block(shard) + CONNECTIONS, 0);
     Atomics.store(this.cells, this.#block(shard) + ADOPTED, 0);
+    this.unlockOversize(shard);
+  }
+
+  /** Only one shard at a time reads a frame that is longer than its input budget. @returns whether this shard may. */
+  tryLockOversize(shard: number): boolean {
+    return Atomics.compareExchange(this.cells, this.#node() + OVERSIZE_READER, 0, shard + 1) === 0;
+  }
+
+  unlockOversize(shard: number): void {
+    Atomics.compareExchange(this.cells, this.#node() + OVERSIZE_READER, shard + 1, 0);
   }
 
   /** Index into LOG_LEVELS of the lowest level that is written. */

@@ -19,6 +19,7 @@ import {
   SPACE_SCRATCH,
   TRAFFIC,
   TRAFFIC_CELLS,
+  UNBUDGETED_INPUT_BYTES,
 } from '../ports.js';
 
 /*
@@ -52,9 +53,12 @@ export const COMMAND = {
   listForget: 12,
 } as const;
 
-/** Row for the carrier of a virtual connection: kind | connection | offset | length, both in the window. */
+/**
+ * Row for the carrier of a virtual connection: kind | connection | offset | length, both in the window. The last two kinds are for the
+ * input budget and come for sockets too; length is that of the frame.
+ */
 export const VIRTUAL_INTS = 4;
-export const VIRTUAL = { output: 1, readable: 2, close: 3 } as const;
+export const VIRTUAL = { output: 1, readable: 2, close: 3, wantsInput: 4, releasesInput: 5 } as const;
 
 /** Every number that the addon must agree with, by its name there. */
 export const LAYOUT: Readonly<Record<string, number>> = {
@@ -74,6 +78,7 @@ export const LAYOUT: Readonly<Record<string, number>> = {
   COMMAND_INTS,
   VIRTUAL_INTS,
   TRAFFIC_CELLS,
+  UNBUDGETED_INPUT_BYTES,
   ...named('EVENT', EVENT),
   ...named('CLOSE', CLOSE),
   ...named('FAULT', FAULT),

@@ -6,6 +6,8 @@ import { COMMAND, COMMAND_INTS } from './layout.js';
 /** Below these, a copy costs less than a write before the end of the turn, and than a space of its own. */
 const AT_ONCE_BYTES_MIN = 64 * 1024;
 const IN_PLACE_BYTES_MIN = 8 * 1024;
+/** Only a single longer piece goes beyond this part of the scratch, because pages that were touched stay in memory. */
+const STAGED_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
  * Appends command rows and scratch bytes for the reactor. When one of the two is full in the middle of a turn the reactor
@@ -15,6 +17,7 @@ export class NativeCommandSink implements CommandSink {
   readonly #reactor: NativeReactor;
   readonly #rows: Int32Array;
   readonly #scratch: Uint8Array;
+  readonly #stagedBytesMax: number;
   /** Index into #rows of the next command. */
   #at = 0;
   #scratchUsed = 0;
@@ -27,6 +30,7 @@ export class NativeCommandSink implements CommandSink {
     this.#reactor = reactor;
     this.#rows = rows;
     this.#scratch = scratch;
+    this.#stagedBytesMax = Math.min(scratch.length, STAGED_BYTES_MAX);
   }
 
   /** Ends the batch: block numbers and scratch start again. @returns the number of commands it has. */
@@ -55,7 +59,7 @@ export class NativeCommandSink implements CommandSink {
   }
 
   sendCopy(connection: ConnectionId, bytes: Uint8Array): void {
-    const most = this.#scratch.length;
+    const most = this.#stagedBytesMax;
     for (let from = 0; from < bytes.length; from += most) {
       const length = Math.min(most, bytes.length - from);
       const offset = this.#stage(length);
@@ -246,7 +250,7 @@ export class NativeCommandSink implements CommandSink {
   /** Room in the scratch, good until the next call. */
   #stage(length: number): number {
     assert(length <= this.#scratch.length, 'what is staged fits the scratch');
-    if (this.#scratchUsed + length > this.#scratch.length) {
+    if (this.#scratchUsed + length > this.#stagedBytesMax) {
       this.#drain(true);
       this.#scratchUsed = 0;
     }

@@ -2,7 +2,10 @@ import { isIP, Socket } from 'node:net';
 import { assert } from '../../base/assert.js';
 import { BrokerError } from '../../base/errors.js';
 import { checkLayout, loadNative, type NativeBinding, type NativeReactor } from '../../native/binding.js';
+import { InputBudget } from '../input-budget.js';
 import {
+  type BufferBudgets,
+  COUNTER,
   COUNTERS_COUNT,
   type ConnectionId,
   type ConnectionOptions,
@@ -48,12 +51,17 @@ export class NativeTransport implements Transport {
   readonly counters: Float64Array;
   readonly topicsMax: number;
   readonly topicGenerations: Int32Array;
+  readonly inputBudget: InputBudget = new InputBudget(this, {
+    grant: (connection) => this.#reactor.grantInput(connection),
+    isPaused: (connection) => this.#reactor.isPaused(connection) === true,
+  });
   readonly #binding: NativeBinding;
   readonly #reactor: NativeReactor;
   readonly #window: Uint8Array;
   readonly #virtualRows: Int32Array;
   readonly #sinks: (VirtualSink | undefined)[] = [];
   #onTurn: (rowCount: number) => void = () => {};
+  #outputBudgetBytes = Number.POSITIVE_INFINITY;
   #phase: 'new' | 'started' | 'closed' = 'new';
 
   /** @throws BrokerError if the addon is not there or does not fit; `loadNative` says so without throwing. */
@@ -110,6 +118,25 @@ export class NativeTransport implements Transport {
 
   now(): number {
     return this.#reactor.tick() ?? 0;
+  }
+
+  setBudgets(budgets: BufferBudgets): void {
+    this.inputBudget.resize(budgets.inputBytes, budgets.oversizeLock);
+    this.#outputBudgetBytes = budgets.outputBytes;
+  }
+
+  onTick(): void {
+    this.inputBudget.onTick();
+    this.submit();
+    this.#reactor.maintain();
+  }
+
+  setFrameLimit(connection: ConnectionId, frameBytesMax: number): void {
+    this.#reactor.setFrameLimit(connection, frameBytesMax);
+  }
+
+  outputRoom(): number {
+    return Math.max(0, this.#outputBudgetBytes - this.counters[COUNTER.outputBytes]);
   }
 
   adopt(descriptor: number, options: ConnectionOptions): ConnectionId {
@@ -236,6 +263,14 @@ export class NativeTransport implements Transport {
     const rows = this.#virtualRows;
     for (let at = 0; at < rowCount * VIRTUAL_INTS && this.#phase !== 'closed'; at += VIRTUAL_INTS) {
       const connection = rows[at + 1];
+      if (rows[at] === VIRTUAL.wantsInput) {
+        this.inputBudget.onRequest(connection, rows[at + 3]);
+        continue;
+      }
+      if (rows[at] === VIRTUAL.releasesInput) {
+        this.inputBudget.onFrameEnd(connection);
+        continue;
+      }
       const sink = this.#sinks[connection];
       if (sink === undefined) continue;
       if (rows[at] === VIRTUAL.output) {

@@ -38,6 +38,8 @@ export class Connection {
   isHeld = false;
   /** Length of the incomplete frame in front, 0 if not known yet. */
   need = 0;
+  /** Whether that frame has room in the input budget. */
+  grant: 'none' | 'requested' | 'granted' = 'none';
   lastTopic = -1;
   /** The peer sends no more (CLOSE_*), what it sent is still being cut; -1 while it may send. */
   endReason = -1;

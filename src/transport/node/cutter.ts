@@ -16,6 +16,7 @@ import { TOPIC_NOT_A_NAME, TOPIC_TABLE_FULL, type TopicTable } from './topic-tab
 import type { Traffic } from './traffic.js';
 
 const NO_ROW = -1;
+const INT32_MAX = 0x7fff_ffff;
 const PINGREQ = 0xc0;
 
 /**
@@ -65,7 +66,7 @@ export class Cutter {
         connection.isHeld = true;
         break;
       }
-      const length = this.#frameLength(connection, at, end);
+      const length = this.#frameLength(connection, at, end, at === from);
       if (length === 0) break;
       if (!this.#emit(connection, at, length)) break;
       this.#counters[COUNTER.framesIn] += 1;
@@ -76,7 +77,7 @@ export class Cutter {
   }
 
   /** Length of the whole frame at `at`; 0 if it is incomplete or a fault. */
-  #frameLength(connection: Connection, at: number, end: number): number {
+  #frameLength(connection: Connection, at: number, end: number, isFirst: boolean): number {
     const available = end - at;
     let length = 0;
     if (connection.framing === FRAMING.raw) return available;
@@ -89,7 +90,11 @@ export class Cutter {
       if (available < prefixLength(connection)) return 0;
       length = prefixedLength(this.#arena, at, connection.framing === FRAMING.amqp);
     }
-    if (length > connection.frameBytesMax) return this.#fault(connection, FAULT.tooLarge);
+    if (length > connection.frameBytesMax) {
+      if (isFirst || connection.framing === FRAMING.mqtt) return this.#fault(connection, FAULT.tooLarge, length);
+      connection.isHeld = true; // The frames before it may be a login that raises the limit, so the protocol sees them first.
+      return 0;
+    }
     if (length <= available) return length;
     connection.need = length;
     return 0;
@@ -178,9 +183,9 @@ export class Cutter {
   }
 
   /** @returns 0, so that a caller can end with it. */
-  #fault(connection: Connection, number: number): 0 {
+  #fault(connection: Connection, number: number, frameBytes = 0): 0 {
     connection.isFaulted = true;
-    this.#batch.add(EVENT.fault, connection.id, 0, 0, number, 0, 0);
+    this.#batch.add(EVENT.fault, connection.id, 0, Math.min(frameBytes, INT32_MAX), number, 0, 0);
     return 0;
   }
 }

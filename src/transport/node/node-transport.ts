@@ -1,7 +1,9 @@
 import { randomInt } from 'node:crypto';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { assert } from '../../base/assert.js';
+import { InputBudget } from '../input-budget.js';
 import {
+  type BufferBudgets,
   CLOSE,
   COUNTER,
   COUNTERS_COUNT,
@@ -43,11 +45,16 @@ interface Listener {
 export class NodeTransport implements Transport {
   readonly kind = 'node';
   readonly commands: NodeCommandSink;
+  readonly inputBudget: InputBudget = new InputBudget(this, {
+    grant: (connection) => this.#reactor.grantInput(connection),
+    isPaused: (connection) => this.#reactor.live(connection)?.isPaused === true,
+  });
   readonly #reactor: Reactor;
   readonly #listeners: Listener[] = [];
   /** Accepted sockets that nobody adopted yet, by the key that `onAccepted` was given. */
   readonly #accepted: Map<number, Socket> = new Map();
   #acceptedNext = 1;
+  #outputBudgetBytes = Number.POSITIVE_INFINITY;
 
   static open(options: NodeTransportOptions): NodeTransport {
     return new NodeTransport(options);
@@ -62,6 +69,7 @@ export class NodeTransport implements Transport {
       frameBytesMax: options.frameBytesMax,
       counters,
       topicSeed: randomInt(0x7fff_ffff),
+      inputBudget: this.inputBudget,
     });
     this.commands = new NodeCommandSink(this.#reactor);
   }
@@ -104,6 +112,24 @@ export class NodeTransport implements Transport {
 
   now(): number {
     return this.#reactor.now();
+  }
+
+  setBudgets(budgets: BufferBudgets): void {
+    this.inputBudget.resize(budgets.inputBytes, budgets.oversizeLock);
+    this.#outputBudgetBytes = budgets.outputBytes;
+  }
+
+  onTick(): void {
+    this.inputBudget.onTick();
+    this.submit();
+  }
+
+  setFrameLimit(connection: ConnectionId, frameBytesMax: number): void {
+    this.#reactor.setFrameLimit(connection, frameBytesMax);
+  }
+
+  outputRoom(): number {
+    return Math.max(0, this.#outputBudgetBytes - this.counters[COUNTER.outputBytes]);
   }
 
   acceptFrom(listeningDescriptor: number, tag: number, onAccepted: OnAccepted): void {

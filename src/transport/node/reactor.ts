@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.js';
-import { CLOSE, COUNTER, type ConnectionId, EVENT, FRAMING, TRAFFIC } from '../ports.js';
+import type { InputBudget } from '../input-budget.js';
+import { CLOSE, COUNTER, type ConnectionId, EVENT, FRAMING, TRAFFIC, UNBUDGETED_INPUT_BYTES } from '../ports.js';
 import type { Carrier } from './carrier.js';
 import { type Connection, ConnectionTable } from './connection.js';
 import { Cutter } from './cutter.js';
@@ -28,6 +29,7 @@ export interface ReactorOptions {
   readonly frameBytesMax: number;
   readonly counters: Float64Array;
   readonly topicSeed: number;
+  readonly inputBudget: InputBudget;
 }
 
 /**
@@ -49,6 +51,9 @@ export class Reactor {
   isClosed = false;
   readonly #cutter: Cutter;
   readonly #frameBytesMax: number;
+  readonly #inputBudget: InputBudget;
+  /** Connections whose long frame was cut in this batch. Their room is released after the protocol has had its say. */
+  readonly #framesEnded: Connection[] = [];
   readonly #startedMs: number = performance.now();
   readonly #lingering: Lingering = new Lingering((connection) => this.#becomeClosed(connection, CLOSE.byUs, 0));
   #onTurn: ((rowCount: number) => void) | null = null;
@@ -63,6 +68,7 @@ export class Reactor {
     // Not a Buffer: `slice` of one is a view, and what readers of the arena keep must be a copy.
     this.arena = new Uint8Array(BATCH_BYTES + Math.max(SHARE_BYTES, options.frameBytesMax));
     this.#frameBytesMax = options.frameBytesMax;
+    this.#inputBudget = options.inputBudget;
     this.counters = options.counters;
     this.topics = new TopicTable(options.topicsMax, options.topicSeed);
     this.table = new ConnectionTable(options.connectionsMax);
@@ -164,6 +170,19 @@ export class Reactor {
     this.#makeReady(connection);
   }
 
+  setFrameLimit(id: ConnectionId, frameBytesMax: number): void {
+    assert(frameBytesMax <= this.#frameBytesMax, 'the arena holds the longest frame');
+    const connection = this.live(id);
+    if (connection !== null) connection.frameBytesMax = frameBytesMax;
+  }
+
+  grantInput(id: ConnectionId): void {
+    const connection = this.live(id);
+    if (connection?.grant !== 'requested') return;
+    connection.grant = 'granted';
+    this.#adjustReading(connection);
+  }
+
   setPaused(id: ConnectionId, isPaused: boolean): void {
     const connection = this.live(id);
     if (connection === null || connection.isPaused === isPaused) return;
@@ -178,6 +197,7 @@ export class Reactor {
     connection.phase = 'closing';
     connection.lingerMs = lingerMs;
     connection.input.clear();
+    this.#releaseInput(connection);
     this.output.markDirty(connection);
   }
 
@@ -261,6 +281,10 @@ export class Reactor {
       this.counters[COUNTER.turns] += 1;
       this.#onTurn?.(this.batch.count);
       this.submit();
+      for (let ended = this.#framesEnded.pop(); ended !== undefined; ended = this.#framesEnded.pop()) {
+        this.#releaseInput(ended);
+        this.#adjustReading(ended);
+      }
     }
   }
 
@@ -308,6 +332,7 @@ export class Reactor {
     const end = this.#cutter.cut(connection, this.#used, this.#used + shown);
     connection.isFresh = shown < input.length;
     input.consume(end - this.#used);
+    if (connection.grant !== 'none' && (end > this.#used || connection.isFaulted)) this.#framesEnded.push(connection);
     this.#used = end;
     if (connection.isFaulted) input.clear();
     this.#adjustReading(connection);
@@ -317,10 +342,22 @@ export class Reactor {
   #adjustReading(connection: Connection): void {
     const carrier = connection.carrier;
     if (carrier === null || !connection.isLive) return;
-    const isEnough = connection.input.length >= Math.max(INPUT_HIGH_BYTES, connection.need);
+    const { length } = connection.input;
+    if (length >= UNBUDGETED_INPUT_BYTES && length < connection.need && connection.grant === 'none') {
+      connection.grant = 'requested';
+      this.#inputBudget.onRequest(connection.id, connection.need);
+    }
+    const waitsForGrant = connection.grant === 'requested' && length < connection.need;
+    const isEnough = waitsForGrant || length >= Math.max(INPUT_HIGH_BYTES, connection.need);
     const isGated = connection.isGated && connection.isGateShut;
     if (connection.isPaused || connection.isFaulted || isGated || isEnough) carrier.pauseReading(isEnough || isGated);
     else carrier.resumeReading();
+  }
+
+  #releaseInput(connection: Connection): void {
+    if (connection.grant === 'none') return;
+    connection.grant = 'none';
+    this.#inputBudget.onFrameEnd(connection.id);
   }
 
   #flush(): void {
@@ -364,6 +401,7 @@ export class Reactor {
     connection.closeErrno = errno;
     connection.closedRowDue = true;
     connection.input.clear();
+    this.#releaseInput(connection);
     this.output.drop(connection);
     this.#lingering.delete(connection);
     this.counters[COUNTER.outputBytes] -= connection.waitingBytes;
