@@ -6,8 +6,11 @@ export interface StoredBatch {
   readonly outcome: Appended;
   /** Offset of the first record; -1 if nothing was stored. */
   readonly baseOffset: number;
-  /** Its producer numbers its records, and this is not the next; or a later one has its id; or it is of a transaction that has not begun here. */
-  readonly refusal?: 'out-of-order' | 'fenced' | 'no-transaction';
+  /**
+   * out-of-order: the sequence number is not the next one. fenced: a later epoch has the producer id. no-transaction: the batch's transaction has not
+   * begun here. outside-transaction: the batch is not transactional, but its producer has a transaction open. storage-quota: the tenant's is used up.
+   */
+  readonly refusal?: 'out-of-order' | 'fenced' | 'no-transaction' | 'outside-transaction' | 'storage-quota';
 }
 
 /** A whole batch for the log. */
@@ -21,6 +24,8 @@ export interface BatchRequest {
   /** Of its newest record, in milliseconds since the epoch. */
   readonly maxTimestampMs: number;
   readonly topics: StreamTopics;
+  /** Whether a record may have the retain header. Set if the protocol has inflated the records, so that the owner need not do it again. */
+  readonly mayRetain?: boolean | undefined;
 }
 
 /** Topics of the records of a stream. */

@@ -2,8 +2,9 @@ import { BatchView } from '../../journal/batch/batch-view.js';
 import type { ShardContext } from '../context.js';
 import type { ShardId } from '../model.js';
 import type { QueueMessage } from '../ports.js';
+import { PacedQueue } from '../turn-budget.js';
 import { APPENDED } from './appended.js';
-import { handOutAppended, mayConcern } from './hand-out.js';
+import { handOutAppended, mayBeHeard, mayConcern } from './hand-out.js';
 import type { BatchRequest, StoredBatch } from './ports.js';
 import { forgetBatch, judgeProducer, noteProducer } from './producers.js';
 import { answerRepeated, noteFirstTry } from './repeated-batch.js';
@@ -14,6 +15,8 @@ import { drop, settle } from './settle.js';
 type StoreBatch = Extract<QueueMessage, { kind: 'store-batch' }>;
 
 const view = new BatchView();
+/** Batches from other shards. One turn may bring hundreds, and each may have to be inflated and delivered. */
+const arrivals = new WeakMap<ShardContext, PacedQueue<readonly [from: ShardId, message: StoreBatch]>>();
 
 /** `done` when the batch is durable, wherever its partition is, or was not stored. Who hears that it failed may send it again. */
 export function publishBatch(context: ShardContext, request: BatchRequest, done: (stored: StoredBatch) => void): void {
@@ -27,8 +30,15 @@ export function publishBatch(context: ShardContext, request: BatchRequest, done:
   context.broker.sendQueueMessage(owner, { kind: 'store-batch', ticket, request });
 }
 
-export function onStoreBatch(context: ShardContext, from: ShardId, { ticket, request }: StoreBatch): void {
-  storeBatch(context, request, (stored) => context.broker.sendQueueMessage(from, { kind: 'batch-stored', ticket, stored }));
+export function onStoreBatch(context: ShardContext, from: ShardId, message: StoreBatch): void {
+  let queue = arrivals.get(context);
+  if (queue === undefined) {
+    queue = new PacedQueue(context, ([to, { ticket, request }]) =>
+      storeBatch(context, request, (stored) => context.broker.sendQueueMessage(to, { kind: 'batch-stored', ticket, stored })),
+    );
+    arrivals.set(context, queue);
+  }
+  queue.add([from, message]);
 }
 
 export function onBatchStored(context: ShardContext, ticket: number, stored: StoredBatch): void {
@@ -72,7 +82,17 @@ function storeBatch(context: ShardContext, request: BatchRequest, done: (stored:
     done({ ...NOT_STORED, refusal: 'no-transaction' });
     return;
   }
-  const concerns = mayConcern(context, request, view);
+  // Such a batch would advance the sequence of the transaction's producer, whose next batch would then count as a repetition.
+  if (isNumbered && !isTransactional && partition.transactions.open.has(producerId)) {
+    done({ ...NOT_STORED, refusal: 'outside-transaction' });
+    return;
+  }
+  if (context.tenantOf(request.tenant).isStorageFull) {
+    done({ ...NOT_STORED, refusal: 'storage-quota' });
+    return;
+  }
+  const { mayRetain } = request;
+  const concerns = mayRetain === undefined ? mayConcern(context, request, view) : mayRetain || mayBeHeard(context, request);
   if (concerns && context.refusedCopies.length > 0) {
     done({ ...NOT_STORED, outcome: APPENDED.full });
     return;

@@ -55,10 +55,11 @@ export class BatchView {
   #first = 0;
   #next = 0;
   #end = 0;
-  readonly #inflatedBytesMax: number;
+  /** Compressed records that inflate to more are refused. */
+  inflatedBytesMax: number;
 
   constructor(inflatedBytesMax: number = INFLATED_BYTES_MAX) {
-    this.#inflatedBytesMax = inflatedBytesMax;
+    this.inflatedBytesMax = inflatedBytesMax;
   }
 
   /** The batch that is exactly `bytes` from `from` to before `to`, and stays unchanged while it is read. @throws BatchError. */
@@ -207,7 +208,7 @@ export class BatchView {
 
   #inflate(): void {
     if (this.codec !== CODEC.none) {
-      this.recordsBytes = inflateRecords(this.codec, this.#bytes.subarray(this.#first, this.#to), this.#inflatedBytesMax);
+      this.recordsBytes = inflateRecords(this.codec, this.#bytes.subarray(this.#first, this.#to), this.inflatedBytesMax);
       this.#first = 0;
       this.#next = 0;
       this.#end = this.recordsBytes.length;

@@ -1,12 +1,18 @@
+import { promisify } from 'node:util';
 import * as zlib from 'node:zlib';
 import { deflateLz4 } from './compression/lz4-writer.js';
 import { deflateSnappy } from './compression/snappy-writer.js';
 import { CODEC } from './layout.js';
 
 /** Node has it since 22.15; the types are of the oldest that we run on. */
-const { zstdCompressSync } = zlib as {
-  readonly zstdCompressSync?: (bytes: Uint8Array, options?: { readonly params: Readonly<Record<number, number>> }) => Uint8Array;
+const { zstdCompressSync, zstdCompress } = zlib as {
+  readonly zstdCompressSync?: (bytes: Uint8Array, options: ZstdOptions) => Uint8Array;
+  readonly zstdCompress?: (bytes: Uint8Array, options: ZstdOptions, done: (error: Error | null, result: Uint8Array) => void) => void;
 };
+
+interface ZstdOptions {
+  readonly params?: Readonly<Record<number, number>>;
+}
 
 /** Whether this Node can compress with zstd. */
 export const HAS_ZSTD: boolean = zstdCompressSync !== undefined;
@@ -29,9 +35,20 @@ export function deflateRecords(codec: number, bytes: Uint8Array, level: number |
     case CODEC.lz4:
       return deflateLz4(bytes);
     case CODEC.zstd:
-      if (zstdCompressSync !== undefined) return zstdCompressSync(bytes, level === null ? undefined : { params: { [ZSTD_LEVEL]: level } });
+      if (zstdCompressSync !== undefined) return zstdCompressSync(bytes, zstdOptionsOf(level));
       throw new TypeError('this Node cannot compress with zstd: 22.15 or later can');
     default:
       throw new TypeError(`there is no codec ${codec}`);
   }
+}
+
+/** Like `deflateRecords`, but gzip and zstd, whose higher levels take a second for a megabyte, run on Node's thread pool. */
+export async function deflateRecordsAsync(codec: number, bytes: Uint8Array, level: number | null): Promise<Uint8Array> {
+  if (codec === CODEC.gzip) return await promisify(zlib.gzip)(bytes, level === null ? {} : { level });
+  if (codec === CODEC.zstd && zstdCompress !== undefined) return await promisify(zstdCompress)(bytes, zstdOptionsOf(level));
+  return deflateRecords(codec, bytes, level);
+}
+
+function zstdOptionsOf(level: number | null): ZstdOptions {
+  return level === null ? {} : { params: { [ZSTD_LEVEL]: level } };
 }

@@ -3,7 +3,7 @@ import type { BatchView } from './batch-view.js';
 import { CODEC } from './layout.js';
 
 /**
- * Visits the records of a batch until `visit` returns false. What a producer compressed nobody has looked into: its records end where they cannot be read.
+ * Visits the records of a batch until `visit` returns false. Earlier versions stored compressed batches unread, so their records end where they cannot be read.
  * @returns whether all could be read, as far as they were wanted.
  */
 export function eachRecord(batch: BatchView, visit: () => boolean): boolean {

@@ -1,5 +1,5 @@
 import { BatchView, INFLATED_BYTES_MAX } from './batch-view.js';
-import { deflateRecords } from './deflate.js';
+import { deflateRecords, deflateRecordsAsync } from './deflate.js';
 import { inflateRecords } from './inflate.js';
 import { AT, ATTRIBUTE, BATCH_HEAD_BYTES, CODEC, LENGTH_EXCLUDES, readI16, writeI16, writeI32, writeI64 } from './layout.js';
 import { sealBatch } from './seal.js';
@@ -13,9 +13,22 @@ const view = new BatchView();
 export function recodeBatch(bytes: Uint8Array, codec: number, level: number | null = null): Uint8Array {
   view.reset(bytes, 0, bytes.length);
   if (view.codec === codec) return bytes;
+  return withRecords(bytes, codec, deflateRecords(codec, plainRecordsOf(bytes), level));
+}
+
+/** Like `recodeBatch` for a batch of another codec, with the compression on Node's thread pool. `bytes` must not change meanwhile. */
+export async function recodeBatchAsync(bytes: Uint8Array, codec: number, level: number | null): Promise<Uint8Array> {
+  return withRecords(bytes, codec, await deflateRecordsAsync(codec, plainRecordsOf(bytes), level));
+}
+
+function plainRecordsOf(bytes: Uint8Array): Uint8Array {
+  const codec = readI16(bytes, AT.attributes) & ATTRIBUTE.codec;
   const records = bytes.subarray(BATCH_HEAD_BYTES);
-  const plain = view.codec === CODEC.none ? records : inflateRecords(view.codec, records, INFLATED_BYTES_MAX);
-  const body = deflateRecords(codec, plain, level);
+  return codec === CODEC.none ? records : inflateRecords(codec, records, INFLATED_BYTES_MAX);
+}
+
+/** A batch with the head of `bytes`, and `body` as its records in the given codec. */
+export function withRecords(bytes: Uint8Array, codec: number, body: Uint8Array): Uint8Array {
   const recoded = new Uint8Array(BATCH_HEAD_BYTES + body.length);
   recoded.set(bytes.subarray(0, BATCH_HEAD_BYTES));
   recoded.set(body, BATCH_HEAD_BYTES);

@@ -9,20 +9,20 @@ export interface BatchLimits {
   readonly timestampMsMax: number;
   /** And none is older. Before 1970 they may be: -1 means none, and some keep old papers. */
   readonly timestampMsMin: number;
-  /** Whose records are walked over: of no batch, of uncompressed ones and those whose head has no latest time, or of all. */
-  readonly walk: 'none' | 'plain' | 'all';
-  /** Compacted partitions: every record has a key. It takes the walk to tell, so all are walked over. */
+  /** Records of one batch. A compressed batch can hold far more than its size suggests. */
+  readonly recordsMax: number;
+  /** Compacted partitions: every record has a key. */
   readonly needsKeys: boolean;
   /** The peer's version of the protocol knows zstd (Kafka: Produce 7). */
   readonly allowsZstd: boolean;
 }
 
-/** Kafka's own defaults, and no look at compressed records. */
+/** Kafka's own defaults. */
 export const BATCH_LIMITS: BatchLimits = {
   batchBytesMax: 1_048_588,
   timestampMsMax: Number.MAX_SAFE_INTEGER,
   timestampMsMin: Number.MIN_SAFE_INTEGER,
-  walk: 'plain',
+  recordsMax: Number.MAX_SAFE_INTEGER,
   needsKeys: false,
   allowsZstd: true,
 };
@@ -33,22 +33,16 @@ const ATTRIBUTES_REFUSED = ~(ATTRIBUTE.codec | ATTRIBUTE.transactional | ATTRIBU
 /**
  * What a broker checks of the batch that a producer sent, which is `bytes` from `from` to before `to`: all there, one only, and good to
  * keep as it is. Base offset and leader epoch are not looked at: the broker sets them. Afterwards `view` is before the first record.
- * @returns the latest timestamp of its records: where they were walked over the true one, which some producers get wrong in the head.
+ * @returns the true latest timestamp of its records, which some producers get wrong in the head.
  * @throws BatchError, whatever the bytes.
  */
 export function validateBatch(view: BatchView, bytes: Uint8Array, from: number, to: number, limits: BatchLimits = BATCH_LIMITS): number {
   checkFrame(bytes, from, to, limits);
   checkAttributes(readI16(bytes, from + AT.attributes), limits);
-  checkCount(bytes, from, to);
+  checkCount(bytes, from, to, limits);
   checkProducer(bytes, from);
   view.reset(bytes, from, to);
-  const isWalked =
-    limits.needsKeys ||
-    limits.walk === 'all' ||
-    (limits.walk === 'plain' && (view.codec === CODEC.none || view.maxTimestamp < view.baseTimestamp));
-  const maxTimestamp = isWalked ? walkRecords(view, limits) : Math.max(view.baseTimestamp, view.maxTimestamp);
-  const fault = isWalked ? null : faultOfTime(maxTimestamp, limits);
-  if (fault !== null) throw new BatchError('bad-timestamp', fault);
+  const maxTimestamp = walkRecords(view, limits);
   view.rewind();
   return maxTimestamp;
 }
@@ -74,7 +68,7 @@ function checkAttributes(attributes: number, limits: BatchLimits): void {
   if ((attributes & ATTRIBUTES_REFUSED) !== 0) throw new BatchError('bad-attributes', 'a record batch has attributes that are not known');
 }
 
-function checkCount(bytes: Uint8Array, from: number, to: number): void {
+function checkCount(bytes: Uint8Array, from: number, to: number, { recordsMax }: BatchLimits): void {
   const count = readI32(bytes, from + AT.recordCount);
   if (count <= 0) throw new BatchError('bad-count', 'a record batch has no records');
   if (readI32(bytes, from + AT.lastOffsetDelta) !== count - 1)
@@ -82,6 +76,7 @@ function checkCount(bytes: Uint8Array, from: number, to: number): void {
   const isPlain = (readI16(bytes, from + AT.attributes) & ATTRIBUTE.codec) === CODEC.none;
   if (count * RECORD_BYTES_MIN > (isPlain ? to - from - BATCH_HEAD_BYTES : INFLATED_BYTES_MAX))
     throw new BatchError('bad-count', 'a record batch has more records than fit');
+  if (count > recordsMax) throw new BatchError('too-large', `a record batch has more than ${recordsMax} records`);
 }
 
 function checkProducer(bytes: Uint8Array, from: number): void {

@@ -2,12 +2,20 @@ import type { Rights, RightsBook } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
 import type { Cause } from '../../broker/cause.js';
 import { Connection } from '../../broker/clients/connection.js';
+import type { ShardContext } from '../../broker/context.js';
+import { isTurnSpent } from '../../broker/turn-budget.js';
 import type { CommandSink, ConnectionId } from '../../transport/ports.js';
 import { type Client, KnownRights, tenantOf } from './client.js';
 import { Login } from './login.js';
 
 /** So many requests of a connection may be unanswered; clients have five. Then it is not read on. */
 const UNANSWERED_MAX = 64;
+/** Memory that the unanswered requests of a connection may take, by their estimates. Then its next request waits. */
+const UNANSWERED_BYTES_MAX = 16 * 2 ** 20;
+/** After this much output in one turn the next request waits for the transport to say whether the client keeps up. */
+const TURN_OUTPUT_BYTES_MAX = 2 ** 20;
+/** A longer frame is served at once if it is next, since a copy would cost as much as serving it. */
+const QUEUED_FRAME_BYTES_MAX = 128 * 1024;
 /** What is still to be written is, for so long. */
 const LINGER_MS = 2000;
 
@@ -15,25 +23,53 @@ const LINGER_MS = 2000;
 export interface Place {
   /** Undefined: not known yet. Null: the client expects none. */
   bytes: Uint8Array | null | undefined;
+  /** The estimated memory of the request and its response. */
+  readonly weightBytes: number;
 }
 
-/** One connection. Answers leave in the order of the requests, whichever is ready first: clients match them by that. */
+/** What the engine does for a connection. */
+export interface FrameReader {
+  /** Serves the request that lies in `bytes` from `from` to before `to`. */
+  serve(connection: KafkaConnection, bytes: Uint8Array, from: number, to: number): void;
+  /** The socket is closed, and no request is left to serve. */
+  forget(connection: KafkaConnection): void;
+}
+
+/**
+ * One connection. Answers leave in the order of the requests, whichever is ready first: clients match them by that.
+ * A request that cannot be served now is copied to a queue, and the socket is not read until that queue is empty.
+ */
 export class KafkaConnection extends Connection implements Client {
   readonly version = 0;
   readonly login: Login = new Login();
   /** Of the client. */
   readonly address: string;
-  /** Requests that came while somebody finds out whose they are; null: nobody does. */
-  held: Uint8Array[] | null = null;
+  /** The producer id that the coordinator confirmed for a transactional id. It never passes to another transactional id. */
+  transactionalProducer: { readonly transactionalId: string; readonly producerId: number } | null = null;
+  /** The client has closed the socket. Its queued requests are still served: a producer with `acks=0` does not wait before it closes. */
+  isGone = false;
+  readonly #broker: ShardContext;
+  readonly #reader: FrameReader;
   readonly #commands: CommandSink;
   readonly #places: Place[] = [];
+  readonly #queued: Uint8Array[] = [];
+  #unansweredBytes = 0;
+  /** Output of the turn that began at `#outputMs`. */
+  #outputBytes = 0;
+  #outputMs = 0;
+  #isHeld = false;
   #isFull = false;
+  #isCongested = false;
+  #isPaused = false;
+  #isScheduled = false;
   readonly #rights = new KnownRights();
 
-  constructor(id: ConnectionId, listener: number, address: string, commands: CommandSink) {
+  constructor(id: ConnectionId, listener: number, address: string, broker: ShardContext, reader: FrameReader) {
     super(id, listener);
     this.address = address;
-    this.#commands = commands;
+    this.#broker = broker;
+    this.#reader = reader;
+    this.#commands = broker.commands;
   }
 
   get isClosing(): boolean {
@@ -49,32 +85,53 @@ export class KafkaConnection extends Connection implements Client {
     return this.#rights.of(this.identity, book);
   }
 
-  /** Requests wait from now on until `serveHeld`. */
+  /** A request came. Its bytes are good during the call alone. */
+  onFrame(bytes: Uint8Array, from: number, to: number): void {
+    if (this.isClosing) return;
+    const isNext = this.#queued.length === 0 && !this.#isHeld;
+    if (isNext && (to - from > QUEUED_FRAME_BYTES_MAX || (this.#mayServe() && !this.#hasHadItsTurn()))) {
+      this.#reader.serve(this, bytes, from, to);
+      return;
+    }
+    this.requeue(bytes, from, to, this.#queued.length);
+  }
+
+  /** Queues a request; by default as the next one to be served. */
+  requeue(bytes: Uint8Array, from: number, to: number, position = 0): void {
+    this.#queued.splice(position, 0, bytes.slice(from, to));
+    this.#update();
+  }
+
+  /** The output that waits for the client has passed its high mark, or its low mark again. */
+  onCongestion(isCongested: boolean): void {
+    this.#isCongested = isCongested;
+    this.#update();
+  }
+
+  /** The socket is closed. */
+  onClosed(): void {
+    this.isGone = true;
+    if (this.isClosing || (this.identity === null && this.#isHeld) || this.#queued.length === 0) this.#forget();
+    else this.#update();
+  }
+
+  /** Later requests wait from now on until `release`. */
   hold(): void {
-    if (this.held !== null) return;
-    this.held = [];
-    this.#pause();
+    this.#isHeld = true;
+    this.#update();
   }
 
-  /** In the order in which they came. One of them may make the rest wait again. */
-  serveHeld(serve: (frame: Uint8Array) => void): void {
-    const frames = this.held ?? [];
-    this.held = null;
-    this.#resume();
-    for (const frame of frames) {
-      if (this.isClosing) return;
-      serve(frame);
-    }
+  release(): void {
+    this.#isHeld = false;
+    this.#update();
   }
 
-  /** A request came. */
-  expectAnswer(): Place {
-    const place: Place = { bytes: undefined };
+  /** A request is being served. @param weightBytes see `Place`. */
+  expectAnswer(weightBytes = 0): Place {
+    const place: Place = { bytes: undefined, weightBytes };
     this.#places.push(place);
-    if (this.#places.length >= UNANSWERED_MAX && !this.#isFull) {
-      this.#isFull = true;
-      this.#pause();
-    }
+    this.#unansweredBytes += weightBytes;
+    this.#update();
     return place;
   }
 
@@ -85,22 +142,19 @@ export class KafkaConnection extends Connection implements Client {
       place.bytes = parts === null ? null : Buffer.concat(parts);
       return;
     }
-    this.#places.shift();
-    if (parts !== null) this.#commands.sendParts(this.id, parts);
-    for (let next = this.#places.at(0); next?.bytes !== undefined; next = this.#places.at(0)) {
-      this.#places.shift();
-      if (next.bytes !== null) this.#commands.sendParts(this.id, [next.bytes]);
-    }
-    if (!this.#isFull || this.#places.length * 2 > UNANSWERED_MAX) return;
-    this.#isFull = false;
-    this.#resume();
+    this.#send(place, parts);
+    for (let next = this.#places.at(0); next?.bytes !== undefined; next = this.#places.at(0))
+      this.#send(next, next.bytes === null ? null : [next.bytes]);
+    this.#update();
   }
 
   close(): void {
     if (this.isClosing) return;
-    this.phase = 'closing';
-    this.login.abandon();
-    this.#places.length = 0;
+    if (this.isGone) {
+      this.#forget();
+      return;
+    }
+    this.#stop();
     this.#commands.close(this.id, LINGER_MS);
   }
 
@@ -109,14 +163,62 @@ export class KafkaConnection extends Connection implements Client {
     this.close();
   }
 
-  #pause(): void {
-    this.pauses += 1;
-    if (this.pauses === 1) this.#commands.pauseReading(this.id);
+  #stop(): void {
+    this.phase = 'closing';
+    this.login.abandon();
+    this.#places.length = 0;
+    this.#queued.length = 0;
   }
 
-  #resume(): void {
-    this.pauses -= 1;
-    if (this.pauses === 0 && !this.isClosing) this.#commands.resumeReading(this.id);
+  #forget(): void {
+    this.#stop();
+    this.#reader.forget(this);
+  }
+
+  #send(first: Place, parts: readonly Uint8Array[] | null): void {
+    this.#places.shift();
+    this.#unansweredBytes -= first.weightBytes;
+    if (parts === null || this.isGone) return;
+    this.#commands.sendParts(this.id, parts);
+    if (this.#outputMs !== this.#broker.nowMs) this.#outputBytes = 0;
+    this.#outputMs = this.#broker.nowMs;
+    for (const { length } of parts) this.#outputBytes += length;
+  }
+
+  #mayServe(): boolean {
+    return !this.#isHeld && (this.isGone || !this.#isCongested) && this.#unansweredBytes < UNANSWERED_BYTES_MAX;
+  }
+
+  #hasHadItsTurn(): boolean {
+    return (this.#outputBytes > TURN_OUTPUT_BYTES_MAX && this.#outputMs === this.#broker.nowMs) || isTurnSpent(this.#broker);
+  }
+
+  /** Pauses or resumes reading, and schedules the queued requests, after any change of what decides that. */
+  #update(): void {
+    if (this.isClosing) return;
+    const mayServe = this.#mayServe();
+    this.#isFull = this.#places.length >= (this.#isFull ? UNANSWERED_MAX / 2 + 1 : UNANSWERED_MAX);
+    const isPaused = !mayServe || this.#isFull || this.#queued.length > 0;
+    if (isPaused !== this.#isPaused && !this.isGone) {
+      this.#isPaused = isPaused;
+      this.pauses += isPaused ? 1 : -1;
+      if (isPaused && this.pauses === 1) this.#commands.pauseReading(this.id);
+      else if (this.pauses === 0) this.#commands.resumeReading(this.id);
+    }
+    if (this.#isScheduled || !mayServe || this.#queued.length === 0) return;
+    this.#isScheduled = true;
+    this.#broker.later(() => this.#serveQueued());
+  }
+
+  #serveQueued(): void {
+    do {
+      const frame = this.#mayServe() ? this.#queued.shift() : undefined;
+      if (frame === undefined) break;
+      this.#reader.serve(this, frame, 0, frame.length);
+    } while (!this.#hasHadItsTurn());
+    this.#isScheduled = false;
+    if (this.isGone && this.#queued.length === 0) this.close();
+    else this.#update();
   }
 
   /* Records come as whole batches, which are answered by whoever stored them. */

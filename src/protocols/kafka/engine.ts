@@ -25,13 +25,14 @@ import { deleteRecordsRoute } from './answers/delete-records.js';
 import { electLeadersRoute } from './answers/elections.js';
 import { WaitingFetches } from './answers/fetch.js';
 import { FetchSessions } from './answers/fetch-sessions.js';
+import { fetchFromShards } from './answers/fetch-shards.js';
 import { offsetRoutes } from './answers/group-offsets.js';
 import { coordinatorRoute, groupRoutes } from './answers/groups.js';
 import { listOffsetsRoute } from './answers/list-offsets.js';
 import { logDirectoriesRoute } from './answers/log-directories.js';
 import { metadataRoute } from './answers/metadata.js';
 import { offsetDeleteRoute } from './answers/offset-delete.js';
-import { produceRoute } from './answers/produce.js';
+import { findProducerRoute, produceRoute } from './answers/produce.js';
 import { describeProducersRoute } from './answers/producers.js';
 import { alterQuotasRoute, describeQuotasRoute } from './answers/quotas.js';
 import { saslRoutes } from './answers/sasl.js';
@@ -40,10 +41,14 @@ import { topicPagesRoute } from './answers/topic-pages.js';
 import { createPartitionsRoute, createTopicsRoute, deleteTopicsRoute } from './answers/topics.js';
 import { checkGroupRoute, settleOffsetsRoute, transactionRoutes } from './answers/transactions.js';
 import { versionsAnswer, versionsRoute } from './answers/versions.js';
-import { KafkaConnection, type Place } from './connection.js';
+import type { Client } from './client.js';
+import { type FrameReader, KafkaConnection, type Place } from './connection.js';
 import { ERROR } from './error-codes.js';
 import { Coordinator } from './groups/coordinator.js';
+import { LoginDeadlines } from './login-deadlines.js';
 import { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './messages/connection.js';
+import { OFFSET_COMMIT } from './messages/offsets.js';
+import { FETCH, PRODUCE } from './messages/records.js';
 import { Peers } from './peers.js';
 import type { KafkaCatalogue, KafkaNode, KafkaTopics } from './ports.js';
 import { RequestCounts } from './request-counts.js';
@@ -52,6 +57,7 @@ import { boundRequest, meterRequest, meterResponse } from './throttle.js';
 import { TransactionCoordinator } from './transactions/coordinator.js';
 import { type Ask, marksRoute } from './transactions/marks.js';
 import { AnswerWriter } from './wire/answer-writer.js';
+import { BudgetExceeded, REQUEST_COST_MAX } from './wire/budget.js';
 import type { Draft, Fields } from './wire/fields.js';
 import { type RequestHeader, readRequestHeader, writeResponseHeader } from './wire/headers.js';
 import { KafkaReader } from './wire/kafka-reader.js';
@@ -60,13 +66,21 @@ const LENGTH_BYTES = 4;
 const MIB = 2 ** 20;
 /** A producer may send batches for many partitions at once. */
 const FRAME_BYTES_MAX = PACKET_BYTES_ROOM;
-/** Who connects says something within. */
-const SILENT_MS_MAX = 30_000;
+/** Only Produce is served in steps that are short whatever the size of the request. */
+const OTHER_REQUEST_BYTES_MAX = 16 * MIB;
+/** Estimates of the memory of a request: for each decoded element, and for the response by API key; 1 MiB for other keys. */
+const ELEMENT_BYTES = 256;
+const RESPONSE_BYTES: ReadonlyMap<number, number> = new Map([
+  [PRODUCE.definition.key, 0],
+  [OFFSET_COMMIT.definition.key, 0],
+  [FETCH.definition.key, 4 * MIB],
+]);
+const REFUSAL_LOG_MS = 1000;
 /** What a client asks before it says who it is. */
 const FIRST_KEYS: ReadonlySet<number> = new Set([API_VERSIONS, SASL_HANDSHAKE, SASL_AUTHENTICATE].map(({ definition }) => definition.key));
 const OPTIONS: ConnectionOptions = {
   ...{ framing: FRAMING.u32be, frameBytesMax: FRAME_BYTES_MAX, gated: false },
-  ...{ highMarkBytes: 16 * MIB, lowMarkBytes: 4 * MIB, outputBytesMax: 128 * MIB },
+  ...{ highMarkBytes: 4 * MIB, lowMarkBytes: MIB, outputBytesMax: 128 * MIB },
 };
 
 /** Kafka's protocol on one shard. */
@@ -76,8 +90,7 @@ export class KafkaEngine implements ProtocolEngine {
   onReleased: (connection: ConnectionId) => void = () => {};
   readonly #context: KafkaContext;
   readonly #connections = new Map<ConnectionId, KafkaConnection>();
-  /** Who has not said who it is, and until when it may be silent. */
-  readonly #strangers = new Map<KafkaConnection, number>();
+  readonly #loginDeadlines = new LoginDeadlines<KafkaConnection>();
   readonly #fetches = new WaitingFetches();
   readonly #sessions = new FetchSessions();
   readonly #coordinator: Coordinator;
@@ -89,7 +102,13 @@ export class KafkaEngine implements ProtocolEngine {
   /** There is one shard. */
   readonly #isAlone: boolean;
   readonly #reader = new KafkaReader(new Uint8Array(0), 0, 0);
-  readonly #writer = new AnswerWriter();
+  readonly #writer = new AnswerWriter(true);
+  readonly #frameReader: FrameReader = {
+    serve: (connection, bytes, from, to) => this.#onFrame(connection, bytes, from, to),
+    forget: (connection) => this.#forget(connection),
+  };
+  /** Refused requests are logged at most once a second. */
+  #quietUntilMs = 0;
   readonly #requests: RequestCounts;
 
   constructor({ context: broker }: BrokerEngine, topics: KafkaTopics, node: KafkaNode, catalogue: KafkaCatalogue) {
@@ -100,6 +119,7 @@ export class KafkaEngine implements ProtocolEngine {
     const ask: Ask = (...asked) => this.#dispatch(...asked);
     this.#transactions = new TransactionCoordinator(this.#context, ask, settleRoute);
     const checkRoute = checkGroupRoute(this.#transactions);
+    const findRoute = findProducerRoute(this.#transactions);
     this.#requests = new RequestCounts(broker.metrics);
     const routes = [
       ...[versionsRoute(() => this.#routes.values()), ...saslRoutes((connection) => this.#welcome(connection)), metadataRoute],
@@ -109,7 +129,8 @@ export class KafkaEngine implements ProtocolEngine {
       ...[logDirectoriesRoute, electLeadersRoute, offsetDeleteRoute(this.#coordinator)],
       ...[describeScramRoute, alterScramRoute, describeQuotasRoute, alterQuotasRoute],
       ...[describeAclsRoute, createAclsRoute, deleteAclsRoute],
-      ...[produceRoute, this.#sessions.routeTo((...asked) => this.#dispatch(this.#fetches.route, ...asked))],
+      produceRoute(this.#context, ask, findRoute),
+      this.#sessions.routeTo((request, exchange) => fetchFromShards(ask, this.#fetches.route, request, exchange)),
       ...[listOffsetsRoute, deleteRecordsRoute, coordinatorRoute],
       ...[...groupRoutes(this.#coordinator), ...consumerGroupRoutes(this.#coordinator), ...offsetRoutes(this.#coordinator)],
       ...[describeProducersRoute, ...transactionRoutes(this.#transactions, this.#coordinator, ask, checkRoute)],
@@ -118,7 +139,10 @@ export class KafkaEngine implements ProtocolEngine {
     // Shards ask each other for more than clients are offered.
     this.#peers = new Peers(
       this.#context,
-      new Map([...routes, marksRoute, settleRoute, checkRoute, this.#fetches.route].map((each) => [each.api.definition.key, each])),
+      new Map(
+        [...routes, marksRoute, settleRoute, checkRoute, findRoute, this.#fetches.route].map((each) => [each.api.definition.key, each]),
+      ),
+      (client, reason) => this.#refuse(client, reason),
     );
     this.#isAlone = broker.shards.length === 1;
     broker.protocolPeers.set(this.name, this.#peers);
@@ -130,10 +154,13 @@ export class KafkaEngine implements ProtocolEngine {
 
   onOpen(id: ConnectionId, listenerTag: number): void {
     const { broker } = this.#context;
-    const { commands, connections, counts, clock } = broker;
-    const opened = new KafkaConnection(id, Math.min(listenerTag, LISTENERS_MAX - 1), broker.originOf(id).address, commands);
+    const { connections, counts, clock } = broker;
+    const { address, listener, certificate, pskIdentity } = broker.originOf(id);
+    // A client with a certificate or a pre-shared key logs in with its first request, whatever that is.
+    const needsLogin = !broker.authenticator.takesAnonymous(listener) && certificate === null && pskIdentity === '';
+    const opened = new KafkaConnection(id, Math.min(listenerTag, LISTENERS_MAX - 1), address, broker, this.#frameReader);
     this.#connections.set(id, opened);
-    this.#strangers.set(opened, clock.monotonicMs() + SILENT_MS_MAX);
+    this.#loginDeadlines.add(opened, needsLogin, clock.monotonicMs());
     this.#isUsed = true;
     while (connections.length <= id) connections.push(null);
     assert(connections[id] === null, 'a number is not given out before it is released');
@@ -147,11 +174,7 @@ export class KafkaEngine implements ProtocolEngine {
     this.#transactions.onTick(epochMs); // Whether anybody is connected or not: what is left open keeps readers of every protocol waiting.
     if (!this.#isUsed && !this.#peers.wereAsked && !this.#coordinator.hasGroups) return;
     const nowMs = clock.monotonicMs();
-    for (const [connection, untilMs] of this.#strangers) {
-      if (untilMs > nowMs) break; // They are in the order in which they came.
-      this.#strangers.delete(connection);
-      connection.close();
-    }
+    this.#loginDeadlines.closeLate(nowMs);
     this.#fetches.onTick(nowMs);
     this.#coordinator.onTick();
   }
@@ -170,19 +193,17 @@ export class KafkaEngine implements ProtocolEngine {
       const kind = rows[at + ROW_KIND];
       const offset = rows[at + ROW_OFFSET];
       if (kind === EVENT.frame) counts[COUNT.kafkaBytesReceived] += rows[at + ROW_LENGTH];
-      if (kind === EVENT.closed) this.#forget(connection);
-      else if (kind === EVENT.fault) connection.close();
-      else if (kind === EVENT.frame && !connection.isClosing)
-        this.#onFrame(connection, arena, offset + LENGTH_BYTES, offset + rows[at + ROW_LENGTH]);
+      if (kind === EVENT.closed) connection.onClosed();
+      else if (kind === EVENT.frame) connection.onFrame(arena, offset + LENGTH_BYTES, offset + rows[at + ROW_LENGTH]);
+      else if (kind === EVENT.fault) this.#refuse(connection, 'the request is too long');
+      else if (kind === EVENT.congested || kind === EVENT.relieved) connection.onCongestion(kind === EVENT.congested);
     }
   }
 
   #forget(connection: KafkaConnection): void {
     const { broker } = this.#context;
-    connection.phase = 'closing';
-    connection.login.abandon();
     this.#connections.delete(connection.id);
-    this.#strangers.delete(connection);
+    this.#loginDeadlines.delete(connection);
     if (connection.identity !== null) broker.authenticator.letGo(connection.id);
     leaveQuotas(broker, connection);
     broker.connections[connection.id] = null;
@@ -193,45 +214,55 @@ export class KafkaEngine implements ProtocolEngine {
 
   /** What cannot be read, or is not offered, ends the connection, as Kafka does it; but for the question of what is offered. */
   #onFrame(connection: KafkaConnection, arena: Uint8Array, from: number, to: number): void {
-    if (connection.held !== null) {
-      connection.held.push(arena.slice(from, to));
-      return;
-    }
     if (connection.login.isBare) {
       this.#onBareWord(connection, arena.slice(from, to));
       return;
     }
     const reader = this.#reader;
     reader.reset(arena, from, to);
+    reader.beginBudget(REQUEST_COST_MAX);
     try {
       const header = readRequestHeader(reader, (asked, of) => this.#routeOf(asked, of)?.api.isFlexible(of) === true);
       const { key, version, correlationId } = header;
       const route = this.#routeOf(key, version);
-      if (connection.identity === null && !FIRST_KEYS.has(key)) this.#letIn(connection, header.clientId ?? '', arena.slice(from, to));
-      else if (route !== null) this.#serve(connection, route, header);
+      if (connection.identity === null && !FIRST_KEYS.has(key) && !this.#letIn(connection, header.clientId ?? '')) {
+        if (!connection.isClosing) connection.requeue(arena, from, to);
+      } else if (route !== null) this.#serve(connection, route, header);
       else if (key === API_VERSIONS.definition.key) this.#sayVersions(connection, correlationId);
       else connection.close();
     } catch (error) {
       if (!(error instanceof WireViolation)) throw error;
-      connection.close();
+      if (error instanceof BudgetExceeded) this.#refuse(connection, error.message);
+      else connection.close();
     }
   }
 
-  /** It does not say who it is, and wants something. @param frame what: it is answered when the client may be here. */
-  #letIn(connection: KafkaConnection, clientId: string, frame: Uint8Array): void {
+  /** Closes the connection of a request that is over a limit. Kafka's protocol has no error for that, so the log says why. */
+  #refuse(client: Client, reason: string): void {
+    const { log, nowMs } = this.#context.broker;
+    if (!client.isClosing && nowMs >= this.#quietUntilMs) {
+      this.#quietUntilMs = nowMs + REFUSAL_LOG_MS;
+      const fields = { address: client.address, tenant: client.tenantName, user: client.identity?.user ?? '' };
+      log.warn('kafka.request-refused', `a Kafka connection was closed: ${reason}`, fields);
+    }
+    client.close();
+  }
+
+  /** Logs in a client that sends a request without SASL. @returns whether it is in already; otherwise the connection is held or closed. */
+  #letIn(connection: KafkaConnection, clientId: string): boolean {
     const { broker } = this.#context;
     connection.hold();
-    connection.held?.push(frame);
     connection.login.withoutWords(broker, connection, clientId, (outcome) => {
       if ('refusal' in outcome) connection.close();
       else this.#welcome(connection);
     });
+    return connection.identity !== null;
   }
 
   /** Whoever is in is no stranger, and what it asked meanwhile is answered. */
   #welcome(connection: KafkaConnection): void {
-    if (connection.identity !== null) this.#strangers.delete(connection);
-    connection.serveHeld((frame) => this.#onFrame(connection, frame, 0, frame.length));
+    if (connection.identity !== null) this.#loginDeadlines.delete(connection);
+    connection.release();
   }
 
   #onBareWord(connection: KafkaConnection, bytes: Uint8Array): void {
@@ -261,8 +292,17 @@ export class KafkaEngine implements ProtocolEngine {
 
   #serve(connection: KafkaConnection, route: Route, { version, correlationId, clientId }: RequestHeader): void {
     const { api } = route;
-    const request = api.readRequest(this.#reader, version);
-    const place = connection.expectAnswer();
+    const reader = this.#reader;
+    const bodyBytes = reader.remaining;
+    const isFetch = api.definition.key === FETCH.definition.key;
+    if (isFetch && connection.isGone) return;
+    if (bodyBytes > OTHER_REQUEST_BYTES_MAX && api.definition.key !== PRODUCE.definition.key)
+      throw new BudgetExceeded(
+        `a ${api.definition.name} request has ${bodyBytes} bytes; only Produce may exceed ${OTHER_REQUEST_BYTES_MAX}`,
+      );
+    reader.elementCost = 1; // A long client id is not repeated for the elements.
+    const request = api.readRequest(reader, version);
+    const place = connection.expectAnswer(bodyBytes + reader.cost * ELEMENT_BYTES + (RESPONSE_BYTES.get(api.definition.key) ?? MIB));
     const startedMs = this.#requests.begin(api.definition.key);
     const hasTags = api.isFlexible(version) && api.definition.key !== API_VERSIONS.definition.key;
     const { broker } = this.#context;
@@ -305,7 +345,13 @@ export class KafkaEngine implements ProtocolEngine {
     writer.reset();
     writer.writeI32(0);
     writeResponseHeader(writer, correlationId, hasTags);
-    writeBody();
+    try {
+      writeBody();
+    } catch (error) {
+      if (!(error instanceof BudgetExceeded)) throw error;
+      this.#refuse(connection, error.message);
+      return;
+    }
     writer.bytes.writeUInt32BE(writer.length - LENGTH_BYTES);
     this.#context.broker.counts[COUNT.kafkaBytesSent] += writer.length;
     connection.answer(place, writer.parts());

@@ -4,9 +4,11 @@ import { sessionKey } from '../../base/tenant-names.js';
 import type { ProtocolPeer } from '../../broker/clients/protocol.js';
 import { homeOfGroup } from '../../broker/groups/group-offsets.js';
 import type { ShardId } from '../../broker/model.js';
+import { PacedQueue } from '../../broker/turn-budget.js';
 import { WireViolation } from '../../wire/violation.js';
 import { type Client, KnownRights, tenantOf } from './client.js';
 import type { Exchange, KafkaContext, Places, Route } from './route.js';
+import { BudgetExceeded } from './wire/budget.js';
 import type { Draft, Fields } from './wire/fields.js';
 import { KafkaReader } from './wire/kafka-reader.js';
 import { KafkaWriter } from './wire/kafka-writer.js';
@@ -81,15 +83,22 @@ export class Peers implements ProtocolPeer {
   readonly #context: KafkaContext;
   readonly #routes: ReadonlyMap<number, Route>;
   readonly #tell: (to: ShardId, message: PeerMessage) => void;
+  readonly #onExcess: (client: Client, reason: string) => void;
   /** What other shards were asked, by ticket. */
   readonly #asked = new Map<number, Asked>();
   /** What they asked and have no answer to. */
   readonly #open = new Map<string, { readonly from: ShardId; readonly client: PeerClient; readonly exchange: Exchange<Response> }>();
   readonly #writer = new KafkaWriter();
+  readonly #responseWriter = new KafkaWriter(true);
+  /** One turn may bring many messages, and each may be as much work as a client's request. */
+  readonly #messages: PacedQueue<readonly [from: ShardId, message: PeerMessage]>;
 
-  constructor(context: KafkaContext, routes: ReadonlyMap<number, Route>) {
+  /** @param onExcess logs that a response is over its budget, and closes the client. */
+  constructor(context: KafkaContext, routes: ReadonlyMap<number, Route>, onExcess: (client: Client, reason: string) => void) {
+    this.#onExcess = onExcess;
     this.#context = context;
     this.#routes = routes;
+    this.#messages = new PacedQueue(context.broker, ([from, message]) => this.#take(from, message));
     this.#tell = (to, body) => context.broker.broker.sendQueueMessage(to, { kind: 'protocol', protocol: 'kafka', body });
   }
 
@@ -102,7 +111,7 @@ export class Peers implements ProtocolPeer {
       route.serve(request, exchange);
       return;
     }
-    const { join } = route.spread;
+    const { spread } = route;
     const answers: Response[] = [];
     let hurries: (() => void)[] = [];
     const settle: Settle = (response) => {
@@ -111,7 +120,7 @@ export class Peers implements ProtocolPeer {
         return;
       }
       answers.push(response);
-      if (answers.length === parts.size) exchange.answer(join(answers));
+      if (answers.length === parts.size) exchange.answer(spread.join(answers));
       const waiting = hurries;
       hurries = [];
       for (const hurry of waiting) hurry();
@@ -132,7 +141,10 @@ export class Peers implements ProtocolPeer {
   }
 
   onMessage(from: ShardId, body: unknown): void {
-    const message = body as PeerMessage; // Both ends are of one build.
+    this.#messages.add([from, body as PeerMessage]); // Both ends are of one build.
+  }
+
+  #take(from: ShardId, message: PeerMessage): void {
     switch (message.kind) {
       case 'ask':
         this.#onAsk(from, message);
@@ -153,6 +165,7 @@ export class Peers implements ProtocolPeer {
 
   /** What it was asked nobody answers: clients try again. */
   onReplaced(shard: ShardId): void {
+    this.#messages.flush(); // What the shard sent before it ended comes first.
     for (const [ticket, asked] of [...this.#asked]) {
       if (asked.shard !== shard) continue;
       this.#asked.delete(ticket);
@@ -189,9 +202,16 @@ export class Peers implements ProtocolPeer {
     const exchange: Exchange<Response> = {
       ...{ kafka: this.#context, client, version, clientId, isKept: false, answerNothing: () => {}, onHurry: () => {} },
       answer: (response) => {
-        this.#writer.reset();
-        route.api.writeResponse(this.#writer, version, response);
-        answer(this.#writer.written());
+        const writer = this.#responseWriter;
+        writer.reset();
+        try {
+          route.api.writeResponse(writer, version, response);
+        } catch (error) {
+          if (!(error instanceof BudgetExceeded)) throw error;
+          this.#onExcess(client, error.message);
+          return;
+        }
+        answer(writer.written());
       },
     };
     this.#open.set(id, { from, client, exchange });

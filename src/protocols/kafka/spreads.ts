@@ -16,8 +16,8 @@ export function byShard<T>(things: readonly T[], shardOf: (thing: T) => ShardId)
   return found;
 }
 
-export function mapValues<T, R>(map: ReadonlyMap<ShardId, T>, change: (value: T) => R): ReadonlyMap<ShardId, R> {
-  return new Map([...map].map(([shard, value]) => [shard, change(value)]));
+export function mapValues<T, R>(map: ReadonlyMap<ShardId, T>, change: (value: T, shard: ShardId) => R): ReadonlyMap<ShardId, R> {
+  return new Map([...map].map(([shard, value]) => [shard, change(value, shard)]));
 }
 
 /** All of it is about one group. */

@@ -17,7 +17,6 @@ import { BATCH_BY_HAND, BATCHES_BY_KAFKA_PYTHON, seal } from './samples.js';
 const SECONDS = Number(process.env.FUZZ_SECONDS ?? 0.35);
 const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 const INFLATED_BYTES_MAX = 4096;
-const LIMITS = { ...BATCH_LIMITS, walk: 'all' } as const;
 const SAMPLES = [BATCH_BY_HAND, ...BATCHES_BY_KAFKA_PYTHON];
 /** Where grammars turn. */
 const ODD_BYTES = [0x00, 0x01, 0x02, 0x7f, 0x80, 0xfe, 0xff];
@@ -83,7 +82,7 @@ test(`fuzz: mutated batches with a right checksum are read or refused (FUZZ_SEED
     const mutated = mutate(random, sample, first);
     const batch = mutated.length < BATCH_HEAD_BYTES ? mutated : seal(mutated);
     const isRead = survives(() => walk(view, batch));
-    const isValid = survives(() => validateBatch(view, batch, 0, batch.length, LIMITS));
+    const isValid = survives(() => validateBatch(view, batch, 0, batch.length, BATCH_LIMITS));
     assert(isRead || !isValid, 'what is valid can be read');
     return isValid;
   });
@@ -100,7 +99,7 @@ test(`fuzz: mutated and random bytes are read or refused as batches (FUZZ_SEED=$
       : mutate(random, SAMPLES[random.below(SAMPLES.length)], 0);
     if (isRandom && batch.length > AT.magic) batch[AT.magic] = 2;
     survives(() => walk(view, batch));
-    return survives(() => validateBatch(view, batch, 0, batch.length, LIMITS));
+    return survives(() => validateBatch(view, batch, 0, batch.length, BATCH_LIMITS));
   });
   context.diagnostic(`${runs} batches`);
 });

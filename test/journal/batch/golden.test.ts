@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { BatchView } from '../../../src/journal/batch/batch-view.js';
 import { BatchWriter } from '../../../src/journal/batch/batch-writer.js';
 import { AT, setBaseOffset } from '../../../src/journal/batch/layout.js';
-import { BATCH_LIMITS, validateBatch } from '../../../src/journal/batch/validate.js';
+import { validateBatch } from '../../../src/journal/batch/validate.js';
 import { BATCH_BY_HAND, BATCHES_BY_KAFKA_PYTHON, hex } from './samples.js';
 
 const BASE_MS = 1_700_000_000_000;
@@ -71,7 +71,7 @@ for (const [codec, name] of CODECS.entries()) {
   test(`batch view: reads what kafka-python wrote, codec ${name}`, () => {
     const batch = BATCHES_BY_KAFKA_PYTHON[codec];
     const view = new BatchView();
-    const latest = validateBatch(view, batch, 0, batch.length, { ...BATCH_LIMITS, walk: 'all' });
+    const latest = validateBatch(view, batch, 0, batch.length);
     assert.equal(latest, BASE_MS + 5);
     assert.equal(view.codec, codec);
     const rows = [

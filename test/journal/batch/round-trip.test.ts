@@ -10,7 +10,7 @@ import { seal } from './samples.js';
 
 const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 const BATCHES = 300;
-const ROUND_LIMITS = { ...BATCH_LIMITS, batchBytesMax: 2 ** 24, walk: 'all' } as const;
+const ROUND_LIMITS = { ...BATCH_LIMITS, batchBytesMax: 2 ** 24 } as const;
 
 interface Row {
   readonly offsetDelta: number;

@@ -110,14 +110,14 @@ test('validate: attributes that are not for a producer are refused', () => {
 
 test('validate: zstd is refused where the request is too old for it', () => {
   expectFault('bad-codec', BATCHES_BY_KAFKA_PYTHON[4], { allowsZstd: false });
-  for (const batch of BATCHES_BY_KAFKA_PYTHON.slice(0, 4)) validate(batch, { allowsZstd: false, walk: 'all' });
+  for (const batch of BATCHES_BY_KAFKA_PYTHON.slice(0, 4)) validate(batch, { allowsZstd: false });
 });
 
 test('validate: a count that is not that of the offsets, or cannot be, is refused', () => {
   for (const count of ['00000000', '00000002', '00000004', 'ffffffff']) expectFault('bad-count', changed(AT.recordCount, count));
   for (const delta of ['00000001', '00000003', 'ffffffff']) expectFault('bad-count', changed(AT.lastOffsetDelta, delta));
   expectFault('bad-count', withRecords(0, ''));
-  expectFault('bad-count', withRecords(5, '0e 00 00 00 01 02 61 00'), { walk: 'none' });
+  expectFault('bad-count', withRecords(5, '0e 00 00 00 01 02 61 00'));
   const many = BATCHES_BY_KAFKA_PYTHON[2].slice();
   many.set(hex('7ffffffe'), AT.lastOffsetDelta);
   many.set(hex('7fffffff'), AT.recordCount);
@@ -140,7 +140,6 @@ test('validate: the latest timestamp is that of the records, not that of a head 
   const unset = 'ffffffffffffffff';
   assert.equal(validate(changed(AT.maxTimestamp, unset)), BASE_MS + 200);
   assert.equal(validate(changed(AT.maxTimestamp, '7fffffffffffffff')), BASE_MS + 200);
-  assert.equal(validate(changed(AT.maxTimestamp, unset), { walk: 'none' }), BASE_MS, 'not walked over: at least that of the first');
   assert.equal(validate(changed(AT.baseTimestamp, unset)), 199);
 });
 
@@ -148,8 +147,6 @@ test('validate: a timestamp beyond what is allowed is refused', () => {
   assert.equal(validate(BATCH_BY_HAND, { timestampMsMax: BASE_MS + 200 }), BASE_MS + 200);
   expectFault('bad-timestamp', BATCH_BY_HAND, { timestampMsMax: BASE_MS + 199 }, 2);
   expectFault('bad-timestamp', BATCH_BY_HAND, { timestampMsMax: BASE_MS - 1 }, 0, 2);
-  expectFault('bad-timestamp', BATCH_BY_HAND, { timestampMsMax: BASE_MS + 199, walk: 'none' });
-  expectFault('bad-timestamp', changed(AT.maxTimestamp, '7fffffffffffffff'), { walk: 'none' });
   expectFault('bad-timestamp', changed(AT.baseTimestamp, '8000000000000000'), {}, 0, 1, 2);
   const early = BATCH_BY_HAND.slice();
   writeI64(early, AT.baseTimestamp, -10_000);
@@ -192,16 +189,15 @@ test('validate: a record that is not at its offset is refused, with its index', 
 });
 
 test('validate: a record without a key is refused where keys are needed, whatever its codec', () => {
-  expectFault('no-key', BATCH_BY_HAND, { needsKeys: true, walk: 'none' }, 0);
+  expectFault('no-key', BATCH_BY_HAND, { needsKeys: true }, 0);
   for (const batch of BATCHES_BY_KAFKA_PYTHON) expectFault('no-key', batch, { needsKeys: true }, 1);
 });
 
-test('validate: compressed records are looked at only if asked to', () => {
+test('validate: compressed records that cannot be inflated are refused', () => {
   for (const sample of BATCHES_BY_KAFKA_PYTHON.slice(1)) {
     const batch = sample.slice();
     batch.fill(0xee, BATCH_HEAD_BYTES, BATCH_HEAD_BYTES + 12);
-    validate(seal(batch));
-    expectFault('bad-record', batch, { walk: 'all' });
+    expectFault('bad-record', seal(batch));
   }
 });
 
@@ -209,7 +205,7 @@ test('validate: records that inflate beyond what the view allows are refused', (
   const small = new BatchView(50);
   for (const batch of BATCHES_BY_KAFKA_PYTHON.slice(1))
     assert.throws(
-      () => validateBatch(small, batch, 0, batch.length, { ...BATCH_LIMITS, walk: 'all' }),
+      () => validateBatch(small, batch, 0, batch.length),
       (error) => error instanceof BatchError && error.fault === 'too-large',
     );
 });

@@ -1,7 +1,10 @@
+import { isStreamName } from '../../../broker/streams/topic-name.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { FETCH } from '../messages/records.js';
 import { type Exchange, type Route, route } from '../route.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
+import { REQUEST_COST_MAX } from '../wire/budget.js';
+import { batchesOf } from './fetch-shards.js';
 
 /*
   Fetch sessions (KIP-227): a client names its partitions once, and then what is new of them; it is told of partitions with news alone.
@@ -24,19 +27,27 @@ type Response = ResponseOf<typeof FETCH>;
 type Topic = Request['topics'][number];
 type Answer = Response['responses'][number]['partitions'][number];
 
+/** A partition of a session. */
 interface Followed {
   readonly topic: string;
   readonly topicId: string;
   wanted: Topic['partitions'][number];
-  /** What the client knows: high watermark, last stable offset, start of the log. */
-  known: string;
+  /** What the client was told last. A high watermark of NaN equals nothing, so the next response names the partition. */
+  highWatermark: number;
+  lastStableOffset: number | undefined;
+  logStartOffset: number | undefined;
 }
 
 interface Session {
   readonly id: number;
+  /** Clients of other tenants cannot use or end the session. */
+  readonly tenant: string;
   epoch: number;
   usedMs: number;
-  readonly partitions: Map<string, Followed>;
+  /** In the order in which they are read. */
+  readonly partitions: Set<Followed>;
+  /** The same partitions, by `keyOf` their topic and by number. */
+  readonly topics: Map<string, Map<number, Followed>>;
 }
 
 export class FetchSessions {
@@ -47,14 +58,14 @@ export class FetchSessions {
   routeTo(serve: (request: Request, exchange: Exchange<Response>) => void): Route {
     return route(FETCH, (request, exchange) => {
       const { sessionId, sessionEpoch } = request;
+      const named = this.#sessions.get(sessionId);
+      const session = named?.tenant === exchange.client.tenantName ? named : undefined;
       if (sessionEpoch <= 0) {
-        this.#end(sessionId);
-        const session = sessionEpoch === 0 ? this.#begin(request, exchange) : null;
-        if (session === null) serve(request, exchange);
-        else serve(request, this.#telling(exchange, session, true));
+        if (session !== undefined) this.#end(sessionId);
+        const begun = sessionEpoch === 0 ? this.#begin(request, exchange) : null;
+        serve(request, begun === null ? exchange : this.#telling(exchange, begun, true));
         return;
       }
-      const session = this.#sessions.get(sessionId);
       const refuse = (errorCode: ErrorCode): void =>
         exchange.answer({ throttleTimeMs: 0, errorCode, sessionId: NO_SESSION, responses: [] });
       if (session === undefined || session.epoch !== sessionEpoch) {
@@ -63,8 +74,9 @@ export class FetchSessions {
       }
       session.epoch = sessionEpoch === EPOCH_LAST ? 1 : sessionEpoch + 1;
       session.usedMs = exchange.kafka.broker.nowMs;
-      this.#update(session, request);
-      if (this.#partitions > PARTITIONS_MAX) {
+      const isValid = hasValidNames(request);
+      if (isValid) this.#update(session, request);
+      if (!isValid || this.#partitions > PARTITIONS_MAX || session.partitions.size > REQUEST_COST_MAX) {
         this.#end(sessionId);
         refuse(ERROR.fetchSessionIdNotFound);
         return;
@@ -73,10 +85,10 @@ export class FetchSessions {
     });
   }
 
-  #begin(request: Request, { kafka }: Exchange<Response>): Session | null {
+  #begin(request: Request, { kafka, client }: Exchange<Response>): Session | null {
     const { nowMs, random } = kafka.broker;
     const count = request.topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
-    if (count === 0) return null;
+    if (count === 0 || !hasValidNames(request)) return null;
     for (const [id, { usedMs }] of this.#sessions) {
       if (usedMs > nowMs - IDLE_MS) break; // They are in the order in which they were used.
       this.#end(id);
@@ -84,7 +96,7 @@ export class FetchSessions {
     if (this.#sessions.size >= SESSIONS_MAX || this.#partitions + count > PARTITIONS_MAX) return null; // The client says all, each time.
     let id = NO_SESSION;
     while (id === NO_SESSION || this.#sessions.has(id)) id = random.below(EPOCH_LAST);
-    const session = { id, epoch: 1, usedMs: nowMs, partitions: new Map<string, Followed>() };
+    const session: Session = { id, tenant: client.tenantName, epoch: 1, usedMs: nowMs, partitions: new Set(), topics: new Map() };
     this.#sessions.set(id, session);
     this.#update(session, request);
     return session;
@@ -100,15 +112,34 @@ export class FetchSessions {
   #update(session: Session, { topics, forgottenTopicsData }: Request): void {
     const { partitions } = session;
     this.#partitions -= partitions.size;
-    for (const { topic, topicId, partitions: gone } of forgottenTopicsData)
-      for (const partition of gone) partitions.delete(keyOf(topic, topicId, partition));
-    for (const { topic, topicId, partitions: named } of topics)
-      for (const wanted of named) {
-        const key = keyOf(topic, topicId, wanted.partition);
-        const followed = partitions.get(key);
-        if (followed === undefined) partitions.set(key, { topic, topicId, wanted, known: '' });
-        else followed.wanted = wanted;
+    for (const { topic, topicId, partitions: gone } of forgottenTopicsData) {
+      const byNumber = session.topics.get(keyOf(topic, topicId));
+      if (byNumber === undefined) continue;
+      for (const partition of gone) {
+        const followed = byNumber.get(partition);
+        if (followed !== undefined) partitions.delete(followed);
+        byNumber.delete(partition);
       }
+      if (byNumber.size === 0) session.topics.delete(keyOf(topic, topicId));
+    }
+    for (const { topic, topicId, partitions: named } of topics) {
+      if (named.length === 0) continue;
+      const byNumber = session.topics.get(keyOf(topic, topicId)) ?? new Map<number, Followed>();
+      session.topics.set(keyOf(topic, topicId), byNumber);
+      for (const wanted of named) {
+        const followed = byNumber.get(wanted.partition) ?? {
+          topic,
+          topicId,
+          wanted,
+          highWatermark: Number.NaN,
+          lastStableOffset: undefined,
+          logStartOffset: undefined,
+        };
+        followed.wanted = wanted;
+        byNumber.set(wanted.partition, followed);
+        partitions.add(followed);
+      }
+    }
     this.#partitions += partitions.size;
     this.#sessions.delete(session.id);
     this.#sessions.set(session.id, session); // Behind all that were not used since.
@@ -116,45 +147,63 @@ export class FetchSessions {
 
   /** The answer to a client that knows the session. @param isFirst it says all. */
   #telling(exchange: Exchange<Response>, session: Session, isFirst: boolean): Exchange<Response> {
-    const hasNews = (topic: string, topicId: string, answer: Answer): boolean => {
-      const key = keyOf(topic, topicId, answer.partitionIndex);
-      const followed = session.partitions.get(key);
-      const { errorCode, highWatermark, lastStableOffset, logStartOffset, records } = answer;
-      const now = `${highWatermark} ${lastStableOffset} ${logStartOffset}`;
-      const hasRecords = (records?.length ?? 0) > 0;
-      const isNew = errorCode !== ERROR.none || hasRecords || followed?.known !== now;
-      if (followed !== undefined) followed.known = errorCode === ERROR.none ? now : '';
-      if (followed !== undefined && hasRecords) {
-        session.partitions.delete(key);
-        session.partitions.set(key, followed); // Behind the others: an answer may not have room for all.
-      }
-      return isNew;
-    };
     return {
       ...exchange,
       answer: (response) => {
-        const responses = response.responses.flatMap((each) => {
-          const { topic = '', topicId = '', partitions } = each;
-          const told = partitions.filter((partition) => hasNews(topic, topicId, partition));
-          return isFirst || told.length > 0 ? [{ ...each, partitions: isFirst ? partitions : told }] : [];
-        });
-        exchange.answer({ ...response, sessionId: session.id, responses });
+        // Each topic is named once, though the session may have read its partitions apart: some clients keep only the last mention.
+        const told = new Map<string, { readonly topic: string; readonly topicId: string; readonly partitions: Answer[] }>();
+        for (const { topic = '', topicId = '', partitions } of response.responses) {
+          const key = keyOf(topic, topicId);
+          const byNumber = session.topics.get(key);
+          for (const answer of partitions) {
+            if (!takeNews(session, byNumber?.get(answer.partitionIndex), answer) && !isFirst) continue;
+            const known = told.get(key);
+            if (known === undefined) told.set(key, { topic, topicId, partitions: [answer] });
+            else known.partitions.push(answer);
+          }
+        }
+        exchange.answer({ ...response, sessionId: session.id, responses: [...told.values()] });
       },
     };
   }
 }
 
-/** By ids or by names, as the version has it. */
-function keyOf(topic: string, topicId: string, partition: number): string {
-  return `${topic} ${topicId} ${partition}`;
+/** Notes what the client is told of a partition. @returns whether the client does not know it yet. */
+function takeNews({ partitions }: Session, followed: Followed | undefined, answer: Answer): boolean {
+  if (followed === undefined) return true;
+  const { errorCode, highWatermark, lastStableOffset, logStartOffset } = answer;
+  const hasRecords = batchesOf(answer).some(({ length }) => length > 0);
+  const hasMoved =
+    followed.highWatermark !== highWatermark ||
+    followed.lastStableOffset !== lastStableOffset ||
+    followed.logStartOffset !== logStartOffset;
+  followed.highWatermark = errorCode === ERROR.none ? highWatermark : Number.NaN;
+  followed.lastStableOffset = lastStableOffset;
+  followed.logStartOffset = logStartOffset;
+  if (hasRecords) {
+    partitions.delete(followed);
+    partitions.add(followed); // It moves behind the others, since a response may not have room for all.
+  }
+  return errorCode !== ERROR.none || hasRecords || hasMoved;
 }
 
+/** A session keeps its names, so it takes only those that a topic can have. Requests that name topics by id have empty names. */
+function hasValidNames({ topics }: Request): boolean {
+  return topics.every(({ topic }) => topic === '' || isStreamName(topic));
+}
+
+/** The name or the id, as the version has it. The space keeps an id apart from a name of 32 hexadecimal digits. */
+function keyOf(topic: string, topicId: string): string {
+  return topic === '' ? ` ${topicId}` : topic;
+}
+
+/** The partitions in their order. A topic is repeated where others lie between its partitions; otherwise an idle partition would keep its topic first. */
 function topicsOf({ partitions }: Session): Topic[] {
-  const topics = new Map<string, { topic: string; topicId: string; partitions: Topic['partitions'][number][] }>();
-  for (const { topic, topicId, wanted } of partitions.values()) {
-    const known = topics.get(topic + topicId);
-    if (known === undefined) topics.set(topic + topicId, { topic, topicId, partitions: [wanted] });
-    else known.partitions.push(wanted);
+  const topics: { topic: string; topicId: string; partitions: Topic['partitions'][number][] }[] = [];
+  for (const { topic, topicId, wanted } of partitions) {
+    const last = topics.at(-1);
+    if (last?.topic === topic && last.topicId === topicId) last.partitions.push(wanted);
+    else topics.push({ topic, topicId, partitions: [wanted] });
   }
-  return [...topics.values()];
+  return topics;
 }

@@ -1,59 +1,83 @@
 import { mayRead } from '../../../broker/streams/rights.js';
+import { isTurnSpent } from '../../../broker/turn-budget.js';
 import type { Loan, PartitionLog, RecordBatch } from '../../../journal/ports.js';
 import { unlessBusy } from '../../../storage/ports.js';
-import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { ERROR } from '../error-codes.js';
-import { FETCH } from '../messages/records.js';
-import { type Exchange, type Route, route, type Spread } from '../route.js';
-import { joinTopics, mapValues, topicsByShard } from '../spreads.js';
+import { FETCH_PART } from '../messages/shards.js';
+import { type Exchange, type Route, route } from '../route.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { localLog } from './local-log.js';
 import { LEADER_EPOCH } from './metadata.js';
 
-/** An answer is no longer, but for a first batch that is. */
-const ANSWER_BYTES_MAX = 8 * 2 ** 20;
-/** Who wants to wait longer gets an empty answer and asks again: other shards do not hear that a client has left. */
-const WAIT_MS_MAX = 30_000;
+/** `availableBytes` of a response that must not wait for more: it is full, or has an error. */
+const ENOUGH_BYTES: number = 2 ** 31 - 1;
 /** What a prefetch counts as at least, however little is asked for: a request has a few hundred at most. */
 const PREFETCH_BYTES_MIN = 32 * 1024;
 /** From this version on topics are named by their ids. */
 const FETCH_BY_ID = 13;
 const NONE = -1;
 const NO_BYTES = new Uint8Array(0);
+/** Partitions that are read between two looks at the clock. */
+const PARTITIONS_PER_STEP = 16;
+/** Partitions that the waiting fetches of a shard may name together. Beyond that, a fetch of more than WIDE_PARTITIONS does not wait. */
+const WAITING_PARTITIONS_MAX = 2 ** 18;
+const WIDE_PARTITIONS = 256;
 /** isolation.level: what a transaction may still take back is not wanted. */
 export const COMMITTED = 1;
 
-type Request = RequestOf<typeof FETCH>;
-type Response = ResponseOf<typeof FETCH>;
+type Request = RequestOf<typeof FETCH_PART>;
+type Response = ResponseOf<typeof FETCH_PART>;
 type Wanted = Request['topics'][number]['partitions'][number];
 type Answer = Response['responses'][number]['partitions'][number];
 
-/** Each shard gives its share of the bytes, and waits for its share alone: when there are enough in all, one of them has that. It ends the wait of the others. */
-const SPREAD: Spread<Request, Response> = {
-  split: (request, { ofPartition }) => {
-    const parts = topicsByShard(request.topics, ({ topic, topicId }, { partition }) => ofPartition({ name: topic, topicId }, partition));
-    const shareOf = (bytes: number): number => Math.ceil(bytes / Math.max(1, parts.size));
-    const [minBytes, maxBytes] = [shareOf(request.minBytes), shareOf(Math.min(request.maxBytes, ANSWER_BYTES_MAX))];
-    return mapValues(parts, (topics) => ({ ...request, topics, minBytes, maxBytes }));
-  },
-  join: (answers) => ({
-    ...answers[0],
-    responses: joinTopics(
-      answers.flatMap(({ responses }) => responses),
-      ({ topic = '', topicId = '' }) => `${topic} ${topicId}`,
-    ),
-  }),
-};
-
-/** Fetches that wait for records, until their time is over. */
+/** Fetches that wait for records of this shard, until their time is over. */
 export class WaitingFetches {
   readonly #waiting = new Set<Fetch>();
+  #partitions = 0;
 
-  /** Requests that say all: see fetch-sessions.ts. */
-  readonly route: Route = route(FETCH, (request, exchange) => new Fetch(request, exchange, this.#waiting).serve(), SPREAD);
+  /** Serves the partitions of this shard; fetch-shards.ts divides a request among the shards. */
+  readonly route: Route = route(FETCH_PART, (request, exchange) => new Fetch(request, exchange, this).serve());
+
+  hasRoomFor({ partitionCount }: Fetch): boolean {
+    return partitionCount <= WIDE_PARTITIONS || this.#partitions + partitionCount <= WAITING_PARTITIONS_MAX;
+  }
+
+  add(fetch: Fetch): void {
+    this.#waiting.add(fetch);
+    this.#partitions += fetch.partitionCount;
+  }
+
+  /** @returns whether it was waiting. */
+  remove(fetch: Fetch): boolean {
+    if (!this.#waiting.delete(fetch)) return false;
+    this.#partitions -= fetch.partitionCount;
+    return true;
+  }
 
   onTick(nowMs: number): void {
-    for (const fetch of this.#waiting) if (fetch.untilMs <= nowMs) fetch.serve();
+    for (const fetch of this.#waiting) if (fetch.untilMs <= nowMs || fetch.isAbandoned) fetch.wake();
+  }
+}
+
+/** One pass over the partitions of a request. It may take several turns. */
+class Pass {
+  readonly responses: { readonly topic: string; readonly topicId: string; readonly partitions: Answer[] }[] = [];
+  /** The logs that were read, with the high watermark that each had then. */
+  readonly logs: Map<PartitionLog, number> = new Map();
+  readonly prefetches: Promise<void>[] = [];
+  /** Lists of batches that are still views of the journal's memory. */
+  readonly lent: Uint8Array[][] = [];
+  topicAt = 0;
+  bytes = 0;
+  /** As Kafka counts for `fetch.min.bytes`: a partition that has more than its limit counts as that limit. */
+  availableBytes = 0;
+  /** The response takes no further batch. */
+  isFull = false;
+  hasError = false;
+
+  /** Copies the batches, so that they outlast the loan. */
+  keep(): void {
+    for (const batches of this.lent.splice(0)) batches.splice(0, batches.length, Buffer.concat(batches));
   }
 }
 
@@ -64,111 +88,133 @@ export class WaitingFetches {
 */
 class Fetch {
   untilMs: number;
+  readonly partitionCount: number;
   readonly #request: Request;
   readonly #exchange: Exchange<Response>;
-  readonly #waiting: Set<Fetch>;
-  #bytes = 0;
-  #records = 0;
-  #hasError = false;
-  #isWoken = false;
+  readonly #waiting: WaitingFetches;
   #isPrefetched = false;
-  readonly #prefetches: Promise<void>[] = [];
   /** What takes its waiters away. */
-  #unwait: (() => void)[] = [];
+  readonly #unwait: (() => void)[] = [];
 
-  constructor(request: Request, exchange: Exchange<Response>, waiting: Set<Fetch>) {
+  constructor(request: Request, exchange: Exchange<Response>, waiting: WaitingFetches) {
     this.#request = request;
     this.#exchange = exchange;
     this.#waiting = waiting;
-    this.untilMs = exchange.kafka.broker.clock.monotonicMs() + Math.min(request.maxWaitMs, WAIT_MS_MAX);
+    this.partitionCount = request.topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
+    this.untilMs = exchange.kafka.broker.clock.monotonicMs() + request.maxWaitMs;
     exchange.onHurry = () => {
       this.untilMs = 0;
-      if (this.#waiting.has(this)) this.serve();
+      if (this.#waiting.remove(this)) this.serve();
     };
   }
 
-  serve(): void {
-    for (const unwait of this.#unwait.splice(0)) unwait();
-    this.#waiting.delete(this);
-    if (!this.#exchange.client.isClosing) this.#exchange.kafka.broker.journal.lend((loan) => this.#answerOrWait(loan), this.#isPrefetched);
+  get isAbandoned(): boolean {
+    return this.#exchange.client.isClosing;
   }
 
-  /** Batches go from the journal's memory to the socket. */
-  #answerOrWait(loan: Loan): void {
-    this.#bytes = 0;
-    this.#records = 0;
-    const logs: PartitionLog[] = [];
-    const responses = this.#request.topics.map(({ topic, topicId, partitions }) => {
-      return { topic, topicId, partitions: partitions.map((wanted) => this.#read(topic, topicId, wanted, loan, logs)) };
-    });
+  serve(pass: Pass = new Pass()): void {
+    for (const unwait of this.#unwait.splice(0)) unwait();
+    if (this.isAbandoned) return;
     const { broker } = this.#exchange.kafka;
-    if (this.#prefetches.length > 0) {
+    // Batches go from the journal's memory to the socket, unless the pass takes more than one turn.
+    broker.journal.lend((loan) => {
+      if (this.#readOn(pass, loan)) {
+        this.#answerOrWait(pass);
+        return;
+      }
+      pass.keep();
+      broker.later(() => this.serve(pass));
+    }, this.#isPrefetched);
+  }
+
+  /** Serves it in a later turn: several of its partitions may have something new in one commit. */
+  wake(): void {
+    if (this.#waiting.remove(this)) this.#exchange.kafka.broker.later(() => this.serve());
+  }
+
+  /** @returns false if the turn was spent before the last partition. */
+  #readOn(pass: Pass, loan: Loan): boolean {
+    const { topics } = this.#request;
+    let count = 0;
+    for (; pass.topicAt < topics.length; pass.topicAt += 1) {
+      const { topic, topicId, partitions } = topics[pass.topicAt];
+      pass.responses[pass.topicAt] ??= { topic, topicId, partitions: [] };
+      const answers = pass.responses[pass.topicAt].partitions;
+      while (answers.length < partitions.length) {
+        count += 1;
+        if (count % PARTITIONS_PER_STEP === 0 && isTurnSpent(this.#exchange.kafka.broker)) return false;
+        answers.push(this.#read(topic, topicId, partitions[answers.length], loan, pass));
+      }
+    }
+    return true;
+  }
+
+  #answerOrWait(pass: Pass): void {
+    const { broker } = this.#exchange.kafka;
+    if (pass.prefetches.length > 0) {
       this.#isPrefetched = true;
-      void Promise.all(this.#prefetches.splice(0)).then(() => broker.later(() => this.serve()));
+      void Promise.all(pass.prefetches).then(() => broker.later(() => this.serve()));
       return;
     }
-    const isOver = broker.clock.monotonicMs() >= this.untilMs;
-    if (this.#hasError || this.#bytes >= this.#request.minBytes || isOver || loan.isSpent) {
-      broker.counts[COUNT.kafkaRecordsSent] += this.#records;
-      this.#exchange.answer({ throttleTimeMs: 0, errorCode: ERROR.none, responses });
+    const mayWait = !pass.hasError && !pass.isFull && this.#waiting.hasRoomFor(this);
+    const availableBytes = mayWait ? Math.min(pass.availableBytes, ENOUGH_BYTES) : ENOUGH_BYTES;
+    if (availableBytes >= this.#request.minBytes || broker.clock.monotonicMs() >= this.untilMs) {
+      if (this.#exchange.isKept) pass.keep();
+      const { responses } = pass;
+      this.#exchange.answer({ throttleTimeMs: 0, errorCode: ERROR.none, responses, shard: broker.broker.shard, availableBytes });
       return;
     }
     this.#waiting.add(this);
-    this.#isWoken = false;
-    for (const log of logs) this.#unwait.push(log.whenPast(log.highWatermark, () => this.#wake()));
+    const wake = (): void => this.wake();
+    for (const [log, highWatermark] of pass.logs) {
+      if (log.highWatermark > highWatermark) wake();
+      else this.#unwait.push(log.whenPast(highWatermark, wake));
+    }
   }
 
-  /** Several of its partitions may have something new in one commit. */
-  #wake(): void {
-    if (this.#isWoken) return;
-    this.#isWoken = true;
-    this.#exchange.kafka.broker.later(() => {
-      if (this.#waiting.has(this)) this.serve();
-    });
-  }
-
-  #read(
-    name: string,
-    topicId: string,
-    { partition, fetchOffset, currentLeaderEpoch, partitionMaxBytes }: Wanted,
-    loan: Loan,
-    logs: PartitionLog[],
-  ): Answer {
+  /** Only the first batch of a response may exceed the limits of its partition and of the request (KIP-74). */
+  #read(name: string, topicId: string, wanted: Wanted, loan: Loan, pass: Pass): Answer {
+    const { partition, fetchOffset, currentLeaderEpoch, partitionMaxBytes } = wanted;
     const { kafka, client, version } = this.#exchange;
     const { tenantName: tenant } = client;
     const topic = version < FETCH_BY_ID ? kafka.topics.find(tenant, name) : kafka.topics.findById(tenant, topicId);
+    if (topic === null && version >= FETCH_BY_ID) return refuse(pass, partition, ERROR.unknownTopicId);
     const log = localLog(kafka, client, topic, partition, mayRead);
-    if (typeof log === 'number') return this.#refuse(partition, log);
-    if (currentLeaderEpoch > LEADER_EPOCH) return this.#refuse(partition, ERROR.unknownLeaderEpoch);
-    const rest = Math.min(this.#request.maxBytes, ANSWER_BYTES_MAX) - this.#bytes;
+    if (typeof log === 'number') return refuse(pass, partition, log);
+    if (currentLeaderEpoch > LEADER_EPOCH) return refuse(pass, partition, ERROR.unknownLeaderEpoch);
+    const { highWatermark, stableEnd, logStart } = log;
+    if (fetchOffset < logStart || fetchOffset > highWatermark) return refuse(pass, partition, ERROR.offsetOutOfRange);
     const isCommitted = this.#request.isolationLevel === COMMITTED;
-    const { stableEnd } = log;
+    const visibleEnd = isCommitted ? stableEnd : highWatermark;
+    const bytesBefore = pass.bytes;
+    const rest = this.#request.maxBytes - bytesBefore;
+    const bytesMax = Math.max(0, Math.min(rest, partitionMaxBytes));
     const batches: Uint8Array[] = [];
     let end = fetchOffset;
     const gather = ({ stored, recordCount, baseOffset, lastOffset }: RecordBatch): boolean => {
-      if (isCommitted && baseOffset >= stableEnd) return false;
+      if (baseOffset >= visibleEnd) return false;
+      if (pass.bytes > 0 && pass.bytes + stored.length > bytesBefore + bytesMax) return false;
       end = lastOffset + 1;
       if (recordCount === 0) return true; // Compaction left its offsets alone, and some clients never get past it.
       batches.push(stored);
-      this.#bytes += stored.length;
-      this.#records += recordCount;
+      pass.bytes += stored.length;
       return !loan.isSpent;
     };
-    const isFull = rest <= 0 || (loan.isSpent && this.#bytes > 0);
-    const isHeldUp = isCommitted && fetchOffset === stableEnd && fetchOffset >= log.logStart;
-    const bytesMax = Math.min(rest, partitionMaxBytes);
-    const bytesEnd = this.#bytes + bytesMax;
-    const status = isFull || isHeldUp ? 'ok' : unlessBusy(() => log.read(fetchOffset, bytesMax, gather), 'busy');
+    const isSkipped = pass.isFull || fetchOffset >= visibleEnd;
+    const status = isSkipped ? 'ok' : unlessBusy(() => log.read(fetchOffset, bytesMax, gather), 'busy');
     if (status === 'busy' && !this.#isPrefetched) {
-      this.#prefetches.push(log.prefetch(end, bytesEnd - this.#bytes));
-      this.#bytes = Math.max(bytesEnd, this.#bytes + PREFETCH_BYTES_MIN);
+      pass.prefetches.push(log.prefetch(end, bytesBefore + bytesMax - pass.bytes));
+      pass.bytes = Math.max(bytesBefore + bytesMax, pass.bytes + PREFETCH_BYTES_MIN);
+      pass.isFull = pass.bytes >= this.#request.maxBytes;
       return { partitionIndex: partition, errorCode: ERROR.none, highWatermark: NONE, records: NO_BYTES }; // Nobody gets it.
     }
-    if (status === 'out-of-range') return this.#refuse(partition, ERROR.offsetOutOfRange);
     const hasRecords = batches.length > 0;
-    if (status !== 'ok' && !hasRecords) return this.#refuse(partition, ERROR.kafkaStorageError);
-    logs.push(log);
-    const { highWatermark, logStart } = log;
+    if (status !== 'ok' && !hasRecords) return refuse(pass, partition, ERROR.kafkaStorageError);
+    const isCut = !isSkipped && end < visibleEnd && pass.bytes > 0;
+    pass.availableBytes += Math.max(pass.bytes - bytesBefore, isCut ? bytesMax : 0);
+    pass.isFull ||= pass.bytes > 0 && (loan.isSpent || pass.bytes >= this.#request.maxBytes || (isCut && rest <= partitionMaxBytes));
+    if (!pass.logs.has(log)) pass.logs.set(log, highWatermark);
+    if (hasRecords) pass.lent.push(batches);
     return {
       partitionIndex: partition,
       errorCode: ERROR.none,
@@ -176,14 +222,14 @@ class Fetch {
       lastStableOffset: stableEnd,
       logStartOffset: logStart,
       abortedTransactions: isCommitted && hasRecords ? abortedOf(log, fetchOffset, end) : null,
-      records: this.#exchange.isKept ? Buffer.concat(batches) : batches,
+      records: batches,
     };
   }
+}
 
-  #refuse(partitionIndex: number, errorCode: number): Answer {
-    this.#hasError = true;
-    return { partitionIndex, errorCode, highWatermark: NONE, records: NO_BYTES };
-  }
+function refuse(pass: Pass, partitionIndex: number, errorCode: number): Answer {
+  pass.hasError = true;
+  return { partitionIndex, errorCode, highWatermark: NONE, records: NO_BYTES };
 }
 
 function abortedOf({ transactions }: PartitionLog, from: number, to: number): { producerId: number; firstOffset: number }[] {

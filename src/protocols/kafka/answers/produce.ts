@@ -1,26 +1,40 @@
+import { assert } from '../../../base/assert.js';
 import { APPENDED } from '../../../broker/publish/appended.js';
-import { type CheckedBatch, checkBatch } from '../../../broker/publish/checked-batch.js';
-import type { StoredBatch } from '../../../broker/publish/ports.js';
+import { BatchWindow } from '../../../broker/publish/batch-window.js';
+import { type CheckedBatch, checkBatch, type RefusedBatch, transactionalProducerOf } from '../../../broker/publish/checked-batch.js';
+import type { BatchRequest, StoredBatch } from '../../../broker/publish/ports.js';
 import { publishBatch } from '../../../broker/publish/publish-batch.js';
-import { mayWrite } from '../../../broker/streams/rights.js';
+import { mayUseTransaction, mayWrite } from '../../../broker/streams/rights.js';
+import { isTurnSpent } from '../../../broker/turn-budget.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
-import type { Client } from '../client.js';
+import { KafkaConnection } from '../connection.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { PRODUCE } from '../messages/records.js';
-import { type KafkaContext, type Route, route } from '../route.js';
+import { FIND_PRODUCER } from '../messages/shards.js';
+import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
+import type { TransactionCoordinator } from '../transactions/coordinator.js';
+import { type Ask, askAsNode } from '../transactions/marks.js';
+import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { rulesOf } from './topic-rules.js';
 
 /** From this version on producers may compress with zstd (KIP-110). */
 const ZSTD_SINCE = 7;
 /** And from this one on they know that a transaction can be aborted and begun anew (KIP-890). */
 const KNOWS_ABORTABLE = 11;
-const NO_TIME = -1;
+const NONE = -1;
 const NO_BYTES = new Uint8Array(0);
 const ACKS = [-1, 0, 1];
-/** So many records are told why they are refused: an answer must not be much longer than its request. */
+/** Refused records that get a reason, in each batch, and that are listed at all, in each request. */
 const REASONS_MAX = 100;
+const RECORD_ERRORS_MAX = 2 ** 16;
+/** A request may inflate this many bytes, and INFLATION_MAX more for each byte of its batches. Its other batches get a retriable error. */
+const INFLATED_BYTES_FREE = 64 * 2 ** 20;
+const INFLATION_MAX = 100;
 
-/** Of a partition. Filled in where each is found out: some producers send records one by one, and there is one for each. */
+type Request = RequestOf<typeof PRODUCE>;
+type Response = ResponseOf<typeof PRODUCE>;
+
+/** The result for one partition. It is filled in place, since some producers send one request for each record. */
 interface Answer {
   readonly index: number;
   errorCode: ErrorCode;
@@ -31,91 +45,239 @@ interface Answer {
 }
 const NO_ERRORS: Answer['recordErrors'] = [];
 
-/** Each partition's batch is stored as it came. Acknowledged is what is durable, whether one or all are asked for: this node is all. */
-export const produceRoute: Route = route(PRODUCE, ({ acks, topicData }, exchange) => {
-  const { kafka, client, version } = exchange;
-  const answers: { name: string; topicId: string; partitionResponses: Answer[] }[] = [];
-  let open = 1;
-  const settle = (): void => {
-    open -= 1;
-    if (open > 0) return;
-    // Without an answer too it keeps its place until now: requests that wait for the disk are what holds a producer back.
-    if (acks === 0) exchange.answerNothing();
-    else exchange.answer({ responses: answers });
-  };
-  for (const { name, topicId, partitionData } of topicData) {
-    const partitionResponses: Answer[] = [];
-    answers.push({ name, topicId, partitionResponses });
-    for (const { index, records } of partitionData) {
-      const answer: Answer = {
-        index,
-        errorCode: ERROR.none,
-        baseOffset: -1,
-        logAppendTimeMs: NO_TIME,
-        recordErrors: NO_ERRORS,
-        errorMessage: null,
-      };
-      partitionResponses.push(answer);
-      open += 1;
-      const done = (): void => {
-        if (acks === 0 && answer.errorCode !== ERROR.none) client.close(); // There is no other way to tell.
-        settle();
-      };
-      if (ACKS.includes(acks)) store(kafka, client, name, records ?? NO_BYTES, version, answer, done);
-      else refuse(answer, ERROR.invalidRequiredAcks, done);
-    }
-  }
-  settle();
-});
-
-function store(
-  { broker, topics }: KafkaContext,
-  client: Client,
-  name: string,
-  bytes: Uint8Array,
-  version: number,
-  answer: Answer,
-  done: () => void,
-): void {
-  const { tenantName: tenant } = client;
-  const { index: partition } = answer;
-  const topic = topics.find(tenant, name);
-  if (topic !== null && !mayWrite(broker, client, topic)) {
-    refuse(answer, ERROR.topicAuthorizationFailed, done);
-    return;
-  }
-  const isThere = topic !== null && partition >= 0 && partition < topic.partitionCount;
-  const target = isThere ? topics.logOf(tenant, topic, partition) : null;
-  if (topic === null || target === null) {
-    refuse(answer, ERROR.unknownTopicOrPartition, done);
-    return;
-  }
-  const rules = rulesOf(topic);
-  const checked = checkBatch(bytes, version < ZSTD_SINCE ? { ...rules, allowsZstd: false } : rules, broker.nowMs);
-  if (checked.fault !== null) {
-    const { why, records } = checked;
-    answer.errorMessage = why;
-    answer.recordErrors = records.map((batchIndex, at) => ({ batchIndex, batchIndexErrorMessage: at < REASONS_MAX ? why : null }));
-    refuse(answer, errorOf(checked), done);
-    return;
-  }
-  const { recordCount, maxTimestampMs } = checked;
-  broker.counts[COUNT.kafkaRecordsReceived] += recordCount;
-  publishBatch(broker, { tenant, target, bytes: checked.bytes, recordCount, maxTimestampMs, topics: topic.records }, (stored) => {
-    answer.errorCode = outcomeOf(stored, version);
-    answer.baseOffset = stored.baseOffset;
-    if (rules.hasAppendTime) answer.logAppendTimeMs = maxTimestampMs;
-    done();
-  });
+/** What the Produce requests of one shard share. */
+interface Producing {
+  readonly window: BatchWindow;
+  /** @param done gets the producer id that the transactional id has now; null if its coordinator did not answer. */
+  findProducer(tenant: string, transactionalId: string, done: (producerId: number | null) => void): void;
 }
 
-function refuse(answer: Answer, errorCode: ErrorCode, done: () => void): void {
-  answer.errorCode = errorCode;
-  done();
+/** Between shards: the producer id of a transactional id, from its coordinator. */
+export function findProducerRoute(transactions: TransactionCoordinator): Route {
+  return route(
+    FIND_PRODUCER,
+    ({ transactionalId }, { client, answer }) =>
+      answer({ producerId: transactions.find(client.tenantName, transactionalId)?.producerId ?? NONE }),
+    { split: (request, { ofGroup }) => new Map([[ofGroup(request.transactionalId), request]]), join: ([answer]) => answer },
+  );
+}
+
+/** @param find the route of `findProducerRoute`. */
+export function produceRoute(kafka: KafkaContext, ask: Ask, find: Route): Route {
+  const producing: Producing = {
+    window: new BatchWindow(kafka.broker),
+    findProducer: (tenant, transactionalId, done) =>
+      askAsNode(kafka, ask, find, FIND_PRODUCER, tenant, { transactionalId }, (response) => done(response?.producerId ?? null)),
+  };
+  return route(PRODUCE, (request, exchange) => new Produce(request, exchange, producing).begin());
+}
+
+/*
+  One request. Each partition's batch is checked and stored in order; a batch is acknowledged when it is durable, whatever `acks` asks for.
+
+  Most requests are handed to the journal within their turn. A request is suspended when the turn is spent, the window of batches in flight is full,
+  or a batch needs another thread. Its remaining batches are then copied out of the frame, and later requests of its connection wait behind it.
+*/
+class Produce {
+  readonly #request: Request;
+  readonly #exchange: Exchange<Response>;
+  readonly #connection: KafkaConnection;
+  readonly #producing: Producing;
+  readonly #responses: { name: string; topicId: string; partitionResponses: Answer[] }[] = [];
+  /** The next batch. */
+  #topicAt = 0;
+  #partitionAt = 0;
+  /** Batches without a result, and one more until all have been started. */
+  #open = 1;
+  #inflatedBytesLeft = INFLATED_BYTES_FREE;
+  #recordErrorsLeft = RECORD_ERRORS_MAX;
+  /** The coordinator's answer for this request. Undefined: it was not asked. Null: it did not answer. */
+  #foundProducerId: number | null | undefined = undefined;
+  /** The rest of the frame, once the request was suspended, and the byte offset in the frame's memory at which it began. */
+  #copy: Uint8Array | null = null;
+  #copiedFrom = 0;
+
+  constructor(request: Request, exchange: Exchange<Response>, producing: Producing) {
+    assert(exchange.client instanceof KafkaConnection, 'Produce is served on the shard of its connection');
+    this.#request = request;
+    this.#exchange = exchange;
+    this.#connection = exchange.client;
+    this.#producing = producing;
+  }
+
+  begin(): void {
+    const { window } = this.#producing;
+    if (window.isFull || window.hasWaiting) window.wait(this.#suspend());
+    else this.#run();
+  }
+
+  #run(): void {
+    const { topicData } = this.#request;
+    const { broker } = this.#exchange.kafka;
+    const { window } = this.#producing;
+    let isFirst = true;
+    for (; this.#topicAt < topicData.length; this.#topicAt += 1, this.#partitionAt = 0) {
+      const { name, topicId, partitionData } = topicData[this.#topicAt];
+      this.#responses[this.#topicAt] ??= { name, topicId, partitionResponses: [] };
+      while (this.#partitionAt < partitionData.length) {
+        if (!isFirst && (window.isFull || isTurnSpent(broker))) {
+          window.wait(this.#suspend());
+          return;
+        }
+        isFirst = false;
+        const { index, records } = partitionData[this.#partitionAt];
+        if (!this.#start(name, index, this.#bytesOf(records))) return;
+      }
+    }
+    if (this.#copy !== null) {
+      this.#copy = null;
+      this.#connection.release();
+    }
+    this.#settle();
+  }
+
+  /** Copies the remaining batches, which lie in one frame. @returns what continues the request. */
+  #suspend(): () => void {
+    if (this.#copy === null) {
+      const rest = this.#request.topicData
+        .slice(this.#topicAt)
+        .flatMap(({ partitionData }, at) => partitionData.slice(at === 0 ? this.#partitionAt : 0));
+      const first = rest.find(({ records }) => records !== null)?.records ?? NO_BYTES;
+      const last = rest.findLast(({ records }) => records !== null)?.records ?? NO_BYTES;
+      this.#copiedFrom = first.byteOffset;
+      this.#copy = new Uint8Array(first.buffer, first.byteOffset, last.byteOffset + last.length - first.byteOffset).slice();
+      this.#connection.hold();
+    }
+    return () => this.#run();
+  }
+
+  #bytesOf(records: Uint8Array | null): Uint8Array {
+    if (records === null || this.#copy === null) return records ?? NO_BYTES;
+    const from = records.byteOffset - this.#copiedFrom;
+    return this.#copy.subarray(from, from + records.length);
+  }
+
+  /** Refuses the next batch, or begins to store it. @returns false if the request was suspended. */
+  #start(name: string, index: number, bytes: Uint8Array): boolean {
+    const fault = ACKS.includes(this.#request.acks) ? this.#faultOfTransaction(bytes) : ERROR.invalidRequiredAcks;
+    if (fault === null) return false;
+    const answer: Answer = {
+      index,
+      errorCode: ERROR.none,
+      baseOffset: NONE,
+      logAppendTimeMs: NONE,
+      recordErrors: NO_ERRORS,
+      errorMessage: null,
+    };
+    this.#responses[this.#topicAt].partitionResponses.push(answer);
+    this.#partitionAt += 1;
+    this.#open += 1;
+    const refusal = fault === ERROR.none ? this.#check(name, bytes, answer) : fault;
+    if (refusal !== ERROR.none && refusal !== null) this.#end(answer, refusal);
+    return refusal !== null;
+  }
+
+  /** A batch of a transaction needs the right to its transactional id, and that id's producer id. @returns null if the request was suspended. */
+  #faultOfTransaction(bytes: Uint8Array): ErrorCode | null {
+    const producerId = transactionalProducerOf(bytes);
+    if (producerId === null) return ERROR.none;
+    const { transactionalId } = this.#request;
+    const { broker } = this.#exchange.kafka;
+    const connection = this.#connection;
+    if (transactionalId === null || !mayUseTransaction(broker, connection, transactionalId))
+      return ERROR.transactionalIdAuthorizationFailed;
+    const known = connection.transactionalProducer;
+    if (known?.transactionalId === transactionalId && known.producerId === producerId) return ERROR.none;
+    if (this.#foundProducerId !== undefined)
+      return this.#foundProducerId === null ? ERROR.kafkaStorageError : ERROR.invalidProducerIdMapping;
+    const resume = this.#suspend();
+    this.#producing.findProducer(connection.tenantName, transactionalId, (found) => {
+      this.#foundProducerId = found;
+      if (found !== null && found !== NONE) connection.transactionalProducer = { transactionalId, producerId: found };
+      this.#producing.window.wait(resume);
+    });
+    return null;
+  }
+
+  /** @returns why the batch is refused; ERROR.none if `#store` has it; null if the request was suspended. */
+  #check(name: string, bytes: Uint8Array, answer: Answer): ErrorCode | null {
+    const { kafka, client, version } = this.#exchange;
+    const { broker, topics } = kafka;
+    const { tenantName: tenant } = client;
+    const topic = topics.find(tenant, name);
+    if (topic !== null && !mayWrite(broker, client, topic)) return ERROR.topicAuthorizationFailed;
+    const isThere = topic !== null && answer.index >= 0 && answer.index < topic.partitionCount;
+    const target = isThere ? topics.logOf(tenant, topic, answer.index) : null;
+    if (topic === null || target === null) return ERROR.unknownTopicOrPartition;
+    this.#inflatedBytesLeft += INFLATION_MAX * bytes.length;
+    if (this.#inflatedBytesLeft <= 0) return ERROR.requestTimedOut;
+    const rules = rulesOf(topic);
+    const checked = checkBatch(bytes, version < ZSTD_SINCE ? { ...rules, allowsZstd: false } : rules, broker.nowMs);
+    if (!(checked instanceof Promise)) {
+      this.#store(checked, target, topic.records, rules.hasAppendTime, answer);
+      return ERROR.none;
+    }
+    const resume = this.#suspend();
+    void checked.then((recoded) =>
+      this.#producing.window.wait(() => {
+        // The topic may have been deleted while the batch was compressed.
+        if (topics.findById(tenant, topic.topicId) === null) this.#end(answer, ERROR.unknownTopicOrPartition);
+        else this.#store(recoded, target, topic.records, rules.hasAppendTime, answer);
+        this.#producing.window.wait(resume);
+      }),
+    );
+    return null;
+  }
+
+  #store(
+    checked: CheckedBatch,
+    target: BatchRequest['target'],
+    topics: BatchRequest['topics'],
+    hasAppendTime: boolean,
+    answer: Answer,
+  ): void {
+    this.#inflatedBytesLeft -= checked.inflatedBytes;
+    if (checked.fault !== null) {
+      const { why } = checked;
+      const records = checked.records.slice(0, this.#recordErrorsLeft);
+      this.#recordErrorsLeft -= records.length;
+      answer.errorMessage = why;
+      answer.recordErrors = records.map((batchIndex, at) => ({ batchIndex, batchIndexErrorMessage: at < REASONS_MAX ? why : null }));
+      this.#end(answer, errorOf(checked));
+      return;
+    }
+    const { kafka, client, version } = this.#exchange;
+    const { window } = this.#producing;
+    const { bytes, recordCount, maxTimestampMs, mayRetain } = checked;
+    const { length } = bytes;
+    kafka.broker.counts[COUNT.kafkaRecordsReceived] += recordCount;
+    window.enter(length);
+    publishBatch(kafka.broker, { tenant: client.tenantName, target, bytes, recordCount, maxTimestampMs, topics, mayRetain }, (stored) => {
+      window.leave(length);
+      answer.baseOffset = stored.baseOffset;
+      if (hasAppendTime) answer.logAppendTimeMs = maxTimestampMs;
+      if (stored.refusal === 'storage-quota') answer.errorMessage = 'the storage quota of the tenant is used up';
+      this.#end(answer, outcomeOf(stored, version));
+    });
+  }
+
+  #end(answer: Answer, errorCode: ErrorCode): void {
+    answer.errorCode = errorCode;
+    if (this.#request.acks === 0 && errorCode !== ERROR.none) this.#connection.close(); // There is no other way to tell.
+    this.#settle();
+  }
+
+  #settle(): void {
+    this.#open -= 1;
+    if (this.#open > 0) return;
+    // A request without a response keeps its place until now too: requests that wait for the disk are what holds a producer back.
+    if (this.#request.acks === 0) this.#exchange.answerNothing();
+    else this.#exchange.answer({ responses: this.#responses });
+  }
 }
 
 /** As a Kafka 4 answers. */
-function errorOf({ fault }: CheckedBatch): ErrorCode {
+function errorOf({ fault }: RefusedBatch): ErrorCode {
   switch (fault) {
     case 'bad-checksum':
       return ERROR.corruptMessage;
@@ -133,7 +295,9 @@ function errorOf({ fault }: CheckedBatch): ErrorCode {
 /** A full disk is a storage error, too: clients try again. */
 function outcomeOf({ outcome, refusal }: StoredBatch, version: number): ErrorCode {
   if (refusal === 'no-transaction') return version < KNOWS_ABORTABLE ? ERROR.invalidTxnState : ERROR.transactionAbortable;
+  if (refusal === 'outside-transaction') return ERROR.invalidTxnState;
   if (refusal === 'fenced') return ERROR.invalidProducerEpoch;
   if (refusal === 'out-of-order') return ERROR.outOfOrderSequenceNumber;
+  if (refusal === 'storage-quota') return ERROR.policyViolation;
   return outcome === APPENDED.durable ? ERROR.none : ERROR.kafkaStorageError;
 }

@@ -1,0 +1,30 @@
+import { Api } from '../wire/api.js';
+import { FETCH } from './records.js';
+
+/* Requests between the shards of a node that serve Produce and Fetch. Clients are not offered them. */
+
+const findProducer = {
+  key: 10_100,
+  name: 'FindProducer',
+  versions: [0, 0],
+  flexible: null,
+  request: { transactionalId: 'text' },
+  /** -1: the transactional id is not known. */
+  response: { producerId: 'int64' },
+} as const;
+export const FIND_PRODUCER: Api<typeof findProducer> = new Api(findProducer);
+
+type Fetch = typeof FETCH.definition;
+interface FetchPart extends Omit<Fetch, 'key' | 'name' | 'response'> {
+  readonly key: number;
+  readonly name: string;
+  readonly response: Fetch['response'] & { readonly shard: 'int32'; readonly availableBytes: 'int32' };
+}
+
+/** A Fetch of the partitions of one shard. `availableBytes` counts towards `minBytes`, and includes what did not fit into the response. */
+export const FETCH_PART: Api<FetchPart> = new Api<FetchPart>({
+  ...FETCH.definition,
+  key: 10_101,
+  name: 'FetchPart',
+  response: { ...FETCH.definition.response, shard: 'int32', availableBytes: 'int32' },
+});
