@@ -1,6 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { InvalidArgumentError } from 'commander';
+import { textOf } from '../../src/base/file-text.js';
+import { faultOfHost, plainHost } from '../../src/settings/hosts.js';
+import { ambiguityOfDuration } from '../../src/settings/units.js';
 import type { CarrierChoice, Endpoint } from './load-plan.js';
 
 /* Values of the command line, from text to what a plan holds. Each throws what commander prints with the option's name. */
@@ -32,6 +35,8 @@ const BYTES_BY_UNIT: ReadonlyMap<string, number> = new Map([
 /** "10s", "2m", "500ms", "0.5"; a bare number is seconds. @returns milliseconds */
 export function durationOf(minMs: number, maxMs: number): (text: string) => number {
   return (text) => {
+    const ambiguity = ambiguityOfDuration(text);
+    if (ambiguity !== null) throw new InvalidArgumentError(`${ambiguity}.`);
     const ms = amountOf(text, MS_BY_UNIT);
     if (!(ms >= minMs && ms <= maxMs)) throw new InvalidArgumentError('Give a length of time such as 10s, 500ms or 2m, at most 30m.');
     return ms;
@@ -50,6 +55,19 @@ function amountOf(text: string, factorByUnit: ReadonlyMap<string, number>): numb
   const match = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/i.exec(text);
   const factor = match === null ? undefined : factorByUnit.get(match[2].toLowerCase());
   return match === null || factor === undefined ? Number.NaN : Math.round(Number(match[1]) * factor);
+}
+
+/** The value of --host, beside which there is a --port. */
+export function hostOf(text: string): string {
+  const fault = faultOfHost(plainHost(text), 'connect', '--host ', '--port ');
+  if (fault !== null) throw new InvalidArgumentError(`${fault}.`);
+  return plainHost(text);
+}
+
+/** @returns the first line of the file */
+export function passwordIn(path: string): string {
+  if (!existsSync(path)) throw new InvalidArgumentError('There is no such file.');
+  return textOf(readFileSync(path)).split(/\r\n|\r|\n/, 1)[0];
 }
 
 /** MQTT versions as people say them. @returns the protocol level */

@@ -5,6 +5,8 @@ import {
   countOf,
   durationOf,
   endpointOf,
+  hostOf,
+  passwordIn,
   processOf,
   qosOf,
   sizeOf,
@@ -63,6 +65,8 @@ interface Flags {
   readonly topicPrefix?: string;
   readonly username: string;
   readonly password: string;
+  /** The password that --password-file has read. */
+  readonly passwordFile?: string;
   readonly transport: TransportChoice;
   readonly output: 'table' | 'json';
   readonly pid?: number;
@@ -155,7 +159,7 @@ Exit codes: 0 sound, 1 messages lost, out of order or connections dropped, 2 wro
 function addFlags(command: Command, scenario: ScenarioName): void {
   const defaults = SCENARIOS[scenario];
   command
-    .option('--host <host>', 'broker to load', '127.0.0.1')
+    .option('--host <host>', 'broker to load', hostOf, '127.0.0.1')
     .option('--port <port>', 'its port', countOf(1, 65_535), 1883)
     .addOption(
       new Option('--url <url>', 'instead of both: mqtt://, mqtts://, ws:// or wss://host:port/path')
@@ -211,6 +215,7 @@ function addFlags(command: Command, scenario: ScenarioName): void {
     )
     .option('--username <name>', 'for brokers that ask', PLAN_DEFAULTS.username)
     .option('--password <password>', 'for brokers that ask', PLAN_DEFAULTS.username)
+    .addOption(new Option('--password-file <file>', 'file with the password in its first line').argParser(passwordIn).conflicts('password'))
     .addOption(
       new Option('--transport <kind>', 'socket layer of the generator')
         .choices(['auto', 'native', 'node'])
@@ -259,7 +264,7 @@ function planOf(scenario: ScenarioName, flags: Flags): LoadPlan {
     keepAliveSeconds: flags.keepAlive,
     sourceAddresses: flags.sourceAddresses ?? spread,
     username: flags.username,
-    password: flags.password,
+    password: flags.passwordFile ?? flags.password,
     transport: flags.transport,
   };
 }
