@@ -32,6 +32,7 @@ const SOURCE_FILES = [
   'bin/dashboard.js',
   'bin/bundle-texts.js',
   'bin/licences.js',
+  'bin/third-party/parts.json',
   'bin/uws.js',
   'tsconfig.json',
   'package-lock.json',

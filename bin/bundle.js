@@ -38,10 +38,11 @@ const NOT_BUNDLED = ['@grpc/reflection', '@node-rs/argon2', 'grpc-health-check',
 async function bundle() {
   const esbuild = require('esbuild');
   const { TEXTS } = require('./bundle-texts.js');
-  const { licencesOf } = require('./licences.js');
+  const { writeLicences } = require('./licences.js');
   const { bundleDashboard } = require('./dashboard.js');
   const before = fs.existsSync(BUNDLES) ? fs.readdirSync(BUNDLES) : [];
   let outputs;
+  let inputs;
   try {
     const { metafile } = await esbuild.build({
       absWorkingDir: ROOT,
@@ -63,15 +64,13 @@ async function bundle() {
       logLevel: 'warning',
     });
     outputs = metafile.outputs;
-    fs.writeFileSync(
-      path.join(BUNDLES, 'LICENSES.txt'),
-      licencesOf(ROOT, [...Object.keys(metafile.inputs), ...(await bundleDashboard()), 'node_modules/uWebSockets.js/dist']),
-    );
+    inputs = [...Object.keys(metafile.inputs), ...(await bundleDashboard())];
   } catch {
     return false; // It has said why.
   }
+  writeLicences(BUNDLES, inputs);
   for (const [file, { entryPoint }] of Object.entries(outputs)) if (entryPoint) writeStarter(entryPoint, path.basename(file, '.js'));
-  const isOld = (file) => file.includes('.js') && outputs[`dist/bundle/${file.split('.js')[0]}.js`] === undefined;
+  const isOld = (file) => /\.js\b/.test(file) && outputs[`dist/bundle/${file.split('.js')[0]}.js`] === undefined;
   for (const file of before.filter(isOld)) fs.rmSync(path.join(BUNDLES, file));
   return true;
 }

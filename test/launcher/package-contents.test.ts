@@ -1,0 +1,90 @@
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { z } from 'zod';
+import { PRODUCT_VERSION } from '../../src/base/version.js';
+
+/* What bin/licences.js writes about the software in the package. */
+
+const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
+const BUNDLES = join(ROOT, 'dist/bundle');
+const read = (...path: string[]): string => readFileSync(join(...path), 'utf8');
+
+const COMPONENT = z.strictObject({
+  type: z.enum(['application', 'library']),
+  'bom-ref': z.string(),
+  name: z.string(),
+  version: z.string().optional(),
+  purl: z.string().regex(/^pkg:(npm\/[^@]+@\d\S*|github\/[^/]+\/[^/]+)$/),
+  licenses: z.tuple([z.union([z.object({ license: z.object({ id: z.string() }) }), z.object({ expression: z.string() })])]),
+});
+const sbom = z
+  .strictObject({
+    bomFormat: z.literal('CycloneDX'),
+    specVersion: z.literal('1.5'),
+    version: z.literal(1),
+    metadata: z.object({ component: COMPONENT }),
+    components: z.array(COMPONENT),
+    dependencies: z.array(z.object({ ref: z.string(), dependsOn: z.array(z.string()) })),
+  })
+  .parse(JSON.parse(read(BUNDLES, 'sbom.cdx.json')));
+const names = sbom.components.map(({ name }) => name);
+
+test('package: the bill of materials has every package of the bundles and of the dashboard once, with its version', () => {
+  const maps = readdirSync(BUNDLES).filter((file) => file.endsWith('.js.map'));
+  const sources: string[] = maps.flatMap((file) => JSON.parse(read(BUNDLES, file)).sources);
+  // The source maps of some packages name files that were never published.
+  const published = sources.filter((source) => !source.includes('/.build-data/'));
+  const folders = new Set(published.flatMap((source) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(source)?.[0] ?? []));
+  assert.ok(folders.size > 50);
+  for (const folder of [...folders, '../../node_modules/preact', '../../node_modules/uplot']) {
+    const { name, version } = JSON.parse(read(BUNDLES, folder, 'package.json'));
+    assert.equal(sbom.components.filter((part) => part.name === name && part.version === version).length, 1, folder);
+  }
+  const contained = sbom.dependencies.flatMap(({ dependsOn }) => dependsOn);
+  assert.deepEqual(contained.sort(), sbom.components.map((part) => part['bom-ref']).sort());
+});
+
+test('package: every part has the text of each of its licences', () => {
+  const phrases: Readonly<Record<string, RegExp>> = {
+    MIT: /Permission is hereby granted/,
+    ISC: /Permission to use, copy, modify/,
+    'Apache-2.0': /TERMS AND CONDITIONS FOR USE/,
+    'BSD-2-Clause': /Redistributions in binary form/,
+    'BSD-3-Clause': /endorse or promote/,
+    Zlib: /must not be misrepresented/,
+    OpenSSL: /Eric Young/,
+    'GPL-3.0-or-later WITH GCC-exception-3.1': /GCC RUNTIME LIBRARY EXCEPTION/,
+  };
+  const sections = read(BUNDLES, 'LICENSES.txt').split(`\n${'-'.repeat(80)}\n\n`);
+  assert.equal(sections.length, sbom.components.length);
+  for (const [index, { name, licenses }] of sbom.components.entries()) {
+    const [given] = licenses;
+    assert.ok(sections[index].startsWith(`${name} `), name);
+    for (const id of ('license' in given ? given.license.id : given.expression).replace(/[()]/g, '').split(' AND ')) {
+      assert.ok(id in phrases, `${name} has the licence ${id}: check that it allows bundling, and add it here`);
+      assert.match(sections[index].replace(/[\s/*]+/g, ' '), phrases[id], `${name}: ${id}`);
+    }
+  }
+});
+
+test('package: the libraries in the binary of uWebSockets.js are listed', () => {
+  for (const name of ['uWebSockets.js', 'uWebSockets', 'uSockets']) {
+    assert.deepEqual(sbom.components.find((part) => part.name === name)?.licenses, [{ license: { id: 'Apache-2.0' } }]);
+  }
+  const binary = join(ROOT, `native-bindings/build/uws_linux_${process.arch}_115.node`);
+  const bytes = existsSync(binary) ? readFileSync(binary) : Buffer.alloc(0);
+  const marks = { BoringSSL: 'BoringSSL', lsquic: 'lsquic_', 'ls-qpack': 'lsqpack_', 'ls-hpack': 'lshpack_', xxHash: 'XXH32' };
+  for (const [name, mark] of Object.entries({ ...marks, libdeflate: 'libdeflate_', wolfSSL: 'wolfSSL' }))
+    assert.ok(!bytes.includes(mark) || names.includes(name), name);
+});
+
+test('package: the version is the same everywhere, and both lists are shipped', () => {
+  const manifest = JSON.parse(read(ROOT, 'package.json'));
+  const lock = JSON.parse(read(ROOT, 'package-lock.json'));
+  const versions = [manifest.version, lock.version, lock.packages[''].version, sbom.metadata.component.version];
+  assert.deepEqual(new Set(versions), new Set([PRODUCT_VERSION]));
+  assert.ok(manifest.files.includes('dist/bundle'));
+});
