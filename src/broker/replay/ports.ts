@@ -26,6 +26,8 @@ export type ReplayMessage =
       readonly places: ReplayPlaces;
       /** PUBLISH packets of MQTT 5, one behind the other; each says by RETAIN whether it is old. */
       readonly frames: Uint8Array;
+      /** The id of the stream that each frame was read from. */
+      readonly streamIds: readonly number[];
       /** Of `latest`: where the last record of each topic is. */
       readonly latest: ReplayPlaces;
     }

@@ -85,7 +85,10 @@ function ask(context: ShardContext, session: Session, replay: Replay, side: Owne
   context.broker.sendQueueMessage(side.owner, question);
 }
 
-export function onReplayed(context: ShardContext, { ticket, places, frames, latest }: Extract<ReplayMessage, { kind: 'replayed' }>): void {
+export function onReplayed(
+  context: ShardContext,
+  { ticket, places, frames, streamIds, latest }: Extract<ReplayMessage, { kind: 'replayed' }>,
+): void {
   const asked = context.replays.get(ticket);
   if (asked === undefined) return;
   context.replays.delete(ticket);
@@ -99,18 +102,26 @@ export function onReplayed(context: ShardContext, { ticket, places, frames, late
     side.places = places;
   } else if (side.chosen.length > 0) side.chosen = side.chosen.slice(CHOSEN_MAX);
   else side.places = places;
-  for (let offset = 0; offset < frames.length; ) {
+  for (let offset = 0, index = 0; offset < frames.length; index += 1) {
     const length = frameLength(frames, offset);
-    take(context, session, replay, frames, offset, length);
+    take(context, session, replay, streamIds[index], frames, offset, length);
     offset += length;
   }
   session.drain();
 }
 
-function take(context: ShardContext, session: Session, replay: Replay, frames: Uint8Array, offset: number, length: number): void {
+function take(
+  context: ShardContext,
+  session: Session,
+  replay: Replay,
+  streamId: number,
+  frames: Uint8Array,
+  offset: number,
+  length: number,
+): void {
   const topic = topicOfFrame(frames, offset);
   const rights = rightsOf(context, session); // As they are now, topic by topic.
-  if (!rights.isUnlimited && !rights.mayReceive(topic)) {
+  if (!rights.isUnlimited && !rights.mayReplay(streamId, topic)) {
     context.counts[DROP.receiverDenied] += 1;
     return;
   }

@@ -1,5 +1,6 @@
 import { matchesFilter } from '../../base/filter-match.js';
 import { eachRecord } from '../../journal/batch/each-record.js';
+import { streamOf } from '../../journal/partition-key.js';
 import type { Offset, PartitionKey, PartitionLog, RecordBatch } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
 import { FrameSink } from '../../wire/frame/frame-sink.js';
@@ -27,6 +28,8 @@ const FRAMES_MAX = 512;
 const TOPICS_MAX = 50_000;
 
 const frames = new FrameSink();
+/** The stream of each of the frames. */
+const streamIds: number[] = [];
 
 export function onReplay(context: ShardContext, from: ShardId, question: Question): void {
   const open: OpenReplay = {
@@ -68,7 +71,14 @@ function serve(context: ShardContext, open: OpenReplay): void {
   if (isAnswered) {
     context.openReplays.delete(keyOf(from, ticket));
     const latest = [...open.latest.values()].map(({ place }) => place).sort(([a, at], [b, other]) => a - b || at - other);
-    context.broker.sendQueueMessage(from, { kind: 'replayed', ticket, places: [...open.places], frames: frames.cut(), latest });
+    context.broker.sendQueueMessage(from, {
+      kind: 'replayed',
+      ticket,
+      places: [...open.places],
+      frames: frames.cut(),
+      streamIds: [...streamIds],
+      latest,
+    });
   } else if (isAtEnd) open.isAtEnd = true;
   else if (outcome === 'busy') readLater(context, () => serve(context, open));
   else context.later(() => serve(context, open));
@@ -113,6 +123,7 @@ class Piece {
     this.#latest = latest;
     this.#question = question;
     frames.length = 0;
+    streamIds.length = 0;
   }
 
   get isFull(): boolean {
@@ -183,6 +194,7 @@ class Piece {
     }
     frame[0] = batch.timestamp < sinceMs ? frame[0] | 1 : frame[0] & ~1;
     frames.add(frame);
+    streamIds.push(streamOf(log.key));
     this.#count += 1;
   }
 }
