@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
+import { HEADER_BYTES_MAX } from '../../admin/http/request-limits.js';
 import type { AdminAccess } from '../../admin/ports.js';
 import { authorityOf } from '../../base/authority.js';
 import { SystemClock } from '../../base/clock.js';
@@ -46,7 +47,7 @@ export class HttpPort {
   static async claim(settings: HttpSettings): Promise<HttpPort> {
     const { host, port } = settings;
     const tls = settings.tls.enabled ? (await import('./https-server.js')).openTls(settings.tls) : null;
-    const server = tls?.server ?? createServer();
+    const server = tls?.server ?? createServer({ maxHeaderSize: HEADER_BYTES_MAX });
     await new Promise<void>((resolve, reject) => {
       server.once('error', (error) => {
         const why = systemCodeOf(error) === 'EADDRINUSE' ? 'in use' : error.message;
