@@ -1,4 +1,4 @@
-import { statfsSync } from 'node:fs';
+import { DiskMeter, type DiskSpace } from '../../storage/disk-space.js';
 
 const BYTES_PER_MIB = 2 ** 20;
 
@@ -8,10 +8,9 @@ export function freeBytesOf(directory: string): number | null {
 }
 
 /** The disk of a directory; null: the directory is gone. */
-export function diskOf(directory: string): { readonly freeBytes: number; readonly totalBytes: number } | null {
+export function diskOf(directory: string): DiskSpace | null {
   try {
-    const { bavail, blocks, bsize } = statfsSync(directory);
-    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+    return new DiskMeter(directory).measure();
   } catch {
     return null;
   }

@@ -1,5 +1,6 @@
 import { allDbs, open, type RootDatabase } from 'lmdb';
 import { StoreError } from '../ports.js';
+import { isNoRoom } from './files.js';
 
 declare module 'lmdb' {
   /** Every database that was opened, also after its close. lmdb itself never looks at it. */
@@ -11,7 +12,7 @@ const NO_DESCRIPTORS = /too many open files/i;
 
 export type Environment = RootDatabase<Buffer, Buffer>;
 
-/** The file was checked, or is new. @throws StoreError corrupt. */
+/** The file was checked, or is new. @throws StoreError corrupt, busy or disk-full. */
 export function openEnvironment(path: string, mapSize: number): Environment {
   try {
     return open<Buffer, Buffer>({
@@ -29,7 +30,8 @@ export function openEnvironment(path: string, mapSize: number): Environment {
     });
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new StoreError(NO_DESCRIPTORS.test(why) ? 'busy' : 'corrupt', `LMDB cannot open ${path}: ${why}`, { cause });
+    const fault = NO_DESCRIPTORS.test(why) ? 'busy' : isNoRoom(cause) ? 'disk-full' : 'corrupt';
+    throw new StoreError(fault, `LMDB cannot open ${path}: ${why}`, { cause });
   } finally {
     allDbs.clear(); // Or each segment would leave its buffers behind, 80 KiB and more.
   }

@@ -1,5 +1,10 @@
-import { close, constants, openSync, statfsSync, statSync, unlinkSync } from 'node:fs';
+import { close, constants, openSync, statSync, unlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { systemCodeOf } from '../../base/errors.js';
 import { StoreError } from '../ports.js';
+
+const PROBE_FILE = 'room-probe';
+const PROBE_BYTES = 4096;
 
 export function isThere(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false }) !== undefined;
@@ -9,9 +14,24 @@ export function sizeOf(path: string): number {
   return statSync(path, { throwIfNoEntry: false })?.size ?? 0;
 }
 
-export function freeBytesOf(directory: string): number {
-  const { bavail, bsize } = statfsSync(directory);
-  return bavail * bsize;
+/** Whether a write failed for lack of room, on the disk or within a quota. LMDB reports that only as text. */
+export function isNoRoom(error: unknown): boolean {
+  return /ENOSPC|No space left|MDB_MAP_FULL|mapsize limit|EDQUOT|quota exceeded/i.test(`${systemCodeOf(error)} ${String(error)}`);
+}
+
+/** Whether the file system refuses one more page. statfs(2) does not show the quota of a user or group, so this tries a write. */
+export function refusesWrites(directory: string): boolean {
+  const path = join(directory, PROBE_FILE);
+  try {
+    try {
+      writeFileSync(path, new Uint8Array(PROBE_BYTES), { flush: true });
+    } finally {
+      unlinkIfThere(path);
+    }
+    return false;
+  } catch (error) {
+    return isNoRoom(error);
+  }
 }
 
 export function unlinkIfThere(path: string): void {

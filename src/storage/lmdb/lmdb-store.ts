@@ -2,6 +2,7 @@ import { linkSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '../../base/assert.js';
 import { type Logger, SILENT_LOGGER } from '../../base/logger.js';
+import { DiskMeter } from '../disk-space.js';
 import {
   type ReadableSegment,
   type SegmentEntry,
@@ -21,7 +22,7 @@ import { type Environment, openEnvironment } from './environment.js';
 import { checkLmdbFile, type FileRole, isSealedFile } from './file-check.js';
 import { corrupt } from './file-meta.js';
 import { decodeSums } from './file-sums.js';
-import { freeBytesOf, isThere, sizeOf, unlinkIfThere, unlinkLong } from './files.js';
+import { isThere, refusesWrites, sizeOf, unlinkIfThere, unlinkLong } from './files.js';
 import { GrowingFile } from './growing-file.js';
 import { segmentOfSums, sumsKey } from './keys.js';
 import { LaneDirectory } from './lane-directory.js';
@@ -87,6 +88,7 @@ class LmdbStore implements SegmentStore {
   readonly kind = 'lmdb';
   readonly table: LmdbTable;
   readonly #directory: string;
+  readonly #disk: DiskMeter;
   readonly #laneDirectory: LaneDirectory;
   /** Files of the directory: to ask it would take a descriptor, of which clients may leave none. */
   readonly #names: Set<string>;
@@ -112,8 +114,13 @@ class LmdbStore implements SegmentStore {
     this.#directory = directory;
     this.#laneDirectory = new LaneDirectory(directory);
     this.#names = new Set(readdirSync(directory));
-    const hasRoom = (bytes: number): boolean => freeBytesOf(directory) >= bytes;
-    const options = { deadlineMs: flushDeadlineMs, hasRoom, prepare: () => this.#laneDirectory.flush() };
+    this.#disk = new DiskMeter(directory);
+    const options = {
+      deadlineMs: flushDeadlineMs,
+      hasRoom: (bytes: number) => this.#disk.measure().freeBytes >= bytes,
+      refusesWrites: () => refusesWrites(directory),
+      prepare: () => this.#laneDirectory.flush(),
+    };
     this.#line = new WriteLine({ ...options, check: () => this.#checkActive(), onFailed: (error) => this.#background.fail(error) });
     this.#background = new WriteLine({ ...options, onFailed: (error) => this.#line.fail(error) });
     const path = join(directory, TABLE_FILE);
@@ -185,8 +192,8 @@ class LmdbStore implements SegmentStore {
     this.#forget(id);
     this.#names.delete(segmentName(id));
     for (const path of [this.#pathOf(id), `${this.#pathOf(id)}-lock`, dataName(this.#pathOf(id))]) unlinkLong(path);
-    // If it stays there, on a full disk, nothing comes of it: ids are not reused.
-    if (this.#sums.has(id)) this.table.applyOwn(sumsKey(id), null, () => {});
+    // Also if its sums are not known: they may be on their way to the table. On a full disk they stay, and ids are not reused.
+    this.table.applyOwn(sumsKey(id), null, () => {});
     this.#sums.forget(id);
   }
 
@@ -221,7 +228,7 @@ class LmdbStore implements SegmentStore {
 
   freeBytes(): number {
     try {
-      return freeBytesOf(this.#directory);
+      return this.#disk.measure().freeBytes;
     } catch {
       return 0; // It is gone: the next write says so.
     }

@@ -3,6 +3,7 @@ import type { SegmentId } from '../ports.js';
 export const SEGMENT_FILE: RegExp = /^segment-(\d+)\.mdb$/;
 export const DATA_FILE: RegExp = /^segment-(\d+)\.data$/;
 export const QUARANTINE_FILE: RegExp = /^quarantine-(\d+)-.*\.mdb$/;
+export const QUARANTINE_TABLE_FILE: RegExp = /^quarantine-table-.*\.mdb$/;
 export const TABLE_FILE = 'table.mdb';
 export const AHEAD_FILE = 'write-ahead.log';
 const WHY_MAX = 60;

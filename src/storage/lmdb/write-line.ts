@@ -1,4 +1,5 @@
 import { refusedBefore, type StoreDone, StoreError } from '../ports.js';
+import { isNoRoom } from './files.js';
 
 /** Starts a write. It calls `finish` when everything is flushed, or with an error. */
 type Start = (finish: (error: unknown) => void) => void;
@@ -21,6 +22,8 @@ export interface WriteLineOptions {
   readonly deadlineMs: number;
   /** Whether the disk has room for a write of so many bytes. */
   readonly hasRoom: (bytes: number) => boolean;
+  /** Whether a trial write is refused for lack of room. Asked only after an error. */
+  readonly refusesWrites?: () => boolean;
   /** Runs before each write starts. An error that it throws is the error of that write. */
   readonly prepare?: () => void;
   /** Looks after what was written before, now and then while somebody writes. @throws StoreError. */
@@ -192,12 +195,15 @@ export class WriteLine {
     }
   }
 
+  #lacksRoom(bytes: number): boolean {
+    return this.#roomFault(bytes)?.fault === 'disk-full' || this.#options.refusesWrites?.() === true;
+  }
+
   #storeErrorOf(cause: unknown, bytes: number): StoreError {
     if (cause instanceof StoreError) return cause;
     const text = cause instanceof Error ? `${cause.message}${codeOf(cause)}` : String(cause);
-    const saysFull = /ENOSPC|No space left|MDB_MAP_FULL|mapsize limit|EDQUOT|quota/i.test(text);
     // LMDB makes EIO of a write that the disk took a part of, which is what most writes to a full disk are.
-    const isFull = saysFull || (/Input\/output error/.test(text) && this.#roomFault(bytes)?.fault === 'disk-full');
+    const isFull = isNoRoom(cause) || (/Input\/output error/.test(text) && this.#lacksRoom(bytes));
     return new StoreError(isFull ? 'disk-full' : 'io-error', `cannot write: ${text}`, { cause });
   }
 }

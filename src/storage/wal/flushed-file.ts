@@ -62,8 +62,14 @@ class NativeFile implements FlushedFile {
     const nowMs = performance.now();
     const tookMs = nowMs - this.#beganMs;
     if (tookMs > SLOW_MS) this.#isSlowUntilMs = nowMs + tookMs * SLOW_FACTOR;
-    this.#done(errno === 0 ? null : new Error(getSystemErrorName(-errno)));
+    this.#done(errno === 0 ? null : systemError(errno));
   }
+}
+
+/** Has the fields of Node's own errors. */
+function systemError(errno: number): Error {
+  const code = getSystemErrorName(-errno);
+  return Object.assign(new Error(code), { code, errno: -errno });
 }
 
 class NodeFile implements FlushedFile {

@@ -54,11 +54,12 @@ for (const fault of ['fdatasync:error=EIO:when=3', 'fdatasync:error=EIO:when=6',
     );
   });
 
-test('fault 7: LMDB on a disk that says ENOSPC once refuses that commit, and takes the next', { skip: noStrace }, async (context) => {
-  const { code, answers, errors } = await run(newDirectory(context), 'fdatasync:error=ENOSPC:when=4');
-  assert.equal(code, 0, errors);
-  const wrong = answers.filter((line) => !line.endsWith('done'));
-  assert.ok(wrong.length > 0 && wrong.length <= 2, answers.join('\n'));
-  for (const line of wrong) assert.match(line, /disk-full/);
-  assert.ok(answers.at(-1)?.endsWith('done'));
-});
+for (const errno of ['ENOSPC', 'EDQUOT'])
+  test(`fault 7: LMDB on a disk that says ${errno} once refuses that commit, and takes the next`, { skip: noStrace }, async (context) => {
+    const { code, answers, errors } = await run(newDirectory(context), `fdatasync:error=${errno}:when=4`);
+    assert.equal(code, 0, errors);
+    const wrong = answers.filter((line) => !line.endsWith('done'));
+    assert.ok(wrong.length > 0 && wrong.length <= 2, answers.join('\n'));
+    for (const line of wrong) assert.match(line, /disk-full/);
+    assert.ok(answers.at(-1)?.endsWith('done'));
+  });

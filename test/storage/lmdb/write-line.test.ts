@@ -148,3 +148,18 @@ test('write line: an append that is a transaction waits for the one before it, a
   assert.equal(await answerOf((done) => line.appendInTurn(ROOM, writes[0], done)), null);
   line.close();
 });
+
+test('write line: a quota is a full disk, in the words of Node, of LMDB, and as a write that was cut short', async () => {
+  const errors = [
+    Object.assign(new Error('Unknown system error -122: Unknown system error -122, write'), {
+      code: 'Unknown system error -122',
+      errno: -122,
+    }),
+    Object.assign(new Error('Disk quota exceeded'), { code: 122 }),
+    Object.assign(new Error('Input/output error'), { code: 5 }),
+  ];
+  const line = new WriteLine({ deadlineMs: FOREVER_MS, hasRoom: () => true, refusesWrites: () => true });
+  for (const error of errors)
+    assert.equal((await answerOf((done) => line.push(ROOM, () => Promise.reject(error), done)))?.fault, 'disk-full');
+  line.close();
+});

@@ -1,0 +1,34 @@
+import { statfsSync } from 'node:fs';
+import { loadNative } from '../native/binding.js';
+
+export interface DiskSpace {
+  /** Bytes that a process without privileges may still write. */
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
+/**
+ * Measures the file system of a directory. statfs(2) counts blocks in units of `frsize`. `bsize` is only the preferred size of a write,
+ * and 256 times larger on the bind mounts of Docker Desktop. Node 20 and 22 do not report `frsize`, so the addon reads it, once.
+ */
+export class DiskMeter {
+  readonly #directory: string;
+  #blockBytes = 0;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  /** @throws Error of the system. */
+  measure(): DiskSpace {
+    const stats = statfsSync(this.#directory);
+    this.#blockBytes ||= 'frsize' in stats && typeof stats.frsize === 'number' ? stats.frsize : this.#askAddon();
+    this.#blockBytes ||= stats.bsize;
+    return { freeBytes: stats.bavail * this.#blockBytes, totalBytes: stats.blocks * this.#blockBytes };
+  }
+
+  #askAddon(): number {
+    const native = loadNative();
+    return 'unavailable' in native ? 0 : native.fragmentBytes(this.#directory);
+  }
+}
