@@ -5,6 +5,7 @@
   their languages into node_modules/.cache, so the first run takes minutes. A client whose language is not installed is left out, and named.
 
     KAFKA_BROKER=127.0.0.1:9092 npm run interop    with another broker, such as a real Kafka
+    npm run interop -- histories                   only the comparison with Apache Kafka
 */
 
 const { spawn, spawnSync } = require('node:child_process');
@@ -12,6 +13,7 @@ const fs = require('node:fs');
 const net = require('node:net');
 const os = require('node:os');
 const path = require('node:path');
+const { startApacheKafka } = require('./apache-kafka.js');
 const { buildIfStale, ROOT } = require('./build.js');
 
 const SOURCES = path.join(ROOT, 'test/interop');
@@ -19,6 +21,8 @@ const CACHE = path.join(ROOT, 'node_modules/.cache/interop');
 const JOB_MS_MAX = 120_000;
 /** The first time it comes from a registry, and is compiled. */
 const INSTALL_MS_MAX = 900_000;
+const HISTORIES = 'histories';
+const REFERENCE_VERSION = '4.4.0';
 
 const go = (name) => ({
   needs: 'go',
@@ -32,6 +36,10 @@ const node = (name) => ({
   jobs: [['node', path.join(CACHE, name, 'main.mjs')]],
 });
 
+function copyPackages(version, folder) {
+  return ['mvn', '-B', '-q', `-Dkafka.version=${version}`, 'dependency:copy-dependencies', `-DoutputDirectory=${folder}`];
+}
+
 /** Java's own tools, from their packages. */
 function java(version) {
   const folder = path.join(CACHE, `java-${version}`);
@@ -40,7 +48,7 @@ function java(version) {
   return {
     needs: 'mvn',
     source: 'java',
-    install: [['mvn', '-B', '-q', `-Dkafka.version=${version}`, 'dependency:copy-dependencies', `-DoutputDirectory=${folder}`]],
+    install: [copyPackages(version, folder)],
     jobs: [
       tool('TopicCommand', ...at, '--create', '--topic', '$TOPIC', '--partitions', '4', '--config', 'max.message.bytes=2000000'),
       tool('VerifiableProducer', ...at, '--topic', '$TOPIC', '--max-messages', '1000'),
@@ -93,7 +101,7 @@ async function startBroker() {
   const data = fs.mkdtempSync(path.join(os.tmpdir(), 'robustmq-interop-'));
   const port = await freePort();
   const ports = ['mqtt.tcp', 'mqtt.tls', 'mqtt.ws', 'mqtt.wss', 'grpc', 'http'].map((listener) => `${listener}.port=0`);
-  const settings = [`data_path=${data}`, ...ports, 'kafka.tcp.enabled=true', `kafka.tcp.port=${port}`];
+  const settings = [`data_path=${data}`, 'runtime.shards=3', ...ports, 'kafka.tcp.enabled=true', `kafka.tcp.port=${port}`];
   const server = spawn('node', [
     path.join(ROOT, 'bin/robust-server'),
     'start',
@@ -114,7 +122,7 @@ async function startBroker() {
     await ended;
     fs.rmSync(data, { recursive: true, force: true });
   };
-  return { address: `127.0.0.1:${port}`, stop };
+  return { address: `127.0.0.1:${port}`, port, stop };
 }
 
 /** @returns what it said, if it failed. */
@@ -138,11 +146,40 @@ function install(name, { source = name, copies = false, install: steps }) {
   return null;
 }
 
+/** Plays seeded histories of requests against a new broker of this build and against Apache Kafka. @returns whether they behave alike. */
+async function compareHistories() {
+  process.stdout.write(`\n${HISTORIES}\n`);
+  const stops = [];
+  try {
+    let reference = process.env.APACHE_KAFKA_PORT;
+    if (reference === undefined) {
+      if (spawnSync('mvn', ['--version']).error !== undefined) {
+        process.stdout.write('left out: mvn is not installed\n');
+        return true;
+      }
+      const name = `apache-kafka-${REFERENCE_VERSION}`;
+      const fault = install(name, { source: 'apache-kafka', install: [copyPackages(REFERENCE_VERSION, path.join(CACHE, name))] });
+      if (fault !== null) throw new Error(`Maven could not get Apache Kafka: ${fault}`);
+      const [port, controllerPort] = await Promise.all([freePort(), freePort()]);
+      stops.push(await startApacheKafka(path.join(CACHE, name), port, controllerPort));
+      reference = String(port);
+    }
+    const broker = await startBroker();
+    stops.push(broker.stop);
+    const player = spawn('node', [path.join(ROOT, 'dist/test/interop/histories/run.js'), String(broker.port), reference], {
+      stdio: 'inherit',
+    });
+    return (await new Promise((resolve) => player.once('exit', resolve))) === 0;
+  } finally {
+    for (const stop of stops) await stop();
+  }
+}
+
 async function main() {
   if (!buildIfStale(false)) throw new Error('RMQ-1007 build failed (see above).');
   const wanted = process.argv.slice(2);
-  const unknown = wanted.find((name) => CLIENTS[name] === undefined);
-  if (unknown !== undefined) throw new Error(`${unknown} is none of ${Object.keys(CLIENTS).join(', ')}`);
+  const unknown = wanted.find((name) => CLIENTS[name] === undefined && name !== HISTORIES);
+  if (unknown !== undefined) throw new Error(`${unknown} is none of ${[...Object.keys(CLIENTS), HISTORIES].join(', ')}`);
   const { KAFKA_BROKER: given } = process.env;
   const broker = given === undefined ? await startBroker() : { address: given, stop: async () => {} };
   const failed = [];
@@ -165,6 +202,8 @@ async function main() {
     }
   }
   await broker.stop();
+  const compares = wanted.length === 0 ? given === undefined : wanted.includes(HISTORIES);
+  if (compares && !(await compareHistories())) failed.push(HISTORIES);
   process.stdout.write(failed.length === 0 ? '\nall did their jobs\n' : `\nfailed: ${failed.join(', ')}\n`);
   process.exitCode = failed.length === 0 ? 0 : 1;
 }
