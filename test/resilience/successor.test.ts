@@ -29,9 +29,10 @@ async function survivor(context: TestContext, node: RunningNode): Promise<RawCli
 }
 
 /** To each of TOPICS; resolves when all are acknowledged. */
-async function publishAll(client: RawClient, payload: string, retain: boolean): Promise<void> {
+async function publishAll(client: RawClient, payload: string, retain: boolean, prefix = ''): Promise<void> {
   client.packets.length = 0;
-  for (const [at, topic] of TOPICS.entries()) client.say({ cmd: 'publish', topic, payload, qos: 1, messageId: at + 1, dup: false, retain });
+  for (const [at, topic] of TOPICS.entries())
+    client.say({ cmd: 'publish', topic: prefix + topic, payload, qos: 1, messageId: at + 1, dup: false, retain });
   await client.until(() => client.count('puback') === TOPICS.length, 'all PUBACKs');
 }
 
@@ -68,3 +69,25 @@ test('successor: a retained message that it acknowledges is not replaced by the 
     new Set(['new']),
   );
 });
+
+test('successor: delayed messages that wait on a shard are published after it died', async (context) => {
+  const { node } = await start(context);
+  const client = await survivor(context, node);
+  await client.subscribe('t/+', 1);
+  await publishAll(client, 'later', false, '$delayed/2/');
+  node.terminateShard(VICTIM);
+  await client.until(() => new Set(topicsHeard(client)).size === TOPICS.length, 'all delayed messages');
+});
+
+test('successor: delayed messages that were on their way to a shard that died are acknowledged and published', async (context) => {
+  const { node } = await start(context);
+  const client = await survivor(context, node);
+  await client.subscribe('t/+', 1);
+  node.terminateShard(VICTIM);
+  await publishAll(client, 'later', false, '$delayed/1/');
+  await client.until(() => new Set(topicsHeard(client)).size === TOPICS.length, 'all delayed messages');
+});
+
+function topicsHeard(client: RawClient): string[] {
+  return client.packets.flatMap((packet) => (packet.cmd === 'publish' ? [packet.topic] : []));
+}

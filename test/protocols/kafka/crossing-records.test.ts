@@ -15,6 +15,7 @@ import { produceOf } from './requests.js';
 /* Whatever a producer writes into a record, and wherever: MQTT clients get what can be said to them, once and in order. */
 
 const PARTITIONS = [0, 1, 2, 3];
+const INVALID_RECORD = 87;
 const KEPT = { clean: false, properties: { sessionExpiryInterval: 3600 } };
 
 interface Given {
@@ -77,16 +78,17 @@ for (const shards of [1, 3])
     });
     after(() => broker.dispose());
 
-    async function createTopic(name: string): Promise<void> {
-      const topic = { name, numPartitions: PARTITIONS.length, replicationFactor: 1, assignments: [], configs: [] };
+    async function createTopic(name: string, configs: { name: string; value: string }[] = []): Promise<void> {
+      const topic = { name, numPartitions: PARTITIONS.length, replicationFactor: 1, assignments: [], configs };
       assert.equal(
         (await client.ask(CREATE_TOPICS, 4, { topics: [topic], timeoutMs: 30_000, validateOnly: false })).topics[0].errorCode,
         0,
       );
     }
 
-    async function produce(topic: string, partition: number, batch: Uint8Array): Promise<void> {
-      assert.equal((await client.ask(PRODUCE, 9, produceOf(topic, partition, batch))).responses[0].partitionResponses[0].errorCode, 0);
+    async function produce(topic: string, partition: number, batch: Uint8Array, errorCode = 0): Promise<void> {
+      const { responses } = await client.ask(PRODUCE, 9, produceOf(topic, partition, batch));
+      assert.equal(responses[0].partitionResponses[0].errorCode, errorCode);
     }
 
     async function listen(context: TestContext, filter: string, options: mqtt.IClientOptions = {}): Promise<Heard> {
@@ -124,18 +126,18 @@ for (const shards of [1, 3])
       }
     });
 
-    test('a compressed record that is too long for a packet, or whose headers are none, is passed over', async (context) => {
-      await createTopic('packed');
+    test('a compressed record that is too long for a packet is passed over, and one with broken headers is refused', async (context) => {
+      await createTopic('packed', [{ name: 'max.message.bytes', value: String(2 * 2 ** 20) }]);
       const live = await listen(context, 'packed');
       const comeBack = await leave(context, 'packed');
-      for (const record of [{ value: 'x'.repeat(20 * 2 ** 20) }, { value: 'x', headers: Uint8Array.of(2, 0xff, 0xff) }])
-        await produce('packed', 0, recodeBatch(batchOf(record), CODEC.gzip));
+      await produce('packed', 0, recodeBatch(batchOf({ value: 'x'.repeat(20 * 2 ** 20) }), CODEC.gzip));
+      await produce('packed', 0, recodeBatch(batchOf({ value: 'x', headers: Uint8Array.of(2, 0xff, 0xff) }), CODEC.gzip), INVALID_RECORD);
       await produce('packed', 0, batchOf({ value: 'end' }));
       for (const heard of [live, await comeBack(), await listen(context, '$replay/1h/packed')])
         assert.deepEqual(await heard.untilEnd(), []);
     });
 
-    test('compressed records that are not at their offsets, or of no time that there is, harm nobody', async (context) => {
+    test('compressed records that are not at their offsets, or of no time that there is, are refused', async (context) => {
       const comeBack = await leave(context, 'site/odd');
       const [key, writer] = [Buffer.from('site/odd'), new BatchWriter()];
       writer.begin(0, Date.now());
@@ -144,9 +146,9 @@ for (const shards of [1, 3])
       writer.finish(2);
       writeI32(writer.bytes, AT.recordCount, 3);
       writeI64(writer.bytes, AT.maxTimestamp, Date.now());
-      for (const partition of PARTITIONS) await produce('sites', partition, recodeBatch(writer.bytes.slice(0, writer.length), CODEC.gzip));
-      for (const heard of [await comeBack(), await listen(context, '$replay/1h/site/odd')])
-        await eventually('the first has come', () => heard.texts.includes('site/odd first'));
+      await produce('sites', 0, recodeBatch(writer.bytes.slice(0, writer.length), CODEC.gzip), INVALID_RECORD);
+      await produce('sites', 0, batchOf({ key: 'site/odd', value: 'end' }));
+      for (const heard of [await comeBack(), await listen(context, '$replay/1h/site/odd')]) assert.deepEqual(await heard.untilEnd(), []);
     });
 
     test('a session gets the records of each partition and topic in their order, whichever are copied', async (context) => {
