@@ -14,7 +14,10 @@ const PROGRESS_PLAIN_MS = 10_000;
 
 /** Writes what the stream has now; what comes meanwhile is left out. */
 export async function exportStream({ action, node, terminal }: Call<'stream-export'>): Promise<number> {
-  const { definition, partitions, silent } = await node.ask({ verb: 'stream-describe', name: action.name }, STREAM_PAGE);
+  const { definition, partitions, silent } = await node.ask(
+    { verb: 'stream-describe', name: action.name, tenant: action.tenant },
+    STREAM_PAGE,
+  );
   if (silent.length > 0) throw new BrokerError('RMQ-1024', `(shard ${silent.join(', ')})`); // Half of a stream is not the stream.
   const spans = partitions.map(({ partition, start, end }) => ({ partition, next: start, end }));
   const progress = new Progress(
