@@ -311,7 +311,7 @@ test('robust-ctl: the journal is shown while the broker runs, and verified and r
   const stopped = await run(broker, 'stream', 'list');
   assert.equal(stopped.code, 3);
   assert.match(stopped.err, /^RMQ-1009 /);
-  assert.match(await said(broker, 'journal', 'verify'), /^LANE .*\nlane-0 .* sound\nlane-1 .* sound\n$/);
+  assert.match(await said(broker, 'journal', 'verify'), /^sound: \d lanes, \d+ segments, [\d,]+ entries, .*B\n$/);
 
   const lane = join(broker.dataPath, 'journal', 'lane-1');
   const segment = readdirSync(lane).find((name) => /^segment-\d+\.mdb$/.test(name)) ?? assert.fail('the lane has a segment');

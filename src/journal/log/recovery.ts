@@ -7,7 +7,7 @@ import { isGivenUp } from './rewrite.js';
 import type { Segments } from './segments.js';
 
 /** Indexes, sequences and offsets that are left out where entries cannot be read: more than a segment has of any. */
-const LOST_SPAN = 2 ** 28;
+export const LOST_SPAN: number = 2 ** 28;
 
 /**
  * The start of a lane: footers of sealed segments, and entry by entry what no segment has sealed yet. What

@@ -12,7 +12,7 @@ const OPEN_ROUND_MS = 300_000;
 /** Of one tick: a round of 100,000 partitions takes 5 s and no turn longer than a millisecond or two. */
 const PARTITIONS_PER_TICK = 2000;
 /** Where partitions begin that begin later than their first batch: key of the partition to offset, 6 bytes. */
-const STARTS_TABLE = 'log-start';
+export const STARTS_TABLE = 'log-start';
 
 /**
  * What may go, goes: the start of each partition moves over whole segments as its limits say, and a segment is unlinked

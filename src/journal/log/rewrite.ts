@@ -30,6 +30,11 @@ export interface RewriteTools {
   readonly pause: () => Promise<void>;
 }
 
+export interface RewriteNote {
+  readonly from: SegmentId;
+  readonly to: SegmentId;
+}
+
 /** What is left of one group. */
 interface Kept {
   readonly group: Group;
@@ -45,8 +50,7 @@ export function finishRewrite(store: SegmentStore): SegmentId {
   const idLast = store.list().reduce((greatest, { id }) => Math.max(greatest, id), 0);
   const note = store.table.get(NOTE_KEY);
   if (note === null) return idLast;
-  const view = new DataView(note.buffer, note.byteOffset, note.length);
-  const [from, to] = [view.getFloat64(0), view.getFloat64(8)];
+  const { from, to } = decodeNote(note);
   const find = (id: SegmentId) => store.list().find((it) => it.id === id && !it.isQuarantined);
   const goes = find(to)?.isSealed === true ? from : to;
   if (find(goes) !== undefined) store.remove(goes);
@@ -202,6 +206,16 @@ function noteOf(from: SegmentId, to: SegmentId): Uint8Array {
   view.setFloat64(0, from);
   view.setFloat64(8, to);
   return note;
+}
+
+function decodeNote(note: Uint8Array): RewriteNote {
+  const view = new DataView(note.buffer, note.byteOffset, note.length);
+  return { from: view.getFloat64(0), to: view.getFloat64(8) };
+}
+
+/** @returns null if this row of the table is not the note of a rewrite. */
+export function readRewriteNote(key: Uint8Array, value: Uint8Array): RewriteNote | null {
+  return Buffer.compare(key, NOTE_KEY) === 0 ? decodeNote(value) : null;
 }
 
 /** Without it a segment that comes back after a power cut would have everything twice. If it stays the next start deletes it. */

@@ -2,7 +2,7 @@ import type { Sequence } from '../ports.js';
 import type { StateTables } from '../state/state-tables.js';
 import { readU48, writeU48 } from './entry.js';
 
-const TABLE = 'sequence';
+export const SEQUENCE_TABLE = 'sequence';
 const NEXT = 'next';
 
 /*
@@ -20,13 +20,13 @@ export class SequenceMark {
 
   /** No sequence below it is given again. */
   get next(): Sequence {
-    const value = this.#tables.table(TABLE).get(NEXT);
+    const value = this.#tables.table(SEQUENCE_TABLE).get(NEXT);
     return value === undefined ? 1 : readU48(value, 0);
   }
 
   /** Whether a start knows that the sequences below `end` were given, without the segments that have them; if not, it soon will. @param next of now. */
   covers(end: Sequence, next: Sequence): boolean {
-    if (end <= this.next) return this.#tables.isSaved(TABLE, NEXT);
+    if (end <= this.next) return this.#tables.isSaved(SEQUENCE_TABLE, NEXT);
     this.write(next);
     return false;
   }
@@ -34,6 +34,6 @@ export class SequenceMark {
   write(next: Sequence): void {
     const value = new Uint8Array(6);
     writeU48(value, 0, next);
-    this.#tables.table(TABLE).put(NEXT, value);
+    this.#tables.table(SEQUENCE_TABLE).put(NEXT, value);
   }
 }

@@ -66,7 +66,7 @@ export interface CheckpointVisitor {
 export function readCheckpoint(store: StateTableStore, group: GroupId, visitor: CheckpointVisitor): void {
   try {
     store.scan(footerPrefix(BLOCK.table, group), (key, value) => {
-      readPart(Buffer.from(key), value, visitor);
+      readCheckpointRow(Buffer.from(key), value, visitor);
       return true;
     });
   } catch (error) {
@@ -75,7 +75,8 @@ export function readCheckpoint(store: StateTableStore, group: GroupId, visitor: 
   }
 }
 
-function readPart(key: Buffer, value: Uint8Array, visitor: CheckpointVisitor): void {
+/** @throws WireViolation. */
+export function readCheckpointRow(key: Buffer, value: Uint8Array, visitor: CheckpointVisitor): void {
   if (key.length !== KEY_BYTES) throw new WireViolation('a key of a checkpoint has another length');
   const number = key.readUInt32BE(4);
   const text = Buffer.from(value.buffer, value.byteOffset, value.length);

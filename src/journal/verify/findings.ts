@@ -1,19 +1,31 @@
 import type { SegmentId } from '../../storage/ports.js';
-import type { GroupId } from '../ports.js';
+import type { GroupId, StreamId } from '../ports.js';
 
 /**
- * file: LMDB's own pages, or a footer or row of the table. entry: its checksum or its form. footer: it tells of something that is not there.
- * sum: bytes of a sealed file differ from what was sealed. The rest is no damage by itself. unsummed: sealed, and its sums were not stored yet.
- * gap: indexes of a group that are in no segment; a removed segment, one that was set aside and, before format 7, a full disk leave some. again: the same
- * index in two segments, as after one was set aside. quarantine: a file that was set aside before. no-table: the table is not there.
+ * Damage, after which a file can be set aside:
+ * - file: LMDB's own pages, or a footer or row of the table
+ * - entry: its checksum or its form
+ * - footer: it tells of something that is not there
+ * - sum: bytes of a sealed file differ from what was sealed
+ *
+ * lost: entries, offsets or files are missing that neither retention nor compaction removed. Only a backup brings them back.
+ *
+ * Notes:
+ * - unsummed: a segment is sealed, and its checksums were not stored yet
+ * - gap: the table has checksums of a segment that is not there, and no loss can be shown
+ * - again: the same index is in two segments, as after one was set aside
+ * - quarantine, no-table: a segment or the table was set aside before
  */
-export type FindingKind = 'file' | 'entry' | 'footer' | 'sum' | 'unsummed' | 'gap' | 'again' | 'quarantine' | 'no-table';
+export type FindingKind = 'file' | 'entry' | 'footer' | 'sum' | 'lost' | 'unsummed' | 'gap' | 'again' | 'quarantine' | 'no-table';
 
-const DAMAGE: ReadonlySet<FindingKind> = new Set<FindingKind>(['file', 'entry', 'footer', 'sum']);
+const DAMAGE: ReadonlySet<FindingKind> = new Set<FindingKind>(['file', 'entry', 'footer', 'sum', 'lost']);
+
+/** The name of a stream that exists and is not compacted; null for any other. */
+export type UncompactedName = (stream: StreamId) => string | null;
 
 export interface Finding {
   readonly kind: FindingKind;
-  /** Name in the lane's directory. */
+  /** Name in the lane's directory; empty if the finding is about the lane as a whole. */
   readonly file: string;
   /** 0: it is no segment. */
   readonly segment: SegmentId;
@@ -26,6 +38,7 @@ export interface Finding {
 
 export type Report = (finding: Finding) => void;
 
+/** Whether the lane is unsound. */
 export function isDamage({ kind }: Finding): boolean {
   return DAMAGE.has(kind);
 }

@@ -24,19 +24,22 @@ export interface SegmentContent {
   readonly runs: readonly IndexRun[];
 }
 
+/** Gets each entry whose checksum is right. */
+export type EntryVisitor = (group: GroupId, index: number, bytes: Uint8Array) => void;
+
 export type SegmentReport = (finding: Pick<Finding, 'kind' | 'what' | 'group' | 'index'>) => void;
 
 /**
  * Reads every page, entry and footer of a segment file, without mapping it and without writing beside it. Null: its pages cannot be trusted,
  * and what is on them was not all read.
  */
-export function readSegmentFile(path: string, report: SegmentReport): SegmentContent | null {
+export function readSegmentFile(path: string, report: SegmentReport, visit: EntryVisitor): SegmentContent | null {
   const data = new EntryFile(dataName(path));
   try {
     const file = new LmdbFile(path, 'segment');
     try {
       file.check();
-      return readContent(file, data, report);
+      return readContent(file, data, report, visit);
     } finally {
       file.close();
       data.close();
@@ -48,7 +51,7 @@ export function readSegmentFile(path: string, report: SegmentReport): SegmentCon
   }
 }
 
-function readContent(file: LmdbFile, data: EntryFile, report: SegmentReport): SegmentContent {
+function readContent(file: LmdbFile, data: EntryFile, report: SegmentReport, visit: EntryVisitor): SegmentContent {
   const footers = new SealedFooters();
   const runs: IndexRun[] = [];
   let entries = 0;
@@ -60,8 +63,10 @@ function readContent(file: LmdbFile, data: EntryFile, report: SegmentReport): Se
       const index = indexOf(key);
       const bytes = data.entryOf(node.value());
       const problem = checkEntry(bytes, group, index);
-      if (problem === null) footers.addEntry(group, index, bytes);
-      else report({ kind: 'entry', group, index, what: `an entry is not what was written: ${problem}` });
+      if (problem === null) {
+        footers.addEntry(group, index, bytes);
+        visit(group, index, bytes);
+      } else report({ kind: 'entry', group, index, what: `an entry is not what was written: ${problem}` });
       extend(runs, group, index);
       entries += 1;
     } else if (isFooterKey(key)) footers.addFooter(new Uint8Array(key.subarray(1)), contentOf(node.value()));

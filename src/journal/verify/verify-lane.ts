@@ -1,56 +1,101 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { contentOf } from '../../storage/lmdb/checked-value.js';
-import { LmdbFile } from '../../storage/lmdb/file-check.js';
-import { decodeSums, differenceOf, type FileSums, sumFile } from '../../storage/lmdb/file-sums.js';
-import { segmentOfSums } from '../../storage/lmdb/keys.js';
-import { AHEAD_FILE, dataName, QUARANTINE_FILE, SEGMENT_FILE, TABLE_FILE } from '../../storage/lmdb/names.js';
-import { type SegmentId, StoreError } from '../../storage/ports.js';
-import type { GroupId } from '../ports.js';
+import { differenceOf, type FileSums, sumFile } from '../../storage/lmdb/file-sums.js';
+import {
+  AHEAD_FILE,
+  dataName,
+  QUARANTINE_FILE,
+  QUARANTINE_TABLE_FILE,
+  SEGMENT_FILE,
+  segmentName,
+  TABLE_FILE,
+} from '../../storage/lmdb/names.js';
+import type { SegmentId } from '../../storage/ports.js';
 import { joinRuns, readAheadFile } from './ahead-file.js';
-import { type Finding, isDamage, type LaneVerdict, type Report } from './findings.js';
-import { type IndexRun, readSegmentFile } from './segment-file.js';
+import { type Finding, isDamage, type LaneVerdict, type Report, type UncompactedName } from './findings.js';
+import { readLaneTable } from './lane-table.js';
+import { LogExtents } from './log-extents.js';
+import { findLosses, type PlacedRun } from './losses.js';
+import { type EntryVisitor, readSegmentFile, type SegmentContent, type SegmentReport } from './segment-file.js';
+
+const NO_CONTENT: SegmentContent = { isSealed: false, entries: 0, footers: 0, runs: [] };
 
 /**
- * Reads everything in a lane's directory and reports what is not as it was written. Nothing is written, nothing is mapped. The server must not run:
- * a file that is written meanwhile looks damaged.
+ * Reads everything in a lane's directory and reports what is not as it was written, or is missing. Nothing is written, nothing is mapped.
+ * The server must not run: a file that is written meanwhile looks damaged.
+ * @param nameOf without it, a sealed segment that is missing as a whole is only noted.
  */
-export async function verifyLane(directory: string, report: Report): Promise<LaneVerdict> {
+export async function verifyLane(directory: string, report: Report, nameOf: UncompactedName = () => null): Promise<LaneVerdict> {
   const damaged = new Map<string, Finding>();
   const tell = (finding: Finding): void => {
     if (isDamage(finding) && !damaged.has(finding.file)) damaged.set(finding.file, finding);
     report(finding);
   };
   const names = readdirSync(directory).sort();
-  for (const file of names) {
-    const set = QUARANTINE_FILE.exec(file);
-    if (set !== null) tell({ kind: 'quarantine', file, segment: Number(set[1]), what: 'was set aside before; its records are missing' });
-  }
-  const sums = readSums(directory, tell);
+  const quarantined = checkNames(names, report);
+  const extents = new LogExtents();
+  const { sums, rewrite } = readLaneTable(directory, extents, tell);
   const ahead = readAheadFile(
     join(directory, AHEAD_FILE),
     (id) => sums.has(id),
     (finding) => tell({ ...finding, file: AHEAD_FILE }),
   );
+  const files = new Map(segmentsOf(names));
+  const newest = [...files.keys()].at(-1) ?? 0;
+  // A start creates a new segment again if only the write-ahead log has it.
+  const ids = [...files.keys(), ...[...ahead.keys()].filter((id) => id > newest).sort((a, b) => a - b)];
+  const segments = new Map<SegmentId, boolean>();
   const placed: PlacedRun[] = [];
-  let [segments, sealed, entries, footers, bytes] = [0, 0, 0, 0, 0];
-  for (const [id, file] of segmentsOf(names)) {
+  let [sealed, entries, footers, bytes] = [0, 0, 0, 0];
+  for (const id of ids) {
+    const file = files.get(id) ?? segmentName(id);
     const path = join(directory, file);
-    const content = readSegmentFile(path, (finding) => tell({ ...finding, file, segment: id }));
-    segments += 1;
-    bytes += statSync(path).size + (statSync(dataName(path), { throwIfNoEntry: false })?.size ?? 0);
+    const tellOfFile: SegmentReport = (finding) => (files.has(id) ? tell : report)({ ...finding, file, segment: id });
+    const visit: EntryVisitor = (group, index, entry) => extents.addEntry(id, group, index, entry);
+    const content = files.has(id) ? readSegmentFile(path, tellOfFile, visit) : NO_CONTENT;
+    for (const each of [path, dataName(path)]) bytes += statSync(each, { throwIfNoEntry: false })?.size ?? 0;
     // A mark that was hit does not hide that the file was sealed: then it has sums.
-    if (content?.isSealed === true || sums.has(id))
-      await compare(path, sums.get(id), (kind, what) => tell({ kind, file, segment: id, what }));
+    if (files.has(id) && (content?.isSealed === true || sums.has(id)))
+      await compare(path, sums.get(id), (kind, what) => tellOfFile({ kind, what }));
     if (content === null) continue;
-    const runs = joinRuns(content.runs, ahead.get(id) ?? [], (finding) => tell({ ...finding, file, segment: id }));
+    const runs = joinRuns(content.runs, ahead.get(id) ?? [], tellOfFile, visit);
     entries += content.entries + runs.length - content.runs.length; // Each that is ahead is a run of its own.
     footers += content.footers;
     if (content.isSealed) sealed += 1;
-    for (const run of runs) placed.push({ ...run, file, segment: id });
+    segments.set(id, content.isSealed);
+    for (const run of runs) placed.push({ ...run, segment: id });
   }
-  checkOrder(placed, tell);
-  return { segments, sealed, entries, footers, bytes, damaged };
+  // A start removes one of the two segments of an interrupted rewrite.
+  const removed = rewrite === null ? 0 : segments.get(rewrite.to) === true ? rewrite.from : rewrite.to;
+  segments.delete(removed);
+  const lane = {
+    segments,
+    quarantined,
+    runs: placed.filter(({ segment }) => segment !== removed),
+    extents,
+    sums: new Map([...sums].filter(([id]) => id !== removed)),
+    hasAheadFile: names.includes(AHEAD_FILE),
+  };
+  // What a damaged file has is not known, so it would be reported a second time, as missing.
+  if (damaged.size === 0) findLosses(lane, nameOf, report);
+  return { segments: files.size, sealed, entries, footers, bytes, damaged };
+}
+
+/** Reports a missing table and the files that were set aside. @returns the ids of the segments among these. */
+function checkNames(names: readonly string[], report: Report): Set<SegmentId> {
+  if (!names.includes(TABLE_FILE)) {
+    const kind = names.some((name) => QUARANTINE_TABLE_FILE.test(name)) ? 'no-table' : 'lost';
+    const what = 'is not there: the checkpoints of tables and the sums of sealed segments are missing';
+    report({ kind, file: TABLE_FILE, segment: 0, what });
+  }
+  const quarantined = new Set<SegmentId>();
+  for (const file of names) {
+    const match = QUARANTINE_FILE.exec(file);
+    if (match === null) continue;
+    quarantined.add(Number(match[1]));
+    report({ kind: 'quarantine', file, segment: Number(match[1]), what: 'was set aside before; its records are missing' });
+  }
+  return quarantined;
 }
 
 /** Segments by number, and their files. */
@@ -61,35 +106,6 @@ function segmentsOf(names: readonly string[]): [SegmentId, string][] {
       return match === null ? [] : [[Number(match[1]), name]];
     })
     .sort(([a], [b]) => a - b);
-}
-
-/** Checks the table, and takes the sums of sealed segments from it. */
-function readSums(directory: string, report: Report): Map<SegmentId, FileSums> {
-  const sums = new Map<SegmentId, FileSums>();
-  const place = { file: TABLE_FILE, segment: 0 };
-  const path = join(directory, TABLE_FILE);
-  if (statSync(path, { throwIfNoEntry: false }) === undefined) {
-    report({ ...place, kind: 'no-table', what: 'is not there: the checkpoints of tables and the sums of sealed segments are missing' });
-    return sums;
-  }
-  try {
-    const file = new LmdbFile(path, 'table');
-    try {
-      file.check();
-      file.walk((node) => {
-        const id = segmentOfSums(node.key);
-        const decoded = id === 0 ? null : decodeSums(contentOf(node.value()));
-        if (decoded !== null) sums.set(id, decoded);
-        return true;
-      });
-    } finally {
-      file.close();
-    }
-  } catch (error) {
-    if (!(error instanceof StoreError)) throw error;
-    report({ ...place, kind: 'file', what: error.message });
-  }
-  return sums;
 }
 
 async function compare(
@@ -104,23 +120,4 @@ async function compare(
   const found = await sumFile(path);
   const difference = found === null ? null : differenceOf(stored, found);
   if (difference !== null) report('sum', difference);
-}
-
-interface PlacedRun extends IndexRun {
-  readonly file: string;
-  readonly segment: SegmentId;
-}
-
-/** Whether each group has every index once, whatever the numbers of the segments: one that was written again has old entries and a new number. */
-function checkOrder(runs: readonly PlacedRun[], report: Report): void {
-  let [of, before]: [GroupId, number] = [-1, 0];
-  for (const { group, first, last, file, segment } of [...runs].sort((a, b) => a.group - b.group || a.first - b.first)) {
-    const place = { file, segment, group, index: first };
-    const isFirst = group !== of; // Segments before the first that is there have expired.
-    if (!isFirst && first > before + 1)
-      report({ ...place, kind: 'gap', what: `entries ${before + 1} to ${first - 1} of group ${group} are not there` });
-    if (!isFirst && first <= before) report({ ...place, kind: 'again', what: `entry ${first} of group ${group} is there twice` });
-    before = isFirst ? last : Math.max(before, last);
-    of = group;
-  }
 }

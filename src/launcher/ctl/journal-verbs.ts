@@ -20,11 +20,14 @@ export async function showJournal({ node, form, terminal }: Call<'journal-status
   return warnOfSilence(terminal, answer) ? EXIT.failure : EXIT.ok;
 }
 
-/** Ends with 1 if something is damaged. */
+/** Ends with 1 if something is damaged or missing. */
 export async function verifyJournal({ node, form, terminal }: Call<'journal-verify'>, journal: CheckJournal): Promise<number> {
   const checks = await withLock(node.dataPath, () => checkAll(node.dataPath, journal, false, terminal));
-  await terminal.out(form === 'json' ? json({ lanes: checks }) : checksText(checks));
-  return checks.some(isDamaged) || terminal.signal.aborted ? EXIT.failure : EXIT.ok;
+  const isCut = terminal.signal.aborted;
+  // An interrupted check must not call the directory sound.
+  if (form === 'json') await terminal.out(json({ lanes: checks }));
+  else if (!isCut || checks.some(isDamaged)) await terminal.out(checksText(checks));
+  return checks.some(isDamaged) || isCut ? EXIT.failure : EXIT.ok;
 }
 
 /** Looks first, and asks with what it found. */
@@ -33,11 +36,15 @@ export async function repairJournal({ action, node, form, terminal }: Call<'jour
     const found = await checkAll(node.dataPath, journal, false, terminal);
     if (terminal.signal.aborted) return EXIT.failure;
     const damaged = new Set(
-      found.flatMap(({ lane, findings }) => findings.filter((it) => it.isDamage).map(({ file }) => `${lane}/${file}`)),
+      found.flatMap(({ lane, findings }) =>
+        findings.filter((it) => it.isDamage && it.kind !== 'lost').map(({ file }) => `${lane}/${file}`),
+      ),
     );
     if (damaged.size === 0) {
-      await terminal.out(form === 'json' ? json({ lanes: found }) : `${checksText(found)}nothing to repair\n`);
-      return EXIT.ok;
+      const hasLosses = found.some(isDamaged);
+      const advice = hasLosses ? 'no file is damaged; only a backup can bring back what is missing' : 'nothing to repair';
+      await terminal.out(form === 'json' ? json({ lanes: found }) : `${checksText(found)}${advice}\n`);
+      return hasLosses ? EXIT.failure : EXIT.ok;
     }
     if (!action.isConfirmed) terminal.err(checksText(found));
     await confirm(
@@ -86,16 +93,33 @@ function isDamaged({ findings }: LaneCheck): boolean {
   return findings.some((finding) => finding.isDamage);
 }
 
+/** One line if all is well; else a row for each lane. The findings follow. */
 function checksText(checks: readonly LaneCheck[]): string {
+  const found = checks.flatMap(({ lane, findings }) =>
+    // A broker that stops before it has summed a segment does so after its next start.
+    findings.filter(({ kind }) => kind !== 'unsummed').map((finding) => findingText(lane, finding)),
+  );
+  return `${checks.some(isDamaged) ? lanesText(checks) : soundText(checks)}${found.join('')}`;
+}
+
+function findingText(lane: string, { kind, file, what, isDamage }: LaneCheck['findings'][number]): string {
+  const label = kind === 'lost' ? 'lost' : isDamage ? 'damaged' : 'note';
+  return `${label}  ${file === '' ? lane : `${lane}/${file}`}: ${printable(what)}\n`;
+}
+
+function soundText(checks: readonly LaneCheck[]): string {
+  const sum = (field: 'segments' | 'entries' | 'bytes'): number => checks.reduce((all, check) => all + check[field], 0);
+  const entries = `${numberText(sum('entries'))} ${sum('entries') === 1 ? 'entry' : 'entries'}`;
+  return `sound: ${counted(checks.length, 'lane')}, ${counted(sum('segments'), 'segment')}, ${entries}, ${bytesText(sum('bytes'))}\n`;
+}
+
+function lanesText(checks: readonly LaneCheck[]): string {
   const rows = checks.map((check) => {
     const { lane, segments, sealed, entries, bytes, findings } = check;
     const damages = findings.filter((finding) => finding.isDamage).length;
     return [lane, ...[segments, sealed, entries].map(numberText), bytesText(bytes), damages === 0 ? 'sound' : counted(damages, 'fault')];
   });
-  const found = checks.flatMap(({ lane, findings }) =>
-    findings.map(({ file, what, isDamage }) => `${isDamage ? 'damaged' : 'note'}  ${lane}/${file}: ${printable(what)}\n`),
-  );
-  return `${columns(['LANE', '>SEGMENTS', '>SEALED', '>ENTRIES', '>BYTES', 'STATE'], rows)}${found.join('')}`;
+  return columns(['LANE', '>SEGMENTS', '>SEALED', '>ENTRIES', '>BYTES', 'STATE'], rows);
 }
 
 function renamedText(checks: readonly LaneCheck[]): string {

@@ -1,9 +1,13 @@
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { z } from 'zod';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
-import { type Finding, isDamage, type LaneVerdict } from '../../journal/verify/findings.js';
+import { type Finding, isDamage, type LaneVerdict, type UncompactedName } from '../../journal/verify/findings.js';
 import { repairLane } from '../../journal/verify/repair-lane.js';
 import { verifyLane } from '../../journal/verify/verify-lane.js';
+import type { CatalogueReader } from '../../metadata/ports.js';
+import { readStoredCatalogue } from '../../metadata/store/stored-catalogue.js';
+import { readJsonFile } from './json-file.js';
 
 /** What was found in one lane's directory; plain data. */
 export interface LaneCheck {
@@ -18,14 +22,18 @@ export interface LaneCheck {
 }
 
 const LANE = /^lane-(\d+)$/;
+const SHAPE: z.ZodType<{ readonly groupLanes: number }, unknown> = z.object({ groupLanes: z.int().max(2 ** 14) });
 
-/** The lanes of a data directory, in order. @throws BrokerError RMQ-1018. */
+/** The lanes that a data directory has or should have, in order. @throws BrokerError RMQ-1018. */
 export function lanesOnDisk(dataPath: string): string[] {
   const path = join(dataPath, 'journal');
   try {
     const names = readdirSync(path).filter((name) => LANE.test(name));
+    const expected = names.length === 0 ? 0 : (readJsonFile(join(path, 'shape.json'), SHAPE)?.groupLanes ?? 0);
+    for (let lane = 0; lane < expected; lane += 1) if (!names.includes(`lane-${lane}`)) names.push(`lane-${lane}`);
     return names.sort((a, b) => Number(LANE.exec(a)?.[1]) - Number(LANE.exec(b)?.[1]));
   } catch (error) {
+    if (error instanceof BrokerError) throw error;
     throw new BrokerError('RMQ-1018', `at ${path}: ${systemCodeOf(error)}`, { cause: error, cure: 'Name the data_path of the broker' });
   }
 }
@@ -37,13 +45,35 @@ export async function checkLane(dataPath: string, lane: string, repairs: boolean
   const report = (finding: Finding): void => {
     findings.push({ ...finding, isDamage: isDamage(finding) });
   };
+  if (!existsSync(directory)) {
+    report({ kind: 'lost', file: '', segment: 0, what: 'the directory of the lane is missing' });
+    return { lane, segments: 0, sealed: 0, entries: 0, bytes: 0, findings, renamed: [] };
+  }
   try {
-    if (!repairs) return checkOf(lane, await verifyLane(directory, report), findings, []);
+    if (!repairs) return checkOf(lane, await verifyLane(directory, report, uncompactedNames(dataPath)), findings, []);
     const { verdict, renamed } = await repairLane(directory, report);
     return checkOf(lane, verdict, findings, [...renamed]);
   } catch (error) {
     if (systemCodeOf(error) === '') throw error;
     throw new BrokerError('RMQ-1018', `at ${directory}: ${systemCodeOf(error)}`, { cause: error });
+  }
+}
+
+/** The catalogue is read when it is first needed, which is only if a partition has a hole. */
+function uncompactedNames(dataPath: string): UncompactedName {
+  let catalogue: CatalogueReader | null | undefined;
+  return (id) => {
+    if (catalogue === undefined) catalogue = catalogueOf(dataPath);
+    const stream = catalogue?.streamOfId(id) ?? null;
+    return stream === null || stream.settings.isCompacted ? null : stream.name;
+  };
+}
+
+function catalogueOf(dataPath: string): CatalogueReader | null {
+  try {
+    return readStoredCatalogue(join(dataPath, 'metadata'));
+  } catch {
+    return null; // The journal can be checked without it. A start reports what is wrong with the metadata.
   }
 }
 

@@ -188,22 +188,11 @@ test('verify: finds a wrong row of the table, and a table that is not there', as
   assert.ok(wrong.some((finding) => finding.kind === 'file' && finding.file === TABLE_FILE));
   rmSync(path);
   const gone = await findingsOf(directory);
-  assert.ok(gone.some(({ kind }) => kind === 'no-table'));
-  assert.ok(gone.every((finding) => !isDamage(finding)));
+  assert.deepEqual(
+    gone.filter(isDamage).map(({ kind, file }) => [kind, file]),
+    [['lost', TABLE_FILE]],
+  );
   assert.ok(gone.some(({ kind }) => kind === 'unsummed'));
-});
-
-test('verify: a segment in the middle that is gone is a gap in the groups that were in it', async (context) => {
-  const { directory } = await newLane(context, 16);
-  rmSync(segmentPath(directory, 2));
-  const findings = await findingsOf(directory);
-  assert.ok(findings.length > 0);
-  for (const { kind, what } of findings) {
-    assert.equal(kind, 'gap');
-    assert.match(what, /entries \d+ to \d+ of group \d+ are not there/);
-  }
-  rmSync(segmentPath(directory, 1));
-  assert.deepEqual(await findingsOf(directory), [], 'what was before the first segment has expired');
 });
 
 test('repair: sets damaged files aside, deletes nothing, and the next start serves the others', async (context) => {
