@@ -2,7 +2,7 @@ import { AccessEventLog } from '../../auth/audit/access-events.js';
 import { UserBook } from '../../auth/user-book.js';
 import { ArrivalClock } from '../../base/arrival-clock.js';
 import { SystemClock } from '../../base/clock.js';
-import { PACKET_BYTES_ROOM } from '../../base/packet-room.js';
+import { FRAME_BYTES_ROOM } from '../../base/packet-room.js';
 import { SystemRandom } from '../../base/random.js';
 import type { Session } from '../../broker/clients/session.js';
 import { storedFilters } from '../../broker/cursors/filter-rows.js';
@@ -41,6 +41,7 @@ import { MainRequests } from './main-requests.js';
 import type { ShardHandOver, ShardNotice } from './orders.js';
 import { Origins } from './origins.js';
 import { replayLogs } from './replay-logs.js';
+import { retainedLimits } from './retained-limits.js';
 import { brokerLimits, delayedMax, mqttRules } from './settings.js';
 import { sharedPolicies } from './shared-policies.js';
 import type { StreamRequests } from './stream-requests.js';
@@ -155,7 +156,7 @@ function openBroker(parts: BaseParts, handOver: ShardHandOver, catalogue: Thread
     resolveLog: (topic) => resolver.resolve(topic),
     durableLogs: durableLogs(journal, resolver),
     sharedPolicies: sharedPolicies(() => handOver.settings.mqtt),
-    retainedLimitsOf: (tenant) => catalogue.reader.get('retained-settings', { tenant }) ?? null,
+    retainedLimitsOf: retainedLimits(catalogue),
     retainedOwnerOf: (topic) => resolver.retained(topic).owner,
   });
   broker.durable.restore([...journal.groups.flatMap((group) => [...group.indexKeys()]), ...storedFilters(journal.sessionGroups)]);
@@ -211,7 +212,7 @@ function openTransport(handOver: ShardHandOver): Transport {
   const options = {
     connectionsMax: Math.max(mqtt.connections_max, CONNECTIONS_ROOM) + CONNECTIONS_SPARE,
     topicsMax: mqtt.topics_max,
-    frameBytesMax: Math.max(mqtt.packet_bytes_max, PACKET_BYTES_ROOM, CONNECT_BYTES_MAX),
+    frameBytesMax: Math.max(mqtt.packet_bytes_max, FRAME_BYTES_ROOM, CONNECT_BYTES_MAX),
     counters: new Float64Array(handOver.counters),
   };
   return handOver.transportKind === 'native' ? NativeTransport.open(options) : NodeTransport.open(options);
