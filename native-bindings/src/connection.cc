@@ -10,7 +10,6 @@ ConnectionTable::~ConnectionTable() {
   for (uint32_t id = 0; id < size_; id++) {
     Connection& connection = *find(id);
     connection.carry.release();
-    connection.pending.release();
     if (connection.fd >= 0) ::close(connection.fd);
   }
   for (Connection* slab : slabs_) ::operator delete[](slab, std::align_val_t{alignof(Connection)});

@@ -6,6 +6,7 @@
 
 #include "layout.h"
 #include "memory.h"
+#include "output-backlog.h"
 
 namespace robust {
 
@@ -77,8 +78,9 @@ struct alignas(64) Connection {
   int32_t error = 0;
   uint32_t lingerMs = 0;
   uint64_t lingerUntilMs = 0;
-  Buffer carry;    // Input that is not cut yet.
-  Buffer pending;  // Output the kernel did not take.
+  uint32_t progressTick = 0;  // When output began to wait, or the peer last took some of it.
+  Buffer carry;     // Input that is not cut yet.
+  Backlog pending;  // Output the kernel did not take.
 
   bool isLive() const { return phase == Phase::open || phase == Phase::connecting; }
   // What a peer that has hung up left in the kernel is read without a grant: there is little of it, and epoll would spin.

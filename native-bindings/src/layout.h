@@ -52,6 +52,8 @@ namespace robust {
   X(COUNTER_OUTPUT_BYTES, 8)                                                                                          \
   X(COUNTER_FRAMES_OUT, 9)                                                                                            \
   X(COUNTER_CLOSED_FOR_INPUT, 10)                                                                                     \
+  X(COUNTER_CLOSED_FOR_OUTPUT, 11)                                                                                    \
+  X(COUNTER_OUTPUT_MEMORY, 12)                                                                                        \
   X(COUNTERS_COUNT, 16)                                                                                               \
   X(TRAFFIC_MESSAGES_IN, 0)                                                                                            \
   X(TRAFFIC_MESSAGES_OUT, 1)                                                                                           \
@@ -78,6 +80,10 @@ namespace robust {
   X(VIRTUAL_CLOSE, 3)                                                                                                 \
   X(VIRTUAL_WANTS_INPUT, 4)                                                                                           \
   X(VIRTUAL_RELEASES_INPUT, 5)                                                                                        \
+  X(OUTPUT_IDLE_TICKS, 2)                                                                                             \
+  X(OUTPUT_STALL_TICKS, 100)                                                                                          \
+  X(OUTPUT_STALL_TICKS_SHORT, 20)                                                                                     \
+  X(OUTPUT_SHORT_MARK_BYTES, 16384)                                                                                   \
   X(UNBUDGETED_INPUT_BYTES, 131072)
 
 enum Layout : int32_t {

@@ -2,6 +2,7 @@
 
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 
 #include "frames.h"
@@ -21,6 +22,20 @@ void Output::flush(Connection& connection) {
   if (connection.isOutputDead) return;
   traffic_.of(connection)[TRAFFIC_MESSAGES_OUT] += connection.queuedMessages;
   connection.queuedMessages = 0;
+  written_ = 0;
+  if (connection.fd >= 0 && connection.pending.length == 0 && connection.phase != Phase::connecting) {
+    isBlocked_ = false;
+    writeSegments(connection, index);
+    if (!isBlocked_) return;
+  }
+  for (uint64_t skipped = written_; index != noSegment; index = segments_[index].next) {
+    const Segment& segment = segments_[index];
+    if (skipped < segment.length) keep(connection, segment, static_cast<uint32_t>(skipped));
+    skipped -= std::min<uint64_t>(skipped, segment.length);
+  }
+}
+
+void Output::writeSegments(Connection& connection, uint32_t index) {
   if (segments_[index].next == noSegment) {
     // The commonest case by far: one segment.
     const Segment& segment = segments_[index];
@@ -30,7 +45,7 @@ void Output::flush(Connection& connection) {
       addBlock(connection, blocks_[segment.block], segment.packetId);
     }
   } else {
-    for (; index != noSegment; index = segments_[index].next) {
+    for (; index != noSegment && !isBlocked_; index = segments_[index].next) {
       const Segment& segment = segments_[index];
       if (segment.block != noBlock) {
         addBlock(connection, blocks_[segment.block], segment.packetId);
@@ -91,61 +106,92 @@ void Output::addBlock(Connection& connection, const Block& block, uint32_t packe
 }
 
 void Output::writePieces(Connection& connection) {
-  int first = 0;
-  if (connection.fd >= 0 && !connection.isVirtual && connection.pending.length == 0 && connection.phase != Phase::connecting && !connection.isOutputDead) {
-    msghdr message{};
-    message.msg_iov = pieces_;
-    message.msg_iovlen = static_cast<size_t>(piecesCount_);
-    ssize_t written = piecesCount_ == 1 ? ::send(connection.fd, pieces_[0].iov_base, pieces_[0].iov_len, MSG_NOSIGNAL | MSG_DONTWAIT)
-                                        : ::sendmsg(connection.fd, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
-    counters_[COUNTER_WRITES] += 1;
-    if (written < 0) {
-      if (errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR && errno != ENOBUFS) {
-        connection.isOutputDead = true;
-        connection.error = errno;
-      }
-      written = 0;
-    }
-    countWritten(connection, static_cast<uint32_t>(written));
-    size_t left = static_cast<size_t>(written);
-    while (first < piecesCount_ && left >= pieces_[first].iov_len) left -= pieces_[first++].iov_len;
-    if (first < piecesCount_) {
-      pieces_[first].iov_base = static_cast<uint8_t*>(pieces_[first].iov_base) + left;
-      pieces_[first].iov_len -= left;
-    }
-  }
-  for (; first < piecesCount_; first++) {
-    keep(connection, static_cast<uint8_t*>(pieces_[first].iov_base), static_cast<uint32_t>(pieces_[first].iov_len));
+  if (!isBlocked_ && piecesCount_ > 0) {
+    size_t length = 0;
+    for (int at = 0; at < piecesCount_; at++) length += pieces_[at].iov_len;
+    uint32_t written = write(connection, pieces_, piecesCount_);
+    written_ += written;
+    isBlocked_ = written < length;
   }
   piecesCount_ = 0;
   hotUsed_ = 0;
 }
 
-// The budget is checked before anything is allocated.
-void Output::keep(Connection& connection, const uint8_t* bytes, uint32_t length) {
+uint32_t Output::write(Connection& connection, iovec* pieces, int count) {
+  msghdr message{};
+  message.msg_iov = pieces;
+  message.msg_iovlen = static_cast<size_t>(count);
+  ssize_t written = count == 1 ? ::send(connection.fd, pieces[0].iov_base, pieces[0].iov_len, MSG_NOSIGNAL | MSG_DONTWAIT)
+                               : ::sendmsg(connection.fd, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
+  counters_[COUNTER_WRITES] += 1;
+  if (written < 0) {
+    if (errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR && errno != ENOBUFS) {
+      connection.isOutputDead = true;
+      connection.error = errno;
+    }
+    return 0;
+  }
+  countWritten(connection, static_cast<uint32_t>(written));
+  return static_cast<uint32_t>(written);
+}
+
+// The connection's own limit is checked before anything is allocated. Only a segment at the front of `pending` can be partly written.
+void Output::keep(Connection& connection, const Segment& segment, uint32_t written) {
   if (connection.isOutputDead || connection.isOverBudget) return;
+  uint32_t length = segment.length - written;
   if (length > connection.outputBytesMax - connection.waiting) {
     connection.isOverBudget = true;
     return;
   }
-  connection.pending.append(bytes, length);
-  addWaiting(connection, length);
+  Backlog& pending = connection.pending;
+  if (connection.framing == FRAMING_MQTT && segment.length >= sharedBytesMin && store_.memoryBytes() + length > unsharedMemoryMax) {
+    store_.appendShared(pending, segment.block == noBlock ? Block{segment.bytes, segment.length} : blocks_[segment.block], segment.packetId);
+    store_.consume(pending, written);
+  } else if (segment.block == noBlock) {
+    std::memcpy(store_.appendRoom(pending, length), segment.bytes + written, length);
+  } else {
+    copyWithIds(blocks_[segment.block], segment.packetId, store_.appendRoom(pending, segment.length));
+    store_.consume(pending, written);
+  }
+  if (connection.waiting == 0) connection.progressTick = tick_;
+  connection.waiting += length;
+  counters_[COUNTER_OUTPUT_BYTES] += length;
 }
 
 void Output::flushPending(Connection& connection) {
+  iovec pieces[backlogPiecesMax];
   while (connection.pending.length > 0 && !connection.isOutputDead) {
-    ssize_t written = ::send(connection.fd, connection.pending.front(), connection.pending.length, MSG_NOSIGNAL | MSG_DONTWAIT);
-    counters_[COUNTER_WRITES] += 1;
-    if (written < 0) {
-      if (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR || errno == ENOBUFS) return;
-      connection.isOutputDead = true;
-      connection.error = errno;
-      return;
-    }
-    countWritten(connection, static_cast<uint32_t>(written));
-    subtractWaiting(connection, static_cast<uint32_t>(written));
-    connection.pending.consume(static_cast<uint32_t>(written));
+    uint32_t written = write(connection, pieces, store_.gather(connection.pending, pieces, backlogPiecesMax, backlogWriteBytes));
+    if (written == 0) return;
+    store_.consume(connection.pending, written);
+    subtractWaiting(connection, written);
   }
+}
+
+void Output::deliver(Connection& connection, uint8_t* to, uint32_t length) {
+  store_.moveOut(connection.pending, to, length);
+  deliveredBytes_ += length;
+  countWritten(connection, length);
+  counters_[COUNTER_WRITES] += 1;
+}
+
+void Output::acknowledge(Connection& connection, uint32_t bytes) {
+  uint32_t taken = std::min(bytes, connection.waiting - connection.pending.length);
+  deliveredBytes_ -= taken;
+  if (taken > 0) subtractWaiting(connection, taken);
+}
+
+void Output::discard(Connection& connection) {
+  deliveredBytes_ -= connection.waiting - connection.pending.length;
+  store_.release(connection.pending);
+  subtractWaiting(connection, connection.waiting);
+}
+
+void Output::subtractWaiting(Connection& connection, uint32_t bytes) {
+  connection.waiting -= bytes;
+  connection.progressTick = tick_;
+  counters_[COUNTER_OUTPUT_BYTES] -= bytes;
+  publishMemory();
 }
 
 }  // namespace robust

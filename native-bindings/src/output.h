@@ -57,14 +57,18 @@ class Output {
   // Writes what is pending. The caller watches for writability again if some is left.
   void flushPending(Connection& connection);
   void dropSegments(Connection& connection) { connection.firstSegment = connection.lastSegment = noSegment; }
-  void addWaiting(Connection& connection, uint32_t bytes) {
-    connection.waiting += bytes;
-    counters_[COUNTER_OUTPUT_BYTES] += bytes;
-  }
-  void subtractWaiting(Connection& connection, uint32_t bytes) {
-    connection.waiting -= bytes;
-    counters_[COUNTER_OUTPUT_BYTES] -= bytes;
-  }
+  // Moves pending bytes of a virtual connection to `to`. They count as waiting until `acknowledge`.
+  void deliver(Connection& connection, uint8_t* to, uint32_t length);
+  void acknowledge(Connection& connection, uint32_t bytes);
+  // Forgets all that waits for a connection that is closed.
+  void discard(Connection& connection);
+  // Frees the memory only. At the end of a thread the counters, which belong to JS, may be gone.
+  void releasePending(Connection& connection) { store_.release(connection.pending); }
+
+  // Memory of all waiting output. A carrier holds what it was given twice: as it came, and encrypted or framed.
+  uint64_t memoryBytes() const { return store_.memoryBytes() + 2 * deliveredBytes_; }
+  void onTick() { tick_++; }
+  uint32_t stalledTicks(const Connection& connection) const { return tick_ - connection.progressTick; }
 
   void countWritten(const Connection& connection, uint32_t bytes) {
     counters_[COUNTER_BYTES_OUT] += bytes;
@@ -72,10 +76,14 @@ class Output {
   }
 
   // Every dirty connection was flushed: no segment refers to the scratch any more.
-  void resetSegments() { segments_.clear(); }
+  void resetSegments() {
+    segments_.clear();
+    store_.forgetSources();
+    publishMemory();
+  }
   // The batch of commands is over: block numbers start again.
   void resetTurn() {
-    segments_.clear();
+    resetSegments();
     blocks_.clear();
     bump_.reset();
   }
@@ -86,6 +94,11 @@ class Output {
   static constexpr uint32_t hotBytes = 64 * 1024;
   static constexpr uint32_t directBytes = 4096;  // A raw segment of this length is not copied.
   static constexpr int piecesMax = 64;
+  // Sharing a chunk pays off only for segments of some length, and not before backlogs take some memory.
+  static constexpr uint32_t sharedBytesMin = 128;
+  static constexpr uint32_t unsharedMemoryMax = 1024 * 1024;
+  static constexpr int backlogPiecesMax = 256;
+  static constexpr uint32_t backlogWriteBytes = 1024 * 1024;
 
   struct Segment {
     const uint8_t* bytes;
@@ -112,9 +125,15 @@ class Output {
   void addDirect(Connection& connection, const uint8_t* bytes, uint32_t length);
   uint8_t* hotRoom(Connection& connection, uint32_t length);
   void addBlock(Connection& connection, const Block& block, uint32_t packetId);
-  // Writes the pieces; those left over, and all later ones of this connection, go to `pending`.
+  // Writes the pieces, unless the kernel has refused some of this flush already.
   void writePieces(Connection& connection);
-  void keep(Connection& connection, const uint8_t* bytes, uint32_t length);
+  // One system call. Returns the bytes that the kernel took.
+  uint32_t write(Connection& connection, iovec* pieces, int count);
+  void writeSegments(Connection& connection, uint32_t index);
+  // Adds a segment to `pending`, without its first `written` bytes.
+  void keep(Connection& connection, const Segment& segment, uint32_t written);
+  void subtractWaiting(Connection& connection, uint32_t bytes);
+  void publishMemory() { counters_[COUNTER_OUTPUT_MEMORY] = static_cast<double>(memoryBytes()); }
 
   double* counters_;
   Traffic traffic_;
@@ -126,6 +145,11 @@ class Output {
   uint32_t hotUsed_ = 0;
   iovec pieces_[piecesMax];
   int piecesCount_ = 0;
+  uint64_t written_ = 0;    // Bytes of the current flush that the kernel took,
+  bool isBlocked_ = false;  // and whether it refused some.
+  BacklogStore store_;
+  uint64_t deliveredBytes_ = 0;  // Given to carriers and not acknowledged.
+  uint32_t tick_ = 0;
 };
 
 }  // namespace robust

@@ -1,13 +1,11 @@
 // Reactor as a JS class.
 #include "reactor-binding.h"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
 #include <sys/random.h>
-#include <sys/socket.h>
 
 #include <cstdio>
 
+#include "connection-peer.h"
 #include "owned.h"
 #include "reactor.h"
 #include "topic-binding.h"
@@ -324,34 +322,9 @@ napi_value topicNameOf(Arguments& arguments, ReactorBinding* binding) { return t
 
 napi_value topicTicksOf(Arguments& arguments, ReactorBinding* binding) { return topicTicks(arguments, binding->reactor()->topics()); }
 
-// [address, port]; ['', 0] for a connection without a socket.
 napi_value peerOfOf(Arguments& arguments, ReactorBinding* binding) {
   Connection* connection = connectionAt(arguments, binding, 0);
-  if (connection == nullptr) return nullptr;
-  char text[INET6_ADDRSTRLEN] = "";
-  uint16_t port = 0;
-  union {
-    sockaddr any;
-    sockaddr_in v4;
-    sockaddr_in6 v6;
-  } name;
-  socklen_t length = sizeof name;
-  if (connection->fd >= 0 && getpeername(connection->fd, &name.any, &length) == 0) {
-    if (name.any.sa_family == AF_INET) {
-      inet_ntop(AF_INET, &name.v4.sin_addr, text, sizeof text);
-      port = ntohs(name.v4.sin_port);
-    } else if (name.any.sa_family == AF_INET6) {
-      inet_ntop(AF_INET6, &name.v6.sin6_addr, text, sizeof text);
-      port = ntohs(name.v6.sin6_port);
-    }
-  }
-  napi_value pair = nullptr;
-  napi_value address = nullptr;
-  napi_create_array_with_length(arguments.env(), 2, &pair);
-  napi_create_string_utf8(arguments.env(), text, NAPI_AUTO_LENGTH, &address);
-  napi_set_element(arguments.env(), pair, 0, address);
-  napi_set_element(arguments.env(), pair, 1, toNumber(arguments.env(), port));
-  return pair;
+  return connection == nullptr ? nullptr : peerAddressOf(arguments.env(), *connection);
 }
 
 napi_value outputBytesOfOf(Arguments& arguments, ReactorBinding* binding) {
@@ -377,6 +350,12 @@ napi_value isPausedOf(Arguments& arguments, ReactorBinding* binding) {
   return connection == nullptr ? nullptr : toBoolean(arguments.env(), connection->isPaused);
 }
 
+napi_value setOutputBudgetOf(Arguments& arguments, ReactorBinding* binding) {
+  int64_t bytes = arguments.integer(0, 1, int64_t{1} << 52);
+  if (arguments.isGood()) binding->reactor()->setOutputBudget(static_cast<uint64_t>(bytes));
+  return nullptr;
+}
+
 napi_value maintainOf(Arguments&, ReactorBinding* binding) { return binding->reactor()->maintain(), nullptr; }
 
 napi_value serveVirtualOf(Arguments&, ReactorBinding* binding) { return binding->reactor()->turn(), nullptr; }
@@ -386,7 +365,7 @@ napi_value tickOf(Arguments& arguments, ReactorBinding* binding) { return toNumb
 #define ROBUST_METHODS(X) \
   X(start) X(close) X(submit) X(drain) X(adopt) X(connect) X(openVirtual) X(pushVirtual) X(serveVirtual) X(acknowledgeOutput) X(closeVirtual) X(setList) \
   X(registerSpace) X(unregisterSpace) X(internTopic) X(topicName) X(topicTicks) X(peerOf) X(outputBytesOf) X(tick) \
-  X(setFrameLimit) X(grantInput) X(isPaused) X(maintain)
+  X(setFrameLimit) X(grantInput) X(isPaused) X(setOutputBudget) X(maintain)
 
 namespace methods {
 #define X(name) ROBUST_METHOD(name)

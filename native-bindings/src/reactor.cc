@@ -88,7 +88,7 @@ void Reactor::close(std::function<void()> onReleased) {
     connection.fd = -1;
     connection.phase = Phase::free;
     connection.carry.release();
-    connection.pending.release();
+    output_.releasePending(connection);
   }
   if (poll_ != nullptr) uv_poll_stop(poll_);
   ::close(epoll_);
@@ -239,6 +239,8 @@ void Reactor::finishConnection(Connection& connection) {
     closeNow(connection, CLOSE_BUDGET, 0);
     return;
   }
+  if (connection.waiting > 0) enforceOutputBudget();
+  if (connection.phase == Phase::closed) return;
   updateMarks(connection);
   if (connection.isVirtual) {
     if (connection.pending.length > 0 || connection.phase == Phase::closing) link(connection);
@@ -258,10 +260,10 @@ void Reactor::finishConnection(Connection& connection) {
 
 void Reactor::updateMarks(Connection& connection) {
   if (!connection.isCongested) {
-    if (connection.waiting <= connection.highMarkBytes) return;
+    if (connection.waiting <= connection.highMarkBytes && !isAboveSharedMark(connection)) return;
     connection.isCongested = true;
     emit(EVENT_CONGESTED, connection, static_cast<int32_t>(connection.waiting), 0, 0);
-  } else if (connection.waiting < connection.lowMarkBytes || connection.waiting == 0) {
+  } else if ((connection.waiting < connection.lowMarkBytes && !isAboveSharedMark(connection)) || connection.waiting == 0) {
     connection.isCongested = false;
     emit(EVENT_RELIEVED, connection, static_cast<int32_t>(connection.waiting), 0, 0);
   }
@@ -326,17 +328,17 @@ void Reactor::closeNow(Connection& connection, int32_t reason, int32_t error) {
   connection.fd = -1;
   connection.armed = 0;
   connection.carry.release();
-  connection.pending.release();
   releaseInput(connection);
   connection.isHeld = false;
-  output_.subtractWaiting(connection, connection.waiting);
-  if (connection.isVirtual && !connection.isAtEnd) notices_.push_back(Notice{VIRTUAL_CLOSE, connection.id});
+  output_.discard(connection);
+  if (connection.isVirtual && !connection.isAtEnd) notices_.push_back(Notice{VIRTUAL_CLOSE, connection.id, static_cast<uint32_t>(reason)});
   emit(EVENT_CLOSED, connection, 0, reason, error);
 }
 
 void Reactor::maintain() {
-  if (isInTurn_) return;
-  if (arenaTouched_ > arenaKeptBytes && tick() - arenaTouchedTick_ >= arenaIdleTicks) {
+  output_.onTick();
+  closeStalled();
+  if (!isInTurn_ && arenaTouched_ > arenaKeptBytes && tick() - arenaTouchedTick_ >= arenaIdleTicks) {
     discardPages(memory_.arena + arenaKeptBytes, arenaTouched_ - arenaKeptBytes);
     arenaTouched_ = 0;
   }

@@ -97,6 +97,7 @@ class Reactor {
   void finishCommands();
   // Lets the connection read the rest of the long frame for which it asked.
   void grantInput(Connection& connection);
+  void setOutputBudget(uint64_t bytes) { outputBudget_ = bytes; }
   // Periodic work, every 100 ms.
   void maintain();
   // The topic number, or -1.
@@ -156,6 +157,15 @@ class Reactor {
   void startLinger(Connection& connection);
   void onLingerTimer();
 
+  // output-budget.cc.
+  bool isAboveSharedMark(const Connection& connection) const;
+  // Bytes that the carrier of a virtual connection may be given now.
+  uint32_t carrierRoom(const Connection& connection) const;
+  void enforceOutputBudget();
+  void closeStalled();
+  std::vector<Connection*> byStall() const;
+  void closeForMemory(Connection& connection);
+
   // virtual.cc.
   void deliverVirtual();
   void link(Connection& connection);
@@ -194,6 +204,8 @@ class Reactor {
   Traffic traffic_;
   Cutter cutter_;
   Output output_;
+  uint64_t outputBudget_ = UINT64_MAX;
+  Connection* longest_ = nullptr;  // Had the longest backlog when the budget was last exceeded.
   RowBatch batch_;
   uint32_t arenaFill_ = 0;
   uint32_t arenaTouched_ = 0;  // End of the longest frame since the arena's pages were last given back.
@@ -206,7 +218,7 @@ class Reactor {
   struct Notice {
     int32_t kind;
     uint32_t connection;
-    uint32_t bytes = 0;
+    uint32_t number = 0;  // The frame's length, or CLOSE_*.
   };
   std::vector<Notice> notices_;
   std::vector<Space> spaces_;

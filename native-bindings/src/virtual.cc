@@ -31,9 +31,11 @@ bool Reactor::pushVirtual(Connection& connection, const uint8_t* bytes, uint32_t
 
 void Reactor::acknowledgeOutput(Connection& connection, uint32_t bytes) {
   if (!connection.isVirtual || connection.phase == Phase::closed || connection.phase == Phase::free) return;
-  uint32_t delivered = connection.waiting - connection.pending.length;
-  output_.subtractWaiting(connection, bytes < delivered ? bytes : delivered);
+  output_.acknowledge(connection, bytes);
   updateMarks(connection);
+  if (connection.pending.length == 0 || connection.isLinked) return;
+  link(connection);
+  if (!isInVirtual_) markReady(connection);  // The turn that this causes delivers the next part.
 }
 
 // What it sent before is still cut, unless nobody would.
@@ -66,23 +68,25 @@ void Reactor::deliverVirtual() {
     size_t at = 0;
     for (; at < linked_.size() && rows < memory_.virtualRowsMax; at++) {
       Connection& connection = *linked_[at];
-      uint32_t room = memory_.windowBytes - used;
-      uint32_t length = connection.pending.length < room ? connection.pending.length : room;
+      uint32_t allowed = std::min(connection.pending.length, carrierRoom(connection));
+      uint32_t length = std::min(allowed, memory_.windowBytes - used);
       if (length > 0) {
-        std::memcpy(memory_.window + used, connection.pending.front(), length);
-        connection.pending.consume(length);
+        output_.deliver(connection, memory_.window + used, length);
         int32_t* row = memory_.virtualRows + static_cast<size_t>(rows++) * VIRTUAL_INTS;
         row[0] = VIRTUAL_OUTPUT;
         row[1] = static_cast<int32_t>(connection.id);
         row[2] = static_cast<int32_t>(used);
         row[3] = static_cast<int32_t>(length);
         used += length;
-        output_.countWritten(connection, length);
-        memory_.counters[COUNTER_WRITES] += 1;
       }
-      if (connection.pending.length > 0) break;
-      connection.isLinked = false;
-      if (connection.phase == Phase::closing) closeNow(connection, CLOSE_BY_US, 0);
+      if (length < allowed) break;
+      connection.isLinked = false;  // What is still pending waits for `acknowledgeOutput`.
+      if (connection.phase != Phase::closing) continue;
+      if (connection.pending.length == 0 || connection.lingerMs == 0) {
+        closeNow(connection, CLOSE_BY_US, 0);
+      } else if (connection.lingerUntilMs == 0) {
+        startLinger(connection);
+      }
     }
     linked_.erase(linked_.begin(), linked_.begin() + static_cast<std::ptrdiff_t>(at));
     // News of a connection follows its output.
@@ -92,7 +96,7 @@ void Reactor::deliverVirtual() {
       row[0] = notices_[told].kind;
       row[1] = static_cast<int32_t>(notices_[told].connection);
       row[2] = 0;
-      row[3] = static_cast<int32_t>(notices_[told].bytes);
+      row[3] = static_cast<int32_t>(notices_[told].number);
     }
     notices_.erase(notices_.begin(), notices_.begin() + static_cast<std::ptrdiff_t>(told));
     if (rows > 0) host_.onVirtual(rows);

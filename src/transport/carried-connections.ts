@@ -23,13 +23,13 @@ export interface CarrierSocket {
   buffered(): number;
   pause(): void;
   resume(): void;
-  /** Ends it after what is buffered. */
+  /** Ends it after what is buffered. With 'too-slow' it ends at once, to free that memory. */
   end(why: CarrierEnd): void;
   /** Worth some work: asked once for each CONNECT. */
   peer(): PeerFacts;
 }
 
-export type CarrierEnd = 'normal' | 'too-many' | 'too-fast';
+export type CarrierEnd = 'normal' | 'too-many' | 'too-fast' | 'too-slow';
 
 /** One carrier and its connection, as the carrier sees it. No call after `onGone`. */
 export interface Carried {
@@ -102,12 +102,12 @@ export class CarriedConnections implements VirtualSink {
   }
 
   /** The protocol closed. Its number may soon be somebody else's: from here on we do not know it. */
-  onClose(connection: ConnectionId): void {
+  onClose(connection: ConnectionId, reason: number): void {
     const attachment = this.#attached[connection];
     if (attachment === undefined) return;
     attachment.detach();
     attachment.socket.resume(); // A paused one would not see the peer's own end.
-    attachment.socket.end('normal');
+    attachment.socket.end(reason === CLOSE.budget ? 'too-slow' : 'normal');
   }
 
   #forget(connection: ConnectionId): void {

@@ -232,6 +232,10 @@ export const COUNTER = {
   framesOut: 9,
   /** Connections that were closed because they stalled in a long frame while others waited for the input budget. */
   closedForInput: 10,
+  /** Connections that were closed to keep the output budget. */
+  closedForOutput: 11,
+  /** Memory that waiting output takes. Receivers of the same bytes may share it. */
+  outputMemory: 12,
 } as const;
 export const COUNTERS_COUNT = 16;
 
@@ -248,6 +252,9 @@ export const TRAFFIC_CELLS = 8;
 
 /** Bytes of a frame that a connection may buffer without room in the input budget. */
 export const UNBUDGETED_INPUT_BYTES: number = 128 * 1024;
+
+/** Thresholds of the output budget, in ticks of 100 ms and bytes. See node/output-budget.ts. */
+export const OUTPUT_RULES = { idleTicks: 2, stallTicks: 100, stallTicksShort: 20, shortMarkBytes: 16_384 } as const;
 
 /** What a protocol sees of the memory for the input of one shard. See input-budget.ts. */
 export interface InputAccount {
@@ -346,8 +353,8 @@ export interface VirtualSink {
   onOutput(connection: ConnectionId, bytes: Uint8Array): void;
   /** Reading may go on after `pushVirtual` returned false. */
   onReadable(connection: ConnectionId): void;
-  /** The protocol closed the connection: close the carrier once its output is written. */
-  onClose(connection: ConnectionId): void;
+  /** The broker closed the connection: close the carrier once its output is written, or at once if `reason` is CLOSE.budget. */
+  onClose(connection: ConnectionId, reason: number): void;
 }
 
 /** Descriptors that a listener accepted, in order. `descriptors` is valid during the call; whoever is called owns them. */

@@ -47,7 +47,11 @@ export class StreamCarrier implements CarrierSocket {
     this.#socket.resume();
   }
 
-  end(_why: CarrierEnd): void {
+  end(why: CarrierEnd): void {
+    if (why === 'too-slow') {
+      this.#socket.destroy();
+      return;
+    }
     this.#socket.on('error', () => this.#socket.destroy());
     this.#socket.end();
     this.#onEnding(this.#socket);

@@ -2,6 +2,7 @@ import { blockConformance } from './conformance-blocks.js';
 import { cuttingConformance } from './conformance-cutting.js';
 import { inputBudgetConformance } from './conformance-input-budget.js';
 import { outputConformance } from './conformance-output.js';
+import { outputBudgetConformance } from './conformance-output-budget.js';
 import { socketConformance } from './conformance-sockets.js';
 import { topicConformance } from './conformance-topics.js';
 import { trafficConformance } from './conformance-traffic.js';
@@ -14,6 +15,7 @@ export function transportConformance(name: string, create: CreateUnderTest): voi
   blockConformance(name, create);
   inputBudgetConformance(name, create);
   outputConformance(name, create);
+  outputBudgetConformance(name, create);
   socketConformance(name, create);
   trafficConformance(name, create);
 }

@@ -1,5 +1,6 @@
 import { type Identity, type Rights, UNLIMITED } from '../../auth/ports.js';
 import { splitSessionKey } from '../../base/tenant-names.js';
+import { type BacklogBudget, NEVER_ACKNOWLEDGED } from '../flow/backlog-budget.js';
 import { keptBytesMaxOf, type ShardLimits } from '../limits.js';
 import { MessageQueue } from '../messages/message-queue.js';
 import type { Delivery } from '../messages/stored-run.js';
@@ -105,6 +106,7 @@ export abstract class Session {
   /** Of its client identifier; 0 until somebody asks (shared/member-choice.ts). */
   publisherHash = 0;
   progress = 0;
+  #backlogs: BacklogBudget | null = null;
 
   /** The protocol that it speaks. */
   abstract readonly protocol: Protocol;
@@ -144,8 +146,32 @@ export abstract class Session {
   }
 
   useOutbound(outbound: Outbound): void {
+    this.outbound?.chargeTo(null);
     this.outbound = outbound;
+    outbound.chargeTo(this.#backlogs);
     this.#listen();
+  }
+
+  /** What the session holds counts in this budget from now on; null when the session leaves the shard. */
+  chargeTo(backlogs: BacklogBudget | null): void {
+    this.#backlogs = backlogs;
+    this.queue?.chargeTo(backlogs);
+    this.outbound?.chargeTo(backlogs);
+  }
+
+  /** The backlog budget's tick at which the client last acknowledged a message. */
+  get acknowledgedAtTick(): number {
+    return this.outbound?.memory.acknowledgedAtTick ?? NEVER_ACKNOWLEDGED;
+  }
+
+  /** Whether the backlog budget restricts the session. */
+  get isRestricted(): boolean {
+    return this.#backlogs?.restricts(this.acknowledgedAtTick) === true;
+  }
+
+  /** Whether a further message would have to wait in memory that is short. What the log has is then left there. */
+  get isFullForNow(): boolean {
+    return this.isRestricted && (this.queue?.isEmpty === false || this.outbound?.windowLeft === 0);
   }
 
   /** Its first shared subscription is made. */
@@ -175,6 +201,7 @@ export abstract class Session {
 
   openQueue(limits: ShardLimits): MessageQueue {
     this.queue ??= new MessageQueue(limits.queueMessagesMax, limits.queueBytesMax);
+    this.queue.chargeTo(this.#backlogs);
     return this.queue;
   }
 

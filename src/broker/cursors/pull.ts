@@ -14,6 +14,9 @@ const PULL_MESSAGES = 1024;
 const PULL_BYTES = 256 * 1024;
 const GROUP_MESSAGES = 64;
 const GROUP_BYTES = 16 * 1024;
+/** What each group brings for a session that the backlog budget restricts. */
+const RESTRICTED_MESSAGES = 16;
+const RESTRICTED_BYTES = 2048;
 /** While so many messages wait for a session, what is pushed to it is left to the log. */
 const LIVE_QUEUE_MAX = 1024;
 /** Of a group that has caught up before the others: what it is pushed meanwhile, and not more. */
@@ -24,7 +27,7 @@ export function pull(context: ShardContext, session: Session): void {
   const { durable } = session;
   if (durable === null || durable.isLive || session.slot < 0 || session.isCongested || durable.backlog !== null) return;
   const { queue } = session;
-  if (queue !== null && (queue.length >= QUEUE_LOW || queue.bytes >= PULL_BYTES)) return;
+  if (session.isFullForNow || (queue !== null && (queue.length >= QUEUE_LOW || queue.bytes >= PULL_BYTES))) return;
   let groups = 0;
   for (const cursor of durable.cursors.values()) if (isHungry(cursor)) groups += 1;
   if (groups === 0) {
@@ -53,8 +56,8 @@ function pullFrom(context: ShardContext, session: Session, durable: DurableSessi
     session: durable.uid,
     filters: durable.positions(),
     from,
-    messagesMax: Math.max(GROUP_MESSAGES, Math.ceil(PULL_MESSAGES / groups)),
-    bytesMax: Math.max(GROUP_BYTES, Math.ceil(PULL_BYTES / groups)),
+    messagesMax: session.isRestricted ? RESTRICTED_MESSAGES : Math.max(GROUP_MESSAGES, Math.ceil(PULL_MESSAGES / groups)),
+    bytesMax: session.isRestricted ? RESTRICTED_BYTES : Math.max(GROUP_BYTES, Math.ceil(PULL_BYTES / groups)),
   };
   if (owner !== context.broker.shard) context.broker.sendQueueMessage(owner, question);
   else if (context.isPullingHere) context.later(() => pullHere(context, question));
@@ -102,11 +105,11 @@ export function takePush(context: ShardContext, session: Session, durable: Durab
   if (!cursor.isLive) return PUSH.left;
   if (!durable.isLive) {
     if (sequence < cursor.fetched) return PUSH.left;
-    if (session.slot >= 0 && cursor.arrivals.length < ARRIVALS_MAX) return PUSH.merged;
+    if (session.slot >= 0 && cursor.arrivals.length < ARRIVALS_MAX && !session.isFullForNow) return PUSH.merged;
     cursor.isLive = false;
     return PUSH.left;
   }
-  if (session.slot < 0 || (session.queue !== null && session.queue.length >= LIVE_QUEUE_MAX)) {
+  if (session.slot < 0 || session.isFullForNow || (session.queue !== null && session.queue.length >= LIVE_QUEUE_MAX)) {
     durable.isLive = false;
     cursor.isLive = false;
     return PUSH.left;

@@ -1,3 +1,5 @@
+import { BacklogBudget } from './backlog-budget.js';
+
 /*
   More to do than can be done. A shard is late when its ticks are, and short of memory when the process is. What is left undone then, in this order:
 
@@ -29,6 +31,9 @@ const MEMORY_STEPS: readonly number[] = [1, 1.05, 1.1];
 /** How much of the work of a shard is left undone. */
 export class Overload {
   level: ShedLevel = SHED.nothing;
+  /** Whether the level was last raised, or kept, because of memory rather than lag. */
+  isForMemory = false;
+  readonly backlogs: BacklogBudget = new BacklogBudget();
   #limits: OverloadLimits;
   #tickedMs: number;
   #ticks = 0;
@@ -55,6 +60,7 @@ export class Overload {
     const { lagMaxMs, memoryMaxBytes, memoryBytes } = this.#limits;
     const lagMs = nowMs - this.#tickedMs - MS_PER_TICK;
     this.#tickedMs = nowMs;
+    this.backlogs.tick += 1;
     if (lagMaxMs === Number.POSITIVE_INFINITY) return false;
     if (this.#ticks % MEMORY_TICKS === 0) this.#memoryLevel = levelOf(memoryBytes() / memoryMaxBytes, MEMORY_STEPS);
     this.#ticks += 1;
@@ -66,6 +72,7 @@ export class Overload {
     if (needed >= this.level) {
       this.#calmTicks = 0;
       this.level = needed;
+      this.isForMemory = needed > SHED.nothing && needed === this.#memoryLevel;
     } else {
       this.#calmTicks += 1;
       if (this.#calmTicks >= CALM_TICKS) {

@@ -3,6 +3,7 @@ import type { Connection } from '../clients/connection.js';
 import type { ShardContext } from '../context.js';
 import type { RunView } from '../messages/run-view.js';
 import { SHED } from './overload.js';
+import { endStalledSessions } from './stalled-sessions.js';
 import { pauseByMeter } from './throttle.js';
 
 const MS_PER_TICK = 100;
@@ -11,9 +12,12 @@ const MS_PER_TICK = 100;
 export function watchOverload(context: ShardContext): void {
   const { overload, log } = context;
   const before = overload.level;
-  if (!overload.onTick(context.clock.monotonicMs())) return;
+  const hasChanged = overload.onTick(context.clock.monotonicMs());
+  endStalledSessions(context);
+  if (!hasChanged) return;
   const { level } = overload;
-  if (level > before) log.warn('overload.shedding', `more to do than can be done: ${SENTENCES[level]}`, { level });
+  const cause = overload.isForMemory ? 'memory' : 'lag';
+  if (level > before) log.warn('overload.shedding', `${CAUSES[cause]}: ${SENTENCES[level]}`, { level, cause });
   else log.info('overload.easing', level === SHED.nothing ? 'everything is served again' : `still: ${SENTENCES[level]}`, { level });
 }
 
@@ -26,6 +30,11 @@ export function isShed(context: ShardContext, connection: Connection, run: RunVi
   if (context.overload.level === SHED.publishers) pauseByMeter(context, connection, MS_PER_TICK);
   return false;
 }
+
+const CAUSES = {
+  memory: 'the process has reached its memory limit (mqtt.overload.memory_max)',
+  lag: 'more to do than can be done',
+} as const;
 
 const SENTENCES: readonly string[] = [
   '',

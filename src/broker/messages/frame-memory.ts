@@ -1,6 +1,8 @@
-const BYTES_FIRST = 64 * 1024;
+/** Small, because every session that waits for pulled messages keeps at least this much. */
+const BYTES_FIRST = 4 * 1024;
 /** Memory that is kept for later. */
 const SPARE_BYTES_MAX = 8 * 1024 * 1024;
+const SPARES_MAX = 128;
 
 /** Where the frames of one pull are until the client has acknowledged the last of them. */
 export class FrameMemory {
@@ -46,6 +48,7 @@ export class FrameMemories {
 
   give(memory: FrameMemory): void {
     if (this.#bytes + memory.bytes.length > SPARE_BYTES_MAX) return;
+    if (this.#spare.length === SPARES_MAX) this.#bytes -= this.#spare.shift()?.bytes.length ?? 0;
     this.#bytes += memory.bytes.length;
     this.#spare.push(memory);
   }

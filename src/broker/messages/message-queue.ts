@@ -1,10 +1,13 @@
 import { assert } from '../../base/assert.js';
 import { BoundedQueue } from '../../base/bounded-queue.js';
 import { frameLength, framesLength } from '../../wire/frame/frame.js';
+import type { BacklogBudget } from '../flow/backlog-budget.js';
 import type { Delivery, LogPlaces } from './stored-run.js';
 
 /** Runs, as many as there can be: messages and bytes are what is limited, and `admit` may bring more. */
 const ENTRIES_MAX = 2 ** 30;
+/** Memory of an entry and of its place in the queue. */
+const ENTRY_BYTES = 80;
 
 /** A place in a run: its frames from number `frame` on, which begins at byte `offset`, still wait: `remaining` of them, maybe not all. */
 export interface QueueEntry {
@@ -24,6 +27,7 @@ export class MessageQueue {
   readonly #entries: BoundedQueue<QueueEntry>;
   #messages = 0;
   #bytes = 0;
+  #budget: BacklogBudget | null = null;
 
   constructor(messagesMax: number, bytesMax: number) {
     this.#messagesMax = messagesMax;
@@ -35,6 +39,15 @@ export class MessageQueue {
   limit(messagesMax: number, bytesMax: number): void {
     this.#messagesMax = messagesMax;
     this.#bytesMax = bytesMax;
+  }
+
+  /** Moves the charge for all that waits to another budget, or to none. */
+  chargeTo(budget: BacklogBudget | null): void {
+    if (budget === this.#budget) return;
+    const entries = this.entries();
+    for (const entry of entries) this.#uncharge(entry);
+    this.#budget = budget;
+    for (const entry of entries) this.#charge(entry);
   }
 
   get isEmpty(): boolean {
@@ -65,7 +78,7 @@ export class MessageQueue {
       taken += 1;
     }
     if (taken === 0) return count;
-    this.#entries.push({ delivery, frame, offset, remaining: taken });
+    this.#add({ delivery, frame, offset, remaining: taken });
     this.#messages += taken;
     this.#bytes += length;
     return count - taken;
@@ -73,7 +86,7 @@ export class MessageQueue {
 
   /** Takes `count` frames of a delivery, `length` bytes long, whatever the limits: the caller has seen to it that little waits. */
   admit(delivery: Delivery, offset = 0, count: number = delivery.run.count, frame = 0, length: number = delivery.run.bytes.length): void {
-    this.#entries.push({ delivery, frame, offset, remaining: count });
+    this.#add({ delivery, frame, offset, remaining: count });
     this.#messages += count;
     this.#bytes += length;
   }
@@ -92,7 +105,9 @@ export class MessageQueue {
     entry.remaining -= count;
     this.#messages -= count;
     this.#bytes -= length;
-    if (entry.remaining === 0) this.#entries.shift();
+    if (entry.remaining > 0) return;
+    this.#entries.shift();
+    this.#uncharge(entry);
   }
 
   /** Takes away what the log has, as far as it is meant, and says what it was: the frames of a run from number `from` on. */
@@ -104,6 +119,7 @@ export class MessageQueue {
       else logged.push(entry);
     }
     for (const entry of kept) this.#entries.push(entry);
+    for (const entry of logged) this.#uncharge(entry);
     for (const { delivery, frame, offset, remaining } of logged.reverse()) {
       this.#messages -= remaining;
       this.#bytes -= framesLength(delivery.run.bytes, offset, remaining);
@@ -116,6 +132,7 @@ export class MessageQueue {
     for (let left = this.#entries.length; left > 0; left -= 1) {
       const entry = this.#entries.shift();
       if (entry === undefined) return;
+      this.#uncharge(entry);
       const { delivery, remaining } = entry;
       let { frame, offset } = entry;
       for (let i = 0; i < remaining; i += 1) {
@@ -123,7 +140,7 @@ export class MessageQueue {
         if (isDropped(delivery, offset, frame)) {
           this.#messages -= 1;
           this.#bytes -= length;
-        } else this.#entries.push({ delivery, frame, offset, remaining: 1 });
+        } else this.#add({ delivery, frame, offset, remaining: 1 });
         frame += 1;
         offset += length;
       }
@@ -135,5 +152,22 @@ export class MessageQueue {
     const entries: QueueEntry[] = [];
     for (let i = 0; i < this.#entries.length; i += 1) entries.push(this.#entries.at(i) as QueueEntry);
     return entries;
+  }
+
+  #add(entry: QueueEntry): void {
+    this.#entries.push(entry);
+    this.#charge(entry);
+  }
+
+  #charge({ delivery }: QueueEntry): void {
+    if (this.#budget === null) return;
+    this.#budget.usedBytes += ENTRY_BYTES;
+    this.#budget.hold(delivery.run);
+  }
+
+  #uncharge({ delivery }: QueueEntry): void {
+    if (this.#budget === null) return;
+    this.#budget.usedBytes -= ENTRY_BYTES;
+    this.#budget.release(delivery.run);
   }
 }

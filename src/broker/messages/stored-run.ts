@@ -13,6 +13,8 @@ export interface StoredRun {
   readonly expiryOffset: number;
   /** Where `bytes` are, if that is used again when the last message in it is not wanted any more. */
   readonly memory?: FrameMemory;
+  /** Queue entries and messages in flight that refer to it, as the backlog budget counts them. */
+  holders?: number;
 }
 
 /** Where the messages of a run are in the log: a sequence for each frame, rising. */

@@ -9,7 +9,7 @@ import type { Delivery } from '../messages/stored-run.js';
 import type { Receiver } from '../model.js';
 import { dropFor } from '../observe/drop-for.js';
 import { type Way, wayOf } from '../routes/way.js';
-import { enqueue } from './enqueue.js';
+import { enqueuePublished } from './enqueue.js';
 
 /** Whether the run is one that the session published itself, and therefore does not get (MQTT-3.8.3-3). */
 export function isOwn(context: ShardContext, session: Session, run: RunView): boolean {
@@ -41,7 +41,7 @@ export function deliverByQueue(context: ShardContext, session: Session, way: Way
     keepArrival(context, durable, delivery);
     return;
   }
-  enqueue(context, session, delivery);
+  enqueuePublished(context, session, delivery);
   session.drain();
 }
 

@@ -20,6 +20,9 @@ import { rightsOf } from './rights.js';
 
 /** Frames that leave a queue together. */
 const BLOCK_FRAMES_MAX = 256;
+/** One drain takes at most this share of what is left of the output budget, but may always take the minimum. */
+const OUTPUT_ROOM_SHARE = 1 / 64;
+const DRAIN_BYTES_MIN = 8 * 1024;
 
 /**
  * Sends what waits for a session, as far as its window and its connection allow. Called when either opens. Sends about a high mark's worth
@@ -29,12 +32,13 @@ export function drainSession(context: ShardContext, session: Session): void {
   const queue = session.queue;
   if (queue !== null) {
     rightsOf(context, session); // If rules changed, what they forbid leaves the queue first.
-    let budget = context.limits.outputHighMarkBytes;
+    const room = Math.max(DRAIN_BYTES_MIN, context.transport.outputRoom() * OUTPUT_ROOM_SHARE);
+    let budget = Math.min(context.limits.outputHighMarkBytes, room);
     while (session.slot >= 0 && !session.isCongested && budget > 0) {
       const entry = queue.peek();
       if (entry === undefined || !mayDrain(context, session)) break;
       const left = queue.length;
-      const sent = sendSome(context, session, queue, entry);
+      const sent = sendSome(context, session, queue, entry, room);
       if (sent < 0) break;
       budget -= sent;
       drained(context, session, left - queue.length, sent);
@@ -54,7 +58,7 @@ export function drainSession(context: ShardContext, session: Session): void {
 }
 
 /** @returns bytes sent, or -1 if the window is full. */
-function sendSome(context: ShardContext, session: Session, queue: MessageQueue, entry: QueueEntry): number {
+function sendSome(context: ShardContext, session: Session, queue: MessageQueue, entry: QueueEntry, bytesMax: number): number {
   const { run, qos } = entry.delivery;
   if (run.expiresAtMs > 0 && run.expiresAtMs <= context.nowMs) {
     dropFor(context, session, DROP.expired, entry.remaining);
@@ -63,7 +67,8 @@ function sendSome(context: ShardContext, session: Session, queue: MessageQueue, 
     return 0;
   }
   const outbound = qos > 0 ? session.openOutbound(context.limits) : null;
-  const wanted = Math.min(entry.remaining, session.isSpecial ? 1 : BLOCK_FRAMES_MAX);
+  const fitting = Math.ceil((bytesMax * run.count) / run.bytes.length);
+  const wanted = Math.min(entry.remaining, fitting, session.isSpecial ? 1 : BLOCK_FRAMES_MAX);
   const count = outbound === null ? wanted : outbound.room(wanted);
   if (count === 0) return -1;
   const length = count === 1 ? frameLength(run.bytes, entry.offset) : framesLength(run.bytes, entry.offset, count);

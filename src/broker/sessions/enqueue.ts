@@ -12,3 +12,12 @@ export function enqueue(context: ShardContext, session: Session, delivery: Deliv
   else dropFor(context, session, DROP.queueFull, refused);
   session.updateReady();
 }
+
+/** Like `enqueue`, for a run that was just published. Its pace is not the client's, so it is dropped when memory is short. */
+export function enqueuePublished(context: ShardContext, session: Session, delivery: Delivery): void {
+  const { backlogs } = context.overload;
+  if (session.durable === null && backlogs.drops(session.acknowledgedAtTick) && session.isFullForNow) {
+    backlogs.sacrifices += delivery.run.count;
+    dropFor(context, session, DROP.queueFull, delivery.run.count);
+  } else enqueue(context, session, delivery);
+}

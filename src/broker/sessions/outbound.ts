@@ -1,7 +1,10 @@
 import { assert } from '../../base/assert.js';
 import { frameLength } from '../../wire/frame/frame.js';
+import type { BacklogBudget } from '../flow/backlog-budget.js';
 import type { Delivery, LogPlaces } from '../messages/stored-run.js';
 import { handedOver, isHandedOver, isShared } from '../shared/places.js';
+import { moveSlots } from './move-slots.js';
+import { OutboundMemory } from './outbound-memory.js';
 
 const PACKET_IDS = 65535;
 const SLOTS_START = 16;
@@ -45,9 +48,10 @@ export function nextPacketIdAfter(packetId: number): number {
  *
  * Nothing waits for a message that the client does not acknowledge: packet ids go on around it. The table grows with what is in flight alone.
  *
- * Invariants: inFlight = slots that are not free; keptBytes = shares of `deliveries`; the `clear` packet ids from `next` on have free slots.
+ * Invariants: inFlight = slots that are not free; `memory` counts them and `deliveries`; the `clear` packet ids from `next` on have free slots.
  */
 export class Outbound {
+  readonly memory: OutboundMemory;
   /** By slot: packet id * 4 + state; 0: free. */
   #entries: Int32Array = new Int32Array(SLOTS_START);
   #next = 1;
@@ -64,8 +68,6 @@ export class Outbound {
   /** Where messages are in the log, by slot; -1: in none. Made when the first of them is. */
   #groups: Int32Array | null = null;
   #places: Float64Array | null = null;
-  #keptBytes = 0;
-  readonly #keptBytesMax: number;
   /** A message of the log is the client's. */
   onSettled: (group: number, sequence: number) => void = () => {};
 
@@ -77,7 +79,7 @@ export class Outbound {
   constructor(window: number, keepsMessages: boolean, keptBytesMax: number = Number.MAX_SAFE_INTEGER) {
     assert(window > 0 && window <= PACKET_IDS, 'a window is 1 to 65535');
     this.#window = window;
-    this.#keptBytesMax = keptBytesMax;
+    this.memory = new OutboundMemory(keepsMessages, keptBytesMax);
     this.#deliveries = keepsMessages ? new Array<Delivery | null>(SLOTS_START).fill(null) : null;
     this.#offsets = keepsMessages ? new Int32Array(SLOTS_START) : null;
     this.#orders = keepsMessages ? new Int32Array(SLOTS_START) : null;
@@ -87,6 +89,10 @@ export class Outbound {
   resize(window: number): void {
     assert(window > 0 && window <= PACKET_IDS, 'a window is 1 to 65535');
     this.#window = window;
+  }
+
+  chargeTo(budget: BacklogBudget | null): void {
+    this.memory.chargeTo(budget, this.#inFlight, this.#deliveries ?? []);
   }
 
   get inFlight(): number {
@@ -99,7 +105,7 @@ export class Outbound {
 
   /** How many deliveries may be opened before one is finished. */
   get windowLeft(): number {
-    return this.#keptBytes >= this.#keptBytesMax ? 0 : Math.max(0, this.#window - this.#inFlight); // A client may come back with a smaller one.
+    return Math.max(0, this.memory.limit(this.#window) - this.#inFlight); // A client may come back with a smaller one.
   }
 
   /** How many of `wanted` deliveries may be opened at once, with packet ids that follow one another. More may be possible after them. */
@@ -125,6 +131,7 @@ export class Outbound {
     }
     this.#opened += count;
     this.#inFlight += count;
+    this.memory.addSlots(count);
     this.#clear -= count;
     this.#span = Math.min(this.#span + count, SLOTS_MAX);
     this.#next = packetId;
@@ -140,7 +147,7 @@ export class Outbound {
     assert(slot >= 0, 'keep follows open');
     deliveries[slot] = delivery;
     offsets[slot] = offset;
-    this.#keptBytes += shareOf(delivery);
+    this.memory.keep(delivery);
     if (delivery.log !== null) this.#setPlace(slot, delivery.log.group, delivery.log.sequences[frame]);
   }
 
@@ -175,6 +182,7 @@ export class Outbound {
       if ((this.#entries[slot] & 3) !== AWAITS_PUBACK || place < 0 || !isMeant(place)) continue;
       groups[slot] = NO_GROUP;
       this.#free(slot);
+      this.memory.addSlots(-1);
       visit(place, this.#places[slot]);
     }
   }
@@ -211,6 +219,7 @@ export class Outbound {
       }
       packetId = nextPacketIdAfter(packetId);
     }
+    this.memory.onAcknowledged(finished);
     return finished;
   }
 
@@ -266,11 +275,12 @@ export class Outbound {
         this.#deliveries[slot] = delivery;
         this.#offsets[slot] = offset;
         this.#orders[slot] = order;
-        if (delivery !== null) this.#keptBytes += shareOf(delivery);
+        if (delivery !== null) this.memory.keep(delivery);
       }
       if (group >= 0) this.#setPlace(slot, group, sequence);
     }
     this.#inFlight = inFlight.length;
+    this.memory.addSlots(inFlight.length);
     this.#opened = inFlight.length;
     this.#span = size;
     this.#next = nextPacketId;
@@ -346,9 +356,8 @@ export class Outbound {
     const deliveries = this.#deliveries;
     const delivery = deliveries === null ? null : deliveries[slot];
     if (deliveries === null || delivery === null) return;
-    this.#keptBytes -= shareOf(delivery);
     deliveries[slot] = null;
-    delivery.run.memory?.release(1);
+    this.memory.drop(delivery);
   }
 
   #setPlace(slot: number, group: number, sequence: number): void {
@@ -380,19 +389,4 @@ export class Outbound {
     this.#groups &&= moveSlots(old, this.#groups, new Int32Array(size).fill(NO_GROUP));
     this.#places &&= moveSlots(old, this.#places, new Float64Array(size));
   }
-}
-
-/** What the table of `entries` has in use, from one of its columns to one of another size. */
-function moveSlots<Value, Column extends { [slot: number]: Value; readonly length: number }>(
-  entries: Int32Array,
-  from: Column,
-  to: Column,
-): Column {
-  for (let slot = 0; slot < entries.length; slot += 1) if (entries[slot] !== FREE) to[(entries[slot] >>> 2) & (to.length - 1)] = from[slot];
-  return to;
-}
-
-/** Bytes that one message of a run counts for: the mean. All of them together are the run, which stays as long as one of them does. */
-function shareOf({ run }: Delivery): number {
-  return Math.ceil(run.bytes.length / run.count);
 }

@@ -69,6 +69,7 @@ function forgetHalfRestored(context: ShardContext, key: string): void {
   const session = context.sessions.get(key);
   if (session === undefined) return;
   session.hasEnded = true;
+  session.chargeTo(null);
   context.sessions.delete(key);
   countInTenant(context, session.tenant, 'sessions', -1);
   context.broker.forget(session);

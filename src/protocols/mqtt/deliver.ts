@@ -6,7 +6,7 @@ import { NO_SPACE, type RunView } from '../../broker/messages/run-view.js';
 import type { Delivery } from '../../broker/messages/stored-run.js';
 import { dropFor } from '../../broker/observe/drop-for.js';
 import { deliverByQueue, deliveryOf, isOwn } from '../../broker/sessions/deliver.js';
-import { enqueue } from '../../broker/sessions/enqueue.js';
+import { enqueuePublished } from '../../broker/sessions/enqueue.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { BlockId } from '../../transport/ports.js';
@@ -117,7 +117,7 @@ function deliverAcknowledged(context: MqttContext, group: Group, run: RunView): 
       }
     }
     delivery ??= deliveryOf(context.shard, qos, group);
-    enqueue(context.shard, session, delivery);
+    enqueuePublished(context.shard, session, delivery);
     if (session.slot < 0) continue;
     // The run may have been too long for the window, not the window full.
     if (!session.isCongested) session.drain();

@@ -6,6 +6,7 @@ const MEMORY_SHARE = 0.9;
 /** Shares of the memory limit. The rest is for the threads themselves, sessions, the journal, and garbage that is not collected yet. */
 const INPUT_SHARE = 1 / 8;
 const OUTPUT_SHARE = 1 / 8;
+const BACKLOG_SHARE = 1 / 12;
 /** Clients of a shard are still served if the limit is set below what the process needs to start. */
 const BUDGET_BYTES_MIN = 4 * 2 ** 20;
 
@@ -13,6 +14,8 @@ const BUDGET_BYTES_MIN = 4 * 2 ** 20;
 export interface ShardBudgets {
   readonly inputBytes: number;
   readonly outputBytes: number;
+  /** Messages in the queues of sessions, and in flight. */
+  readonly backlogBytes: number;
 }
 
 /** The memory limit of the process. */
@@ -27,5 +30,6 @@ export function shardBudgets(settings: Settings, shards: number): ShardBudgets {
   return {
     inputBytes: bytesOf(INPUT_SHARE),
     outputBytes: bytesOf(OUTPUT_SHARE),
+    backlogBytes: bytesOf(BACKLOG_SHARE),
   };
 }

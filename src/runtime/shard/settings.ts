@@ -37,8 +37,9 @@ export function takeSettings(parts: ShardParts, handOver: ShardHandOver, before:
 }
 
 /** Gives the shard its share of the memory for buffers. */
-export function setBudgets({ transport, cells }: ShardParts, { settings, shard, peers }: ShardHandOver): void {
-  const { inputBytes, outputBytes } = shardBudgets(settings, peers.length);
+export function setBudgets({ transport, engine, cells }: ShardParts, { settings, shard, peers }: ShardHandOver): void {
+  const { inputBytes, outputBytes, backlogBytes } = shardBudgets(settings, peers.length);
+  engine.context.overload.backlogs.bytesMax = backlogBytes;
   transport.setBudgets({
     inputBytes,
     outputBytes,

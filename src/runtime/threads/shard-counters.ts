@@ -28,6 +28,7 @@ export class ShardCounters {
   /** What told of its present is over. */
   onShardDown(shard: ShardId): void {
     this.transports[shard][COUNTER.outputBytes] = 0; // A gauge, unlike the others.
+    this.transports[shard][COUNTER.outputMemory] = 0;
     this.metrics[shard].clearGauges();
   }
 

@@ -5,6 +5,7 @@ import {
   EVENT,
   FAULT,
   FRAMING,
+  OUTPUT_RULES,
   ROW_CONNECTION,
   ROW_COUNT,
   ROW_EXTRA,
@@ -55,7 +56,7 @@ export const COMMAND = {
 
 /**
  * Row for the carrier of a virtual connection: kind | connection | offset | length, both in the window. The last two kinds are for the
- * input budget and come for sockets too; length is that of the frame.
+ * input budget and come for sockets too; length is that of the frame. A close has its reason in place of the length.
  */
 export const VIRTUAL_INTS = 4;
 export const VIRTUAL = { output: 1, readable: 2, close: 3, wantsInput: 4, releasesInput: 5 } as const;
@@ -85,6 +86,7 @@ export const LAYOUT: Readonly<Record<string, number>> = {
   ...named('FRAMING', FRAMING),
   ...named('COUNTER', COUNTER),
   ...named('TRAFFIC', TRAFFIC),
+  ...named('OUTPUT', OUTPUT_RULES),
   ...named('COMMAND', COMMAND),
   ...named('VIRTUAL', VIRTUAL),
 };

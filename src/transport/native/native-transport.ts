@@ -123,6 +123,7 @@ export class NativeTransport implements Transport {
   setBudgets(budgets: BufferBudgets): void {
     this.inputBudget.resize(budgets.inputBytes, budgets.oversizeLock);
     this.#outputBudgetBytes = budgets.outputBytes;
+    this.#reactor.setOutputBudget(budgets.outputBytes);
   }
 
   onTick(): void {
@@ -136,7 +137,7 @@ export class NativeTransport implements Transport {
   }
 
   outputRoom(): number {
-    return Math.max(0, this.#outputBudgetBytes - this.counters[COUNTER.outputBytes]);
+    return Math.max(0, this.#outputBudgetBytes - this.counters[COUNTER.outputMemory]);
   }
 
   adopt(descriptor: number, options: ConnectionOptions): ConnectionId {
@@ -279,7 +280,7 @@ export class NativeTransport implements Transport {
         sink.onReadable(connection);
       } else {
         this.#sinks[connection] = undefined;
-        sink.onClose(connection);
+        sink.onClose(connection, rows[at + 3]);
       }
     }
     this.submit();

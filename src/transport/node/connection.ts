@@ -55,6 +55,8 @@ export class Connection {
   isCongested = false;
   wasCongested = false;
   waitingBytes = 0;
+  /** The output budget's tick at which output began to wait, or the peer last took some of it. */
+  progressTick = 0;
 
   // Ending.
   closeReason = -1;

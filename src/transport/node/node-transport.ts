@@ -46,7 +46,10 @@ export class NodeTransport implements Transport {
   readonly kind = 'node';
   readonly commands: NodeCommandSink;
   readonly inputBudget: InputBudget = new InputBudget(this, {
-    grant: (connection) => this.#reactor.grantInput(connection),
+    grant: (id) => {
+      const connection = this.#reactor.live(id);
+      if (connection !== null) this.#reactor.inputFlow.grant(connection);
+    },
     isPaused: (connection) => this.#reactor.live(connection)?.isPaused === true,
   });
   readonly #reactor: Reactor;
@@ -54,7 +57,6 @@ export class NodeTransport implements Transport {
   /** Accepted sockets that nobody adopted yet, by the key that `onAccepted` was given. */
   readonly #accepted: Map<number, Socket> = new Map();
   #acceptedNext = 1;
-  #outputBudgetBytes = Number.POSITIVE_INFINITY;
 
   static open(options: NodeTransportOptions): NodeTransport {
     return new NodeTransport(options);
@@ -116,11 +118,12 @@ export class NodeTransport implements Transport {
 
   setBudgets(budgets: BufferBudgets): void {
     this.inputBudget.resize(budgets.inputBytes, budgets.oversizeLock);
-    this.#outputBudgetBytes = budgets.outputBytes;
+    this.#reactor.outputBudget.bytesMax = budgets.outputBytes;
   }
 
   onTick(): void {
     this.inputBudget.onTick();
+    this.#reactor.outputBudget.onTick();
     this.submit();
   }
 
@@ -129,7 +132,8 @@ export class NodeTransport implements Transport {
   }
 
   outputRoom(): number {
-    return Math.max(0, this.#outputBudgetBytes - this.counters[COUNTER.outputBytes]);
+    const { bytesMax, usedBytes } = this.#reactor.outputBudget;
+    return Math.max(0, bytesMax - usedBytes);
   }
 
   acceptFrom(listeningDescriptor: number, tag: number, onAccepted: OnAccepted): void {

@@ -1,11 +1,13 @@
 import { assert } from '../../base/assert.js';
 import type { InputBudget } from '../input-budget.js';
-import { CLOSE, COUNTER, type ConnectionId, EVENT, FRAMING, TRAFFIC, UNBUDGETED_INPUT_BYTES } from '../ports.js';
+import { CLOSE, COUNTER, type ConnectionId, EVENT, FRAMING, TRAFFIC } from '../ports.js';
 import type { Carrier } from './carrier.js';
 import { type Connection, ConnectionTable } from './connection.js';
 import { Cutter } from './cutter.js';
+import { InputFlow } from './input-flow.js';
 import { Lingering } from './lingering.js';
 import { Output } from './output.js';
+import { OutputBudget } from './output-budget.js';
 import { RowBatch } from './row-batch.js';
 import { TargetLists } from './target-lists.js';
 import { TopicTable } from './topic-table.js';
@@ -18,8 +20,6 @@ const ROUNDS_MAX = 8;
 const BATCH_BYTES = 512 * 1024;
 /** Bytes of one connection in one batch, unless one frame is longer. */
 const SHARE_BYTES = 256 * 1024;
-/** A connection that has so much to be cut is read no more. */
-const INPUT_HIGH_BYTES = 256 * 1024;
 
 export interface ReactorOptions {
   /** Size of the table of connections. */
@@ -44,16 +44,15 @@ export class Reactor {
   readonly topics: TopicTable;
   readonly counters: Float64Array;
   readonly table: ConnectionTable;
+  readonly inputFlow: InputFlow;
   readonly output: Output;
+  readonly outputBudget: OutputBudget;
   readonly lists: TargetLists = new TargetLists();
   readonly traffic: Traffic = new Traffic();
   activity: Int32Array = new Int32Array(256);
   isClosed = false;
   readonly #cutter: Cutter;
   readonly #frameBytesMax: number;
-  readonly #inputBudget: InputBudget;
-  /** Connections whose long frame was cut in this batch. Their room is released after the protocol has had its say. */
-  readonly #framesEnded: Connection[] = [];
   readonly #startedMs: number = performance.now();
   readonly #lingering: Lingering = new Lingering((connection) => this.#becomeClosed(connection, CLOSE.byUs, 0));
   #onTurn: ((rowCount: number) => void) | null = null;
@@ -68,11 +67,12 @@ export class Reactor {
     // Not a Buffer: `slice` of one is a view, and what readers of the arena keep must be a copy.
     this.arena = new Uint8Array(BATCH_BYTES + Math.max(SHARE_BYTES, options.frameBytesMax));
     this.#frameBytesMax = options.frameBytesMax;
-    this.#inputBudget = options.inputBudget;
+    this.inputFlow = new InputFlow(options.inputBudget);
     this.counters = options.counters;
     this.topics = new TopicTable(options.topicsMax, options.topicSeed);
     this.table = new ConnectionTable(options.connectionsMax);
     this.output = new Output(this.arena, options.counters, this.traffic);
+    this.outputBudget = new OutputBudget(this.table, options.counters, (connection) => this.#becomeClosed(connection, CLOSE.budget, 0));
     this.#cutter = new Cutter(this.arena, this.batch, this.topics, options.counters, this.traffic);
   }
 
@@ -108,7 +108,7 @@ export class Reactor {
     if (connection.phase !== 'open' || connection.isFaulted) return; // The rest of what a peer sends after our close is nothing to us.
     connection.input.append(bytes, isOurs);
     connection.isFresh = true;
-    this.#adjustReading(connection);
+    this.inputFlow.adjust(connection);
     if (connection.hasInput) this.#makeReady(connection);
   }
 
@@ -141,12 +141,20 @@ export class Reactor {
     const carrier = connection.carrier;
     if (carrier === null || connection.phase === 'closed') return;
     const waiting = carrier.waiting();
-    this.counters[COUNTER.outputBytes] += waiting - connection.waitingBytes;
-    connection.waitingBytes = waiting;
-    if (waiting > connection.highMarkBytes) connection.isCongested = true;
+    const before = connection.waitingBytes;
+    this.#setWaiting(connection, waiting);
+    if (waiting > connection.highMarkBytes || this.outputBudget.isAboveSharedMark(connection)) connection.isCongested = true;
     else if (waiting < connection.lowMarkBytes || waiting === 0) connection.isCongested = false;
     if (connection.isLive && waiting > connection.outputBytesMax) this.#becomeClosed(connection, CLOSE.budget, 0);
     else if (connection.isCongested !== connection.wasCongested && connection.phase === 'open') this.#makeReady(connection);
+    if (waiting > before) this.outputBudget.enforce();
+  }
+
+  #setWaiting(connection: Connection, bytes: number): void {
+    if (bytes < connection.waitingBytes || connection.waitingBytes === 0) connection.progressTick = this.outputBudget.tick;
+    this.counters[COUNTER.outputBytes] += bytes - connection.waitingBytes;
+    this.counters[COUNTER.outputMemory] = this.counters[COUNTER.outputBytes];
+    connection.waitingBytes = bytes;
   }
 
   // From commands.
@@ -166,7 +174,7 @@ export class Reactor {
     connection.frameBytesMax = frameBytesMax;
     connection.isGateShut = false;
     connection.isFresh = true;
-    this.#adjustReading(connection);
+    this.inputFlow.adjust(connection);
     this.#makeReady(connection);
   }
 
@@ -176,18 +184,11 @@ export class Reactor {
     if (connection !== null) connection.frameBytesMax = frameBytesMax;
   }
 
-  grantInput(id: ConnectionId): void {
-    const connection = this.live(id);
-    if (connection?.grant !== 'requested') return;
-    connection.grant = 'granted';
-    this.#adjustReading(connection);
-  }
-
   setPaused(id: ConnectionId, isPaused: boolean): void {
     const connection = this.live(id);
     if (connection === null || connection.isPaused === isPaused) return;
     connection.isPaused = isPaused;
-    this.#adjustReading(connection);
+    this.inputFlow.adjust(connection);
     if (!isPaused) this.#makeReady(connection);
   }
 
@@ -197,7 +198,7 @@ export class Reactor {
     connection.phase = 'closing';
     connection.lingerMs = lingerMs;
     connection.input.clear();
-    this.#releaseInput(connection);
+    this.inputFlow.release(connection);
     this.output.markDirty(connection);
   }
 
@@ -281,10 +282,7 @@ export class Reactor {
       this.counters[COUNTER.turns] += 1;
       this.#onTurn?.(this.batch.count);
       this.submit();
-      for (let ended = this.#framesEnded.pop(); ended !== undefined; ended = this.#framesEnded.pop()) {
-        this.#releaseInput(ended);
-        this.#adjustReading(ended);
-      }
+      this.inputFlow.endBatch();
     }
   }
 
@@ -332,32 +330,10 @@ export class Reactor {
     const end = this.#cutter.cut(connection, this.#used, this.#used + shown);
     connection.isFresh = shown < input.length;
     input.consume(end - this.#used);
-    if (connection.grant !== 'none' && (end > this.#used || connection.isFaulted)) this.#framesEnded.push(connection);
+    if (end > this.#used || connection.isFaulted) this.inputFlow.onFrameCut(connection);
     this.#used = end;
     if (connection.isFaulted) input.clear();
-    this.#adjustReading(connection);
-  }
-
-  /** Reads only what may be cut soon: a connection that is paused, gated, faulted or has enough stops its carrier. */
-  #adjustReading(connection: Connection): void {
-    const carrier = connection.carrier;
-    if (carrier === null || !connection.isLive) return;
-    const { length } = connection.input;
-    if (length >= UNBUDGETED_INPUT_BYTES && length < connection.need && connection.grant === 'none') {
-      connection.grant = 'requested';
-      this.#inputBudget.onRequest(connection.id, connection.need);
-    }
-    const waitsForGrant = connection.grant === 'requested' && length < connection.need;
-    const isEnough = waitsForGrant || length >= Math.max(INPUT_HIGH_BYTES, connection.need);
-    const isGated = connection.isGated && connection.isGateShut;
-    if (connection.isPaused || connection.isFaulted || isGated || isEnough) carrier.pauseReading(isEnough || isGated);
-    else carrier.resumeReading();
-  }
-
-  #releaseInput(connection: Connection): void {
-    if (connection.grant === 'none') return;
-    connection.grant = 'none';
-    this.#inputBudget.onFrameEnd(connection.id);
+    this.inputFlow.adjust(connection);
   }
 
   #flush(): void {
@@ -401,11 +377,10 @@ export class Reactor {
     connection.closeErrno = errno;
     connection.closedRowDue = true;
     connection.input.clear();
-    this.#releaseInput(connection);
+    this.inputFlow.release(connection);
     this.output.drop(connection);
     this.#lingering.delete(connection);
-    this.counters[COUNTER.outputBytes] -= connection.waitingBytes;
-    connection.waitingBytes = 0;
+    this.#setWaiting(connection, 0);
     if (carrier?.isVirtual === true && connection.endReason < 0) carrier.shutDown();
     carrier?.destroy();
     this.#makeReady(connection);

@@ -51,7 +51,7 @@ export class VirtualCarrier implements Carrier {
   }
 
   shutDown(): void {
-    this.#sink.onClose(this.#connection.id);
+    this.#sink.onClose(this.#connection.id, this.#connection.closeReason);
   }
 
   destroy(): void {

@@ -73,7 +73,7 @@ export const WS_CLOSE = {
 } as const;
 
 /** Code and reason of the close frame. */
-export function closeFrameOf(why: CarrierEnd): readonly [code: number, reason: string] {
+export function closeFrameOf(why: Exclude<CarrierEnd, 'too-slow'>): readonly [code: number, reason: string] {
   switch (why) {
     case 'normal':
       return [WS_CLOSE.normal, ''];

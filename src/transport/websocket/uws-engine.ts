@@ -175,7 +175,9 @@ class UwsWsSocket implements CarrierSocket {
   resume(): void {}
 
   end(why: CarrierEnd): void {
-    if (!this.isGone) this.#uws.end(...closeFrameOf(why));
+    if (this.isGone) return;
+    if (why === 'too-slow') this.#uws.close();
+    else this.#uws.end(...closeFrameOf(why));
   }
 
   refuseText(): void {

@@ -173,7 +173,8 @@ class NodeWsSocket implements CarrierSocket {
   }
 
   end(why: CarrierEnd): void {
-    this.#ws.close(...closeFrameOf(why));
+    if (why === 'too-slow') this.#ws.terminate();
+    else this.#ws.close(...closeFrameOf(why));
   }
 
   terminate(): void {

@@ -1,0 +1,13 @@
+// The address of a connection's peer, for JS.
+#pragma once
+
+#include <node_api.h>
+
+#include "connection.h"
+
+namespace robust {
+
+// [address, port]; ['', 0] for a connection without a socket.
+napi_value peerAddressOf(napi_env env, const Connection& connection);
+
+}  // namespace robust
