@@ -147,7 +147,7 @@ for (const shards of [1, 3])
       writeI32(writer.bytes, AT.recordCount, 3);
       writeI64(writer.bytes, AT.maxTimestamp, Date.now());
       await produce('sites', 0, recodeBatch(writer.bytes.slice(0, writer.length), CODEC.gzip), INVALID_RECORD);
-      await produce('sites', 0, batchOf({ key: 'site/odd', value: 'end' }));
+      for (const partition of PARTITIONS) await produce('sites', partition, batchOf({ key: 'site/odd', value: 'end' }));
       for (const heard of [await comeBack(), await listen(context, '$replay/1h/site/odd')]) assert.deepEqual(await heard.untilEnd(), []);
     });
 
