@@ -58,12 +58,14 @@ export function onDeadline(context: ShardContext, session: Session): void {
 export function keepSession(context: ShardContext, session: Session): void {
   if (context.sessions.get(session.key) === undefined) countInTenant(context, session.tenant, 'sessions', 1);
   context.sessions.set(session.key, session);
+  session.chargeTo(context.overload.backlogs);
 }
 
 /** The session and all it holds are gone. A will that still waited is due now. */
 export function endSession(context: ShardContext, session: Session): void {
   if (session.hasEnded) return;
   session.hasEnded = true;
+  session.chargeTo(null);
   context.deadlines.delete(session);
   releaseWaiters(context, session);
   // What moves to another shard is not lost, and what is durable was counted when it was passed over.
