@@ -20,7 +20,8 @@ exports.enter = function enter(name, modulePath, mustBeFresh, isServing = false)
   const module = path.join(ROOT, 'dist', modulePath);
   const isThere = () => fs.existsSync(bundle) || fs.existsSync(module);
   const early = path.join(ROOT, 'dist/bundle/early.cjs');
-  if (isServing) widenThreadPool();
+  const sizesPool = isServing && process.env.UV_THREADPOOL_SIZE === undefined;
+  if (sizesPool) sizeThreadPool(os.availableParallelism()); // Adding a variable is not safe once other threads run; changing it is.
   const threads = isServing && fs.existsSync(early) ? require(early) : null; // They load while this thread looks around.
   const isCheckout = fs.existsSync(path.join(ROOT, 'tsconfig.json'));
   if (isCheckout && (mustBeFresh || !isThere()) && !require('./build.js').buildProgramsIfStale(() => threads?.drop())) {
@@ -31,6 +32,7 @@ exports.enter = function enter(name, modulePath, mustBeFresh, isServing = false)
     process.stderr.write(`RMQ-1007 build failed (${bundle} is not in this package). Install it again.\n`);
     process.exit(1);
   }
+  if (sizesPool && fs.existsSync(early)) sizeThreadPool(require(early).cores ?? os.availableParallelism()); // It knows a container's limit.
   if (fs.existsSync(bundle)) {
     require(bundle);
     return;
@@ -40,6 +42,6 @@ exports.enter = function enter(name, modulePath, mustBeFresh, isServing = false)
 };
 
 /** Shards wait for the disk on the threads of Node's pool, which all share. It has four, however many cores there are, unless it is told before its first use. */
-function widenThreadPool() {
-  process.env.UV_THREADPOOL_SIZE ??= String(Math.min(POOL_THREADS_MAX, Math.max(4, 2 * os.availableParallelism())));
+function sizeThreadPool(cores) {
+  process.env.UV_THREADPOOL_SIZE = String(Math.min(POOL_THREADS_MAX, Math.max(4, 2 * cores)));
 }

@@ -1,3 +1,4 @@
+import { MACHINE } from './base/machine.js';
 import { dropEarly, startEarly } from './runtime/threads/early-threads.js';
 import { METADATA_THREAD, shardThread } from './runtime/threads/thread-kinds.js';
 
@@ -7,3 +8,6 @@ startEarly(METADATA_THREAD);
 
 /** For a build that turns out to be stale. */
 export const drop: () => void = dropEarly;
+
+/** `bin/programs.js` sizes Node's thread pool by this. */
+export const cores: number = MACHINE.cores;

@@ -1,13 +1,15 @@
-import { availableParallelism } from 'node:os';
 import { z } from 'zod';
+import { MACHINE } from '../base/machine.js';
 import { BUILT_IN_SOURCES } from './auth-chain.js';
 import { type AuthSourceSettings, authSourceSchema } from './auth-source-schema.js';
 import { count, DAY, duration, SECOND } from './forms.js';
 
 /* Who is let in: which sources are asked in which order, and what a node does with those who fail. Durations are milliseconds. */
 
+/** A thread keeps up to 64 MiB for Argon2; together they get an eighth of the memory. */
+const HASHING_THREAD_BYTES = 512 * 2 ** 20;
 /** After a restart everybody comes at once, and a password costs some 15 ms of a core. */
-const HASHING_THREADS = Math.min(64, Math.max(1, Math.floor(availableParallelism() / 2)));
+const HASHING_THREADS = Math.max(1, Math.floor(Math.min(64, MACHINE.cores / 2, MACHINE.memoryBytes / HASHING_THREAD_BYTES)));
 
 /** What a listener does otherwise than the rest. */
 export interface AuthListenerSettings {

@@ -75,5 +75,10 @@ export const LIMITS_SCHEMA: z.ZodType<LimitSettings, Partial<Record<keyof LimitS
 export const OVERLOAD_SCHEMA: z.ZodType<OverloadSettings, Partial<Record<keyof OverloadSettings, unknown>>> = z.strictObject({
   enabled: z.boolean().default(true).describe('Shed load when the server cannot keep up'),
   lag_max: duration(2 * SECOND, 100, 60 * SECOND, "Delay of a shard's event loop above which it sheds load"),
-  memory_max: size(0, 0, 2 ** 50, 'Memory of the process above which load is shed; 0: 90 % of the machine or container'),
+  memory_max: size(
+    0,
+    0,
+    2 ** 50,
+    'Memory limit of the process; it sizes the buffers, and above it load is shed; 0: 90 % of the machine or container',
+  ),
 });

@@ -1,6 +1,6 @@
-import { availableParallelism } from 'node:os';
 import { z } from 'zod';
 import { LOG_LEVELS, type LogLevel } from '../base/logger.js';
+import { MACHINE } from '../base/machine.js';
 import { AUDIT_SCHEMA, type AuditSettings, FLAPPING_SCHEMA, type FlappingSettings } from './access-schema.js';
 import { AUTH_SCHEMA, type AuthSettings } from './auth-schema.js';
 import { BRIDGES_SCHEMA, type BridgeSettings } from './bridge-schema.js';
@@ -14,6 +14,7 @@ import { GRPC_SCHEMA, type GrpcSettings, METADATA_SCHEMA, type MetadataSettings 
 import { MQTT_KEPT, type MqttKeptSettings } from './mqtt-kept-schema.js';
 import { MQTT_OFFER, type MqttOfferSettings } from './mqtt-offer-schema.js';
 import { DATA_PATH_DEFAULT } from './places.js';
+import { SHARDS_MAX, shardsFor } from './shards-default.js';
 import { SHARED_GROUPS_SCHEMA, SHARED_STRATEGY_SCHEMA, type SharedGroupSettings, type SharedStrategySetting } from './shared-schema.js';
 import { SLOW_SCHEMA, type SlowSubscriptionSettings } from './slow-schema.js';
 import { ALARMS_SCHEMA, type AlarmSettings, SYS_SHAPE, type SysSettings } from './watch-schema.js';
@@ -151,8 +152,8 @@ export const SETTINGS_SCHEMA: z.ZodType<Settings> = z.strictObject({
   data_path: z.string().min(1).default(DATA_PATH_DEFAULT).describe('Directory of all stored data').meta({ place: 'data' }),
   runtime: z
     .strictObject({
-      shards: count(Math.max(1, availableParallelism() - 1), 1, 256, 'Threads that serve client connections').meta({
-        usually: 'cores - 1',
+      shards: count(shardsFor(MACHINE), 1, SHARDS_MAX, 'Threads that serve client connections').meta({
+        usually: 'cores - 1, fewer with little memory',
       }),
       transport: z
         .enum(['auto', 'native', 'node'])

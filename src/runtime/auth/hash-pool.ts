@@ -1,4 +1,3 @@
-import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import type { Piscina } from 'piscina';
 import type { Asker } from '../../auth/chain/attempt.js';
@@ -6,6 +5,7 @@ import { Gate } from '../../auth/chain/gate.js';
 import type { HashPool } from '../../auth/passwords/password-checker.js';
 import type { StoredPassword } from '../../auth/passwords/stored-password.js';
 import { costMsOf } from '../../auth/passwords/verify.js';
+import { MACHINE } from '../../base/machine.js';
 import type { HashTask } from './hash-thread.js';
 
 /** Below everything that serves clients: a storm of logins gets what they leave. */
@@ -87,7 +87,7 @@ export class HashThreads implements HashPool {
       return inTime;
     }
     const { user, system } = process.cpuUsage(before);
-    const share = (user + system) / 1000 / (this.#nowMs() - startedMs) / availableParallelism();
+    const share = (user + system) / 1000 / (this.#nowMs() - startedMs) / MACHINE.cpus;
     this.#nicenessInNeed = share < BUSY_SHARE ? NICE_BESIDE_OTHERS : NICE_BESIDE_SHARDS;
     this.#inNeedUntilMs = this.#nowMs() + NEED_MS;
     return await Promise.race([outcome, this.#run(task, this.#nicenessInNeed)]);

@@ -1,10 +1,11 @@
 import { assert } from '../../base/assert.js';
+import { MACHINE } from '../../base/machine.js';
 import type { ShardId } from '../../broker/model.js';
 import { createRing, RING_CAPACITY_DEFAULT } from '../../ring/layout.js';
 import type { PeerRings } from './links.js';
 
 /** Bytes of all rings between shards together: with many shards each ring is smaller. Memory is touched only as it is used. */
-const RINGS_BYTES_MAX: number = 512 * 1024 * 1024;
+const RINGS_BYTES_MAX: number = Math.min(512 * 1024 * 1024, MACHINE.memoryBytes / 16);
 const RING_CAPACITY_LEAST: number = 128 * 1024;
 /** Bytes of the ring from main to a shard: descriptors for thousands of connections at once. */
 const MAIN_RING_CAPACITY: number = 128 * 1024;

@@ -139,6 +139,21 @@ function samplesOf(node: NodeFacts): NodeSample[] {
       help: 'Bytes of output that wait for clients',
       samples: byShard((shard) => node.counters.transports[shard][COUNTER.outputBytes]),
     },
+    {
+      name: 'robustmq_shard_output_memory_bytes',
+      kind: 'gauge',
+      help: 'Memory that waiting output takes; receivers of the same message share it',
+      samples: byShard((shard) => node.counters.transports[shard][COUNTER.outputMemory]),
+    },
+    {
+      name: 'robustmq_connections_closed_for_memory_total',
+      kind: 'counter',
+      help: 'Stalled connections that were closed to keep the memory budget for input or for output',
+      samples: [
+        [{ budget: 'input' }, sum(node, COUNTER.closedForInput)],
+        [{ budget: 'output' }, sum(node, COUNTER.closedForOutput)],
+      ],
+    },
     one('robustmq_shard_restarts_total', 'counter', 'Shards that were replaced', node.supervisor.restarts),
     ...raftSamples(node.metadata.status),
     ...authSamples(node.auth.status, node.auth.passwords),

@@ -18,6 +18,7 @@ import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
 import { openMemoryStore } from '../../storage/memory-store.js';
 import { StoreError } from '../../storage/ports.js';
 import type { SpareTime } from '../../storage/wal/spare-time.js';
+import { journalBudgets } from './memory-budgets.js';
 import type { ShardHandOver } from './orders.js';
 
 /** Segments of streams in memory are small, so that what has expired is soon given back. */
@@ -33,14 +34,17 @@ export function openJournal(
 ): ShardJournal {
   const { journal } = settings;
   const shardCount = peers.length;
+  const { tailBytes, cacheBytes } = journalBudgets(settings, shardCount);
+  // A data directory that was made with more shards gives each of them several lanes, which share its memory.
+  const ownLanes = lanesOf(shard, shape, shardCount);
   const limits = {
     segmentBytes: journal.segment_bytes,
     segmentAgeMs: journal.segment_age,
-    tailBytes: journal.tail_bytes,
-    cacheBytes: journal.cache_bytes,
+    tailBytes: Math.ceil(tailBytes / Math.max(1, ownLanes.length)),
+    cacheBytes: Math.ceil(cacheBytes / Math.max(1, ownLanes.length)),
   };
   try {
-    const lanes = lanesOf(shard, shape, shardCount).map((lane): LaneParts => {
+    const lanes = ownLanes.map((lane): LaneParts => {
       const store = openLmdbStore({
         directory: laneDirectory(settings.data_path, lane),
         flushDeadlineMs: journal.flush_deadline,

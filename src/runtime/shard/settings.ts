@@ -5,7 +5,7 @@ import type { MqttLimits } from '../../protocols/mqtt/limits.js';
 import type { MqttRules } from '../../protocols/mqtt/rules.js';
 import type { JournalSettings } from '../../settings/journal-schema.js';
 import type { Settings } from '../../settings/schema.js';
-import { shardBudgets } from './memory-budgets.js';
+import { journalBudgets, shardBudgets } from './memory-budgets.js';
 import { nodeQuotas, overloadLimits } from './node-quotas.js';
 import type { ShardHandOver } from './orders.js';
 import type { ShardParts } from './parts.js';
@@ -53,7 +53,7 @@ export function setBudgets({ transport, engine, cells }: ShardParts, { settings,
 export function mqttRules(handOver: ShardHandOver): MqttRules {
   const { settings, peers } = handOver;
   return {
-    limits: mqttLimits(settings),
+    limits: mqttLimits(settings, peers.length),
     slow: slowSettings(settings, peers.length),
     clientEvents: settings.mqtt.client_events ? { node: settings.node.id } : null,
     quotas: nodeQuotas(handOver),
@@ -99,7 +99,8 @@ function slowSettings({ mqtt: { slow_subscriptions: slow } }: Settings, shards: 
 }
 
 /** Limits of the node, or of one shard where only that can be counted: all connections may end up on one. */
-function mqttLimits({ mqtt, journal }: Settings): MqttLimits {
+function mqttLimits(settings: Settings, shards: number): MqttLimits {
+  const { mqtt, journal } = settings;
   return {
     connectionsMax: mqtt.connections_max,
     connectTimeoutMs: mqtt.connect_timeout,
@@ -129,7 +130,7 @@ function mqttLimits({ mqtt, journal }: Settings): MqttLimits {
     outputHighMarkBytes: mqtt.output_high_mark,
     outputLowMarkBytes: mqtt.output_low_mark,
     outputBytesMax: mqtt.output_bytes_max,
-    journalPendingBytesMax: journal.pending_bytes_max,
+    journalPendingBytesMax: journalBudgets(settings, shards).pendingBytes,
     acknowledgesBeforeFlush: journal.unsafe_ack_before_flush,
   };
 }

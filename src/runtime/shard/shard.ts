@@ -6,6 +6,7 @@ import { ShardBridges } from './bridges.js';
 import { followCatalogue } from './catalogue-changes.js';
 import { setGauges } from './gauges.js';
 import { ShardListeners } from './listeners.js';
+import { MemoryWatch } from './memory-watch.js';
 import type { ShardHandOver, ShardNotice, ShardOrder } from './orders.js';
 import { buildShard, ENGINES, type OpenProtocol, type ShardParts } from './parts.js';
 import type { ShardQuestion } from './questions.js';
@@ -34,6 +35,7 @@ export class Shard {
   readonly #turns: Turns;
   readonly #listeners: ShardListeners;
   readonly #bridges: ShardBridges;
+  readonly #memoryWatch: MemoryWatch;
   #timer: NodeJS.Timeout | null = null;
   #ticks = 0;
   #unwantedTicks = UNWANTED_TICKS;
@@ -76,6 +78,7 @@ export class Shard {
     journal.onStateChanged = (state) => {
       if (state === 'failed') post({ kind: 'journal-failed' });
     };
+    this.#memoryWatch = new MemoryWatch(parts, handOver.shard);
     this.#bridges = new ShardBridges(parts, handOver);
     this.#listeners = this.#openListeners();
   }
@@ -157,6 +160,7 @@ export class Shard {
 
   /** Tells main each second how the shard is. */
   #report(): void {
+    this.#memoryWatch.look();
     this.#tellStatus();
     const report = this.#parts.accessEvents.take();
     if (report !== null) this.#post({ kind: 'access', report });

@@ -5,6 +5,7 @@ import { DOORBELL_CELLS } from '../../ring/doorbell.js';
   A few numbers that every thread of the node can see, 32 bits each. One block per shard, then one of the node:
 
     shard:  +0 doorbell (a line pair of its own)   +32 heartbeat   +33 connections   +34 adopted   +35 must close
+            +36 sheds for memory   +37 seconds in which its memory budgets were short
     node:   +0 log level   +1 the process ends   +2 the shard, plus 1, that reads an oversize frame
 
   heartbeat, connections and must close are written by the shard, and read by main.
@@ -15,6 +16,8 @@ const HEARTBEAT = DOORBELL_CELLS;
 const CONNECTIONS = DOORBELL_CELLS + 1;
 const ADOPTED = DOORBELL_CELLS + 2;
 const MUST_CLOSE = DOORBELL_CELLS + 3;
+const SHEDS_FOR_MEMORY = DOORBELL_CELLS + 4;
+const MEMORY_SHORTAGES = DOORBELL_CELLS + 5;
 const LOG_LEVEL = 0;
 const PROCESS_ENDS = 1;
 const OVERSIZE_READER = 2;
@@ -64,6 +67,22 @@ export class ThreadCells {
 
   connectionsOf(shard: number): number {
     return Atomics.load(this.cells, this.#block(shard) + CONNECTIONS);
+  }
+
+  setShedsForMemory(shard: number, isSo: boolean): void {
+    Atomics.store(this.cells, this.#block(shard) + SHEDS_FOR_MEMORY, Number(isSo));
+  }
+
+  shedsForMemory(shard: number): boolean {
+    return Atomics.load(this.cells, this.#block(shard) + SHEDS_FOR_MEMORY) === 1;
+  }
+
+  noteMemoryShortage(shard: number): void {
+    Atomics.add(this.cells, this.#block(shard) + MEMORY_SHORTAGES, 1);
+  }
+
+  memoryShortagesOf(shard: number): number {
+    return Atomics.load(this.cells, this.#block(shard) + MEMORY_SHORTAGES);
   }
 
   addAdopted(shard: number, count: number): void {

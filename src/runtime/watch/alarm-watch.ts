@@ -1,9 +1,10 @@
-import { availableParallelism, totalmem } from 'node:os';
+import { MACHINE } from '../../base/machine.js';
 import type { AlarmSettings } from '../../settings/watch-schema.js';
 import { freeBytesOf, mibText } from '../data-directory/free-space.js';
 import { residentBytes } from '../threads/resident-memory.js';
 import { type CertificateTerm, faultOfTerm, subjectOf } from '../tls/certificate-terms.js';
 import type { AlarmState, Alarms } from './alarms.js';
+import type { PublishCount } from './publish-counts.js';
 
 /** How often it looks. */
 const LOOK_MS = 1000;
@@ -13,14 +14,28 @@ const SLACK_PERCENT = 5;
 const SLACK_FACTOR = 1.1;
 /** Share of the life of a revocation list. */
 const LIST_SHARE = 0.1;
+/** Publishes are judged in samples of at least this many, so that a few refusals on a quiet node raise nothing. */
+const SAMPLE_PUBLISHES = 20;
+/** A sample that is still too small after this time ends the alarm. */
+const SAMPLE_MS_MAX = 10_000;
+const REFUSED_PERCENT_HIGH = 50;
+
+export interface WatchedShard {
+  readonly isShedding: boolean;
+  /** It sheds because of the memory limit, not because it lags. */
+  readonly shedsForMemory: boolean;
+  /** Rises while its memory budgets are short. */
+  readonly memoryShortages: number;
+  readonly isJournalFull: boolean;
+}
 
 /** What the node knows of itself. */
 export interface WatchedNode {
   readonly connections: number;
   readonly connectionsMax: number;
   readonly isShortOfDescriptors: boolean;
-  /** Whether each shard sheds work, and whether its journal takes records. */
-  readonly shards: readonly { readonly isShedding: boolean; readonly isJournalFull: boolean }[];
+  readonly shards: readonly WatchedShard[];
+  readonly publishes: readonly PublishCount[];
   readonly certificates: readonly CertificateTerm[];
   /** Sources of authentication, by their names in the settings. */
   readonly sources: readonly { readonly name: string; readonly isDown: boolean }[];
@@ -46,6 +61,10 @@ export class AlarmWatch {
   readonly #node: () => WatchedNode;
   #lookedMs = Number.NEGATIVE_INFINITY;
   #cpuMicroseconds = 0;
+  /** By shard, as of the last look. */
+  readonly #memoryShortages: number[] = [];
+  /** By protocol: the counts when the current sample began, and the result of the sample before it. */
+  readonly #samples = new Map<string, { readonly start: PublishCount; readonly startMs: number; readonly percent: number }>();
 
   constructor(alarms: Alarms, settings: () => AlarmSettings, facts: ProcessFacts, node: () => WatchedNode) {
     this.#alarms = alarms;
@@ -83,17 +102,22 @@ export class AlarmWatch {
 
   #lookAtNode(nowMs: number): void {
     const alarms = this.#alarms;
-    const { connections, connectionsMax, isShortOfDescriptors, shards, certificates, sources } = this.#node();
+    const { connections, connectionsMax, isShortOfDescriptors, shards, publishes, certificates, sources } = this.#node();
     const { connections_high, certificate_expires_within } = this.#settings();
     const share = (connections * 100) / connectionsMax;
     const isFull = shareState(share, connections_high);
     alarms.look('connections-high', '', isFull, () => `${connections} of ${connectionsMax}`, nowMs);
     alarms.look('descriptors-short', '', stateOf(isShortOfDescriptors), () => `with ${connections} connections`, nowMs);
-    for (const [shard, { isShedding, isJournalFull }] of shards.entries()) {
+    for (const [shard, { isShedding, shedsForMemory, memoryShortages, isJournalFull }] of shards.entries()) {
       const subject = `shard ${shard}`;
-      alarms.look('overload-shedding', subject, stateOf(isShedding), () => subject, nowMs);
+      const cause = shedsForMemory ? 'the process has reached its memory limit' : 'it has more to do than it can';
+      alarms.look('overload-shedding', subject, stateOf(isShedding), () => `${subject}: ${cause}`, nowMs);
+      if (memoryShortages !== (this.#memoryShortages[shard] ?? 0))
+        alarms.happened('memory-short', subject, `${subject}; mqtt.overload.memory_max sizes the buffers`, nowMs);
+      this.#memoryShortages[shard] = memoryShortages;
       alarms.look('disk-full', subject, stateOf(isJournalFull), () => this.#diskText(this.#facts.freeBytes()), nowMs);
     }
+    for (const count of publishes) this.#lookAtPublishes(count, nowMs);
     for (const term of certificates) {
       const subject = subjectOf(term);
       const fault = faultOfTerm(term, nowMs);
@@ -104,6 +128,20 @@ export class AlarmWatch {
     for (const { name, isDown } of sources) alarms.look('authentication-source-down', name, stateOf(isDown), () => name, nowMs);
   }
 
+  #lookAtPublishes(count: PublishCount, nowMs: number): void {
+    const { protocol } = count;
+    let sample = this.#samples.get(protocol) ?? { start: count, startMs: nowMs, percent: 0 };
+    const received = count.received - sample.start.received;
+    if (received >= SAMPLE_PUBLISHES || nowMs - sample.startMs >= SAMPLE_MS_MAX) {
+      const percent = received < SAMPLE_PUBLISHES ? 0 : Math.min(100, ((count.refused - sample.start.refused) * 100) / received);
+      sample = { start: count, startMs: nowMs, percent };
+    }
+    this.#samples.set(protocol, sample);
+    const { percent } = sample;
+    const message = (): string => `${Math.round(percent)} % of those over ${protocol}; the metrics of drops and failed requests say why`;
+    this.#alarms.look('publishes-refused', protocol, shareState(percent, REFUSED_PERCENT_HIGH), message, nowMs);
+  }
+
   #diskText(free: number | null): string {
     return `${free === null ? '' : `${mibText(free)} are free on `}the disk of ${this.#facts.dataPath}`;
   }
@@ -112,16 +150,13 @@ export class AlarmWatch {
 /** Facts of this process, and of the disk of a directory. */
 export function processFacts(dataPath: string): ProcessFacts {
   return {
-    cores: availableParallelism(),
+    cores: MACHINE.cpus,
     cpuMicroseconds: () => {
       const { user, system } = process.cpuUsage();
       return user + system;
     },
     memoryBytes: residentBytes,
-    memoryBytesMax: () => {
-      const bound = process.constrainedMemory(); // Of a container; 0, or more than there is, without one.
-      return bound > 0 && bound < totalmem() ? bound : totalmem();
-    },
+    memoryBytesMax: () => MACHINE.memoryBytes,
     dataPath,
     freeBytes: () => freeBytesOf(dataPath),
   };

@@ -18,6 +18,7 @@ import { AlarmWatch, processFacts, type WatchedNode } from './alarm-watch.js';
 import { type Alarm, type AlarmRules, Alarms, type PastAlarm } from './alarms.js';
 import { Events } from './events.js';
 import { NodeNumbers } from './node-numbers.js';
+import { publishCounts } from './publish-counts.js';
 import { SystemTree } from './system-tree.js';
 import type { NodeFigures } from './system-values.js';
 import { Traces } from './traces.js';
@@ -159,14 +160,20 @@ export class NodeWatch {
   }
 
   #watched(): WatchedNode {
-    const { settings, counters } = this.#host;
+    const { settings, counters, cells } = this.#host;
     return {
+      publishes: publishCounts(this.#figures().counts),
       connections: this.#host.cells.connections,
       connectionsMax: settings().mqtt.connections_max,
       isShortOfDescriptors: this.#host.descriptors.isShort,
       shards: counters.metrics.map((_, shard) => {
         const status = this.#host.shards.statusOf(shard);
-        return { isShedding: (status?.shedLevel ?? 0) > 0, isJournalFull: status?.isJournalFull ?? false };
+        return {
+          isShedding: (status?.shedLevel ?? 0) > 0,
+          shedsForMemory: cells.shedsForMemory(shard),
+          memoryShortages: cells.memoryShortagesOf(shard),
+          isJournalFull: status?.isJournalFull ?? false,
+        };
       }),
       certificates: this.#host.certificates(),
       sources: Object.entries(this.#host.sources()).map(([name, { isDown }]) => ({ name, isDown })),

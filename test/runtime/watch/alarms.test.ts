@@ -79,7 +79,8 @@ test('alarm watch: each state of the node raises its own alarm with its figures,
   };
   const well: WatchedNode = {
     ...{ connections: 5, connectionsMax: 100, isShortOfDescriptors: false, certificates: [], sources: [{ name: 'ldap', isDown: false }] },
-    shards: [{ isShedding: false, isJournalFull: false }],
+    shards: [{ isShedding: false, shedsForMemory: false, memoryShortages: 0, isJournalFull: false }],
+    publishes: [],
   };
   let node = well;
   const watch = new AlarmWatch(
@@ -102,7 +103,7 @@ test('alarm watch: each state of the node raises its own alarm with its figures,
   node = {
     ...well,
     ...{ connections: 95, isShortOfDescriptors: true, sources: [{ name: 'ldap', isDown: true }] },
-    shards: [{ isShedding: true, isJournalFull: true }],
+    shards: [{ isShedding: true, shedsForMemory: true, memoryShortages: 0, isJournalFull: true }],
     certificates: [{ listener: 'mqtt.tls', host: '', notAfterMs: 12_000, notBeforeMs: 0, kind: 'certificate', name: '' }],
   };
   run(4, 90);
@@ -117,6 +118,7 @@ test('alarm watch: each state of the node raises its own alarm with its figures,
     told.some((line) => /high-cpu +90 % of 2 cores/.test(line)),
     told.join('\n'),
   );
+  assert.ok(told.some((line) => /overload-shedding.*memory limit/.test(line)));
   assert.ok(told.some((line) => /connections-high +95 of 100/.test(line)));
   assert.ok(told.some((line) => /disk-full +shard 0 0 MiB are free on the disk of \/data/.test(line)));
   Object.assign(facts, { memory: 77, free: null });
@@ -143,4 +145,44 @@ test('alarm watch: it is silent where it is switched off', () => {
   };
   const facts = { cores: 1, dataPath: '', cpuMicroseconds: fail, memoryBytes: fail, memoryBytesMax: fail, freeBytes: fail };
   new AlarmWatch(alarms, () => ({ ...SETTINGS, enabled: false }), facts, fail).tick(1000, 1000);
+});
+
+test('alarm watch: refusing most publishes raises an alarm, a few refusals do not, and short buffers raise one at once', () => {
+  const { alarms } = alarmsOf();
+  const facts: ProcessFacts = {
+    cores: 1,
+    dataPath: '/data',
+    cpuMicroseconds: () => 0,
+    memoryBytes: () => 1,
+    memoryBytesMax: () => 100,
+    freeBytes: () => null,
+  };
+  const totals = { received: 0, refused: 0, memoryShortages: 0 };
+  const node = (): WatchedNode => ({
+    connections: 0,
+    connectionsMax: 100,
+    isShortOfDescriptors: false,
+    certificates: [],
+    sources: [],
+    shards: [{ isShedding: false, shedsForMemory: false, memoryShortages: totals.memoryShortages, isJournalFull: false }],
+    publishes: [{ protocol: 'mqtt', received: totals.received, refused: totals.refused }],
+  });
+  const watch = new AlarmWatch(alarms, () => SETTINGS, facts, node);
+  let nowMs = 0;
+  const activeAfter = (seconds: number, receivedPerSecond: number, refusedPerSecond: number): string[] => {
+    for (let i = 0; i < seconds; i += 1) {
+      nowMs += 1000;
+      totals.received += receivedPerSecond;
+      totals.refused += refusedPerSecond;
+      watch.tick(nowMs, nowMs);
+    }
+    return alarms.active.map(({ name }) => name);
+  };
+  assert.deepEqual(activeAfter(30, 1, 1), []);
+  assert.deepEqual(activeAfter(5, 100, 30), []);
+  assert.deepEqual(activeAfter(5, 100, 90), ['publishes-refused']);
+  assert.deepEqual(activeAfter(15, 0, 0), []);
+  totals.memoryShortages += 1;
+  assert.deepEqual(activeAfter(1, 0, 0), ['memory-short']);
+  assert.deepEqual(activeAfter(6, 0, 0), []);
 });
