@@ -92,6 +92,7 @@ export function checkBatch(bytes: Uint8Array, rules: BatchRules, nowMs: number):
   let maxTimestampMs: number;
   try {
     maxTimestampMs = validateBatch(view, bytes, 0, bytes.length, limits);
+    if (view.baseOffset !== 0) throw new BatchError('bad-record', 'the base offset of a record batch must be 0');
   } catch (error) {
     if (!(error instanceof BatchError)) throw error;
     return { fault: error.fault, why: error.message, records: error.records, inflatedBytes: inflatedBytesOfRefused(bytes, error) };

@@ -6,6 +6,8 @@ export interface StoredBatch {
   readonly outcome: Appended;
   /** Offset of the first record; -1 if nothing was stored. */
   readonly baseOffset: number;
+  /** The first offset of the partition, if the batch is stored. */
+  readonly logStart?: number;
   /**
    * out-of-order: the sequence number is not the next one. fenced: a later epoch has the producer id. no-transaction: the batch's transaction has not
    * begun here. outside-transaction: the batch is not transactional, but its producer has a transaction open. storage-quota: the tenant's is used up.

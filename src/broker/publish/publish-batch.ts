@@ -69,7 +69,7 @@ function storeBatch(context: ShardContext, request: BatchRequest, done: (stored:
   if (verdict?.kind === 'again') {
     const { baseOffset } = verdict;
     answerRepeated(context, request, partition, baseOffset, (isStored) =>
-      done(isStored ? { outcome: APPENDED.durable, baseOffset } : NOT_STORED),
+      done(isStored ? { outcome: APPENDED.durable, baseOffset, logStart: partition.logStart } : NOT_STORED),
     );
     return;
   }
@@ -108,7 +108,9 @@ function storeBatch(context: ShardContext, request: BatchRequest, done: (stored:
   receipt.users = 2; // The line of the commit, and this call.
   receipt.onOutcome = (outcome) => {
     if (isNumbered && outcome !== APPENDED.durable) forgetBatch(partition, producerId, batch.baseOffset);
-    done(outcome === APPENDED.durable ? { outcome, baseOffset: batch.baseOffset } : { ...NOT_STORED, outcome });
+    done(
+      outcome === APPENDED.durable ? { outcome, baseOffset: batch.baseOffset, logStart: partition.logStart } : { ...NOT_STORED, outcome },
+    );
     endFirstTry?.();
   };
   // Records of a transaction are handed out when it is committed.

@@ -14,8 +14,8 @@ const UNANSWERED_MAX = 64;
 const UNANSWERED_BYTES_MAX = 16 * 2 ** 20;
 /** After this much output in one turn the next request waits for the transport to say whether the client keeps up. */
 const TURN_OUTPUT_BYTES_MAX = 2 ** 20;
-/** A longer frame is served at once if it is next, since a copy would cost as much as serving it. */
-const QUEUED_FRAME_BYTES_MAX = 128 * 1024;
+/** A longer frame counts in the transport's input budget. It is served at once if it is next, since a copy would cost as much as serving it. */
+export const LONG_FRAME_BYTES: number = 128 * 1024;
 /** What is still to be written is, for so long. */
 const LINGER_MS = 2000;
 
@@ -46,6 +46,8 @@ export class KafkaConnection extends Connection implements Client {
   readonly address: string;
   /** The producer id that the coordinator confirmed for a transactional id. It never passes to another transactional id. */
   transactionalProducer: { readonly transactionalId: string; readonly producerId: number } | null = null;
+  /** The longest request that it may send; null while it has the limit of a client that must log in first. */
+  requestBytesMax: number | null = null;
   /** The client has closed the socket. Its queued requests are still served: a producer with `acks=0` does not wait before it closes. */
   isGone = false;
   readonly #broker: ShardContext;
@@ -89,7 +91,7 @@ export class KafkaConnection extends Connection implements Client {
   onFrame(bytes: Uint8Array, from: number, to: number): void {
     if (this.isClosing) return;
     const isNext = this.#queued.length === 0 && !this.#isHeld;
-    if (isNext && (to - from > QUEUED_FRAME_BYTES_MAX || (this.#mayServe() && !this.#hasHadItsTurn()))) {
+    if (isNext && (to - from > LONG_FRAME_BYTES || (this.#mayServe() && !this.#hasHadItsTurn()))) {
       this.#reader.serve(this, bytes, from, to);
       return;
     }
@@ -98,6 +100,7 @@ export class KafkaConnection extends Connection implements Client {
 
   /** Queues a request; by default as the next one to be served. */
   requeue(bytes: Uint8Array, from: number, to: number, position = 0): void {
+    if (to - from > LONG_FRAME_BYTES) this.#broker.transport.inputBudget.hold(to - from);
     this.#queued.splice(position, 0, bytes.slice(from, to));
     this.#update();
   }
@@ -167,7 +170,13 @@ export class KafkaConnection extends Connection implements Client {
     this.phase = 'closing';
     this.login.abandon();
     this.#places.length = 0;
-    this.#queued.length = 0;
+    while (this.#dequeue() !== undefined);
+  }
+
+  #dequeue(): Uint8Array | undefined {
+    const frame = this.#queued.shift();
+    if (frame !== undefined && frame.length > LONG_FRAME_BYTES) this.#broker.transport.inputBudget.release(frame.length);
+    return frame;
   }
 
   #forget(): void {
@@ -212,7 +221,7 @@ export class KafkaConnection extends Connection implements Client {
 
   #serveQueued(): void {
     do {
-      const frame = this.#mayServe() ? this.#queued.shift() : undefined;
+      const frame = this.#mayServe() ? this.#dequeue() : undefined;
       if (frame === undefined) break;
       this.#reader.serve(this, frame, 0, frame.length);
     } while (!this.#hasHadItsTurn());

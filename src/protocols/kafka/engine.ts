@@ -1,5 +1,4 @@
 import { assert } from '../../base/assert.js';
-import { PACKET_BYTES_ROOM } from '../../base/packet-room.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import { leaveQuotas } from '../../broker/flow/entry.js';
 import { COUNT, LISTENERS_MAX } from '../../telemetry/metrics/slots.js';
@@ -42,7 +41,7 @@ import { createPartitionsRoute, createTopicsRoute, deleteTopicsRoute } from './a
 import { checkGroupRoute, settleOffsetsRoute, transactionRoutes } from './answers/transactions.js';
 import { versionsAnswer, versionsRoute } from './answers/versions.js';
 import type { Client } from './client.js';
-import { type FrameReader, KafkaConnection, type Place } from './connection.js';
+import { type FrameReader, KafkaConnection, LONG_FRAME_BYTES, type Place } from './connection.js';
 import { ERROR } from './error-codes.js';
 import { Coordinator } from './groups/coordinator.js';
 import { LoginDeadlines } from './login-deadlines.js';
@@ -64,8 +63,8 @@ import { KafkaReader } from './wire/kafka-reader.js';
 
 const LENGTH_BYTES = 4;
 const MIB = 2 ** 20;
-/** A producer may send batches for many partitions at once. */
-const FRAME_BYTES_MAX = PACKET_BYTES_ROOM;
+/** The longest request of a client that has yet to log in, as Kafka's `sasl.server.max.receive.size`. */
+const LOGIN_REQUEST_BYTES_MAX = 512 * 1024;
 /** Only Produce is served in steps that are short whatever the size of the request. */
 const OTHER_REQUEST_BYTES_MAX = 16 * MIB;
 /** Estimates of the memory of a request: for each decoded element, and for the response by API key; 1 MiB for other keys. */
@@ -79,8 +78,12 @@ const REFUSAL_LOG_MS = 1000;
 /** What a client asks before it says who it is. */
 const FIRST_KEYS: ReadonlySet<number> = new Set([API_VERSIONS, SASL_HANDSHAKE, SASL_AUTHENTICATE].map(({ definition }) => definition.key));
 const OPTIONS: ConnectionOptions = {
-  ...{ framing: FRAMING.u32be, frameBytesMax: FRAME_BYTES_MAX, gated: false },
-  ...{ highMarkBytes: 4 * MIB, lowMarkBytes: MIB, outputBytesMax: 128 * MIB },
+  framing: FRAMING.u32be,
+  frameBytesMax: LENGTH_BYTES + LOGIN_REQUEST_BYTES_MAX,
+  gated: false,
+  highMarkBytes: MIB,
+  lowMarkBytes: MIB / 4,
+  outputBytesMax: 128 * MIB,
 };
 
 /** Kafka's protocol on one shard. */
@@ -161,6 +164,7 @@ export class KafkaEngine implements ProtocolEngine {
     const opened = new KafkaConnection(id, Math.min(listenerTag, LISTENERS_MAX - 1), address, broker, this.#frameReader);
     this.#connections.set(id, opened);
     this.#loginDeadlines.add(opened, needsLogin, clock.monotonicMs());
+    if (!needsLogin) this.#allowLongRequests(opened);
     this.#isUsed = true;
     while (connections.length <= id) connections.push(null);
     assert(connections[id] === null, 'a number is not given out before it is released');
@@ -195,7 +199,7 @@ export class KafkaEngine implements ProtocolEngine {
       if (kind === EVENT.frame) counts[COUNT.kafkaBytesReceived] += rows[at + ROW_LENGTH];
       if (kind === EVENT.closed) connection.onClosed();
       else if (kind === EVENT.frame) connection.onFrame(arena, offset + LENGTH_BYTES, offset + rows[at + ROW_LENGTH]);
-      else if (kind === EVENT.fault) this.#refuse(connection, 'the request is too long');
+      else if (kind === EVENT.fault) this.#refuseLong(connection, rows[at + ROW_LENGTH] - LENGTH_BYTES);
       else if (kind === EVENT.congested || kind === EVENT.relieved) connection.onCongestion(kind === EVENT.congested);
     }
   }
@@ -237,6 +241,19 @@ export class KafkaEngine implements ProtocolEngine {
     }
   }
 
+  #allowLongRequests(connection: KafkaConnection): void {
+    const { broker, node } = this.#context;
+    connection.requestBytesMax = node.settings.requestBytesMax;
+    broker.transport.setFrameLimit(connection.id, LENGTH_BYTES + connection.requestBytesMax);
+  }
+
+  #refuseLong(connection: KafkaConnection, bytes: number): void {
+    const { requestBytesMax } = connection;
+    const limit =
+      requestBytesMax === null ? `${LOGIN_REQUEST_BYTES_MAX} are allowed before login` : `kafka.request_bytes_max is ${requestBytesMax}`;
+    this.#refuse(connection, `its request has ${bytes} bytes, and ${limit}`);
+  }
+
   /** Closes the connection of a request that is over a limit. Kafka's protocol has no error for that, so the log says why. */
   #refuse(client: Client, reason: string): void {
     const { log, nowMs } = this.#context.broker;
@@ -261,7 +278,10 @@ export class KafkaEngine implements ProtocolEngine {
 
   /** Whoever is in is no stranger, and what it asked meanwhile is answered. */
   #welcome(connection: KafkaConnection): void {
-    if (connection.identity !== null) this.#loginDeadlines.delete(connection);
+    if (connection.identity !== null && !connection.isClosing) {
+      this.#loginDeadlines.delete(connection);
+      this.#allowLongRequests(connection);
+    }
     connection.release();
   }
 
@@ -294,9 +314,9 @@ export class KafkaEngine implements ProtocolEngine {
     const { api } = route;
     const reader = this.#reader;
     const bodyBytes = reader.remaining;
-    const isFetch = api.definition.key === FETCH.definition.key;
-    if (isFetch && connection.isGone) return;
-    if (bodyBytes > OTHER_REQUEST_BYTES_MAX && api.definition.key !== PRODUCE.definition.key)
+    const isProduce = api.definition.key === PRODUCE.definition.key;
+    if (api.definition.key === FETCH.definition.key && connection.isGone) return;
+    if (bodyBytes > OTHER_REQUEST_BYTES_MAX && !isProduce)
       throw new BudgetExceeded(
         `a ${api.definition.name} request has ${bodyBytes} bytes; only Produce may exceed ${OTHER_REQUEST_BYTES_MAX}`,
       );
@@ -307,12 +327,15 @@ export class KafkaEngine implements ProtocolEngine {
     const hasTags = api.isFlexible(version) && api.definition.key !== API_VERSIONS.definition.key;
     const { broker } = this.#context;
     const waitMs = meterRequest(broker, connection, api.definition.key, request);
+    const heldBytes = isProduce && bodyBytes > LONG_FRAME_BYTES ? bodyBytes : 0;
+    broker.transport.inputBudget.hold(heldBytes); // No further long frames are read while too many wait for the disk.
     const exchange: Exchange<Draft<Fields>> = {
       kafka: this.#context,
       client: connection,
       version,
       clientId: clientId ?? '',
       answer: (response) => {
+        broker.transport.inputBudget.release(heldBytes);
         if (connection.isClosing) return;
         this.#answer(connection, place, correlationId, hasTags, () =>
           api.writeResponse(this.#writer, version, meterResponse(broker, connection, api.definition.key, waitMs, response)),
@@ -320,10 +343,13 @@ export class KafkaEngine implements ProtocolEngine {
         this.#requests.end(api.definition.key, startedMs, this.#writer.hasError);
       },
       isKept: false,
-      answerNothing: () => connection.answer(place, null),
+      answerNothing: () => {
+        broker.transport.inputBudget.release(heldBytes);
+        connection.answer(place, null);
+      },
       onHurry: () => {},
     };
-    this.#dispatch(route, boundRequest(connection, api.definition.key, request), exchange);
+    this.#dispatch(route, boundRequest(broker, connection, api.definition.key, request), exchange);
   }
 
   /** Here, or where what it is about is. */

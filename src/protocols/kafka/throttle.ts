@@ -9,6 +9,8 @@ import type { Draft, Fields } from './wire/fields.js';
   Clients that send or get more than they may are answered at once, hear for how long they are not read, and are not read for so long (KIP-219).
 */
 
+const OUTPUT_ROOM_SHARE = 1 / 4;
+
 /** What came counts when it comes: its bytes are not there any more when it is answered. @returns for how many milliseconds the client is not read. */
 export function meterRequest(context: ShardContext, connection: KafkaConnection, key: number, request: object): number {
   if (key !== PRODUCE.definition.key || connection.meter === null) return 0;
@@ -17,11 +19,14 @@ export function meterRequest(context: ShardContext, connection: KafkaConnection,
   return meterBatches(context, connection, 'in', records);
 }
 
-/** Nobody gets more at once than in a second: else a client would hear nothing for as long as all of it takes, and take the broker for dead. */
-export function boundRequest({ meter }: KafkaConnection, key: number, request: object): object {
-  if (key !== FETCH.definition.key || meter === null || !Number.isFinite(meter.outputBytesMax)) return request;
-  const { maxBytes } = request as RequestOf<typeof FETCH>;
-  return { ...request, maxBytes: Math.min(maxBytes, meter.outputBytesMax) };
+/**
+ * Caps a Fetch at one second of the client's quota, since a client that hears nothing for longer takes the broker for dead, and at a share of the
+ * room that is left for output.
+ */
+export function boundRequest({ transport }: ShardContext, { meter }: KafkaConnection, key: number, request: object): object {
+  if (key !== FETCH.definition.key) return request;
+  const bytesMax = Math.floor(Math.min(meter?.outputBytesMax ?? Number.POSITIVE_INFINITY, transport.outputRoom() * OUTPUT_ROOM_SHARE));
+  return (request as RequestOf<typeof FETCH>).maxBytes <= bytesMax ? request : { ...request, maxBytes: bytesMax };
 }
 
 /** @param waitMs of the request. @returns the response, with what the client is to know. */

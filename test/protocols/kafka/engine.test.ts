@@ -171,12 +171,11 @@ test('kafka: topics are made when they are first asked for, or as one says, and 
   };
   const create = async (...topics: readonly (typeof topic)[]) =>
     (await client.ask(CREATE_TOPICS, 7, { topics })).topics.map(({ errorCode, numPartitions }) => [errorCode, numPartitions]);
-  const odd = { ...topic, name: 'odd' };
   const all = await create(
     topic,
-    { ...odd, numPartitions: 0 },
-    { ...odd, replicationFactor: 3 },
-    { ...odd, configs: [{ name: 'x', value: '1' }] },
+    { ...topic, name: 'odd-1', numPartitions: 0 },
+    { ...topic, name: 'odd-2', replicationFactor: 3 },
+    { ...topic, name: 'odd-3', configs: [{ name: 'x', value: '1' }] },
   );
   assert.deepEqual(all, [
     [0, 3],
@@ -204,7 +203,7 @@ test('kafka: offsets are found by time', async () => {
   await client.ask(PRODUCE, 9, produceOf(TOPIC, 4, batchOf('one', 'two')));
   const offsetAt = async (timestamp: number): Promise<number> => {
     const partitions = [{ partitionIndex: 4, timestamp }];
-    const { topics } = await client.ask(LIST_OFFSETS, 5, {
+    const { topics } = await client.ask(LIST_OFFSETS, 7, {
       replicaId: -1,
       isolationLevel: 0,
       timeoutMs: 0,
@@ -256,7 +255,7 @@ test('kafka: a group of kcat goes on where it was, also over kill -9', { skip: h
         ...{ encoding: 'utf8', timeout: 60_000 },
       },
     ).split('\n');
-  const { topics } = await other.ask(LIST_OFFSETS, 5, {
+  const { topics } = await other.ask(LIST_OFFSETS, 7, {
     ...{ replicaId: -1, isolationLevel: 0, timeoutMs: 0 },
     topics: [{ name: TOPIC, partitions: Array.from({ length: 16 }, (_, partitionIndex) => ({ partitionIndex, timestamp: -1 })) }],
   });

@@ -154,3 +154,18 @@ test('fetch: a request for 20,000 partitions gets the records of its first and l
   const counts = await countsOf(client, { topics: [wanted('wide', 20_000)] });
   assert.deepEqual([counts.length, counts[0], counts[19_999]], [20_000, 1, 1]);
 });
+
+test('list offsets: a partition named twice, a timestamp that the version lacks, and a later leader epoch are refused', async () => {
+  await createTopic(client, 'listed', 4);
+  const partitions = [
+    { partitionIndex: 0, timestamp: -1 },
+    { partitionIndex: 0, timestamp: -2 },
+    { partitionIndex: 1, timestamp: -3 },
+    { partitionIndex: 2, timestamp: -1, currentLeaderEpoch: 1 },
+    { partitionIndex: 3, timestamp: -1 },
+  ];
+  const request = { replicaId: -1, isolationLevel: 0, topics: [{ name: 'listed', partitions }], timeoutMs: 30_000 };
+  const { topics } = await client.ask(LIST_OFFSETS, 6, request);
+  const results = topics[0].partitions.map(({ partitionIndex, errorCode }) => `${partitionIndex} ${errorCode}`);
+  assert.deepEqual(results.sort(), ['0 42', '1 35', '2 75', '3 0']);
+});

@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { USER_PUT } from '../../../src/admin/questions/mqtt-access.js';
 import { TENANTS } from '../../../src/admin/questions/mqtt-rules.js';
-import { AT, BATCH_HEAD_BYTES, CODEC, writeI32 } from '../../../src/journal/batch/layout.js';
+import { AT, BATCH_HEAD_BYTES, CODEC, setBaseOffset, writeI32 } from '../../../src/journal/batch/layout.js';
 import { recodeBatch, withRecords } from '../../../src/journal/batch/recode.js';
 import { CREATE_ACLS } from '../../../src/protocols/kafka/messages/access.js';
 import { LIST_OFFSETS, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
@@ -160,4 +160,14 @@ test('produce: requests without acks that wait for the disk are stored in order,
     stored.map((value) => value.trim()),
     values.map((value) => value.trim()),
   );
+});
+
+test('produce: the response has the start of the log, and a batch with a base offset of its own is refused', async (context) => {
+  const { client } = await open(context);
+  await createTopic(client, 'offsets', 2);
+  const placed = batchOf('x');
+  setBaseOffset(placed, 0, 5);
+  const { responses } = await client.ask(PRODUCE, 9, produceToAll('offsets', [batchOf('x'), placed]));
+  const results = responses[0].partitionResponses.map(({ errorCode, logStartOffset }) => `${errorCode} ${logStartOffset}`);
+  assert.deepEqual(results, ['0 0', '87 -1']);
 });

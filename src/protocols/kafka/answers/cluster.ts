@@ -37,9 +37,10 @@ export const leaderEpochRoute: Route = route(
       throttleTimeMs: 0,
       topics: topics.map(({ topic, partitions }) => ({
         topic,
-        partitions: partitions.map(({ partition, leaderEpoch }) => {
+        partitions: partitions.map(({ partition, leaderEpoch, currentLeaderEpoch }) => {
           const log = localLog(kafka, client, kafka.topics.find(client.tenantName, topic), partition, mayDescribe);
           if (typeof log === 'number') return { errorCode: log, partition };
+          if (currentLeaderEpoch > LEADER_EPOCH) return { errorCode: ERROR.unknownLeaderEpoch, partition };
           const isOurs = leaderEpoch === LEADER_EPOCH;
           return { errorCode: ERROR.none, partition, ...(isOurs ? { leaderEpoch, endOffset: log.highWatermark } : {}) };
         }),

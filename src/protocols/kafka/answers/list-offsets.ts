@@ -3,7 +3,8 @@ import type { PartitionLog } from '../../../journal/ports.js';
 import { unlessBusy } from '../../../storage/ports.js';
 import { ERROR } from '../error-codes.js';
 import { LIST_OFFSETS } from '../messages/records.js';
-import { type Route, route, type Spread } from '../route.js';
+import { type Exchange, type Route, route, type Spread } from '../route.js';
+import { answerInSlices, type Sliced } from '../slices.js';
 import { toPartitions } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { COMMITTED } from './fetch.js';
@@ -16,53 +17,87 @@ const EARLIEST = -2;
 const EARLIEST_LOCAL = -4;
 /** The newest record by its timestamp, which need not be the last. */
 const NEWEST = -3;
+const LATEST_TIERED = -5;
+/** The first version that may ask for each special timestamp. */
+const SINCE: ReadonlyMap<number, number> = new Map([
+  [LATEST, 0],
+  [EARLIEST, 0],
+  [NEWEST, 7],
+  [EARLIEST_LOCAL, 8],
+  [LATEST_TIERED, 9],
+]);
 const NONE = -1;
 
-type Answer = ResponseOf<typeof LIST_OFFSETS>['topics'][number]['partitions'][number];
+type Request = RequestOf<typeof LIST_OFFSETS>;
+type Response = ResponseOf<typeof LIST_OFFSETS>;
+type Wanted = Request['topics'][number]['partitions'][number];
+type Answer = Response['topics'][number]['partitions'][number];
+type Found = ReturnType<PartitionLog['offsetForTimestamp']>;
 
-const SPREAD: Spread<RequestOf<typeof LIST_OFFSETS>, ResponseOf<typeof LIST_OFFSETS>> = toPartitions(
+const SPREAD: Spread<Request, Response> = toPartitions(
   ({ name }) => name,
   ({ partitionIndex }) => partitionIndex,
 );
 
-/** Offsets by time: the first record that is not older. */
+/** Offsets by time: the first record that is not older. A search may read and inflate a batch, so each is a step of its own. */
 export const listOffsetsRoute: Route = route(
   LIST_OFFSETS,
-  ({ topics, isolationLevel }, { kafka, client, answer }) => {
-    answer({
-      throttleTimeMs: 0,
-      topics: topics.map(({ name, partitions }) => {
-        const answerOf = ({ partitionIndex, timestamp }: (typeof partitions)[number]): Answer => {
-          const log = localLog(kafka, client, kafka.topics.find(client.tenantName, name), partitionIndex, mayDescribe);
-          if (typeof log === 'number') return { partitionIndex, errorCode: log };
-          const found = unlessBusy(() => find(log, timestamp, isolationLevel === COMMITTED), null);
-          return { partitionIndex, errorCode: found === null ? ERROR.kafkaStorageError : ERROR.none, ...found };
-        };
-        return { name, partitions: partitions.map(answerOf) };
-      }),
-    });
-  },
+  (request, exchange) => answerInSlices(exchange, listOffsets(request, exchange)),
   SPREAD,
 );
 
-function find(log: PartitionLog, timestampMs: number, isCommitted: boolean): Pick<Answer, 'offset' | 'timestamp' | 'leaderEpoch'> {
+function* listOffsets(request: Request, exchange: Exchange<Response>): Sliced<Response> {
+  /** Null: the partition is named more than once, which Kafka answers with one error. */
+  const byTopic = new Map<string, Map<number, Wanted | null>>();
+  for (const { name, partitions } of request.topics) {
+    const named = byTopic.get(name) ?? new Map<number, Wanted | null>();
+    byTopic.set(name, named);
+    for (const wanted of partitions) named.set(wanted.partitionIndex, named.has(wanted.partitionIndex) ? null : wanted);
+    yield;
+  }
+  const topics: Response['topics'][number][] = [];
+  for (const [name, named] of byTopic) {
+    const partitions: Answer[] = [];
+    for (const [partitionIndex, wanted] of named) {
+      if (wanted === null) partitions.push({ partitionIndex, errorCode: ERROR.invalidRequest });
+      else partitions.push(yield* answerOf(exchange, name, wanted, request.isolationLevel === COMMITTED));
+      yield;
+    }
+    topics.push({ name, partitions });
+  }
+  return { throttleTimeMs: 0, topics };
+}
+
+function* answerOf({ kafka, client, version }: Exchange<Response>, name: string, wanted: Wanted, isCommitted: boolean): Sliced<Answer> {
+  const { partitionIndex, timestamp, currentLeaderEpoch } = wanted;
+  if (timestamp < 0 && version < (SINCE.get(timestamp) ?? Number.POSITIVE_INFINITY))
+    return { partitionIndex, errorCode: ERROR.unsupportedVersion };
+  const log = localLog(kafka, client, kafka.topics.find(client.tenantName, name), partitionIndex, mayDescribe);
+  if (typeof log === 'number') return { partitionIndex, errorCode: log };
+  if (currentLeaderEpoch > LEADER_EPOCH) return { partitionIndex, errorCode: ERROR.unknownLeaderEpoch };
   const end = isCommitted ? log.stableEnd : log.highWatermark;
-  if (timestampMs === LATEST) return { offset: end, timestamp: NONE, leaderEpoch: LEADER_EPOCH };
-  if (timestampMs === EARLIEST || timestampMs === EARLIEST_LOCAL)
-    return { offset: log.logStart, timestamp: NONE, leaderEpoch: LEADER_EPOCH };
-  const found = timestampMs === NEWEST ? newestOf(log) : timestampMs < 0 ? null : log.offsetForTimestamp(timestampMs);
-  return found === null || found.offset >= end
-    ? { offset: NONE, timestamp: NONE, leaderEpoch: NONE }
-    : { offset: found.offset, timestamp: found.timestampMs, leaderEpoch: LEADER_EPOCH };
+  if (timestamp === LATEST || timestamp === EARLIEST || timestamp === EARLIEST_LOCAL) {
+    const offset = timestamp === LATEST ? end : log.logStart;
+    return { partitionIndex, errorCode: ERROR.none, offset, timestamp: NONE, leaderEpoch: LEADER_EPOCH };
+  }
+  const found = timestamp === NEWEST ? yield* newestOf(log) : timestamp < 0 ? null : search(log, timestamp);
+  if (found === 'busy') return { partitionIndex, errorCode: ERROR.kafkaStorageError };
+  if (found === null || found.offset >= end) return { partitionIndex, errorCode: ERROR.none };
+  return { partitionIndex, errorCode: ERROR.none, offset: found.offset, timestamp: found.timestampMs, leaderEpoch: LEADER_EPOCH };
+}
+
+function search(log: PartitionLog, timestampMs: number): Found | 'busy' {
+  return unlessBusy(() => log.offsetForTimestamp(timestampMs), 'busy');
 }
 
 /** The first of those with the highest timestamp. Each step halves what is left of the time in question. */
-function newestOf(log: PartitionLog): ReturnType<PartitionLog['offsetForTimestamp']> {
-  let newest = log.offsetForTimestamp(0);
+function* newestOf(log: PartitionLog): Sliced<Found | 'busy'> {
+  let newest = search(log, 0);
   let above = Number.MAX_SAFE_INTEGER;
-  while (newest !== null && newest.timestampMs + 1 < above) {
+  while (newest !== null && newest !== 'busy' && newest.timestampMs + 1 < above) {
+    yield;
     const middle = newest.timestampMs + Math.ceil((above - newest.timestampMs) / 2);
-    const found = log.offsetForTimestamp(middle);
+    const found = search(log, middle);
     if (found === null) above = middle;
     else newest = found;
   }

@@ -40,6 +40,7 @@ interface Answer {
   errorCode: ErrorCode;
   baseOffset: number;
   logAppendTimeMs: number;
+  logStartOffset: number;
   recordErrors: readonly { readonly batchIndex: number; readonly batchIndexErrorMessage: string | null }[];
   errorMessage: string | null;
 }
@@ -159,20 +160,21 @@ class Produce {
 
   /** Refuses the next batch, or begins to store it. @returns false if the request was suspended. */
   #start(name: string, index: number, bytes: Uint8Array): boolean {
-    const fault = ACKS.includes(this.#request.acks) ? this.#faultOfTransaction(bytes) : ERROR.invalidRequiredAcks;
+    const fault = this.#faultOfTransaction(bytes);
     if (fault === null) return false;
     const answer: Answer = {
       index,
       errorCode: ERROR.none,
       baseOffset: NONE,
       logAppendTimeMs: NONE,
+      logStartOffset: NONE,
       recordErrors: NO_ERRORS,
       errorMessage: null,
     };
     this.#responses[this.#topicAt].partitionResponses.push(answer);
     this.#partitionAt += 1;
     this.#open += 1;
-    const refusal = fault === ERROR.none ? this.#check(name, bytes, answer) : fault;
+    const refusal = fault === ERROR.transactionalIdAuthorizationFailed ? fault : this.#check(name, bytes, fault, answer);
     if (refusal !== ERROR.none && refusal !== null) this.#end(answer, refusal);
     return refusal !== null;
   }
@@ -199,8 +201,11 @@ class Produce {
     return null;
   }
 
-  /** @returns why the batch is refused; ERROR.none if `#store` has it; null if the request was suspended. */
-  #check(name: string, bytes: Uint8Array, answer: Answer): ErrorCode | null {
+  /**
+   * @param producerFault counts only if the partition exists, as in Kafka.
+   * @returns why the batch is refused; ERROR.none if `#store` has it; null if the request was suspended.
+   */
+  #check(name: string, bytes: Uint8Array, producerFault: ErrorCode, answer: Answer): ErrorCode | null {
     const { kafka, client, version } = this.#exchange;
     const { broker, topics } = kafka;
     const { tenantName: tenant } = client;
@@ -209,6 +214,8 @@ class Produce {
     const isThere = topic !== null && answer.index >= 0 && answer.index < topic.partitionCount;
     const target = isThere ? topics.logOf(tenant, topic, answer.index) : null;
     if (topic === null || target === null) return ERROR.unknownTopicOrPartition;
+    if (!ACKS.includes(this.#request.acks)) return ERROR.invalidRequiredAcks;
+    if (producerFault !== ERROR.none) return producerFault;
     this.#inflatedBytesLeft += INFLATION_MAX * bytes.length;
     if (this.#inflatedBytesLeft <= 0) return ERROR.requestTimedOut;
     const rules = rulesOf(topic);
@@ -255,6 +262,7 @@ class Produce {
     publishBatch(kafka.broker, { tenant: client.tenantName, target, bytes, recordCount, maxTimestampMs, topics, mayRetain }, (stored) => {
       window.leave(length);
       answer.baseOffset = stored.baseOffset;
+      answer.logStartOffset = stored.logStart ?? NONE;
       if (hasAppendTime) answer.logAppendTimeMs = maxTimestampMs;
       if (stored.refusal === 'storage-quota') answer.errorMessage = 'the storage quota of the tenant is used up';
       this.#end(answer, outcomeOf(stored, version));
