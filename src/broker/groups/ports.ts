@@ -38,10 +38,13 @@ export interface ConsumerGroups {
   readonly topics: GroupTopics;
   /** All that there are: of some, only offsets are known. */
   ids(): ReadonlySet<string>;
+  has(id: string): boolean;
   /** One that there is not is empty. */
   view(id: string): GroupView;
   /** It has no members. @returns whether there was such a group. */
   forget(id: string): boolean;
+  /** Removes the groups of deleted tenants, with their members and offsets, and their transactional ids. */
+  forgetTenants(isGone: (tenant: string) => boolean): void;
 }
 
 /* What operators are told. */

@@ -64,7 +64,7 @@ export function listGroupPartitions(context: ShardContext, ask: GroupPartitionsA
   if (!offsets.isHere(key)) return null;
   const group = groups.view(key);
   const members = group.memberCount;
-  const isKnown = members > 0 || offsets.topicsOf(key).length > 0;
+  const isKnown = groups.has(key);
   const partitions: GroupPartitionFacts[] = [];
   let looks = 0;
   for (const topic of wantedTopics(groups, key, group, ask)) {

@@ -24,7 +24,7 @@ const NO_ID: Readonly<Record<Kind, Id>> = { topic: '0'.repeat(32), producer: -1,
 const TIMES: ReadonlySet<string> = new Set(['timestamp', 'maxTimestamp', 'lastTimestamp', 'logAppendTimeMs', 'transactionStartTimeMs']);
 const RECENT_MS = 900_000;
 /** Stands for a time from the broker's clock. */
-const NOW = 1;
+export const NOW = 1;
 
 /** The plan of a batch, in the place of its bytes: they hold a producer id, so each broker gets its own. */
 export class PlannedBatch extends Uint8Array {

@@ -14,7 +14,8 @@ interface Member {
   memberId: string;
   readonly instanceId: string | null;
   readonly version: number;
-  protocols: JoinRequest['protocols'];
+  readonly topic: string;
+  readonly protocols: JoinRequest['protocols'];
 }
 
 /** A JoinGroup that was sent to both brokers. */
@@ -23,6 +24,8 @@ interface Join {
   /** Waits for both answers and compares them. @returns the error code. */
   readonly finish: () => Promise<number>;
   readonly isAnswered: (side: Side) => boolean;
+  /** Waits for the answer of one broker. */
+  readonly generationOn: (side: Side) => Promise<number>;
 }
 
 /** A group of the classic protocol. Between two steps it is stable or empty; within a rebalance, `probe` runs in each phase. */
@@ -59,7 +62,9 @@ export class ClassicGroup implements Membership {
     const { dice } = this.#history;
     const instanceId = dice.chance(45) ? `instance-${dice.between(1, 2)}` : null;
     const version = dice.version(JOIN_GROUP, instanceId === null ? 0 : HAS_INSTANCE_ID);
-    const member = { memberId: '', instanceId, version, protocols: this.#protocols() };
+    const former = this.#members.find((each) => instanceId !== null && each.instanceId === instanceId);
+    const topic = former !== undefined && dice.chance(95) ? former.topic : this.#topic();
+    const member = { memberId: '', instanceId, version, topic, protocols: this.#protocols(topic) };
     if (version >= 4 && instanceId === null && (await this.#send(member).finish()) !== ERROR.memberIdRequired) return;
     await this.#change(member);
   }
@@ -69,7 +74,8 @@ export class ClassicGroup implements Membership {
     const { dice } = this.#history;
     if (this.#members.length === 0) return await this.join();
     const member = dice.pick(this.#members);
-    await this.#change({ ...member, protocols: dice.chance(50) ? member.protocols : this.#protocols() });
+    const topic = this.#topic();
+    await this.#change(dice.chance(50) ? { ...member } : { ...member, topic, protocols: this.#protocols(topic) });
   }
 
   /** A JoinGroup that is refused at once. */
@@ -85,7 +91,7 @@ export class ClassicGroup implements Membership {
       { protocolType: '' },
     ];
     if (this.#members.length > 0) faults.push({ protocolType: 'connect' }, { protocols: [{ name: 'other', metadata: Buffer.of(1) }] });
-    const member = { memberId: '', instanceId: null, version: dice.version(JOIN_GROUP), protocols: this.#protocols() };
+    const member = { memberId: '', instanceId: null, version: dice.version(JOIN_GROUP), topic: 'a', protocols: this.#protocols('a') };
     await this.#history.ask(JOIN_GROUP, member.version, { ...this.#request(member), ...dice.pick(faults) });
   }
 
@@ -125,18 +131,22 @@ export class ClassicGroup implements Membership {
     const isSame = (each: Member): boolean => each.memberId === member.memberId || (each.instanceId ?? '') === member.instanceId;
     const others = this.#members.filter((each) => !isSame(each));
     const join = this.#send(member);
-    const waits = others.length === 0 ? [false, false] : await this.#history.onBoth((side) => this.#isRebalancing(side, join));
-    if (others.length > 0)
-      this.#history.check('Rebalance', member.version, this.#request(member), { starts: waits[0] }, { starts: waits[1] });
-    if (waits[0] !== waits[1]) throw new Diverged();
-    const generation = this.#generation;
+    const former = this.#members.find(isSame);
+    const waits = others.length === 0 ? [false, false] : await this.#history.onBoth((side) => this.#isWaiting(side, join));
+    const generation = former === undefined ? 0 : this.#generation; // An empty group may have been deleted since.
+    const restartsWithOtherTopic = member.memberId === '' && former !== undefined && former.topic !== member.topic;
+    const [ours, theirs] = await this.#history.onBoth(async (side) => ({
+      starts: waits[this.#history.sides.indexOf(side)] || (await join.generationOn(side)) > generation,
+    }));
+    this.#history.check('Rebalance', member.version, { ...this.#request(member), restartsWithOtherTopic }, ours, theirs);
+    if (ours.starts !== theirs.starts) throw new Diverged();
     if (!waits[1] && (await join.finish()) !== ERROR.none) return;
     this.#members = [...others, member];
     if (waits[1]) await this.#rebalance(join);
-    else if (this.#generation !== generation || others.length === 0) await this.#assign();
+    else if (theirs.starts) await this.#assign();
   }
 
-  async #isRebalancing(side: Side, join: Join): Promise<boolean> {
+  async #isWaiting(side: Side, join: Join): Promise<boolean> {
     await poll(
       () => side.ask(DESCRIBE_GROUPS, 5, { groups: [this.groupId], includeAuthorizedOperations: false }),
       (answer) => join.isAnswered(side) || answer?.groups[0].groupState === 'PreparingRebalance',
@@ -180,11 +190,11 @@ export class ClassicGroup implements Membership {
     const answered = new Set<Side>();
     const connection = `join ${this.#connections}`;
     this.#connections += 1;
-    const answers = this.#history.onBoth((side) =>
+    const asked = this.#history.sides.map((side) =>
       side.ask(JOIN_GROUP, member.version, request, connection).finally(() => answered.add(side)),
     );
     const finish = async (): Promise<number> => {
-      const [ours, theirs] = await answers;
+      const [ours, theirs] = await Promise.all(asked);
       this.#history.check('JoinGroup', member.version, request, ours, theirs);
       if (theirs === null) throw new Diverged();
       member.memberId = theirs.memberId;
@@ -196,7 +206,8 @@ export class ClassicGroup implements Membership {
       this.#leader = isFormer ? member.memberId : theirs.leader;
       return ERROR.none;
     };
-    return { member, finish, isAnswered: (side) => answered.has(side) };
+    const generationOn = async (side: Side): Promise<number> => (await asked[this.#history.sides.indexOf(side)])?.generationId ?? -1;
+    return { member, finish, isAnswered: (side) => answered.has(side), generationOn };
   }
 
   #request({ memberId, instanceId, protocols }: Member): JoinRequest {
@@ -220,12 +231,16 @@ export class ClassicGroup implements Membership {
     return { groupId, generationId, memberId, groupInstanceId };
   }
 
+  #topic(): string {
+    return this.#history.dice.pick(['a', 'a', 'b']);
+  }
+
   /** All members prefer the protocols in the same order, because a tie of votes is the broker's choice. */
-  #protocols(): JoinRequest['protocols'] {
+  #protocols(name: string): JoinRequest['protocols'] {
     const { dice, prefix } = this.#history;
-    const topic = Buffer.from(prefix + dice.pick(['a', 'a', 'b']));
+    const topic = Buffer.from(prefix + name);
     // A consumer's subscription in version 0: one topic, and one byte of user data.
     const metadata = Buffer.concat([Buffer.of(0, 0, 0, 0, 0, 1, 0, topic.length), topic, Buffer.of(0, 0, 0, 1, dice.between(1, 2))]);
-    return dice.pick([['range', 'sticky'], ['range', 'sticky'], ['sticky']]).map((name) => ({ name, metadata }));
+    return dice.pick([['range', 'sticky'], ['range', 'sticky'], ['sticky']]).map((protocol) => ({ name: protocol, metadata }));
   }
 }

@@ -204,6 +204,6 @@ export class ConsumerGroup implements Membership {
 
   #subscription(): string[] {
     const { dice, prefix } = this.#history;
-    return dice.mostly(dice.some(['a', 'b']), [], ['a', 'missing']).map((name) => prefix + name);
+    return dice.mostly(dice.some(['a', 'b']), ['missing'], ['a', 'missing']).map((name) => prefix + name);
   }
 }

@@ -114,7 +114,7 @@ export class Producers {
       ...this.#plan(),
       producerId: producer.producerId,
       epoch: producer.epoch,
-      sequence: dice.mostly(next, next + 3, 0, -1),
+      sequence: dice.mostly(next, next + 3, 0, producer.transactionalId === null ? -1 : next),
       isTransactional: producer.transactionalId !== null && dice.chance(96),
     };
     if (await this.#send(partition, plan, dice.chance(98) ? producer.transactionalId : null)) sent.push(plan);

@@ -1,6 +1,7 @@
 import { DELETE_RECORDS, FETCH, LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH } from '../../../src/protocols/kafka/messages/records.js';
 import type { RequestOf } from '../../../src/protocols/kafka/wire/api.js';
 import type { Draft, Message } from '../../../src/protocols/kafka/wire/fields.js';
+import { isStructure } from './compare.js';
 import type { History } from './history.js';
 import { FIRST_TIMESTAMP, type Producers } from './producers.js';
 import type { Partition, Topics } from './topics.js';
@@ -21,11 +22,20 @@ type FetchedTopic = Pick<RequestOf<typeof FETCH>['topics'][number], 'topic' | 't
   readonly partitions: readonly { partition: number; fetchOffset: number; partitionMaxBytes: number; currentLeaderEpoch: number }[];
 };
 
+/** A broker may list more aborted transactions than the fetched records have, and may leave an empty list out. */
+function abortedAmong({ abortedTransactions, records }: Fetched['responses'][number]['partitions'][number]): unknown[] {
+  const last: unknown = Array.isArray(records) ? records.at(-1) : undefined; // They have been decoded.
+  const lastOffset = isStructure(last) ? Number(last.lastOffset) : -1;
+  return (abortedTransactions ?? []).filter(({ firstOffset }) => firstOffset <= lastOffset);
+}
+
 /** The steps that read records and offsets, and the one that deletes records. */
 export class Readers {
   readonly #history: History;
   readonly #topics: Topics;
   readonly #producers: Producers;
+  /** Topics from which records were deleted. */
+  readonly #truncated = new Set<string>();
   #session: Session | null = null;
 
   constructor(history: History, topics: Topics, producers: Producers) {
@@ -93,15 +103,18 @@ export class Readers {
 
   async listOffsets(): Promise<void> {
     const { dice } = this.#history;
-    const timestamp = (): number =>
+    // Apache Kafka also finds the latest timestamp among deleted records.
+    const latestOf = (name: string): number =>
+      this.#topics.withAppendTime.has(name) || this.#truncated.has(name) ? LATEST : MAX_TIMESTAMP;
+    const timestamp = (name: string): number =>
       dice.chance(40)
         ? FIRST_TIMESTAMP + dice.between(-1, 21) * 1000
-        : dice.mostly(dice.pick([LATEST, LATEST, EARLIEST, MAX_TIMESTAMP]), EARLIEST_LOCAL, LATEST_TIERED, 0, -9);
+        : dice.mostly(dice.pick([LATEST, LATEST, EARLIEST, latestOf(name)]), EARLIEST_LOCAL, LATEST_TIERED, 0, -9);
     const topics = this.#topics.partitions().map(({ topic, indexes }) => ({
       name: topic.name,
       partitions: dice
         .mostly(indexes, [...indexes, indexes[0]])
-        .map((partitionIndex) => ({ partitionIndex, timestamp: timestamp(), currentLeaderEpoch: this.#leaderEpoch() })),
+        .map((partitionIndex) => ({ partitionIndex, timestamp: timestamp(topic.name), currentLeaderEpoch: this.#leaderEpoch() })),
     }));
     const request = { replicaId: -1, isolationLevel: dice.between(0, 1), topics, timeoutMs: 30_000 };
     await this.#history.ask(LIST_OFFSETS, dice.version(LIST_OFFSETS), request);
@@ -121,15 +134,16 @@ export class Readers {
     const partition = this.#topics.partition();
     const offset = dice.chance(15) ? dice.pick([-1, -1, -2]) : this.#offsetIn(partition);
     const topics = [{ name: partition.topic.name, partitions: [{ partitionIndex: partition.index, offset }] }];
+    this.#truncated.add(partition.topic.name);
     await this.#history.ask(DELETE_RECORDS, dice.version(DELETE_RECORDS), { topics, timeoutMs: 30_000 });
   }
 
-  /** A topic may come in several parts. Clients read a missing list of aborted transactions as an empty one. */
+  /** A topic may come in several parts. */
   #fetch(version: number, request: Draft<(typeof FETCH)['definition']['request']>): Promise<Fetched | null> {
     return this.#history.ask(FETCH, version, request, ({ responses, ...rest }) => ({
       ...rest,
       partitions: responses.flatMap(({ topic, topicId, partitions }) =>
-        partitions.map((partition) => ({ topic, topicId, ...partition, abortedTransactions: partition.abortedTransactions ?? [] })),
+        partitions.map((partition) => ({ topic, topicId, ...partition, abortedTransactions: abortedAmong(partition) })),
       ),
     }));
   }

@@ -68,6 +68,8 @@ export class Topics {
   live: readonly Topic[] = [];
   /** Topics whose batches the broker may compress anew: their sizes then depend on the compressor. */
   readonly recompressed: Set<string> = new Set();
+  /** Topics whose records may get the broker's time: which of them is the latest then depends on milliseconds. */
+  readonly withAppendTime: Set<string> = new Set();
   readonly #history: History;
   /** The first ones get records, and the last one gets settings of any kind. */
   readonly #names: readonly string[];
@@ -126,7 +128,9 @@ export class Topics {
         configs: dice.chance(60) ? this.#settingsFor(name) : [],
       };
     });
-    await this.#history.ask(CREATE_TOPICS, dice.version(CREATE_TOPICS), { topics, validateOnly: dice.chance(10) }, ownSettingsOnly);
+    const validateOnly = dice.chance(10);
+    // From version 7 on, Apache Kafka makes up an id for a topic that it only validates, which would take an alias.
+    await this.#history.ask(CREATE_TOPICS, dice.version(CREATE_TOPICS, 2, validateOnly ? 6 : 7), { topics, validateOnly }, ownSettingsOnly);
     await this.#refresh();
   }
 
@@ -220,6 +224,7 @@ export class Topics {
     const { dice } = this.#history;
     const settings = Array.from({ length: dice.between(1, 2) }, () => dice.pick(topic === this.#names[2] ? OF_ANY_KIND : OF_RECORDS));
     if (settings.some(([name]) => name === 'compression.type')) this.recompressed.add(topic);
+    if (settings.some(([name]) => name === 'message.timestamp.type')) this.withAppendTime.add(topic);
     return [...new Set(settings)].map(([name, values]) => ({ name, value: dice.pick(values) }));
   }
 

@@ -44,8 +44,15 @@ export class Transactions {
   async init(): Promise<void> {
     const { dice } = this.#history;
     const current = this.#holders.length > 0 && dice.chance(40) ? await this.#holder() : null;
+    // A producer aborts its transaction before it asks for a new epoch, unless it has lost track of it.
+    if (current !== null && dice.chance(85)) await this.#end(current);
     const transactionalId = current?.transactionalId ?? dice.mostly(dice.pick(this.#ids), '');
+    const [, described] = await this.#history.onBoth((side) => side.ask(DESCRIBE_TRANSACTIONS, 0, { transactionalIds: [transactionalId] }));
+    const [known] = described?.transactionStates ?? [];
+    // This is not sent. It tells justified.ts about the situation.
+    const situation = { isInTransaction: known?.transactionState === 'Ongoing' && known.producerEpoch === current?.epoch };
     const answer = await this.#history.ask(INIT_PRODUCER_ID, dice.version(INIT_PRODUCER_ID), {
+      ...situation,
       transactionalId,
       transactionTimeoutMs: dice.mostly(TIMEOUT_MS, 0, 900_000, 900_001),
       producerId: current?.producerId ?? -1,
@@ -77,8 +84,11 @@ export class Transactions {
   }
 
   async end(): Promise<void> {
+    await this.#end(await this.#holder());
+  }
+
+  async #end(holder: Holder): Promise<void> {
     const { dice } = this.#history;
-    const holder = await this.#holder();
     const { transactionalId, producerId, epoch: producerEpoch } = holder;
     await this.#history.ask(END_TXN, dice.version(END_TXN), { transactionalId, producerId, producerEpoch, committed: dice.chance(55) });
     holder.added = [];

@@ -15,6 +15,7 @@ import { CONSUMER_GROUP_DESCRIBE, CONSUMER_GROUP_HEARTBEAT } from '../messages/c
 import { type Exchange, type KafkaContext, type Route, route, type Spread } from '../route.js';
 import { byShard, mapValues, toGroup } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
+import { hostOf, operationsOnGroup } from './group-descriptions.js';
 import { mayByName } from './named-topics.js';
 
 /** From this version on clients make their member ids themselves (KIP-1082). */
@@ -158,7 +159,7 @@ export function consumerGroupRoutes(coordinator: Coordinator): readonly Route[] 
     ),
     route(
       CONSUMER_GROUP_DESCRIBE,
-      ({ groupIds }, { kafka, client, answer }) => {
+      ({ groupIds, includeAuthorizedOperations }, { kafka, client, answer }) => {
         const nameOf = (topicId: string): string | undefined => kafka.topics.findById(client.tenantName, topicId)?.name;
         const groups = [...new Set(groupIds)].map((groupId) => {
           const key = sessionKey(client.tenantName, groupId);
@@ -167,7 +168,8 @@ export function consumerGroupRoutes(coordinator: Coordinator): readonly Route[] 
             return { ...NOTHING, errorCode: ERROR.groupAuthorizationFailed, errorMessage: 'not authorized to see this group', groupId };
           if (group === undefined) return missing(groupId, coordinator.has(key));
           const shown = described(groupId, group, nameOf);
-          if ([...topicsIn(shown)].every((name) => mayByName(kafka, client, name, mayDescribe))) return shown;
+          if ([...topicsIn(shown)].every((name) => mayByName(kafka, client, name, mayDescribe)))
+            return { ...shown, authorizedOperations: operationsOnGroup(kafka, client, groupId, includeAuthorizedOperations) };
           const errorMessage = 'the group uses topics that the client is not authorized to describe';
           return { ...NOTHING, errorCode: ERROR.topicAuthorizationFailed, errorMessage, groupId };
         });
@@ -212,7 +214,7 @@ function described(groupId: string, group: ConsumerGroup, nameOf: (topicId: stri
     clientHost,
     ...member
   }: ConsumerMember): Described['members'][number] => ({
-    ...{ memberId, instanceId, rackId, memberEpoch: member.epoch, clientId, clientHost },
+    ...{ memberId, instanceId, rackId, memberEpoch: member.epoch, clientId, clientHost: hostOf(clientHost) },
     ...{ subscribedTopicNames: member.topicNames, subscribedTopicRegex: member.pattern, memberType: IS_CONSUMER },
     assignment: named([...member.assigned, ...member.revoking]),
     targetAssignment: named(member.target),

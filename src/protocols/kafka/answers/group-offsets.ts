@@ -6,6 +6,7 @@ import { mayRead, mayUseGroup } from '../../../broker/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { Coordinator } from '../groups/coordinator.js';
+import { topicPartition } from '../groups/topic-partitions.js';
 import { OFFSET_COMMIT } from '../messages/offsets.js';
 import { NO_TOPIC_ID } from '../ports.js';
 import { type KafkaContext, type Route, route } from '../route.js';
@@ -18,30 +19,34 @@ const METADATA_BYTES_MAX = 4096;
 /** Of OffsetCommit: from this version on members of consumer groups say their epochs. */
 const SAYS_EPOCH = 9;
 
-type CommitRequest = RequestOf<typeof OFFSET_COMMIT>;
+type Committer = Pick<RequestOf<typeof OFFSET_COMMIT>, 'groupId' | 'generationIdOrMemberEpoch' | 'memberId' | 'groupInstanceId'>;
+/** OffsetCommit before version 9, OffsetCommit from version 9 on, or TxnOffsetCommit. */
+type CommitKind = 'classic' | 'with-epoch' | 'transactional';
 
-/** Who may say how far a group is: its members of this generation, and anybody while it has none. @param saysEpoch members may be of a consumer group. */
+/** Members may commit for their group, and anybody may while it has none. The clients of each kind of request expect their own error codes. */
 export function faultOfCommit(
   coordinator: Coordinator,
   groupKey: string,
-  request: Pick<CommitRequest, 'groupId' | 'generationIdOrMemberEpoch' | 'memberId' | 'groupInstanceId'>,
-  saysEpoch: boolean,
+  { groupId, generationIdOrMemberEpoch: generation, memberId, groupInstanceId: instanceId }: Committer,
+  kind: CommitKind,
+  offsets: readonly StagedOffset[],
 ): ErrorCode {
-  const { groupId, generationIdOrMemberEpoch: generation, memberId, groupInstanceId: instanceId } = request;
   if (!isGroupId(groupId)) return ERROR.invalidGroupId;
+  if (generation >= 0 && !coordinator.has(groupKey)) return kind === 'with-epoch' ? ERROR.groupIdNotFound : ERROR.illegalGeneration;
+  if (!coordinator.hasRoomFor(groupKey)) return ERROR.groupMaxSizeReached; // Clients report it and do not retry.
+  if (generation < 0 && (coordinator.find(groupKey)?.members.size ?? 0) === 0) return ERROR.none;
+  // Producers before KIP-447 do not say for which member they speak.
+  if (generation < 0 && memberId === '' && instanceId === null) return kind === 'transactional' ? ERROR.none : ERROR.unknownMemberId;
   const consumers = coordinator.consumers.get(groupKey);
   if (consumers !== undefined) {
-    if (generation < 0 && consumers.members.size === 0) return ERROR.none;
-    const fault = consumers.faultOf(memberId, generation);
-    return fault !== ERROR.unknownMemberId && !saysEpoch ? ERROR.unsupportedVersion : fault;
+    if (kind === 'classic' && consumers.members.has(memberId)) return ERROR.unsupportedVersion;
+    const partitions = offsets.map(({ topicId, partition }) => topicPartition(topicId, partition));
+    const fault = consumers.faultOf(memberId, generation, partitions);
+    return fault === ERROR.staleMemberEpoch && kind === 'transactional' ? ERROR.illegalGeneration : fault;
   }
   const group = coordinator.groups.get(groupKey);
-  const isEmpty = group === undefined || group.members.size === 0;
-  if (generation < 0) return isEmpty ? ERROR.none : ERROR.unknownMemberId;
-  // Members whose sessions are over join again when they hear of their generation.
-  if (isEmpty) return group === undefined && saysEpoch && !coordinator.has(groupKey) ? ERROR.groupIdNotFound : ERROR.illegalGeneration;
-  const fault = group.faultOf({ memberId, instanceId, generation });
-  return fault === ERROR.none && group.state === 'CompletingRebalance' ? ERROR.rebalanceInProgress : fault;
+  const fault = group?.faultOf({ memberId, instanceId, generation }) ?? ERROR.unknownMemberId;
+  return fault === ERROR.none && kind !== 'transactional' && group?.state === 'CompletingRebalance' ? ERROR.rebalanceInProgress : fault;
 }
 
 interface CommittedTopic {
@@ -67,13 +72,13 @@ export function refuseOffsets(topics: readonly CommittedTopic[], errorCode: Erro
 
 /**
  * Checks the offsets of a commit. Of several offsets for one partition, the last is taken.
- * @param fault the group's error, for the partitions that exist and that the client may read.
+ * @param judge gets the valid offsets, and returns the error for all partitions that exist and that the client may read.
  */
 export function takeOffsets(
   kafka: KafkaContext,
   client: Client,
   topics: readonly CommittedTopic[],
-  fault: ErrorCode,
+  judge: (offsets: readonly StagedOffset[]) => ErrorCode,
 ): { readonly answers: Committed; readonly taken: readonly StagedOffset[] } {
   const taken = new Map<string, StagedOffset>();
   const answers = topics.map(({ name, partitions }) => {
@@ -83,7 +88,6 @@ export function takeOffsets(
       const { partitionIndex: partition, committedOffset: offset, committedLeaderEpoch: leaderEpoch, committedMetadata } = said;
       if (!isAllowed) return ERROR.topicAuthorizationFailed;
       if (topic === null || partition < 0 || partition >= topic.partitionCount) return ERROR.unknownTopicOrPartition;
-      if (fault !== ERROR.none) return fault;
       const metadata = committedMetadata ?? '';
       if (Buffer.byteLength(metadata) > METADATA_BYTES_MAX) return ERROR.offsetMetadataTooLarge;
       taken.set(`${topic.topicId} ${partition}`, { topicId: topic.topicId, partition, place: { offset, leaderEpoch, metadata } });
@@ -92,12 +96,14 @@ export function takeOffsets(
     const results = partitions.map((said) => ({ partitionIndex: said.partitionIndex, errorCode: errorOf(said) }));
     return { name, topicId: topic?.topicId ?? NO_TOPIC_ID, partitions: results };
   });
-  return { answers, taken: [...taken.values()] };
-}
-
-/** The error of a commit that would create one group too many. Clients report it and do not retry. */
-export function faultOfRoom(coordinator: Coordinator, groupKey: string): ErrorCode {
-  return coordinator.hasRoomFor(groupKey) ? ERROR.none : ERROR.groupMaxSizeReached;
+  const offsets = [...taken.values()];
+  const judged = answers
+    .flatMap(({ partitions }) => partitions)
+    .filter(({ errorCode }) => errorCode === ERROR.none || errorCode === ERROR.offsetMetadataTooLarge);
+  const fault = judged.length === 0 ? ERROR.none : judge(offsets);
+  if (fault === ERROR.none) return { answers, taken: offsets };
+  for (const result of judged) result.errorCode = fault;
+  return { answers, taken: [] };
 }
 
 export function offsetRoutes(coordinator: Coordinator): readonly Route[] {
@@ -107,8 +113,10 @@ export function offsetRoutes(coordinator: Coordinator): readonly Route[] {
       const group = sessionKey(client.tenantName, request.groupId);
       const reply = (topics: Committed): void => answer({ throttleTimeMs: 0, topics });
       if (!mayUseGroup(kafka.broker, client, request.groupId)) return reply(refuseOffsets(request.topics, ERROR.groupAuthorizationFailed));
-      const fault = faultOfCommit(coordinator, group, request, version >= SAYS_EPOCH) || faultOfRoom(coordinator, group);
-      const { answers, taken } = takeOffsets(kafka, client, request.topics, fault);
+      const kind = version >= SAYS_EPOCH ? 'with-epoch' : 'classic';
+      const { answers, taken } = takeOffsets(kafka, client, request.topics, (offsets) =>
+        faultOfCommit(coordinator, group, request, kind, offsets),
+      );
       if (taken.length === 0) return reply(answers);
       for (const { topicId, partition, place } of taken) coordinator.offsets.commit(group, topicId, partition, place, kafka.broker.nowMs);
       coordinator.transactions.overtake(group, taken);

@@ -1,24 +1,14 @@
-import { sessionKey, splitSessionKey } from '../../../base/tenant-names.js';
-import { whenDurable } from '../../../broker/cursors/turn.js';
+import { sessionKey } from '../../../base/tenant-names.js';
 import { isGroupId } from '../../../broker/groups/group-offsets.js';
-import { mayDescribeGroup, mayDescribeTransaction, mayManage, mayUseGroup } from '../../../broker/streams/rights.js';
+import { mayDescribeGroup, mayDescribeTransaction, mayUseGroup } from '../../../broker/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { refused, unsynced } from '../groups/classic-group.js';
 import type { Coordinator } from '../groups/coordinator.js';
 import type { JoinAnswer } from '../groups/member.js';
-import {
-  DELETE_GROUPS,
-  DESCRIBE_GROUPS,
-  FIND_COORDINATOR,
-  HEARTBEAT,
-  JOIN_GROUP,
-  LEAVE_GROUP,
-  LIST_GROUPS,
-  SYNC_GROUP,
-} from '../messages/groups.js';
-import { type Route, route, type Spread } from '../route.js';
-import { byShard, mapValues, toGroup } from '../spreads.js';
-import type { RequestOf, ResponseOf } from '../wire/api.js';
+import { FIND_COORDINATOR, HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from '../messages/groups.js';
+import { type Route, route } from '../route.js';
+import { toGroup } from '../spreads.js';
+import { deleteGroupsRoute, describeGroupsRoute, listGroupsRoute } from './group-descriptions.js';
 import { NODE_ID } from './metadata.js';
 
 const SESSION_MS_MIN = 6_000;
@@ -27,7 +17,7 @@ const SESSION_MS_MAX = 1_800_000;
 const TAKES_ID_FIRST = 4;
 const KNOWS_SKIPPING = 9;
 const LEAVES_TOGETHER = 3;
-const SAYS_UNKNOWN = 6;
+const NAMES_PROTOCOL = 5;
 const GROUP = 0;
 const TRANSACTION = 1;
 
@@ -46,25 +36,9 @@ export const coordinatorRoute: Route = route(FIND_COORDINATOR, ({ key, keyType, 
   answer({ ...placeOf(keys[0]), throttleTimeMs: 0, coordinators: keys.map(placeOf) });
 });
 
-const DESCRIBED: Spread<RequestOf<typeof DESCRIBE_GROUPS>, ResponseOf<typeof DESCRIBE_GROUPS>> = {
-  split: (request, { ofGroup }) => mapValues(byShard(request.groups, ofGroup), (some) => ({ ...request, groups: some })),
-  join: (answers) => ({ ...answers[0], groups: answers.flatMap((answer) => answer.groups) }),
-};
-
-const LISTED: Spread<RequestOf<typeof LIST_GROUPS>, ResponseOf<typeof LIST_GROUPS>> = {
-  split: (request, { all }) => new Map(all.map((shard) => [shard, request])),
-  join: (answers) => ({ ...answers[0], groups: answers.flatMap((answer) => answer.groups) }),
-};
-
-const DELETED: Spread<RequestOf<typeof DELETE_GROUPS>, ResponseOf<typeof DELETE_GROUPS>> = {
-  split: (request, { ofGroup }) => mapValues(byShard(request.groupsNames, ofGroup), (groupsNames) => ({ ...request, groupsNames })),
-  join: (answers) => ({ ...answers[0], results: answers.flatMap(({ results }) => results) }),
-};
-
-/** An empty filter lets everything pass. */
-function filterOf(values: readonly string[]): (value: string) => boolean {
-  const wanted = new Set(values.map((value) => value.trim().toLowerCase()));
-  return (value) => wanted.size === 0 || wanted.has(value.toLowerCase());
+/** What a member is told whose group does not exist. */
+function faultOfMissing(groupId: string): ErrorCode {
+  return isGroupId(groupId) ? ERROR.unknownMemberId : ERROR.invalidGroupId;
 }
 
 export function groupRoutes(coordinator: Coordinator): readonly Route[] {
@@ -85,6 +59,7 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
         else if (!mayUseGroup(kafka.broker, client, groupId)) reply(refused(ERROR.groupAuthorizationFailed, memberId));
         else if (sessionTimeoutMs < SESSION_MS_MIN || sessionTimeoutMs > SESSION_MS_MAX)
           reply(refused(ERROR.invalidSessionTimeout, memberId));
+        else if (memberId !== '' && !coordinator.has(key)) reply(refused(ERROR.unknownMemberId, memberId));
         else if (!coordinator.hasRoomFor(key)) reply(refused(ERROR.groupMaxSizeReached, memberId));
         else {
           const group = coordinator.open(key);
@@ -105,19 +80,20 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
     ),
     route(
       SYNC_GROUP,
-      ({ groupId, generationId, memberId, groupInstanceId, protocolType, protocolName, assignments }, { kafka, client, answer }) => {
+      (
+        { groupId, generationId, memberId, groupInstanceId, protocolType, protocolName, assignments },
+        { kafka, client, version, answer },
+      ) => {
         const key = sessionKey(client.tenantName, groupId);
         const group = groups.get(key);
         const reply = ({ errorCode, protocolType: type, protocol, assignment }: ReturnType<typeof unsynced>): void =>
           answer({ throttleTimeMs: 0, errorCode, protocolType: type, protocolName: protocol, assignment });
-        const isOther = (said: string | null, ours: string | null): boolean => said !== null && said !== ours;
-        if (!mayUseGroup(kafka.broker, client, groupId)) reply(unsynced(ERROR.groupAuthorizationFailed));
-        else if (group === undefined) reply(unsynced(ERROR.unknownMemberId));
-        else if (isOther(protocolType, group.protocolType) || isOther(protocolName, group.protocol))
-          reply(unsynced(ERROR.inconsistentGroupProtocol));
+        if (version >= NAMES_PROTOCOL && (protocolType === null || protocolName === null)) reply(unsynced(ERROR.inconsistentGroupProtocol));
+        else if (!mayUseGroup(kafka.broker, client, groupId)) reply(unsynced(ERROR.groupAuthorizationFailed));
+        else if (group === undefined) reply(unsynced(faultOfMissing(groupId)));
         else
           group.sync(
-            { memberId, instanceId: groupInstanceId, generation: generationId },
+            { memberId, instanceId: groupInstanceId, generation: generationId, protocolType, protocol: protocolName },
             assignments,
             kafka.broker.clock.monotonicMs(),
             (synced) => groups.whenStored(key, () => reply(synced)),
@@ -131,7 +107,7 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
         const group = groups.get(sessionKey(client.tenantName, groupId));
         const place = { memberId, instanceId: groupInstanceId, generation: generationId };
         const errorCode = mayUseGroup(kafka.broker, client, groupId)
-          ? (group?.heartbeat(place, kafka.broker.clock.monotonicMs()) ?? ERROR.unknownMemberId)
+          ? (group?.heartbeat(place, kafka.broker.clock.monotonicMs()) ?? faultOfMissing(groupId))
           : ERROR.groupAuthorizationFailed;
         answer({ throttleTimeMs: 0, errorCode });
       },
@@ -141,8 +117,9 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
       LEAVE_GROUP,
       ({ groupId, memberId, members }, { kafka, client, version, answer }) => {
         const key = sessionKey(client.tenantName, groupId);
-        if (!mayUseGroup(kafka.broker, client, groupId)) {
-          answer({ throttleTimeMs: 0, errorCode: ERROR.groupAuthorizationFailed, members: [] });
+        const isAllowed = mayUseGroup(kafka.broker, client, groupId);
+        if (!isAllowed || !isGroupId(groupId)) {
+          answer({ throttleTimeMs: 0, errorCode: isAllowed ? ERROR.invalidGroupId : ERROR.groupAuthorizationFailed, members: [] });
           return;
         }
         const leaving = version < LEAVES_TOGETHER ? [{ memberId, groupInstanceId: null }] : members;
@@ -158,67 +135,8 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
       },
       toGroup(),
     ),
-    route(
-      DESCRIBE_GROUPS,
-      ({ groups: ids }, { kafka, client, version, answer }) => {
-        answer({
-          throttleTimeMs: 0,
-          groups: [...new Set(ids)].map((groupId) => {
-            const key = sessionKey(client.tenantName, groupId);
-            const group = groups.get(key);
-            const nothing = { groupId, groupState: '', protocolType: '', protocolData: '', members: [] };
-            if (!mayDescribeGroup(kafka.broker, client, groupId)) return { ...nothing, errorCode: ERROR.groupAuthorizationFailed };
-            if (group === undefined) {
-              const isKnown = coordinator.has(key) && coordinator.consumers.get(key) === undefined;
-              const errorCode = isKnown || version < SAYS_UNKNOWN ? ERROR.none : ERROR.groupIdNotFound;
-              return { ...nothing, errorCode, groupState: isKnown ? 'Empty' : 'Dead' };
-            }
-            const { state: groupState, protocolType, protocol, members } = group;
-            return {
-              ...{ errorCode: ERROR.none, groupId, groupState, protocolType: protocolType ?? '', protocolData: protocol ?? '' },
-              members: [...members.values()].map((member) => {
-                const { id, instanceId, clientId, clientHost, assignment } = member;
-                const memberMetadata = member.metadataOf(protocol);
-                return { memberId: id, groupInstanceId: instanceId, clientId, clientHost, memberMetadata, memberAssignment: assignment };
-              }),
-            };
-          }),
-        });
-      },
-      DESCRIBED,
-    ),
-    route(
-      LIST_GROUPS,
-      ({ statesFilter, typesFilter }, { kafka, client, answer }) => {
-        const own = [...coordinator.ids()].filter((key) => {
-          const { tenant, clientId: groupId } = splitSessionKey(key);
-          return tenant === client.tenantName && mayDescribeGroup(kafka.broker, client, groupId);
-        });
-        const all = own.map((key) => {
-          const { clientId: groupId } = splitSessionKey(key);
-          const groupState = coordinator.find(key)?.state ?? 'Empty';
-          const groupType = coordinator.consumers.get(key) === undefined ? 'classic' : 'consumer';
-          return { groupId, protocolType: groups.get(key)?.protocolType ?? 'consumer', groupState, groupType };
-        });
-        const [isWantedState, isWantedType] = [statesFilter, typesFilter].map(filterOf);
-        const found = all.filter(({ groupState, groupType }) => isWantedState(groupState) && isWantedType(groupType));
-        answer({ throttleTimeMs: 0, errorCode: ERROR.none, groups: found });
-      },
-      LISTED,
-    ),
-    route(
-      DELETE_GROUPS,
-      ({ groupsNames }, { kafka, client, answer }) => {
-        const errorOf = (groupId: string): ErrorCode => {
-          const key = sessionKey(client.tenantName, groupId);
-          if (!mayManage(kafka.broker, client, 'delete-group', groupId)) return ERROR.groupAuthorizationFailed;
-          if ((coordinator.find(key)?.members.size ?? 0) > 0) return ERROR.nonEmptyGroup;
-          return coordinator.forget(key) ? ERROR.none : ERROR.groupIdNotFound;
-        };
-        const results = [...new Set(groupsNames)].map((groupId) => ({ groupId, errorCode: errorOf(groupId) }));
-        whenDurable(kafka.broker, () => answer({ throttleTimeMs: 0, results }));
-      },
-      DELETED,
-    ),
+    describeGroupsRoute(coordinator),
+    listGroupsRoute(coordinator),
+    deleteGroupsRoute(coordinator),
   ];
 }

@@ -3,14 +3,12 @@ import { whenDurable } from '../../../broker/cursors/turn.js';
 import { isGroupId } from '../../../broker/groups/group-offsets.js';
 import { mayManage, mayRead } from '../../../broker/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
-import { subscribedTopics } from '../groups/classic-forms.js';
+import { OF_CONSUMERS, subscribedTopics } from '../groups/classic-forms.js';
 import type { Coordinator } from '../groups/coordinator.js';
 import { OFFSET_DELETE } from '../messages/offsets.js';
 import { type Route, route } from '../route.js';
 import { toGroup } from '../spreads.js';
 import { mayByName } from './named-topics.js';
-
-const OF_CONSUMERS = 'consumer';
 
 /** A group forgets how far it is with partitions, unless its members read them. */
 export function offsetDeleteRoute(coordinator: Coordinator): Route {
@@ -25,7 +23,7 @@ export function offsetDeleteRoute(coordinator: Coordinator): Route {
   /** Null: the members may read any topic. */
   const topicsRead = (key: string): ReadonlySet<string> | null => {
     const group = groups.get(key);
-    if (group !== undefined) return subscribedTopics(group);
+    if (group !== undefined) return subscribedTopics(group.members.values(), group.protocol);
     // Members with equal subscriptions share one list.
     const lists = new Set([...(coordinator.consumers.get(key)?.members.values() ?? [])].map(({ subscribed }) => subscribed));
     return new Set([...lists].flat());
@@ -50,6 +48,7 @@ export function offsetDeleteRoute(coordinator: Coordinator): Route {
         };
         return { name, partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: errorOf(partitionIndex) })) };
       });
+      coordinator.keep(key);
       whenDurable(kafka.broker, () => answer({ errorCode: ERROR.none, throttleTimeMs: 0, topics: answers }));
     },
     toGroup(),

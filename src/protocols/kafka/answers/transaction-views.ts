@@ -98,7 +98,7 @@ export function listTransactionsRoute(transactions: TransactionCoordinator): Rou
           if (known === null || !mayDescribeTransaction(broker, client, id)) continue;
           if (states.size > 0 && !states.has(known.phase)) continue;
           if (producerIds.size > 0 && !producerIds.has(known.producerId)) continue;
-          if (durationFilter >= 0 && (known.startedMs < 0 || broker.nowMs - known.startedMs < durationFilter)) continue;
+          if (durationFilter >= 0 && broker.nowMs - known.startedMs < durationFilter) continue;
           steps += id.length * (pattern?.stepsMax ?? 0);
           if (pattern === null || pattern.match(id) !== null)
             transactionStates.push({ transactionalId: id, producerId: known.producerId, transactionState: known.phase });

@@ -12,14 +12,12 @@ import { toGroup } from '../spreads.js';
 import { newProducerId, type TransactionCoordinator } from '../transactions/coordinator.js';
 import { type Ask, askAsNode } from '../transactions/marks.js';
 import type { TopicPartitions } from '../transactions/transaction.js';
-import { faultOfCommit, faultOfRoom, refuseOffsets, takeOffsets } from './group-offsets.js';
+import { faultOfCommit, refuseOffsets, takeOffsets } from './group-offsets.js';
 import { distinctPartitions, mayByName } from './named-topics.js';
 import { describeTransactionsRoute, listTransactionsRoute } from './transaction-views.js';
 
 /* Transactions as producers ask for them. An id is at home where a group of its name would be. */
 
-/** transaction.max.timeout.ms */
-const TIMEOUT_MS_MAX = 900_000;
 const NONE = -1;
 /** From this version of TxnOffsetCommit on producers know that a transaction can be aborted and begun anew (KIP-890). */
 const KNOWS_ABORTABLE = 4;
@@ -43,10 +41,12 @@ export function initRoute(coordinator: TransactionCoordinator): Route {
     ({ transactionalId: id, transactionTimeoutMs, producerId, producerEpoch: epoch }, { kafka, client, version, answer }) => {
       const refuse = (errorCode: ErrorCode): void => answer({ throttleTimeMs: 0, errorCode, producerId: NONE, producerEpoch: NONE });
       const current = producerId < 0 ? null : { producerId, epoch };
-      if (id === null) answer({ throttleTimeMs: 0, errorCode: ERROR.none, producerId: newProducerId(kafka), producerEpoch: 0 });
+      if ((producerId === NONE) !== (epoch === NONE)) refuse(ERROR.invalidRequest);
+      else if (id === null) answer({ throttleTimeMs: 0, errorCode: ERROR.none, producerId: newProducerId(kafka), producerEpoch: 0 });
       else if (!isGroupId(id)) refuse(ERROR.invalidRequest);
       else if (!mayUseTransaction(kafka.broker, client, id)) refuse(ERROR.transactionalIdAuthorizationFailed);
-      else if (transactionTimeoutMs <= 0 || transactionTimeoutMs > TIMEOUT_MS_MAX) refuse(ERROR.invalidTransactionTimeout);
+      else if (transactionTimeoutMs <= 0 || transactionTimeoutMs > kafka.node.settings.transactionTimeoutMsMax)
+        refuse(ERROR.invalidTransactionTimeout);
       else
         coordinator.init(client.tenantName, id, transactionTimeoutMs, current, (given) =>
           answer({
@@ -159,14 +159,16 @@ function stageRoute(groups: Coordinator, ask: Ask, check: Route): Route {
   return route(
     TXN_OFFSET_COMMIT,
     (request, { kafka, client, version, answer }) => {
-      const { transactionalId, groupId, producerId, producerEpoch, generationIdOrMemberEpoch: generation, memberId, topics } = request;
+      const { transactionalId, groupId, producerId, producerEpoch, topics } = request;
       const group = sessionKey(client.tenantName, groupId);
       const refuse = (fault: ErrorCode): void => answer({ throttleTimeMs: 0, topics: refuseOffsets(topics, fault) });
-      const stage = (): void => {
-        // Producers before KIP-447 do not say for which member they speak.
-        const isAnybody = generation < 0 && memberId === '';
-        const fault = isAnybody ? ERROR.none : faultOfCommit(groups, group, request, true);
-        const { answers, taken: offsets } = takeOffsets(kafka, client, topics, fault || faultOfRoom(groups, group));
+      const stage = (faultOfTransaction: ErrorCode): void => {
+        const { answers, taken: offsets } = takeOffsets(
+          kafka,
+          client,
+          topics,
+          (valid) => faultOfTransaction || faultOfCommit(groups, group, request, 'transactional', valid),
+        );
         const reply = (): void => answer({ throttleTimeMs: 0, topics: answers });
         if (offsets.length === 0) reply();
         else if (groups.transactions.stage(group, producerId, producerEpoch, offsets, kafka.broker.nowMs)) whenDurable(kafka.broker, reply);
@@ -175,22 +177,23 @@ function stageRoute(groups: Coordinator, ask: Ask, check: Route): Route {
       if (!mayUseTransaction(kafka.broker, client, transactionalId)) refuse(ERROR.transactionalIdAuthorizationFailed);
       else if (!mayUseGroup(kafka.broker, client, groupId)) refuse(ERROR.groupAuthorizationFailed);
       else
-        askAsNode(kafka, ask, check, CHECK_GROUP, client.tenantName, { transactionalId, producerId, producerEpoch, groupId }, (said) => {
-          const fault = faultOfStaged(said?.errorCode ?? null, version);
-          if (fault === ERROR.none) stage();
-          else answer({ throttleTimeMs: 0, topics: takeOffsets(kafka, client, topics, fault).answers });
-        });
+        askAsNode(kafka, ask, check, CHECK_GROUP, client.tenantName, { transactionalId, producerId, producerEpoch, groupId }, (said) =>
+          stage(faultOfStaged(said?.errorCode ?? null, version)),
+        );
     },
     toGroup(),
   );
 }
 
 /** Between shards: how the transaction of a producer ended, for the offsets of a group. */
-export function settleOffsetsRoute({ transactions }: Coordinator): Route {
+export function settleOffsetsRoute(groups: Coordinator): Route {
   return route(
     SETTLE_OFFSETS,
     ({ groupId, producerId, producerEpoch, committed }, { kafka, client, answer }) => {
-      transactions.settle(sessionKey(client.tenantName, groupId), producerId, producerEpoch, committed, kafka.broker.nowMs);
+      const group = sessionKey(client.tenantName, groupId);
+      const isKnown = groups.has(group);
+      groups.transactions.settle(group, producerId, producerEpoch, committed, kafka.broker.nowMs);
+      if (isKnown) groups.keep(group);
       whenDurable(kafka.broker, () => answer({ errorCode: ERROR.none }));
     },
     toGroup(),

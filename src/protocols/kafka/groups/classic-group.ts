@@ -1,4 +1,5 @@
 import { ERROR, type ErrorCode } from '../error-codes.js';
+import { hasOtherTopics } from './classic-forms.js';
 import { type GroupProtocol, type JoinAnswer, type JoinRequest, Member, type MemberRow, NOTHING, type SyncAnswer } from './member.js';
 
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable';
@@ -58,14 +59,14 @@ export class ClassicGroup {
     this.#options = options;
   }
 
-  /** Nothing speaks for keeping it. */
-  get isForgotten(): boolean {
+  /** It has no members and expects none, so time does not change it. */
+  get isIdle(): boolean {
     return this.members.size === 0 && this.#promised.size === 0;
   }
 
   /** After a start. Who is not heard of within its session is gone, as ever. */
   restore({ number, protocolType, protocol, leader, members }: Generation, nowMs: number): void {
-    this.state = 'Stable';
+    this.state = members.length === 0 ? 'Empty' : 'Stable';
     this.generation = number;
     this.protocolType = protocolType;
     this.protocol = protocol;
@@ -94,7 +95,7 @@ export class ClassicGroup {
   }
 
   sync(
-    { memberId, instanceId, generation }: MemberPlace,
+    { memberId, instanceId, generation, protocolType = null, protocol = null }: SyncPlace,
     assignments: readonly { readonly memberId: string; readonly assignment: Uint8Array }[],
     nowMs: number,
     answer: (answer: SyncAnswer) => void,
@@ -102,6 +103,8 @@ export class ClassicGroup {
     const member = this.members.get(memberId);
     const fault = this.faultOf({ memberId, instanceId, generation });
     if (fault !== ERROR.none || member === undefined) answer(unsynced(fault));
+    else if ((protocolType ?? this.protocolType) !== this.protocolType || (protocol ?? this.protocol) !== this.protocol)
+      answer(unsynced(ERROR.inconsistentGroupProtocol));
     else if (this.state === 'PreparingRebalance') answer(unsynced(ERROR.rebalanceInProgress));
     else if (this.state === 'Stable') answer(this.#synced(member));
     else {
@@ -109,6 +112,7 @@ export class ClassicGroup {
       member.onSynced = answer;
       member.keepAlive(nowMs);
       if (memberId !== this.leader) return;
+      for (const each of this.members.values()) each.assignment = NOTHING;
       for (const { memberId: id, assignment } of assignments) {
         const assigned = this.members.get(id);
         if (assigned !== undefined) assigned.assignment = Uint8Array.from(assignment);
@@ -139,9 +143,9 @@ export class ClassicGroup {
 
   /** Whether a member may speak for this generation. */
   faultOf({ memberId, instanceId, generation }: MemberPlace): ErrorCode {
-    const known = instanceId === null ? undefined : this.#statics.get(instanceId);
-    if (known !== undefined && known.id !== memberId) return faultOfOther(known);
-    if (!this.members.has(memberId)) return ERROR.unknownMemberId;
+    const member = instanceId === null ? this.members.get(memberId) : this.#statics.get(instanceId);
+    if (member === undefined) return ERROR.unknownMemberId;
+    if (member.id !== memberId) return faultOfOther(member);
     return generation === this.generation ? ERROR.none : ERROR.illegalGeneration;
   }
 
@@ -196,7 +200,7 @@ export class ClassicGroup {
     this.#maybeComplete(nowMs);
   }
 
-  /** A static member is back, and gets another id. Nothing changes for the others if it wants what it had. */
+  /** A static member is back, and gets another id. The others notice nothing, unless it wants other topics or changes the vote on the protocol. */
   #joinStatic(request: JoinRequest, instanceId: string, nowMs: number, answer: (answer: JoinAnswer) => void): void {
     const known = this.#statics.get(instanceId);
     const id = this.#options.newMemberId(request.clientId);
@@ -212,7 +216,11 @@ export class ClassicGroup {
     this.#enter(member);
     const wasLeader = this.leader === known.id;
     if (wasLeader) this.leader = id;
-    if (this.state === 'Stable' && known.offers(request.protocols)) {
+    // The rest of its metadata may differ: a new process owns no partitions yet.
+    const wantsOtherTopics = hasOtherTopics(this.protocolType, known.metadataOf(this.protocol), member.metadataOf(this.protocol));
+    const isSame = request.protocolType === this.protocolType && this.#electProtocol() === this.protocol && !wantsOtherTopics;
+    this.protocolType = request.protocolType;
+    if (this.state === 'Stable' && isSame) {
       this.#settle();
       // An older client must not take itself for the leader: it would assign anew, and nobody would ask for it.
       const skips = wasLeader && request.knowsSkipping;
@@ -227,7 +235,7 @@ export class ClassicGroup {
   #prepare(nowMs: number): void {
     const isFirst = this.state === 'Empty';
     for (const member of this.members.values()) {
-      member.assignment = NOTHING;
+      if (this.state === 'CompletingRebalance') member.assignment = NOTHING;
       this.#answerSync(member, unsynced(ERROR.rebalanceInProgress), nowMs);
     }
     this.state = 'PreparingRebalance';
@@ -278,9 +286,12 @@ export class ClassicGroup {
   /** Each votes for the first of its own that all have. */
   #electProtocol(): string | null {
     const members = [...this.members.values()];
+    const offers = new Map<string, number>();
+    for (const { protocols } of members)
+      for (const name of new Set(protocols.map((offered) => offered.name))) offers.set(name, (offers.get(name) ?? 0) + 1);
     const votes = new Map<string, number>();
     for (const { protocols } of members) {
-      const choice = protocols.find(({ name }) => members.every((member) => member.protocols.some((offered) => offered.name === name)));
+      const choice = protocols.find(({ name }) => offers.get(name) === members.length);
       if (choice !== undefined) votes.set(choice.name, (votes.get(choice.name) ?? 0) + 1);
     }
     return [...votes].sort(([, a], [, b]) => b - a).at(0)?.[0] ?? null;
@@ -353,6 +364,12 @@ export interface MemberPlace {
   readonly memberId: string;
   readonly instanceId: string | null;
   readonly generation: number;
+}
+
+/** Since version 5 of SyncGroup, a member also says which protocol it believes was chosen. */
+interface SyncPlace extends MemberPlace {
+  readonly protocolType?: string | null;
+  readonly protocol?: string | null;
 }
 
 export function refused(errorCode: ErrorCode, memberId: string): JoinAnswer {

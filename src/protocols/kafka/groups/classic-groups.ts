@@ -17,10 +17,12 @@ const FIRST_DELAY_MS = 3000;
 /** In the id of a member. */
 const CLIENT_ID_LENGTH_MAX = 256;
 
-/** Of this shard, by sessionKey of tenant-names.ts. One without members is none. */
+/** Of this shard, by sessionKey of tenant-names.ts. A group stays when its last member leaves, so that its generations go on counting. */
 export class ClassicGroups {
   readonly #context: ShardContext;
   readonly #groups = new Map<string, ClassicGroup>();
+  /** Those that may have members, and so need the tick. */
+  readonly #active = new Set<ClassicGroup>();
   /** Answers that wait for the last row of their group. */
   readonly #held = new Map<string, (() => void)[]>();
 
@@ -40,10 +42,6 @@ export class ClassicGroups {
     return this.#groups.get(id);
   }
 
-  has(id: string): boolean {
-    return this.#groups.has(id);
-  }
-
   keys(): Iterable<string> {
     return this.#groups.keys();
   }
@@ -51,7 +49,10 @@ export class ClassicGroups {
   /** Existing or new. */
   open(id: string): ClassicGroup {
     const known = this.#groups.get(id);
-    if (known !== undefined) return known;
+    if (known !== undefined) {
+      this.#active.add(known);
+      return known;
+    }
     const { random } = this.#context;
     const digits = (): string => random.nextU32().toString(16).padStart(8, '0');
     const group = new ClassicGroup(id, {
@@ -60,12 +61,17 @@ export class ClassicGroups {
       onSettled: (generation) => this.#store(id, generation),
     });
     this.#groups.set(id, group);
+    this.#active.add(group);
     return group;
   }
 
   /** It has no members. */
   forget(id: string): void {
-    if (this.#groups.delete(id)) tableOfGroup(this.#context.journal, id, TABLE).delete(id);
+    const group = this.#groups.get(id);
+    if (group === undefined) return;
+    this.#groups.delete(id);
+    this.#active.delete(group);
+    tableOfGroup(this.#context.journal, id, TABLE).delete(id);
   }
 
   /** Members hear of what a crash cannot take back. On a full disk they hear at once: reading goes on. */
@@ -77,15 +83,15 @@ export class ClassicGroups {
 
   onTick(nowMs: number): void {
     if (this.#context.journal.state !== 'writable') for (const [id, held] of this.#held) this.#release(id, held);
-    for (const group of this.#groups.values()) {
+    for (const group of this.#active) {
       group.onTick(nowMs);
-      if (group.isForgotten) this.forget(group.id);
+      if (group.isIdle) this.#active.delete(group);
     }
   }
 
   #store(id: string, generation: Generation): void {
     const table = tableOfGroup(this.#context.journal, id, TABLE);
-    if (generation.members.length > 0 && bytesOf(generation) <= GENERATION_BYTES_MAX) table.put(id, pack(generation));
+    if (bytesOf(generation) <= GENERATION_BYTES_MAX) table.put(id, pack(generation));
     else if (table.get(id) !== undefined) table.delete(id);
     else return;
     const held = this.#held.get(id)?.splice(0) ?? [];

@@ -100,11 +100,16 @@ export class ConsumerGroup {
     return codes;
   }
 
-  /** Whether a member may say how far the group is, or ask for it. */
-  faultOf(memberId: string, epoch: number): ErrorCode {
+  /**
+   * Whether a member may commit or fetch offsets with this epoch.
+   * @param committed the partitions of a commit. An earlier epoch will do if the member has had all of them since then (KIP-1251).
+   */
+  faultOf(memberId: string, epoch: number, committed: readonly TopicPartition[] | null = null): ErrorCode {
     const member = this.members.get(memberId);
     if (member === undefined) return ERROR.unknownMemberId;
-    return member.epoch === epoch ? ERROR.none : ERROR.staleMemberEpoch;
+    if (epoch === member.epoch) return ERROR.none;
+    const isStillOwner = epoch < member.epoch && committed?.every((partition) => this.#ownership.hasOwnedSince(member, partition, epoch));
+    return isStillOwner ? ERROR.none : ERROR.staleMemberEpoch;
   }
 
   onTick(nowMs: number): void {

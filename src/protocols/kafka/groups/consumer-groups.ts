@@ -19,6 +19,8 @@ import { byTopic, type PartitionsOfTopic, partitionsIn } from './topic-partition
 const GROUP_TABLE = 'consumer-group';
 const MEMBER_TABLE = 'consumer-group-member';
 const SEPARATOR = '\0';
+/** The epoch of a group before its first member, as in Apache Kafka. */
+const FIRST_EPOCH = 1;
 
 interface MemberRow {
   readonly id: string;
@@ -87,7 +89,7 @@ export class ConsumerGroups {
 
   /** Existing or new. */
   open(id: string): ConsumerGroup {
-    return this.#groups.get(id) ?? this.#add(id, 0);
+    return this.#groups.get(id) ?? this.#add(id, FIRST_EPOCH);
   }
 
   /** @returns whether anything changed, which is durable with the open commit. */

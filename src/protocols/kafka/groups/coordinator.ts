@@ -22,6 +22,8 @@ const RECOUNT_EVERY_MS = 1000;
 
 /** The groups of this shard, and how far they are. */
 export class Coordinator implements GroupsOfBroker {
+  /** Set by the engine: transactional ids go with their tenant too. */
+  onForgetTenants: (isGone: (tenant: string) => boolean) => void = () => {};
   readonly offsets: GroupOffsets;
   readonly transactions: StagedOffsets;
   /** Those of the classic protocol. A group is of one protocol at a time; without members it may change. */
@@ -31,6 +33,8 @@ export class Coordinator implements GroupsOfBroker {
   readonly topics: KafkaTopics;
   #consumers: ConsumerGroups | null = null;
   #expireAtMs: number;
+  /** No offsets expire before then. */
+  readonly #returnUntilMs: number;
   readonly groupsMax: number;
   /** The last count of the groups, plus those that were admitted since. They are counted again when it reaches the limit. */
   #groupsAtMost = Number.POSITIVE_INFINITY;
@@ -38,7 +42,8 @@ export class Coordinator implements GroupsOfBroker {
 
   constructor(context: ShardContext, topics: KafkaTopics, groupsMax: number = GROUPS_MAX) {
     this.groupsMax = groupsMax;
-    this.#expireAtMs = context.clock.monotonicMs() + RETURN_MS;
+    this.#expireAtMs = context.clock.monotonicMs() + EXPIRY_EVERY_MS;
+    this.#returnUntilMs = context.clock.monotonicMs() + RETURN_MS;
     this.#context = context;
     this.topics = topics;
     this.groups = new ClassicGroups(context);
@@ -92,6 +97,26 @@ export class Coordinator implements GroupsOfBroker {
     return true;
   }
 
+  /** A group that has lost its last offset stays as an empty one until the next expiry. */
+  keep(id: string): void {
+    if (!this.has(id)) this.groups.open(id);
+  }
+
+  forgetTenants(isGone: (tenant: string) => boolean): void {
+    const nowMs = this.#context.clock.monotonicMs();
+    for (const id of this.ids()) {
+      if (!isGone(splitSessionKey(id).tenant)) continue;
+      const memberIds = [...(this.find(id)?.members.keys() ?? [])];
+      for (const memberId of memberIds) this.groups.get(id)?.leave(memberId, null, nowMs);
+      this.consumers.leave(
+        id,
+        memberIds.map((memberId) => ({ memberId, groupInstanceId: null })),
+      );
+      this.forget(id);
+    }
+    this.onForgetTenants(isGone);
+  }
+
   /** Whether the group exists or may be created. A group that may be created counts from now on. */
   hasRoomFor(id: string): boolean {
     if (this.has(id)) return true;
@@ -123,8 +148,13 @@ export class Coordinator implements GroupsOfBroker {
     this.patterns.onTick(nowMs);
     if (nowMs < this.#expireAtMs) return;
     this.#expireAtMs = nowMs + EXPIRY_EVERY_MS;
-    this.offsets.expire(epochMs, OFFSETS_MS_MAX, (id) => this.groups.has(id) || (consumers.get(id)?.members.size ?? 0) > 0);
-    this.transactions.expire(epochMs - OFFSETS_MS_MAX);
-    for (const group of [...consumers.all()]) if (group.members.size === 0 && !this.offsets.has(group.id)) consumers.forget(group);
+    if (nowMs >= this.#returnUntilMs) {
+      this.offsets.expire(epochMs, OFFSETS_MS_MAX, (id) => (this.find(id)?.members.size ?? 0) > 0);
+      this.transactions.expire(epochMs - OFFSETS_MS_MAX);
+    }
+    for (const id of this.ids()) {
+      const isIdle = this.groups.get(id)?.isIdle ?? consumers.get(id)?.members.size === 0;
+      if (isIdle && !this.offsets.has(id) && !this.transactions.has(id)) this.forget(id);
+    }
   }
 }

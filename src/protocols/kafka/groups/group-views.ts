@@ -1,10 +1,9 @@
 import type { GroupTopic, GroupView } from '../../../broker/groups/ports.js';
-import { assignedTo } from './classic-forms.js';
+import { assignedTo, OF_CONSUMERS } from './classic-forms.js';
 import type { ClassicGroup } from './classic-group.js';
 import type { ConsumerGroup } from './consumer-group.js';
 import { byTopic } from './topic-partitions.js';
 
-const CONSUMERS = 'consumer';
 /** One that has offsets alone, or that there is not. */
 export const EMPTY_GROUP: GroupView = {
   type: 'classic',
@@ -22,7 +21,7 @@ export function viewOfClassic({ state, protocolType, protocol, members }: Classi
       [...members.values()].map(({ id, instanceId, clientId, clientHost, assignment }) => ({
         ...{ memberId: id, instanceId: instanceId ?? '', clientId, address: clientHost },
         partitions: (visit) => {
-          if (protocolType === CONSUMERS) assignedTo(assignment, visit);
+          if (protocolType === OF_CONSUMERS) assignedTo(assignment, visit);
         },
       })),
   };
@@ -30,7 +29,7 @@ export function viewOfClassic({ state, protocolType, protocol, members }: Classi
 
 export function viewOfConsumers({ state, assignor, members }: ConsumerGroup, topicOf: (id: string) => GroupTopic | null): GroupView {
   return {
-    ...{ type: 'consumer', state, protocolType: CONSUMERS, protocol: assignor, memberCount: members.size },
+    ...{ type: 'consumer', state, protocolType: OF_CONSUMERS, protocol: assignor, memberCount: members.size },
     members: () =>
       [...members.values()].map(({ id, instanceId, clientId, clientHost, assigned }) => ({
         ...{ memberId: id, instanceId: instanceId ?? '', clientId, address: clientHost },

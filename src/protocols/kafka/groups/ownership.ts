@@ -8,7 +8,14 @@ import type { TopicPartition } from './topic-partitions.js';
     new member                                                            free --told that it has it--> assigned
 */
 export class Ownership {
-  readonly #owners = new Map<TopicPartition, ConsumerMember>();
+  /** The owner of each partition, and the epoch with which it got the partition. */
+  readonly #owners = new Map<TopicPartition, { readonly member: ConsumerMember; readonly epoch: number }>();
+
+  /** Whether the member has had the partition without a break since this epoch. */
+  hasOwnedSince(member: ConsumerMember, partition: TopicPartition, epoch: number): boolean {
+    const owner = this.#owners.get(partition);
+    return owner?.member === member && owner.epoch <= epoch;
+  }
 
   /**
    * Brings a member nearer to its target, and to the epoch when it has nothing to give up.
@@ -32,7 +39,7 @@ export class Ownership {
     if (revoking.size > 0) return isOther;
     for (const partition of target)
       if (!this.#owners.has(partition)) {
-        this.#owners.set(partition, member);
+        this.#owners.set(partition, { member, epoch });
         assigned.add(partition);
         isOther = true;
       }
@@ -51,8 +58,9 @@ export class Ownership {
     }
   }
 
-  /** As it was stored. */
+  /** As it was stored. Since when the member has its partitions is not stored, so they count from its epoch then. */
   restore(member: ConsumerMember): void {
-    for (const some of [member.assigned, member.revoking]) for (const partition of some) this.#owners.set(partition, member);
+    for (const some of [member.assigned, member.revoking])
+      for (const partition of some) this.#owners.set(partition, { member, epoch: member.epoch });
   }
 }

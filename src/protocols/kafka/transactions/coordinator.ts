@@ -43,7 +43,7 @@ export class TransactionCoordinator {
   readonly #live = new Map<string, Transaction>();
   /** Whose partitions and groups are being told how it ended. */
   readonly #telling = new Set<string>();
-  readonly #waiting = new Map<string, (() => void)[]>();
+  readonly #waiting = new Map<string, ((errorCode: ErrorCode) => void)[]>();
   #isLoaded = false;
   #expireAtMs = 0;
 
@@ -73,7 +73,8 @@ export class TransactionCoordinator {
     const key = sessionKey(tenant, id);
     const { nowMs } = this.#kafka.broker;
     const known = this.#find(key);
-    const again = (): void => this.init(tenant, id, timeoutMs, current, done);
+    const again = (fault: ErrorCode): void =>
+      fault === ERROR.none ? this.init(tenant, id, timeoutMs, current, done) : done(refused(fault));
     const isLate = known !== null && current?.producerId === known.producerId && current.epoch === known.lastEpoch;
     if (known === null && this.#tables().reduce((sum, { size }) => sum + size, 0) >= IDS_MAX) done(refused(ERROR.coordinatorNotAvailable));
     else if (known !== null && isEnding(known)) this.#whenOver(key, again);
@@ -129,9 +130,20 @@ export class TransactionCoordinator {
     if (known === null || fault !== ERROR.none) done(fault);
     else if (known.phase === 'Ongoing') {
       this.#decide(key, { ...known, phase: isCommitted ? 'PrepareCommit' : 'PrepareAbort' });
-      this.#whenOver(key, () => done(ERROR.none));
-    } else if (known.phase === (isCommitted ? 'PrepareCommit' : 'PrepareAbort')) this.#whenOver(key, () => done(ERROR.none));
+      this.#whenOver(key, done);
+    } else if (known.phase === (isCommitted ? 'PrepareCommit' : 'PrepareAbort')) this.#whenOver(key, done);
     else done(known.phase === (isCommitted ? 'CompleteCommit' : 'CompleteAbort') ? ERROR.none : ERROR.invalidTxnState);
+  }
+
+  /** Removes the ids of deleted tenants. Their open transactions need no markers, because their topics are deleted too. */
+  forgetTenants(isGone: (tenant: string) => boolean): void {
+    for (const table of this.#tables())
+      for (const [key] of [...table.entries()]) {
+        if (!isGone(splitSessionKey(key).tenant)) continue;
+        table.delete(key);
+        this.#live.delete(key);
+        this.#wake(key, ERROR.invalidProducerIdMapping);
+      }
   }
 
   onTick(nowMs: number): void {
@@ -191,7 +203,7 @@ export class TransactionCoordinator {
   /** Partitions and groups that do not answer, or cannot do it yet, are told again at the next tick. */
   #tell(key: string): void {
     const transaction = this.#live.get(key);
-    if (transaction === undefined || this.#telling.has(key)) return;
+    if (transaction === undefined || !isEnding(transaction) || this.#telling.has(key)) return;
     this.#telling.add(key);
     const { tenant } = splitSessionKey(key);
     const isCommitted = transaction.phase === 'PrepareCommit';
@@ -202,6 +214,7 @@ export class TransactionCoordinator {
       open -= 1;
       if (open > 0) return;
       this.#telling.delete(key);
+      if (this.#live.get(key) !== transaction) return; // Its tenant was deleted.
       if (topics.length > 0 || groups.length > 0) this.#live.set(key, { ...transaction, topics, groups });
       else this.#complete(key, transaction, isCommitted ? 'CompleteCommit' : 'CompleteAbort');
     };
@@ -220,13 +233,17 @@ export class TransactionCoordinator {
   }
 
   #complete(key: string, transaction: Transaction, phase: Phase): void {
-    this.#put(key, { ...transaction, phase, topics: [], groups: [], startedMs: -1 });
-    const waiting = this.#waiting.get(key) ?? [];
-    this.#waiting.delete(key);
-    for (const done of waiting) done();
+    this.#put(key, { ...transaction, phase, topics: [], groups: [] });
+    this.#wake(key, ERROR.none);
   }
 
-  #whenOver(key: string, done: () => void): void {
+  #wake(key: string, errorCode: ErrorCode): void {
+    const waiting = this.#waiting.get(key) ?? [];
+    this.#waiting.delete(key);
+    for (const done of waiting) done(errorCode);
+  }
+
+  #whenOver(key: string, done: (errorCode: ErrorCode) => void): void {
     const waiting = this.#waiting.get(key);
     if (waiting === undefined) this.#waiting.set(key, [done]);
     else waiting.push(done);

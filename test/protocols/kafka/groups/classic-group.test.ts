@@ -105,7 +105,7 @@ test('kafka group: a client that can takes an id first, and it is good for a ses
   const late = rig.join('', { takesIdFirst: true });
   rig.pass(SESSION_MS + 1);
   assert.equal(rig.join(late.answer?.memberId ?? '').answer?.errorCode, 25);
-  assert.ok(rig.group.isForgotten);
+  assert.ok(rig.group.isIdle);
 });
 
 test('kafka group: a new member brings all together again, and who does not come is out', () => {
@@ -194,6 +194,19 @@ test('kafka group: a static member comes back under another id, and nothing is d
   assert.deepEqual([old.answer?.leader, old.answer?.members.length], ['c-3', 0], 'it must not take itself for the leader');
   assert.equal(rig.group.leave('', 'i', rig.nowMs), 0);
   assert.equal(rig.group.state, 'PreparingRebalance');
+});
+
+test('kafka group: a static member that restarts without its partitions starts no rebalance, unless it wants other topics', () => {
+  /** A subscription to one topic of one letter. The last bytes stand for what the member owns. */
+  const wanting = (topic: string, owned: string): Partial<JoinRequest> => ({
+    instanceId: 'i',
+    protocols: [{ name: 'range', metadata: Buffer.concat([Buffer.of(0, 1, 0, 0, 0, 1, 0, 1), Buffer.from(topic + owned)]) }],
+  });
+  const rig = Rig.stable(wanting('a', 'partitions 0 and 1'));
+  assert.equal(rig.join('', wanting('a', '')).answer?.generation, 1);
+  assert.deepEqual([textOf(rig.sync('c-3')), rig.heartbeat('c-2')], ['one', 0]);
+  assert.ok(isUnanswered(rig.join('', wanting('b', ''))));
+  assert.equal(rig.heartbeat('c-2'), 27);
 });
 
 test('kafka group: who asks twice for its part has two answers', () => {

@@ -89,7 +89,7 @@ test('classic groups: a static member is not fenced by its own id of before a st
   assert.equal(next.heartbeat(second, 'static'), ERROR.fencedInstanceId);
 });
 
-test('classic groups: one whose members have left, or have not come back, is not there after the next start', async () => {
+test('classic groups: one whose members have left, or have not come back, is empty after the next start, and counts on from its generation', async () => {
   for (const hasLeft of [true, false]) {
     const disk = new MemoryDisk();
     const members = await new Life(disk).agree();
@@ -97,7 +97,8 @@ test('classic groups: one whose members have left, or have not come back, is not
     if (hasLeft) for (const memberId of members) next.group.leave(memberId, null, next.nowMs);
     else next.tick(SESSION_MS);
     await next.journal.settle();
-    assert.equal(new Life(disk).groups.size, 0);
+    const { state, members: left, generation } = new Life(disk).group;
+    assert.deepEqual([state, left.size, generation], ['Empty', 0, 2]);
   }
 });
 

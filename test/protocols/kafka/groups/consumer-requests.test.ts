@@ -3,7 +3,8 @@ import { after, before, test } from 'node:test';
 import { CONSUMER_GROUP_DESCRIBE, CONSUMER_GROUP_HEARTBEAT } from '../../../../src/protocols/kafka/messages/consumer-groups.js';
 import { DELETE_GROUPS, DESCRIBE_GROUPS, JOIN_GROUP, LEAVE_GROUP, LIST_GROUPS } from '../../../../src/protocols/kafka/messages/groups.js';
 import { OFFSET_COMMIT, OFFSET_FETCH } from '../../../../src/protocols/kafka/messages/offsets.js';
-import { METADATA } from '../../../../src/protocols/kafka/messages/topics.js';
+import { CREATE_TOPICS, METADATA } from '../../../../src/protocols/kafka/messages/topics.js';
+import { ADD_OFFSETS_TO_TXN, INIT_PRODUCER_ID, TXN_OFFSET_COMMIT } from '../../../../src/protocols/kafka/messages/transactions.js';
 import type { RequestOf } from '../../../../src/protocols/kafka/wire/api.js';
 import { DurableBroker } from '../../../durability/durable-broker.js';
 import { KafkaClient } from '../kafka-client.js';
@@ -21,7 +22,8 @@ async function connect(): Promise<void> {
 
 before(async () => {
   await connect();
-  await client.ask(METADATA, 12, metadataOf(['orders', 'order-lines'], true));
+  const topics = ['orders', 'order-lines'].map((name) => ({ name, numPartitions: 16, replicationFactor: 1, assignments: [], configs: [] }));
+  await client.ask(CREATE_TOPICS, 7, { topics });
 });
 after(() => broker.dispose());
 
@@ -58,12 +60,12 @@ function joinClassic(groupId: string, memberId = '') {
 
 test('kafka consumer groups: members and their epochs outlive kill -9, wherever the group is', async () => {
   const groups = Array.from({ length: 8 }, (_, group) => `kept-${group}`);
-  for (const group of groups) assert.deepEqual(await heartbeat(group), [0, 1, 16]);
+  for (const group of groups) assert.deepEqual(await heartbeat(group), [0, 2, 16]);
   await broker.kill();
   await connect();
   for (const group of groups) {
-    const [errorCode, epoch, partitions] = await heartbeat(group, 1);
-    assert.deepEqual([errorCode, epoch > 1, partitions], [0, true, null]);
+    const [errorCode, epoch, partitions] = await heartbeat(group, 2);
+    assert.deepEqual([errorCode, epoch > 2, partitions], [0, true, null]);
     assert.equal(await commit(group, 'm', epoch), 0);
     assert.equal((await heartbeat(group, -1))[0], 0);
   }
@@ -91,6 +93,24 @@ test('kafka consumer groups: members say their epoch with offsets', async () => 
   );
 });
 
+test('kafka consumer groups: an earlier epoch commits the partitions that the member has had since then, also in a transaction', async () => {
+  const groupId = 'earlier';
+  const [, first] = await heartbeat(groupId);
+  const [, second] = await heartbeat(groupId, first, { subscribedTopicNames: ['orders', 'order-lines'] });
+  assert.ok(second > first);
+  assert.deepEqual([await commit(groupId, 'm', first), await commit(groupId, 'm', first - 1)], [0, 113]);
+
+  const { producerId, producerEpoch } = await client.ask(INIT_PRODUCER_ID, 4, { transactionalId: groupId, transactionTimeoutMs: 60_000 });
+  const producer = { transactionalId: groupId, producerId, producerEpoch, groupId };
+  await client.ask(ADD_OFFSETS_TO_TXN, 3, producer);
+  const stage = async (name: string): Promise<number> => {
+    const topics = [{ name, topicId: NO_ID, partitions: [{ partitionIndex: 0, committedOffset: 1 }] }];
+    const answer = await client.ask(TXN_OFFSET_COMMIT, 3, { ...producer, memberId: 'm', generationIdOrMemberEpoch: first, topics });
+    return answer.topics[0].partitions[0].errorCode;
+  };
+  assert.deepEqual([await stage('orders'), await stage('order-lines')], [0, 22], 'ILLEGAL_GENERATION lets a producer abort and go on');
+});
+
 test('kafka consumer groups: a group is of one protocol at a time, and may change without members', async () => {
   const [, epoch] = await heartbeat('both');
   assert.equal((await joinClassic('both')).errorCode, 23);
@@ -113,12 +133,12 @@ test('kafka consumer groups: a pattern has to match whole names, and is refused 
   assert.deepEqual(
     [await match('order'), await match('order.*'), await match('orders|order-lines')],
     [
-      [0, 1, 0],
-      [0, 1, 32],
-      [0, 1, 32],
+      [0, 2, 0],
+      [0, 2, 32],
+      [0, 2, 32],
     ],
   );
-  for (const same of ['\\Qorder-lines\\E', '\\A(?P<word>\\w+)-.*\\z', '^order\\-lines$']) assert.deepEqual(await match(same), [0, 1, 16]);
+  for (const same of ['\\Qorder-lines\\E', '\\A(?P<word>\\w+)-.*\\z', '^order\\-lines$']) assert.deepEqual(await match(same), [0, 2, 16]);
   for (const none of ['(', 'a)(b', '(a)\\1']) assert.equal((await match(none))[0], 128);
   const { topics } = await client.ask(METADATA, 12, metadataOf(['orders']));
   const byId = await client.ask(METADATA, 12, { ...metadataOf([]), topics: [{ name: '', topicId: topics[0].topicId }] });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { faultOfRoom } from '../../../../src/protocols/kafka/answers/group-offsets.js';
+import { faultOfCommit } from '../../../../src/protocols/kafka/answers/group-offsets.js';
 import { ERROR } from '../../../../src/protocols/kafka/error-codes.js';
 import type { ClassicGroup } from '../../../../src/protocols/kafka/groups/classic-group.js';
 import { Coordinator } from '../../../../src/protocols/kafka/groups/coordinator.js';
@@ -77,17 +77,19 @@ test('kafka group: offsets that nobody had to commit again are there while the g
 test('kafka group: groups that have only offsets count towards the limit, and a deleted one makes room', () => {
   const rig = new ShardRig();
   const coordinator = new Coordinator(rig.context, rig.kafka.topics, 3);
+  const faultOf = (groupId: string): number =>
+    faultOfCommit(coordinator, groupId, { groupId, generationIdOrMemberEpoch: -1, memberId: '', groupInstanceId: null }, 'classic', []);
   for (const id of ['offsets', 'both', 'members']) {
-    assert.equal(faultOfRoom(coordinator, id), ERROR.none);
+    assert.equal(faultOf(id), ERROR.none);
     if (id !== 'members') coordinator.offsets.commit(id, 'id', 0, { offset: 1, leaderEpoch: 0, metadata: '' }, rig.context.nowMs);
     if (id !== 'offsets') coordinator.open(id);
   }
   rig.pass(1000);
-  assert.equal(faultOfRoom(coordinator, 'one more'), ERROR.groupMaxSizeReached);
-  assert.equal(faultOfRoom(coordinator, 'offsets'), ERROR.none);
+  assert.equal(faultOf('one more'), ERROR.groupMaxSizeReached);
+  assert.equal(faultOf('offsets'), ERROR.none);
   coordinator.forget('offsets');
   rig.pass(1000);
-  assert.equal(faultOfRoom(coordinator, 'one more'), ERROR.none);
+  assert.equal(faultOf('one more'), ERROR.none);
 });
 
 test('kafka group: members stay when the clock of the system is set', () => {
