@@ -42,7 +42,8 @@ export function takeClientQuotas(context: ShardContext, quotas: readonly ClientQ
   countAnew(context);
 }
 
-function countAnew(context: ShardContext): void {
+/** Limits have changed: connected clients count by the new ones. */
+export function countAnew(context: ShardContext): void {
   resumeByMeter(context, Number.POSITIVE_INFINITY); // How long they wait was reckoned by the old rates.
   countFrom(context, 0);
 }
@@ -62,7 +63,12 @@ function countFrom(context: ShardContext, first: number): void {
   const end = Math.min(first + COUNTED_AT_ONCE, connections.length);
   for (let id = first; id < end; id += 1) {
     const connection = connections[id];
-    if (connection !== null && connection.phase === 'connected') countAgain(context, connection);
+    if (connection === null || connection.phase !== 'connected') continue;
+    countAgain(context, connection);
+    const { session, meter } = connection;
+    if (session === null || session.isSpecial || meter?.limitsOutput !== true) continue;
+    session.isSpecial = true; // Only messages that are delivered one by one are metered.
+    context.sessionEpoch += 1;
   }
   if (end < connections.length) context.later(() => countFrom(context, end));
 }
