@@ -400,6 +400,10 @@ export const en = {
     change: 'Change',
     create: 'New rule',
     createAbout: 'It holds at once, also for clients that are connected.',
+    firstWarning: (clients: number) =>
+      'This is the first rule about topics: everything that no rule allows will be denied, to MQTT and Kafka clients alike. ' +
+      `This applies to ${clients} connected ${clients === 1 ? 'client' : 'clients'}.`,
+    allowRest: 'Allow all other topics, with a rule "the-rest"',
     deleteAbout: (name: string) => `The rule "${name}" holds no longer.`,
   },
   tryOut: {

@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
-import type { ACL_RULES, UserRow } from '../../../src/admin/questions/mqtt-access.js';
+import type { UserRow } from '../../../src/admin/questions/mqtt-access.js';
+import type { FIRST_RULE_TEST } from '../../../src/admin/questions/mqtt-access-test.js';
 import { change, part } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
@@ -17,8 +18,8 @@ export function UsersPage({ query }: PlaceProps): JSX.Element {
   const prefix = query.get('prefix') ?? '';
   const tenant = query.get('tenant') ?? ownTenant();
   const list = useList<UserRow>('/mqtt/users', { prefix });
-  const rules = useAnswer<typeof ACL_RULES.list>('/mqtt/acl-rules', { tenant, limit: 1 });
-  const isOpen = rules.value?.items.length === 0;
+  const rules = useAnswer<typeof FIRST_RULE_TEST>('/mqtt/acl-first-test', { tenant });
+  const isOpen = rules.value?.isFirst === true;
 
   const onCreate = async (fields: FormData): Promise<string> => {
     const name = textOf(fields, 'name');

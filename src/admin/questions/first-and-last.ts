@@ -12,6 +12,23 @@ function allowsAll({ permission, principal, actions, filter, qos, retain }: AclR
   return isForAll && new Set(actions).size === 2 && new Set(qos).size % 3 === 0 && retain === 'any';
 }
 
+const ORDER_OF_REST = 1_000_000;
+
+/** The rule that keeps all other topics open behind a tenant's first rule. */
+export function ruleForTheRest(tenant: string): AclRule {
+  return {
+    tenant,
+    name: 'the-rest',
+    order: ORDER_OF_REST,
+    permission: 'allow',
+    principal: { kind: 'any', value: '' },
+    actions: ['publish', 'subscribe'],
+    filter: '#',
+    qos: [],
+    retain: 'any',
+  };
+}
+
 const NAMED = {
   stream: 'streams',
   group: 'consumer groups',
@@ -21,13 +38,15 @@ const NAMED = {
 /** @param rule the first about its kind of thing. Empty: it changes nothing for others. */
 export function firstRuleText(rule: AclRule): string {
   const thing = thingOf(rule.actions);
-  if (thing !== 'topic')
-    return `It is the first rule of tenant "${rule.tenant}" about ${NAMED[thing]}: from now on, what no rule allows with them is denied`;
+  if (thing !== 'topic') {
+    const first = `It is the first rule of tenant "${rule.tenant}" about ${NAMED[thing]}: from now on, what no rule allows with them is denied`;
+    return thing === 'stream' ? `${first}. MQTT clients need a rule too, for the topics of the streams that it names` : first;
+  }
   if (allowsAll(rule)) return '';
   const tenant = rule.tenant === 'default' ? '' : ` --tenant ${rule.tenant}`;
   return (
     `It is the first rule of tenant "${rule.tenant}": from now on, topics that no rule allows are denied. ` +
-    `To allow the rest: robust-ctl mqtt acl add the-rest allow '#' --order 1000000${tenant} ` +
+    `To allow the rest: robust-ctl mqtt acl add the-rest allow '#' --order ${ORDER_OF_REST}${tenant} ` +
     `(and '$SYS/#' for clients that watch the broker)`
   );
 }
@@ -37,13 +56,15 @@ export function lastRuleText(tenant: string, thing: AccessThing): string {
   return `It was the last rule of tenant "${tenant}": all clients can now publish and subscribe to everything`;
 }
 
-export function firstUserText(tenant: string): string {
-  return (
-    `It is the first user of tenant "${tenant}": from now on, user names and passwords are checked. ` +
-    'Clients without a user name can still connect'
-  );
+/** @param takesAnonymous some listener accepts clients without a user name. */
+export function firstUserText(tenant: string, takesAnonymous: boolean): string {
+  const first = `It is the first user of tenant "${tenant}"`;
+  if (!takesAnonymous) return `${first}: clients can now log in with its password. Clients without credentials are refused, as before`;
+  return `${first}: from now on, user names and passwords are checked. Clients without a user name can still connect`;
 }
 
-export function lastUserText(tenant: string): string {
-  return `It was the last user of tenant "${tenant}": user names are no longer checked there, unless the settings have other authentication sources`;
+export function lastUserText(tenant: string, takesAnonymous: boolean): string {
+  const last = `It was the last user of tenant "${tenant}"`;
+  if (!takesAnonymous) return `${last}: only clients that another authentication source accepts can connect there now`;
+  return `${last}: user names are no longer checked there, unless the settings have other authentication sources`;
 }

@@ -57,3 +57,27 @@ export const ACCESS_TEST: Question<AccessTestAsk, AccessTestAnswer> = {
   }),
   http: { method: 'GET', path: '/mqtt/acl-test' },
 };
+
+export interface FirstRuleAsk {
+  readonly tenant: string;
+  /** An action of the rule, which says what kind of thing it is about. */
+  readonly action: AccessAction;
+}
+
+export interface FirstRuleAnswer {
+  /** The tenant has no rule about this kind of thing, so a new one denies everything that it does not allow. */
+  readonly isFirst: boolean;
+  /** Connected clients to which that would apply; 0 if it is not the first rule. */
+  readonly clients: number;
+}
+
+export const FIRST_RULE_TEST: Question<FirstRuleAsk, FirstRuleAnswer> = {
+  name: 'mqtt-acl-first-test',
+  summary: 'Says whether a new access rule would be the first of its kind, and how many connected clients it would restrict',
+  asks: z.strictObject({
+    tenant: tenantAsk,
+    action: z.enum(ACCESS_ACTION_WORDS).default('publish').describe('An action of the rule'),
+  }),
+  answers: z.looseObject({ isFirst: z.boolean(), clients: z.int() }),
+  http: { method: 'GET', path: '/mqtt/acl-first-test' },
+};

@@ -5,6 +5,8 @@ import { compareSync } from 'bcryptjs';
 import { saslprepOf } from '../scram/scram-password.js';
 import { areEqual, type StoredPassword } from './stored-password.js';
 
+type ScramPassword = Extract<StoredPassword, { kind: 'scram' }>;
+
 /** Whether it takes milliseconds: that is work for the pool. */
 export function isCostly(stored: StoredPassword): boolean {
   return stored.kind !== 'salted';
@@ -48,10 +50,16 @@ export function verifyPassword(stored: StoredPassword, password: Uint8Array): bo
 }
 
 /** As a server of SCRAM checks the client's key, for a client that says its password. */
-function verifyScram({ digest, iterations, salt, hash }: Extract<StoredPassword, { kind: 'scram' }>, password: Uint8Array): boolean {
-  const prepared = isUtf8(password) ? saslprepOf(Buffer.from(password).toString()) : null;
-  if (prepared === null) return false;
-  const clientKey = createHmac(digest, pbkdf2Sync(prepared, salt, iterations, hash.length, digest))
+function verifyScram(stored: ScramPassword, password: Uint8Array): boolean {
+  if (!isUtf8(password)) return false;
+  const text = Buffer.from(password).toString();
+  const prepared = saslprepOf(text);
+  // Kafka's tools make the keys without SASLprep.
+  return hasScramKeys(stored, text) || (prepared !== null && prepared !== text && hasScramKeys(stored, prepared));
+}
+
+function hasScramKeys({ digest, iterations, salt, hash }: ScramPassword, password: string): boolean {
+  const clientKey = createHmac(digest, pbkdf2Sync(password, salt, iterations, hash.length, digest))
     .update('Client Key')
     .digest();
   return areEqual(createHash(digest).update(clientKey).digest(), hash);

@@ -8,6 +8,7 @@ import { beginFollow, lookAtFollowed, publishFollowed } from './follow.js';
 import { countConsumerGroups, listConsumerGroups } from './list-consumer-groups.js';
 import { publishByOperator } from './publish.js';
 import { deleteRetained, listRetained, showRetained } from './retained.js';
+import { countRuledClients } from './ruled-clients.js';
 import { listSharedGroups } from './shared-groups.js';
 import { listGroupMembers, listGroupPartitions } from './show-consumer-group.js';
 import { listSlow } from './slow.js';
@@ -42,6 +43,7 @@ export class OperatorQuestions {
   readonly explain: typeof explain = explain;
   readonly slow: typeof listSlow = listSlow;
   readonly access: typeof testAccess = testAccess;
+  readonly 'ruled-clients': typeof countRuledClients = countRuledClients;
   readonly publish: typeof publishByOperator = publishByOperator;
   readonly 'follow-begin': typeof beginFollow = beginFollow;
   readonly 'follow-publish': typeof publishFollowed = publishFollowed;

@@ -13,8 +13,8 @@ export interface Terminal {
   readonly hasProgress: boolean;
   /** Aborted by Ctrl-C, and when nobody reads standard output any more. */
   readonly signal: AbortSignal;
-  /** True for yes. */
-  confirm(question: string): Promise<boolean>;
+  /** True for yes. @param timeoutMs after which the answer is no; Ctrl-C then aborts `signal`, since it must differ from no. */
+  confirm(question: string, timeoutMs?: number): Promise<boolean>;
   /** A line that nobody sees being typed; empty if there was none. */
   secret(question: string): Promise<string>;
 }
@@ -34,7 +34,10 @@ export function processTerminal(): Terminal {
     isInteractive: stdin.isTTY === true && stderr.isTTY === true,
     hasProgress: stderr.isTTY === true,
     signal: abort.signal,
-    confirm: async (question) => /^y(es)?$/i.test(await askOnTerminal(`${question} [y/N] `, abort.signal, true)),
+    confirm: async (question, timeoutMs) => {
+      const limit = timeoutMs === undefined ? null : { timeoutMs, onInterrupt: () => abort.abort('interrupted') };
+      return /^y(es)?$/i.test(await askOnTerminal(`${question} [y/N] `, abort.signal, true, limit));
+    },
     secret: (question) => askOnTerminal(`${question}: `, abort.signal, false),
   };
 }
@@ -57,8 +60,13 @@ function writeOut(text: string, signal: AbortSignal): Promise<void> {
   });
 }
 
+interface TimeLimit {
+  readonly timeoutMs: number;
+  readonly onInterrupt: () => void;
+}
+
 /** @returns the line without blanks around it; empty if it was interrupted. */
-function askOnTerminal(question: string, signal: AbortSignal, isShown: boolean): Promise<string> {
+function askOnTerminal(question: string, signal: AbortSignal, isShown: boolean, limit: TimeLimit | null = null): Promise<string> {
   return new Promise((resolve) => {
     // What is typed comes back by `output`; for a secret that is nowhere.
     const output = isShown ? process.stderr : new Writable({ write: (_chunk, _encoding, done) => done() });
@@ -66,8 +74,10 @@ function askOnTerminal(question: string, signal: AbortSignal, isShown: boolean):
     const lines = createInterface({ input: process.stdin, output, terminal: true });
     const close = (): void => lines.close();
     signal.addEventListener('abort', close, { once: true });
-    lines.on('SIGINT', close);
+    const timer = limit === null ? undefined : setTimeout(() => lines.write('\n'), limit.timeoutMs);
+    lines.on('SIGINT', limit?.onInterrupt ?? close);
     lines.on('close', () => {
+      clearTimeout(timer);
       if (!isShown) process.stderr.write('\n');
       resolve(''); // Without effect if it was answered before.
     });
@@ -92,6 +102,16 @@ export async function giveTimeToStop(terminal: Terminal, text: string): Promise<
   terminal.err(`${text}\nCtrl-C within ${STOP_MS / 1000} s leaves everything as it is; --yes does not wait.\n`);
   await pause(STOP_MS, terminal.signal);
   if (terminal.signal.aborted) throw new BrokerError('RMQ-1025', '(nothing was done)');
+}
+
+const OFFER_MS = 30_000;
+
+/** Like `giveTimeToStop`, with a question. No answer is no. @throws BrokerError RMQ-1025. */
+export async function offer(terminal: Terminal, text: string, question: string): Promise<boolean> {
+  terminal.err(`${text}\nCtrl-C leaves everything as it is. No answer within ${OFFER_MS / 1000} s means no; --yes does not ask.\n`);
+  const isAccepted = await terminal.confirm(question, OFFER_MS);
+  if (terminal.signal.aborted) throw new BrokerError('RMQ-1025', '(nothing was done)');
+  return isAccepted;
 }
 
 /** Resolves after the time, or when the command is to end. */

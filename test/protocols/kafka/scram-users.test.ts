@@ -70,3 +70,20 @@ test('kafka users: superusers set passwords, by which their users log in with ea
   await operator.ask(USER_DELETE, { name: 'carol' });
   root.close();
 });
+
+test('kafka users: a password that SASLprep changes works by PLAIN however it was set, and the operator is warned', async () => {
+  const { operator, port } = await withUsers('auth.anonymous=false');
+  const password = 'm²-secret';
+  assert.match((await operator.ask(USER_PUT, { name: 'carol', password })).text, /by PLAIN but not by SCRAM$/);
+  await operator.ask(USER_PUT, { name: 'root', password: 'secret', isSuperuser: true });
+  const root = await loggedIn(port, 'root');
+  await root.ask(ALTER_USER_SCRAM_CREDENTIALS, 0, { deletions: [], upsertions: [setting('dave', password)] });
+  root.close();
+  for (const user of ['carol', 'dave'])
+    await eventually(`${user} logs in`, async () => {
+      const client = await KafkaClient.connect(port);
+      const code = await login(client, user, password);
+      client.close();
+      return code === 0;
+    });
+});

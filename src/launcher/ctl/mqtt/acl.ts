@@ -1,10 +1,10 @@
 import { InvalidArgumentError, Option } from 'commander';
-import { firstRuleText } from '../../../admin/questions/first-and-last.js';
+import { firstRuleText, ruleForTheRest } from '../../../admin/questions/first-and-last.js';
 import { ACL_RULES, type AclRule } from '../../../admin/questions/mqtt-access.js';
-import { PAGE_MAX } from '../../../admin/questions/question.js';
+import { FIRST_RULE_TEST } from '../../../admin/questions/mqtt-access-test.js';
 import { ACCESS_ACTION_WORDS, isAccessAction, thingOf } from '../../../base/access-actions.js';
 import { showList, tellDone } from '../pages.js';
-import { confirm, giveTimeToStop } from '../terminal.js';
+import { confirm, giveTimeToStop, offer } from '../terminal.js';
 import {
   type LimitFlag,
   limit,
@@ -27,6 +27,7 @@ interface AddFlags extends TenantFlag, YesFlag {
   readonly qos: readonly number[];
   readonly retain: AclRule['retain'];
   readonly order: number;
+  readonly allowRest?: boolean;
 }
 
 const HEAD = ['>ORDER', 'NAME', 'TENANT', 'PERMISSION', 'WHO', 'ACTIONS', 'FILTER', 'QOS', 'RETAIN'];
@@ -67,14 +68,16 @@ export const ACL: VerbGroup = {
           .choices(['any', 'retained', 'plain'])
           .default('any'),
         new Option('--order <number>', 'the lowest matching one decides').argParser(wholeNumber).default(100),
-        new Option('-y, --yes', 'do not pause before the first rule of a tenant'),
+        new Option('--allow-rest', 'also add the rule "the-rest", which allows everybody all other topics'),
+        new Option('-y, --yes', 'do not ask or pause before the first rule of a tenant'),
       ],
       examples: [
         "mqtt acl add own-topics allow 'devices/${clientid}/#'",
         "mqtt acl add no-guests deny '#' --address 192.168.7.0/24 --order 1",
         "mqtt acl add billing-groups allow 'billing-*' --user billing --action use-group,delete-group",
       ],
-      faultOf: ([, permission], { user, client, address }) => {
+      faultOf: ([, permission], { user, client, address, action, allowRest }) => {
+        if (allowRest === true && thingOf(action) !== 'topic') return '--allow-rest goes with rules about MQTT topics';
         if (!isPermission(permission)) return 'after the name, write allow or deny';
         return [user, client, address].filter((given) => given !== undefined).length > 1
           ? 'a rule can have only one of --user, --client and --address'
@@ -85,7 +88,7 @@ export const ACL: VerbGroup = {
           ...{ tenant: flags.tenant, name, order: flags.order, permission: isPermission(permission) ? permission : 'deny' },
           ...{ principal: principalOf(flags), actions: flags.action, filter, qos: flags.qos, retain: flags.retain },
         };
-        if (flags.yes !== true) await warnOfFirst(call, rule);
+        if (flags.allowRest === true || (flags.yes !== true && (await warnOfFirst(call, rule)))) await allowTheRest(call, rule.tenant);
         return await tellDone(call, ACL_RULES.put, { ...rule, expected: null });
       },
     }),
@@ -104,13 +107,29 @@ export const ACL: VerbGroup = {
   ],
 };
 
-/** Before it is written, while it can be helped. Scripts are told by the answer. */
-async function warnOfFirst({ node, terminal }: RunCall, rule: AclRule): Promise<void> {
+/**
+ * Warns before the first rule of its kind is written. A script is not held up: it is warned if clients are connected.
+ * @returns whether the operator wants all other topics to stay allowed.
+ */
+async function warnOfFirst({ node, terminal }: RunCall, rule: AclRule): Promise<boolean> {
   const text = firstRuleText(rule);
-  if (!terminal.isInteractive || text === '') return;
-  const { items, next } = await node.put(ACL_RULES.list, { after: '', limit: PAGE_MAX, tenant: rule.tenant, prefix: '' });
-  const thing = thingOf(rule.actions);
-  if (next === null && !items.some((other) => thingOf(other.actions) === thing)) await giveTimeToStop(terminal, text);
+  if (text === '') return false;
+  const { isFirst, clients } = await node.put(FIRST_RULE_TEST, { tenant: rule.tenant, action: rule.actions[0] });
+  if (!isFirst) return false;
+  const affected = `This applies to ${clients} connected ${clients === 1 ? 'client' : 'clients'}`;
+  if (!terminal.isInteractive) {
+    if (clients > 0) terminal.err(`Warning: the first rule of its kind denies everything that it does not allow. ${affected}.\n`);
+    return false;
+  }
+  if (thingOf(rule.actions) === 'topic') return await offer(terminal, `${text}. ${affected}.`, 'Allow all other topics now?');
+  await giveTimeToStop(terminal, `${text}. ${affected}.`);
+  return false;
+}
+
+/** Written before the rule itself, so that no client is locked out in between. */
+async function allowTheRest({ node, terminal }: RunCall, ofTenant: string): Promise<void> {
+  const { text } = await node.put(ACL_RULES.put, { ...ruleForTheRest(ofTenant), expected: null });
+  terminal.err(`${text}\n`);
 }
 
 function isPermission(text: string): text is AclRule['permission'] {

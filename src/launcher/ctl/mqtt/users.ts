@@ -1,5 +1,4 @@
 import { Option } from 'commander';
-import { firstUserText } from '../../../admin/questions/first-and-last.js';
 import { USER_DELETE, USER_LIST, USER_PUT } from '../../../admin/questions/mqtt-access.js';
 import { type PasswordFlag, passwordFile, passwordFor } from '../new-password.js';
 import { showList, tellDone } from '../pages.js';
@@ -93,7 +92,7 @@ export const USERS: VerbGroup = {
 /** Before the password is asked for: who does not want it stops there. */
 async function noteFirst({ node, terminal }: RunCall, ofTenant: string): Promise<void> {
   const { items } = await node.put(USER_LIST, { after: '', limit: 1, tenant: ofTenant, prefix: '' });
-  if (items.length === 0) terminal.err(`${firstUserText(ofTenant)}\n`);
+  if (items.length === 0) terminal.err(`It is the first user of tenant "${ofTenant}": with a user, user names and passwords are checked\n`);
 }
 
 interface UserWish {

@@ -1,10 +1,18 @@
-import { ACCESS_TEST, type AccessTestAnswer, type AccessTestAsk } from '../../../admin/questions/mqtt-access-test.js';
+import {
+  ACCESS_TEST,
+  type AccessTestAnswer,
+  type AccessTestAsk,
+  FIRST_RULE_TEST,
+  type FirstRuleAnswer,
+  type FirstRuleAsk,
+} from '../../../admin/questions/mqtt-access-test.js';
 import type { Identity } from '../../../auth/ports.js';
 import { ACCESS_ACTIONS } from '../../../base/access-actions.js';
 import { BrokerError } from '../../../base/errors.js';
 import { heldTopics } from '../../../broker/streams/held-topics.js';
 import { checkFilter, isTopicName } from '../../../broker/topics/topic-syntax.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
+import { hasRuleAbout } from './resource-answers.js';
 
 export async function testAccess(
   node: AskedNode,
@@ -30,4 +38,10 @@ export async function testAccess(
   return known[1];
 }
 
-export const ACCESS_ANSWERS: readonly Answerer[] = [answerer(ACCESS_TEST, testAccess)];
+async function testFirstRule(node: AskedNode, { tenant, action }: FirstRuleAsk): Promise<FirstRuleAnswer> {
+  if (hasRuleAbout(node, tenant, ACCESS_ACTIONS[action])) return { isFirst: false, clients: 0 };
+  const { bodies } = await node.askAll('ruled-clients', { tenant });
+  return { isFirst: true, clients: bodies.reduce((sum, [, count]) => sum + count, 0) };
+}
+
+export const ACCESS_ANSWERS: readonly Answerer[] = [answerer(ACCESS_TEST, testAccess), answerer(FIRST_RULE_TEST, testFirstRule)];

@@ -65,7 +65,7 @@ export function countOfUsers({ catalogue }: AskedNode, tenant: string): number {
 }
 
 /** Whether a tenant has a rule about things of this kind. @param except the name of one that does not count. */
-function hasRuleAbout({ catalogue }: AskedNode, tenant: string, thing: AccessThing, except = ''): boolean {
+export function hasRuleAbout({ catalogue }: AskedNode, tenant: string, thing: AccessThing, except = ''): boolean {
   let after: { readonly after?: string } = {};
   for (;;) {
     const some = catalogue.list('acl-rule', { tenant, limit: RULES_PER_LOOK, ...after });

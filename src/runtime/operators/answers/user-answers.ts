@@ -5,6 +5,8 @@ import type { Kept } from '../../../admin/questions/resources.js';
 import type { Credentials } from '../../../auth/passwords/credentials.js';
 import { BrokerError } from '../../../base/errors.js';
 import type { ResourceRecord } from '../../../metadata/catalogue/resources.js';
+import { takesAnonymous } from '../../../settings/auth-chain.js';
+import { listenersOf } from '../../../settings/listeners.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { change, countOfUsers, doneText, listOf } from './resource-answers.js';
 
@@ -22,10 +24,23 @@ async function putUser(node: AskedNode, ask: UserPutAsk): Promise<Done> {
     isSuperuser: ask.isSuperuser ?? known?.isSuperuser ?? false,
     comment: ask.comment ?? known?.comment ?? '',
   };
-  const note = countOfUsers(node, tenant) === 0 ? firstUserText(tenant) : '';
+  const note = countOfUsers(node, tenant) === 0 ? firstUserText(tenant, isOpenToAnonymous(node)) : '';
   // What was left as it was must not have changed meanwhile.
   await change(node, { kind: 'put-user', value, expected: ask.expected ?? known?.revision ?? 0 }, `user "${name}"`);
-  return doneText(`${known === null ? 'made' : 'changed'} user "${name}"`, note);
+  return doneText(`${known === null ? 'made' : 'changed'} user "${name}"`, note, await noteOfPassword(password));
+}
+
+function isOpenToAnonymous(node: AskedNode): boolean {
+  const { settings } = node.about();
+  return listenersOf(settings).some(({ name }) => takesAnonymous(settings.auth, settings.security.profile, name));
+}
+
+/** SCRAM keys are made of the password as SASLprep normalizes it (RFC 5802), a step that Kafka's clients leave out. */
+async function noteOfPassword(password: string | null): Promise<string> {
+  if (password === null) return '';
+  const { saslprepOf } = await import('../../../auth/scram/scram-password.js');
+  if (saslprepOf(password) === password) return '';
+  return 'The password has characters that SASLprep changes, so Kafka clients can log in with it by PLAIN but not by SCRAM';
 }
 
 /** Threads of libuv compute it. @throws BrokerError RMQ-1036. */
@@ -50,7 +65,7 @@ export const USER_ANSWERS: readonly Answerer[] = [
   }),
   answerer(USER_PUT, putUser),
   answerer(USER_DELETE, async (node, { expected, ...key }) => {
-    const note = countOfUsers(node, key.tenant) === 1 ? lastUserText(key.tenant) : '';
+    const note = countOfUsers(node, key.tenant) === 1 ? lastUserText(key.tenant, isOpenToAnonymous(node)) : '';
     await change(node, { kind: 'delete-user', key, expected }, `user "${key.name}"`);
     return doneText(`deleted user "${key.name}"`, note);
   }),
