@@ -1,0 +1,120 @@
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { suite, type TestContext, test } from 'node:test';
+import type { RunningNode } from '../../../src/runtime/main/node.js';
+import { sharedBroker } from '../../clients/shared-broker.js';
+import { eventually } from '../../resilience/deadline.js';
+import { holds, QUOTA_COLUMNS, RIGHTS_COLUMNS, writeRules } from './columns.js';
+import { KAFKA_TABLE } from './kafka.js';
+import { MQTT_TABLE } from './mqtt.js';
+import type { Attempt, Delivery, Operation, Outcome, ProtocolTable } from './operation.js';
+import { SCENE_SETTINGS, Scene } from './scene.js';
+
+/*
+  Every operation of every protocol (rows) against every right and quota (columns), on a broker with three shards. Each column has a tenant
+  of its own, and each cell is tried: an operation must fail without a right that it needs, and must work without any other.
+
+  A new protocol adds a table to TABLES. A new request, MQTT prefix, action or tenant quota fails a test or the build until it has its place.
+*/
+
+/** By the folder in `src/protocols`. */
+const TABLES: Readonly<Record<string, ProtocolTable>> = { kafka: KAFKA_TABLE, mqtt: MQTT_TABLE };
+const OPERATIONS = Object.values(TABLES).flatMap(({ operations }) => operations);
+const ARRIVAL_MS_MAX = 30_000;
+
+let broker: Promise<RunningNode> | null = null;
+let scenes = 0;
+
+async function openScene(context: TestContext, isSuperuser: boolean): Promise<Scene> {
+  scenes += 1;
+  const tenant = `tenant-${scenes}`;
+  broker ??= sharedBroker(...SCENE_SETTINGS);
+  return Scene.open(context, await broker, tenant, isSuperuser);
+}
+
+function nameOf({ request, variant }: Operation): string {
+  return variant === undefined ? request : `${request} (${variant})`;
+}
+
+async function prepareAll(scene: Scene): Promise<readonly Attempt[]> {
+  const attempts: Attempt[] = [];
+  for (const operation of OPERATIONS) attempts.push(await operation.prepare(scene));
+  return attempts;
+}
+
+/**
+ * Tries each operation. Messages that must not arrive are looked for at the very end, so they have had the most time.
+ * @param withheld the outcome if a message does not arrive; null: messages are not sent, and a granted subscription is done.
+ */
+async function assertColumn(
+  attempts: readonly Attempt[],
+  expectedOf: (operation: Operation) => Outcome,
+  withheld: Outcome | null,
+): Promise<void> {
+  const results: (Outcome | Delivery)[] = [];
+  for (const attempt of attempts) {
+    const result = await attempt();
+    if (typeof result !== 'string' && withheld !== null) await result.send();
+    results.push(result);
+  }
+  const outcomeAt = (at: number): Outcome => {
+    const result = results[at];
+    if (typeof result === 'string') return result;
+    return withheld === null || result.hasArrived() ? 'done' : withheld;
+  };
+  const wrong = (): string[] =>
+    OPERATIONS.flatMap((each, at) =>
+      outcomeAt(at) === expectedOf(each) ? [] : [`${nameOf(each)}: ${outcomeAt(at)}, not ${expectedOf(each)}`],
+    );
+  await eventually('all messages have arrived', () => wrong().length === 0, ARRIVAL_MS_MAX).catch(() => {}); // The assertion names them.
+  assert.deepEqual(wrong(), []);
+}
+
+test('operations: the manual lists each request beside each right that it needs', () => {
+  const lines = readFileSync('docs/access.md', 'utf8').split('\n');
+  const missing = OPERATIONS.flatMap(({ request, needs }) =>
+    needs.flatMap((right) => {
+      if (right === 'describe-stream' && needs.some((other) => other !== right && other.endsWith('-stream'))) return []; // It is included.
+      const line = lines.find((each) => each.startsWith(`| ${right === 'superuser' ? right : `\`${right}\``} |`)) ?? '';
+      return line.split(/\W+/).includes(request) ? [] : [`${request}: ${right}`];
+    }),
+  );
+  assert.deepEqual(missing, []);
+});
+
+suite('operations', { concurrency: 8 }, () => {
+  test('operations: every protocol has a table, with a row for each request that it offers', async (context) => {
+    const folders = readdirSync('src/protocols', { withFileTypes: true }).flatMap((entry) => (entry.isDirectory() ? [entry.name] : []));
+    assert.deepEqual(Object.keys(TABLES).sort(), folders.sort());
+    const scene = await openScene(context, true);
+    for (const { operations, offered } of Object.values(TABLES)) {
+      const hasRow = (name: string): boolean =>
+        operations.some(({ request, variant = '' }) => request === name || variant.split(' ').includes(name));
+      assert.deepEqual(
+        (await offered(scene)).filter((name) => !hasRow(name)),
+        [],
+      );
+    }
+  });
+
+  for (const column of RIGHTS_COLUMNS)
+    test(`operations: with ${column.name}, a client can do what that allows and nothing else`, async (context) => {
+      const scene = await openScene(context, column.allowed.includes('superuser'));
+      await writeRules(scene, column);
+      await assertColumn(
+        await prepareAll(scene),
+        ({ needs }) => (needs.every((right) => holds(column, right)) ? 'done' : 'refused'),
+        'refused',
+      );
+    });
+
+  for (const [quota, exhaust] of Object.entries(QUOTA_COLUMNS))
+    test(`operations: the quota ${quota} limits what it is about and nothing else`, async (context) => {
+      const scene = await openScene(context, true);
+      const attempts = await prepareAll(scene);
+      await exhaust(scene);
+      // Under the other quotas root cannot publish, or no delivery depends on them.
+      const withheld = quota === 'consumer_byte_rate' || quota === 'subscriptions' ? 'limited' : null;
+      await assertColumn(attempts, ({ limitedBy = [] }) => (limitedBy.some((each) => each === quota) ? 'limited' : 'done'), withheld);
+    });
+});
