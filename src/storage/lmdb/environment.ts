@@ -1,6 +1,7 @@
+import { writeFileSync } from 'node:fs';
 import { allDbs, open, type RootDatabase } from 'lmdb';
 import { StoreError } from '../ports.js';
-import { isNoRoom } from './files.js';
+import { isNoRoom, isThere, unlinkIfThere } from './files.js';
 
 declare module 'lmdb' {
   /** Every database that was opened, also after its close. lmdb itself never looks at it. */
@@ -10,11 +11,15 @@ declare module 'lmdb' {
 /** EMFILE, ENFILE. */
 const NO_DESCRIPTORS = /too many open files/i;
 
+/** More than LMDB needs for its 126 readers. It takes a larger file as it is. */
+const LOCK_FILE_BYTES = 12_288;
+
 export type Environment = RootDatabase<Buffer, Buffer>;
 
 /** The file was checked, or is new. @throws StoreError corrupt, busy or disk-full. */
 export function openEnvironment(path: string, mapSize: number): Environment {
   try {
+    allocateLockFile(`${path}-lock`);
     return open<Buffer, Buffer>({
       path,
       noSubdir: true,
@@ -34,6 +39,17 @@ export function openEnvironment(path: string, mapSize: number): Environment {
     throw new StoreError(fault, `LMDB cannot open ${path}: ${why}`, { cause });
   } finally {
     allDbs.clear(); // Or each segment would leave its buffers behind, 80 KiB and more.
+  }
+}
+
+/** LMDB makes its lock file sparse and maps it. A quota that refuses the first write to that memory would end the process with SIGBUS. */
+function allocateLockFile(path: string): void {
+  if (isThere(path)) return;
+  try {
+    writeFileSync(path, new Uint8Array(LOCK_FILE_BYTES));
+  } catch (error) {
+    unlinkIfThere(path);
+    throw error;
   }
 }
 

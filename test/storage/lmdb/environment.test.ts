@@ -1,3 +1,5 @@
+import assert from 'node:assert/strict';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
@@ -23,4 +25,12 @@ test('environment: nothing keeps one that was closed in memory', async (context)
     collectGarbage();
     return first.deref() === undefined;
   });
+});
+
+test('environment: its lock file has no hole, in which a quota could refuse a write to mapped memory', async (context) => {
+  const path = join(newDirectory(context), 'new.mdb');
+  const environment = openEnvironment(path, 2 ** 20);
+  const { blocks, size } = statSync(`${path}-lock`);
+  await environment.close();
+  assert.ok(blocks * 512 >= size, `${blocks} blocks for ${size} bytes`);
 });
