@@ -120,7 +120,7 @@ test('robust-ctl: a stream is made, filled, looked at in both forms, exported an
   const last = await said(broker, 'stream', 'tail', 'sites', '-n', '2');
   assert.match(
     last,
-    /^\d:\d+ .*Z {2}site\/4 {2}hello 29\n\d:\d+ .*Z {2}site\/bytes {2}base64:AP8= {2}\[mqtt:qos=2 content-type=image\/none\]\n$/,
+    /^\d:\d+ .*Z {2}site\/4 {2}hello 29\n\d:\d+ .*Z {2}site\/bytes {2}base64:AP8= {2}\[mqtt:qos=2 content-type=image\/none mqtt:wrote=[0-9a-f]+\]\n$/,
   );
   const all = linesOf(await said(broker, 'stream', 'tail', 'sites', '--from', 'earliest', '-n', '100', '-o', 'json'));
   assert.equal(all.length, 31);
