@@ -149,11 +149,13 @@ function* alterConfigs(
     const configs = changesOf(entry);
     if ('errorCode' in configs) return configs;
     const topic = visibleTopic(kafka, client, name);
-    if ('errorCode' in topic) return topic;
+    const isMissing = 'errorCode' in topic;
+    if (isMissing && topic.errorCode !== ERROR.unknownTopicOrPartition) return topic;
     if (!mayManage(kafka.broker, client, 'configure-stream', name))
-      return refusal(ERROR.topicAuthorizationFailed, `not authorized to change ${name}`);
-    const configuration = applyConfigChanges(replacesAll ? null : topic, configs);
+      return refusal(ERROR.topicAuthorizationFailed, 'not authorized to change this topic');
+    const configuration = applyConfigChanges(replacesAll || isMissing ? null : topic, configs);
     if (typeof configuration === 'string') return refusal(ERROR.invalidConfig, configuration);
+    if (isMissing) return topic;
     return validateOnly ? DONE : { kind: 'configure', name, topicId: topic.topicId, configs, replacesAll };
   };
   const outcomes = yield* changeTopics(kafka, client, entries, planOf, ERROR.invalidConfig);

@@ -1,4 +1,4 @@
-import { mayCreate, mayDescribe } from '../../../broker/streams/rights.js';
+import { mayCreate, mayDescribe, mayManage, mayRead, mayWrite } from '../../../broker/streams/rights.js';
 import { isStreamName } from '../../../broker/streams/topic-name.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
@@ -18,6 +18,9 @@ const NO_NODES: readonly number[] = [];
 const PARTITIONS_PER_STEP = 1000;
 /** A response lists no more partitions once it is this long. Only a node far above `journal.partitions_max` gets there. */
 const PARTITION_BYTES_MAX = 56 * 2 ** 20;
+/** The bits of Kafka's AclOperation. */
+const OPERATION = { read: 3, write: 4, create: 5, delete: 6, alter: 7, describe: 8, describeConfigs: 10, alterConfigs: 11 } as const;
+const OPERATIONS_OMITTED = -2_147_483_648;
 /** Earlier versions do not allow a topic without a name in the response. */
 const NULL_NAME_VERSION = 12;
 
@@ -28,12 +31,25 @@ type Partition = Response['topics'][number]['partitions'][number];
 
 export const metadataRoute: Route = route(METADATA, (request, exchange) => answerInSlices(exchange, metadata(request, exchange)));
 
-function* metadata({ topics: wanted, allowAutoTopicCreation }: Request, exchange: Exchange<Response>): Sliced<Response> {
+function* metadata(request: Request, exchange: Exchange<Response>): Sliced<Response> {
   const { kafka, client, version } = exchange;
+  const { topics: wanted, allowAutoTopicCreation, includeTopicAuthorizedOperations } = request;
   const topics = encodedList(METADATA, METADATA.definition.response.topics, version);
+  function* add(topic: KafkaTopic): Sliced<void> {
+    const { name, topicId, isInternal } = topic;
+    const hasRoom = topics.writer.position < PARTITION_BYTES_MAX;
+    topics.add({
+      errorCode: hasRoom ? ERROR.none : ERROR.policyViolation,
+      name,
+      topicId,
+      isInternal,
+      partitions: hasRoom ? yield* describePartitions(topic, version) : [],
+      topicAuthorizedOperations: includeTopicAuthorizedOperations ? authorizedOperations(kafka, client, topic) : OPERATIONS_OMITTED,
+    });
+  }
   if (wanted === null || (version === 0 && wanted.length === 0)) {
     for (const topic of kafka.topics.all(client.tenantName)) {
-      if (mayDescribe(kafka.broker, client, topic)) topics.add(yield* describe(topic, version, topics.writer.position));
+      if (mayDescribe(kafka.broker, client, topic)) yield* add(topic);
       yield;
     }
   } else {
@@ -46,7 +62,7 @@ function* metadata({ topics: wanted, allowAutoTopicCreation }: Request, exchange
         const name = entry.topicId === NO_TOPIC_ID || version < NULL_NAME_VERSION ? (entry.name ?? '') : null;
         const errorCode = topic === ERROR.unknownTopicOrPartition ? errorOfCreation(creations[at] ?? DONE) : topic;
         topics.add({ errorCode, name, topicId: entry.topicId, partitions: [] });
-      } else topics.add(yield* describe(topic, version, topics.writer.position));
+      } else yield* add(topic);
       yield;
     }
   }
@@ -93,19 +109,27 @@ export function lookUp(kafka: KafkaContext, client: Client, { name, topicId }: W
   return 'errorCode' in topic ? topic.errorCode : topic;
 }
 
-function* describe(topic: KafkaTopic, version: number, writtenBytes: number): Sliced<Response['topics'][number]> {
-  const { name, topicId, partitionCount, isInternal } = topic;
-  if (writtenBytes > PARTITION_BYTES_MAX) return { errorCode: ERROR.policyViolation, name, topicId, isInternal, partitions: [] };
-  if (partitionCount <= PARTITIONS_PER_STEP) {
-    const partitions = Array.from({ length: partitionCount }, (_, index) => describePartition(index));
-    return { errorCode: ERROR.none, name, topicId, isInternal, partitions };
-  }
+/** What a client may do with a topic that it may describe, as a set of bits (KIP-430). */
+export function authorizedOperations({ broker }: KafkaContext, client: Client, topic: KafkaTopic): number {
+  const { name, filters } = topic;
+  let bits = (1 << OPERATION.describe) | (1 << OPERATION.describeConfigs);
+  if (mayRead(broker, client, topic)) bits |= 1 << OPERATION.read;
+  if (mayWrite(broker, client, topic)) bits |= 1 << OPERATION.write;
+  if (mayCreate(broker, client, name, filters)) bits |= 1 << OPERATION.create;
+  if (mayManage(broker, client, 'delete-stream', name)) bits |= 1 << OPERATION.delete;
+  if (mayManage(broker, client, 'alter-stream', name)) bits |= 1 << OPERATION.alter;
+  if (mayManage(broker, client, 'configure-stream', name)) bits |= 1 << OPERATION.alterConfigs;
+  return bits;
+}
+
+function* describePartitions({ partitionCount }: KafkaTopic, version: number): Sliced<readonly Partition[]> {
+  if (partitionCount <= PARTITIONS_PER_STEP) return Array.from({ length: partitionCount }, (_, index) => describePartition(index));
   const partitions = encodedList(METADATA, METADATA.definition.response.topics.list.partitions, version);
   for (let index = 0; index < partitionCount; index += 1) {
     partitions.add(describePartition(index));
     if (index % PARTITIONS_PER_STEP === 0) yield;
   }
-  return { errorCode: ERROR.none, name, topicId, isInternal, partitions };
+  return partitions;
 }
 
 export function describePartition(partitionIndex: number): Partition {

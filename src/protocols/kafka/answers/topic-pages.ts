@@ -5,7 +5,7 @@ import { NO_TOPIC_ID } from '../ports.js';
 import { type Exchange, type Route, route } from '../route.js';
 import { answerInSlices, encodedList, type Sliced } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
-import { describePartition, lookUp } from './metadata.js';
+import { authorizedOperations, describePartition, lookUp } from './metadata.js';
 import { distinct } from './topic-changes.js';
 
 /** Partitions in one response, even if the client asks for more. */
@@ -41,6 +41,7 @@ function* describePage({ topics: wanted, responsePartitionLimit, cursor }: Reque
     yield;
   }
   let left = Math.max(1, Math.min(responsePartitionLimit, PARTITIONS_MAX));
+  let lastName = '';
   let nextCursor: Cursor | null = null;
   for (const topic of isCursorInvalid ? [] : kafka.topics.all(client.tenantName)) {
     const { name, topicId, isInternal, partitionCount } = topic;
@@ -50,7 +51,11 @@ function* describePage({ topics: wanted, responsePartitionLimit, cursor }: Reque
     const from = cursor?.topicName === name ? cursor.partitionIndex : 0;
     const length = Math.max(0, Math.min(left, partitionCount - from));
     const partitions = Array.from({ length }, (_, at) => ({ ...describePartition(from + at), ...NO_OTHER_LEADERS }));
-    if (left > 0) topics.add({ errorCode: ERROR.none, name, topicId, isInternal, partitions });
+    if (left > 0) {
+      const topicAuthorizedOperations = authorizedOperations(kafka, client, topic);
+      topics.add({ errorCode: ERROR.none, name, topicId, isInternal, partitions, topicAuthorizedOperations });
+      lastName = name;
+    }
     left -= length;
     if (from + length < partitionCount) {
       nextCursor = { topicName: name, partitionIndex: from + length };
@@ -58,7 +63,9 @@ function* describePage({ topics: wanted, responsePartitionLimit, cursor }: Reque
     }
   }
   for (const error of errors) {
-    if (nextCursor === null || error.name < nextCursor.topicName) topics.add(error);
+    // A full page ends with its last partition, and the next name of the request begins the next page.
+    if (left > 0 || error.name < lastName) topics.add(error);
+    else if (nextCursor === null || error.name < nextCursor.topicName) nextCursor = { topicName: error.name, partitionIndex: 0 };
     yield;
   }
   return { throttleTimeMs: 0, topics, nextCursor };
