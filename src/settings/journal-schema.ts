@@ -5,6 +5,7 @@ import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
 
 export interface JournalSettings {
   readonly groups: number;
+  readonly streams_max: number;
   readonly partitions_max: number;
   readonly segment_bytes: number;
   readonly segment_age: number;
@@ -35,15 +36,25 @@ export interface StreamSettings {
 const TIB = 2 ** 40;
 export const PARTITIONS_MAX = 100_000;
 export const PARTITIONS_DEFAULT = 16;
-export const NODE_PARTITIONS_DEFAULT = 200_000;
+
+/** Each change of a stream, and each request about all topics, takes time in proportion to these. */
+export type StreamLimits = Pick<JournalSettings, 'streams_max' | 'partitions_max'>;
+export const STREAM_LIMITS_DEFAULT: StreamLimits = { streams_max: 20_000, partitions_max: 200_000 };
+
 export const RETENTION_TIME_DEFAULT: number = 7 * DAY;
 export const RETENTION_BYTES_DEFAULT: number = 1024 * MIB;
 const YEARS_100 = 36_500 * DAY;
 
 export const JOURNAL_SCHEMA: z.ZodType<JournalSettings, Partial<Record<keyof JournalSettings, unknown>>> = z.strictObject({
   groups: count(16, 1, 1024, 'Groups that partitions are spread over; as many shards can share the log. Fixed when data_path is created'),
+  streams_max: count(
+    STREAM_LIMITS_DEFAULT.streams_max,
+    1,
+    100_000,
+    'Streams of all tenants beyond which clients and commands cannot add more',
+  ),
   partitions_max: count(
-    NODE_PARTITIONS_DEFAULT,
+    STREAM_LIMITS_DEFAULT.partitions_max,
     1,
     1_000_000,
     'Partitions of all streams beyond which clients and commands cannot add more',

@@ -46,8 +46,13 @@ export type TopicChange =
   | (ExistingTopic & { readonly kind: 'configure'; readonly configs: readonly ConfigChange[]; readonly replacesAll: boolean })
   | (ExistingTopic & { readonly kind: 'delete' });
 
-/** `by` names the client in the audit log. */
-export type AuthoredChange = TopicChange & { readonly tenant: string; readonly by: string };
+/** Changes that one client asks for. */
+export interface TopicChanges {
+  readonly tenant: string;
+  /** Names the client in the audit log. */
+  readonly by: string;
+  readonly changes: readonly TopicChange[];
+}
 
 /** Why a change was not made. After `unavailable` it is unknown whether it was. */
 export interface TopicFault {
@@ -55,7 +60,7 @@ export interface TopicFault {
   readonly message: string;
 }
 
-/** Counts what one request adds, against the partition limit of the node and the tenant's quota of streams. */
+/** Counts what one request adds, against the limits of the node and the tenant's quota of streams. */
 export interface TopicAllowance {
   /** @param before the partitions of the topic now; 0 for a new topic. @returns a sentence that names the exceeded limit, or null. */
   take(before: number, after: number): string | null;
@@ -74,8 +79,8 @@ export interface KafkaTopics {
   /** Finds a topic whose name differs from this one only in `.` and `_`. */
   findColliding(tenant: string, name: string): KafkaTopic | null;
   allowanceOf(tenant: string): TopicAllowance;
-  /** Calls `done` in a later turn, when this shard knows the result of the change. */
-  change(change: AuthoredChange, done: (fault: TopicFault | null) => void): void;
+  /** Calls `done` in a later turn, when this shard knows the results. A change that was made has null as its fault. */
+  change(changes: TopicChanges, done: (faults: readonly (TopicFault | null)[]) => void): void;
 }
 
 /** The catalogue of the cluster, as far as admin clients see and change it. */

@@ -110,7 +110,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     certificates: () => listeners.certificates.expiries,
     sources: () => auth.status?.sources ?? {},
   });
-  const catalogue = new StreamCatalogue(metadata.catalogue, propose, () => inForce().journal.partitions_max);
+  const catalogue = new StreamCatalogue(metadata.catalogue, propose, () => inForce().journal);
   const enquiries = new Enquiries(supervisor);
   const links = new SignInLinks(clock);
   const answers = new NodeAnswers({

@@ -2,7 +2,7 @@ import { describeError } from '../../base/errors.js';
 import type { Command, CommandOutcome, RefusalCode } from '../../metadata/catalogue/commands.js';
 import type { StreamWish } from '../../metadata/catalogue/resources.js';
 import { applyConfigChanges } from '../../protocols/kafka/answers/topic-settings.js';
-import type { ConfigChange, TopicFault } from '../../protocols/kafka/ports.js';
+import type { ConfigChange, TopicChange, TopicFault } from '../../protocols/kafka/ports.js';
 import type { AuditTrail } from '../audit/audit-trail.js';
 import { changedByCommand } from '../audit/audited-changes.js';
 import { type Propose, type StreamCatalogue, streamDefaults } from '../operators/stream-catalogue.js';
@@ -23,8 +23,10 @@ const FAULT_KINDS: Readonly<Record<RefusalCode, TopicFault['kind']>> = {
 };
 
 interface Waiting {
-  readonly change: StreamChange;
-  readonly done: (fault: StreamFault) => void;
+  readonly change: TopicChange;
+  readonly tenant: string;
+  readonly by: string;
+  readonly done: (fault: TopicFault | null) => void;
 }
 
 /**
@@ -45,8 +47,11 @@ export class StreamChangeQueue {
     this.#audit = audit;
   }
 
-  add(change: StreamChange, done: (fault: StreamFault) => void): void {
-    this.#waiting.push({ change, done });
+  add({ tenant, by, changes }: StreamChange, done: (faults: StreamFault) => void): void {
+    const faults = changes.map((change) => {
+      return new Promise<TopicFault | null>((resolve) => this.#waiting.push({ change, tenant, by, done: resolve }));
+    });
+    void Promise.all(faults).then(done);
     if (!this.#isRunning) void this.#run();
   }
 
@@ -59,19 +64,19 @@ export class StreamChangeQueue {
   async #proposeBatch(): Promise<void> {
     const allowance = this.#streams.allowance();
     const batch: (Waiting & { readonly command: Command })[] = [];
-    for (const { change, done } of this.#takeBatch()) {
-      const command = this.#commandOf(change, allowance);
-      if ('message' in command) done(command);
-      else batch.push({ change, done, command });
+    for (const waiting of this.#takeBatch()) {
+      const command = this.#commandOf(waiting, allowance);
+      if ('message' in command) waiting.done(command);
+      else batch.push({ ...waiting, command });
     }
     if (batch.length === 0) return;
     const faults = await this.#propose(batch.map(({ command }) => command)).then(
       (outcomes) => outcomes.map(faultOf),
-      (error: unknown) => batch.map((): StreamFault => ({ kind: 'unavailable', message: describeError(error) })),
+      (error: unknown) => batch.map((): TopicFault => ({ kind: 'unavailable', message: describeError(error) })),
     );
-    for (const [at, { change, done, command }] of batch.entries()) {
+    for (const [at, { by, done, command }] of batch.entries()) {
       const audited = changedByCommand(command);
-      if (audited !== null) this.#audit.onChanged([{ ...audited, by: change.by, error: faults[at]?.message ?? null }]);
+      if (audited !== null) this.#audit.onChanged([{ ...audited, by, error: faults[at]?.message ?? null }]);
       done(faults[at]);
     }
   }
@@ -79,16 +84,16 @@ export class StreamChangeQueue {
   /** A batch ends before the second change of a stream, which must start from the result of the first. */
   #takeBatch(): readonly Waiting[] {
     const keys = new Set<string>();
-    for (const { change } of this.#waiting) {
-      const key = `${change.name} ${change.tenant}`;
+    for (const { change, tenant } of this.#waiting) {
+      const key = `${change.name} ${tenant}`;
       if (keys.has(key) || keys.size === BATCH_CHANGES_MAX) break;
       keys.add(key);
     }
     return this.#waiting.splice(0, keys.size);
   }
 
-  #commandOf(change: StreamChange, allowance: StreamAllowance): Command | TopicFault {
-    const { tenant, name } = change;
+  #commandOf({ change, tenant }: Waiting, allowance: StreamAllowance): Command | TopicFault {
+    const { name } = change;
     const current = this.#streams.find(name, tenant);
     if (change.kind === 'create') {
       if (current !== undefined) return { kind: 'exists', message: `topic ${name} already exists` };
@@ -124,6 +129,6 @@ function configured(stream: StreamWish, changes: readonly ConfigChange[], replac
   return { ...stream, settings: { flush, retention: limits, isCompacted, tombstoneMs }, topicConfigs };
 }
 
-function faultOf(outcome: CommandOutcome): StreamFault {
+function faultOf(outcome: CommandOutcome): TopicFault | null {
   return outcome.isOk ? null : { kind: FAULT_KINDS[outcome.code], message: outcome.detail };
 }

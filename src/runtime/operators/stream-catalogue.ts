@@ -9,9 +9,10 @@ import { type StreamWish, TENANT_DEFAULT } from '../../metadata/catalogue/resour
 import type { StreamDefaults } from '../../metadata/grpc/ports.js';
 import {
   faultsOfStream,
-  NODE_PARTITIONS_DEFAULT,
+  STREAM_LIMITS_DEFAULT,
   STREAM_SCHEMA,
   type StreamChanges,
+  type StreamLimits,
   type StreamSettings,
 } from '../../settings/journal-schema.js';
 import { StreamAllowance } from '../threads/stream-allowance.js';
@@ -26,11 +27,11 @@ export type Propose = (commands: readonly Command[]) => Promise<readonly Command
 export class StreamCatalogue {
   readonly #catalogue: ThreadCatalogue;
   readonly #propose: Propose;
-  readonly #partitionsMax: () => number;
+  readonly #limits: () => StreamLimits;
   #lastChange: Promise<unknown> = Promise.resolve();
 
-  constructor(catalogue: ThreadCatalogue, propose: Propose, partitionsMax: () => number = () => NODE_PARTITIONS_DEFAULT) {
-    this.#partitionsMax = partitionsMax;
+  constructor(catalogue: ThreadCatalogue, propose: Propose, limits: () => StreamLimits = () => STREAM_LIMITS_DEFAULT) {
+    this.#limits = limits;
     this.#catalogue = catalogue;
     this.#propose = propose;
   }
@@ -90,7 +91,7 @@ export class StreamCatalogue {
   }
 
   allowance(): StreamAllowance {
-    return new StreamAllowance(this.#catalogue, this.#partitionsMax());
+    return new StreamAllowance(this.#catalogue, this.#limits());
   }
 
   async #alter(name: string, changes: StreamChanges, tenant: string): Promise<StreamDefinition> {

@@ -3,7 +3,8 @@ import type { LogTarget } from '../../broker/model.js';
 import { RETAINED, type StreamDefinition } from '../../broker/streams/definition.js';
 import { type HeldTopics, heldTopics, ownTopicOf, topicsOfName } from '../../broker/streams/held-topics.js';
 import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
-import type { AuthoredChange, KafkaTopic, KafkaTopics, TopicAllowance, TopicFault } from '../../protocols/kafka/ports.js';
+import type { KafkaTopic, KafkaTopics, TopicAllowance, TopicChanges, TopicFault } from '../../protocols/kafka/ports.js';
+import type { StreamLimits } from '../../settings/journal-schema.js';
 import { StreamAllowance } from '../threads/stream-allowance.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import type { StreamRequests } from './stream-requests.js';
@@ -27,7 +28,7 @@ export class StreamTopics implements KafkaTopics {
   readonly #resolver: StreamResolver;
   readonly #requests: StreamRequests;
   readonly #catalogue: ThreadCatalogue;
-  readonly #partitionsMax: () => number;
+  readonly #limits: () => StreamLimits;
   #cluster = '';
   /** Made once for each definition. */
   readonly #topics = new WeakMap<StreamDefinition, KafkaTopic>();
@@ -35,11 +36,11 @@ export class StreamTopics implements KafkaTopics {
   #indexes = new Map<string, TenantIndex>();
   #indexed: Iterable<StreamDefinition> = [];
 
-  constructor(resolver: StreamResolver, requests: StreamRequests, catalogue: ThreadCatalogue, partitionsMax: () => number) {
+  constructor(resolver: StreamResolver, requests: StreamRequests, catalogue: ThreadCatalogue, limits: () => StreamLimits) {
     this.#resolver = resolver;
     this.#requests = requests;
     this.#catalogue = catalogue;
-    this.#partitionsMax = partitionsMax;
+    this.#limits = limits;
   }
 
   all(tenant: string): readonly KafkaTopic[] {
@@ -83,12 +84,12 @@ export class StreamTopics implements KafkaTopics {
   }
 
   allowanceOf(tenant: string): TopicAllowance {
-    const allowance = new StreamAllowance(this.#catalogue, this.#partitionsMax());
+    const allowance = new StreamAllowance(this.#catalogue, this.#limits());
     return { take: (before, after) => allowance.take(tenant, before, after) };
   }
 
-  change(change: AuthoredChange, done: (fault: TopicFault | null) => void): void {
-    this.#requests.ask(change, done);
+  change(changes: TopicChanges, done: (faults: readonly (TopicFault | null)[]) => void): void {
+    this.#requests.ask(changes, done);
   }
 
   #streamsOf(tenant: string): StreamDefinition[] {

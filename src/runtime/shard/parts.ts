@@ -133,7 +133,7 @@ export function buildShard(
   const mqtt = new MqttEngine(engine, { ...rules, connectionsOfNode: () => base.listenerCells.total });
   const kafka = new KafkaEngine(
     engine,
-    new StreamTopics(resolver, base.streamRequests, catalogue, () => handOver.settings.journal.partitions_max),
+    new StreamTopics(resolver, base.streamRequests, catalogue, () => handOver.settings.journal),
     base.kafkaNode,
     new ShardCatalogue(catalogue.reader, base.catalogueRequests),
   );

@@ -1,10 +1,10 @@
-import type { AuthoredChange, TopicFault } from '../../protocols/kafka/ports.js';
+import type { TopicChanges, TopicFault } from '../../protocols/kafka/ports.js';
 import type { MainRequests } from './main-requests.js';
 
-/** A change of a stream that a client asks for. The main thread makes it. */
-export type StreamChange = AuthoredChange;
+/** What a client asks to have changed. The main thread does it. */
+export type StreamChange = TopicChanges;
 
-/** Null: the change was made. */
-export type StreamFault = TopicFault | null;
+/** The fault of each change, in their order; null where it was made. */
+export type StreamFault = readonly (TopicFault | null)[];
 
 export type StreamRequests = MainRequests<StreamChange, StreamFault>;

@@ -1,5 +1,6 @@
 import type { StreamDefinition } from '../../broker/streams/definition.js';
 import { PARTITIONS_MAX } from '../../metadata/catalogue/limits.js';
+import type { StreamLimits } from '../../settings/journal-schema.js';
 import type { ThreadCatalogue } from './thread-catalogue.js';
 
 interface Totals {
@@ -11,20 +12,21 @@ interface Totals {
 const knownTotals = new WeakMap<readonly StreamDefinition[], Totals>();
 
 /**
- * Counts the streams and partitions that a series of changes adds, against the limit of the node and the quotas of tenants. What exists
- * already is never refused: a node above its limit starts and serves, but does not grow.
+ * Counts the streams and partitions that a series of changes adds, against the limits of the node and the quotas of tenants. What exists
+ * already is never refused: a node above a limit starts and serves, but does not grow.
  */
 export class StreamAllowance {
   readonly #catalogue: ThreadCatalogue;
   readonly #streams: readonly StreamDefinition[];
-  readonly #partitionsMax: number;
+  readonly #limits: StreamLimits;
   readonly #addedStreams = new Map<string, number>();
+  #addedStreamsOfNode = 0;
   #addedPartitions = 0;
 
-  constructor(catalogue: ThreadCatalogue, partitionsMax: number) {
+  constructor(catalogue: ThreadCatalogue, limits: StreamLimits) {
     this.#catalogue = catalogue;
     this.#streams = catalogue.streams;
-    this.#partitionsMax = partitionsMax;
+    this.#limits = limits;
   }
 
   /**
@@ -34,15 +36,18 @@ export class StreamAllowance {
   take(tenant: string, before: number, after: number): string | null {
     if (after <= before) return null;
     if (after > PARTITIONS_MAX) return `a topic can have at most ${PARTITIONS_MAX} partitions`;
+    const { streams_max: streamsMax, partitions_max: partitionsMax } = this.#limits;
     const totals = totalsOf(this.#streams);
     const partitions = totals.partitions + this.#addedPartitions + after - before;
-    if (partitions > this.#partitionsMax)
-      return `the node would have ${partitions} partitions, and journal.partitions_max allows ${this.#partitionsMax}`;
+    if (partitions > partitionsMax)
+      return `the node would have ${partitions} partitions, and journal.partitions_max allows ${partitionsMax}`;
     if (before === 0) {
+      if (this.#streams.length + this.#addedStreamsOfNode >= streamsMax) return `the node has reached journal.streams_max (${streamsMax})`;
       const quota = this.#catalogue.reader.get('tenant', { name: tenant })?.quotas.streams ?? 0;
       const added = (this.#addedStreams.get(tenant) ?? 0) + 1;
       if (quota > 0 && (totals.streamsByTenant.get(tenant) ?? 0) + added > quota) return `the tenant "${tenant}" may have ${quota} streams`;
       this.#addedStreams.set(tenant, added);
+      this.#addedStreamsOfNode += 1;
     }
     this.#addedPartitions += after - before;
     return null;

@@ -11,8 +11,8 @@ import { mayByName } from './named-topics.js';
 
 /* Checks and steps that are shared by the requests that create, change and delete topics. */
 
-/** Changes of one request that wait for the main thread at the same time. */
-const CHANGES_IN_FLIGHT_MAX = 500;
+/** A request sends its changes to the main thread in rounds of this many, and waits for each round. */
+const ROUND_CHANGES_MAX = 500;
 /** No valid name is longer. V8 hashes very long strings by their length alone, so they are never used as keys. */
 export const NAME_LENGTH_MAX = 249;
 
@@ -90,26 +90,21 @@ export function* changeTopics<Entry>(
     unavailable: ERROR.requestTimedOut,
   };
   const outcomes: Outcome[] = [];
-  let inFlight = 0;
-  let onIdle: (() => void) | null = null;
-  const untilIdle = (resume: () => void): void => {
-    onIdle = resume;
+  let round: { readonly at: number; readonly change: TopicChange }[] = [];
+  const sendRound = (resume: () => void): void => {
+    topics.change({ tenant: client.tenantName, by: nameOf(client), changes: round.map(({ change }) => change) }, (faults) => {
+      for (const [index, fault] of faults.entries())
+        if (fault !== null) outcomes[round[index].at] = refusal(codes[fault.kind], fault.message);
+      round = [];
+      resume();
+    });
   };
   for (const [at, entry] of entries.entries()) {
     const plan = planOf(entry);
     outcomes.push('kind' in plan ? DONE : plan);
-    if ('kind' in plan) {
-      inFlight += 1;
-      topics.change({ ...plan, tenant: client.tenantName, by: nameOf(client) }, (fault) => {
-        if (fault !== null) outcomes[at] = refusal(codes[fault.kind], fault.message);
-        inFlight -= 1;
-        if (inFlight > 0) return;
-        onIdle?.();
-        onIdle = null;
-      });
-    }
-    yield inFlight >= CHANGES_IN_FLIGHT_MAX ? untilIdle : undefined;
+    if ('kind' in plan) round.push({ at, change: plan });
+    yield round.length === ROUND_CHANGES_MAX ? sendRound : undefined;
   }
-  if (inFlight > 0) yield untilIdle;
+  if (round.length > 0) yield sendRound;
   return outcomes;
 }
