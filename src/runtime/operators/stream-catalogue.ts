@@ -78,7 +78,7 @@ export class StreamCatalogue {
     return stream;
   }
 
-  /** What is not said stays. @throws BrokerError RMQ-1022, RMQ-1023, RMQ-1029. */
+  /** Changes only the settings that are given. @throws BrokerError RMQ-1022, RMQ-1023, RMQ-1029. */
   alter(name: string, changes: StreamChanges, tenant: string = TENANT_DEFAULT): Promise<StreamDefinition> {
     return this.inOrder(() => this.#alter(name, changes, tenant));
   }

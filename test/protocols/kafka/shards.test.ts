@@ -174,7 +174,7 @@ test('kafka shards: members of a group go on when the shard that assigns their p
   for (const groupId of groups) {
     const wishes = { rebalanceTimeoutMs: 60_000, subscribedTopicNames: [TOPIC], topicPartitions: [] };
     const { memberEpoch } = await client.ask(CONSUMER_GROUP_HEARTBEAT, 1, { ...member, groupId, memberEpoch: 0, ...wishes });
-    assert.equal(memberEpoch, 1);
+    assert.equal(memberEpoch, 2);
   }
   client.close();
   node.terminateShard(1);
@@ -184,10 +184,10 @@ test('kafka shards: members of a group go on when the shard that assigns their p
       // Says what it has, so that it may ask again if an answer is lost.
       const silence = { rebalanceTimeoutMs: -1, subscribedTopicNames: null, topicPartitions: [] };
       const answers = await Promise.all(
-        groups.map((groupId) => again.ask(CONSUMER_GROUP_HEARTBEAT, 1, { ...member, groupId, memberEpoch: 1, ...silence })),
+        groups.map((groupId) => again.ask(CONSUMER_GROUP_HEARTBEAT, 1, { ...member, groupId, memberEpoch: 2, ...silence })),
       );
       const epochs = answers.map(({ errorCode, memberEpoch }) => (errorCode === 0 ? memberEpoch : assert.fail(`error ${errorCode}`)));
-      return epochs.some((epoch) => epoch > 1);
+      return epochs.some((epoch) => epoch > 2);
     } catch (error) {
       if (error instanceof assert.AssertionError) throw error;
       return false; // Its shard is not there yet.
