@@ -19,10 +19,12 @@ Every setting has a default. A setting can come from several places; later ones 
 each value in force came from. [\`config/server.toml\`](../config/server.toml) is a commented example.
 
 **Units.** Durations are written \`"10s"\` (\`ms s m h d\`), sizes \`"64MiB"\` (\`B kB MB GB TB KiB MiB GiB TiB\`). A number without a unit is milliseconds or bytes and
-gives a warning; where that cannot be meant, as in \`session_expiry_max = 3600\`, it is refused.
+gives a warning; where that cannot be meant, as in \`session_expiry_max = 3600\`, it is refused. So is \`"6M"\`, which may mean months or minutes.
 
 **Paths** in a file are relative to that file; those of \`--set\` and the environment are relative to the working directory. If only the working directory has the
-file or the data, that place is used, with a warning.
+file or the data, that place is used, with a warning. \`~/\` is the home folder.
+
+**Secrets** can come from a file (\`token_file\`, \`password_file\`) or from a variable (\`"\${NAME}"\`): see [secrets](running.md#secrets).
 
 **Takes effect.** *At once*: \`robust-server reload\` applies a change while clients stay connected. *After a restart*: \`reload\` names the change, and the old
 value stays in force until then.
