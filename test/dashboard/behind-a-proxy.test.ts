@@ -42,3 +42,12 @@ test('dashboard: it works below a path of a proxy that has a password of its own
   await page.goto(`http://${httpAddress}/mq/dashboard/#/topics/default/..`);
   await page.getByText('dots', { exact: true }).first().waitFor();
 });
+
+test('http: a client identifier of 20,000 bytes fits into a path', async (context) => {
+  const token = 'a-token-of-sixteen-characters';
+  const broker = await sharedBroker(...SETTINGS, `http.token=${token}`);
+  const clientId = 'ä'.repeat(10_000);
+  await connectClient(context, urlOf(broker), { clientId });
+  const url = `http://${broker.httpAddress}/api/v1/mqtt/clients/${encodeURIComponent(clientId)}`;
+  assert.equal((await fetch(url, { headers: { authorization: `Bearer ${token}` } })).status, 200);
+});

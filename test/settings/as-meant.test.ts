@@ -45,11 +45,17 @@ test('durations: 6M is refused in every setting, because it may be months or min
 test('durations: 6M is refused by commands and by the API', () => {
   for (const line of ['stream create a --retention-time 6M', 'stream change a --tombstone-time 6M', 'mqtt ban add client x --for 6M'])
     assert.match(refusalOf(line), AMBIGUOUS);
-  assert.match(refusalOf('stream tail a --from 6M'), /6M/);
+  assert.match(refusalOf('stream tail a --from 6M'), AMBIGUOUS);
   assert.throws(() => startOf('6M', 0), AMBIGUOUS);
 });
 
 const HOSTS = [...LEAF_NODES].filter(([, node]) => node.hostUse !== undefined).map(([path]) => path);
+
+test('hosts: every setting that is named like a host is checked as one', () => {
+  const named = [...LEAF_NODES.keys()].filter((path) => /host$/.test(path));
+  assert.deepEqual(HOSTS, named);
+  assert.match(read('[[auth.sources]]\nname = "r"\ntype = "redis"\nhost = "db:6380"').problems, /write host = "db" and port = 6380/);
+});
 
 test('hosts: a port, a scheme or a list in a host is refused, with the settings to write instead', () => {
   for (const path of HOSTS) {
@@ -70,6 +76,8 @@ test('hosts: names and addresses are taken, and IPv6 addresses also in brackets'
 });
 
 test('hosts: an address that others cannot connect to is not advertised', () => {
+  for (const text of ['0.0.0.0', '::'])
+    assert.match(read('', `kafka.tcp.advertised_host=${text}`).problems, /is not an address that clients can connect to/);
   for (const assignment of ['grpc.advertised=0.0.0.0:1228', 'grpc.advertised=a:99999', 'metadata.peers=node-1=[::]:1228'])
     assert.match(read('', assignment).problems, /must be an address that other nodes can connect to/);
 });

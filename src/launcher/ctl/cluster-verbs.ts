@@ -3,6 +3,7 @@ import { DONE } from '../../admin/questions/question.js';
 import { EXIT } from '../command-line.js';
 import type { ControlQuestion } from '../control-wire.js';
 import { columns, facts, numberText } from './columns.js';
+import { firstLine } from './mqtt/password-file.js';
 import { type Call, json } from './stream-verbs.js';
 import { confirm } from './terminal.js';
 
@@ -47,8 +48,8 @@ export async function listMembers({ node, form, terminal }: Call<'cluster-member
   return EXIT.ok;
 }
 
-export function joinCluster({ action: { address, token }, ...call }: Call<'cluster-join'>): Promise<number> {
-  return change(call, { verb: 'cluster-join', address, token });
+export function joinCluster({ action: { address, token, tokenFile }, ...call }: Call<'cluster-join'>): Promise<number> {
+  return change(call, { verb: 'cluster-join', address, token: tokenFile === undefined ? token : firstLine(tokenFile).trim() });
 }
 
 export async function leaveCluster({ action, ...call }: Call<'cluster-leave'>): Promise<number> {
