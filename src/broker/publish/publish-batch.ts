@@ -1,10 +1,12 @@
 import { BatchView } from '../../journal/batch/batch-view.js';
+import type { PartitionLog } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
 import type { ShardId } from '../model.js';
 import type { QueueMessage } from '../ports.js';
 import { PacedQueue } from '../turn-budget.js';
-import { APPENDED } from './appended.js';
+import { APPENDED, type Appended } from './appended.js';
 import { handOutAppended, mayBeHeard, mayConcern } from './hand-out.js';
+import { BATCH_RECORDS_MAX, HandOutGate, handOutInPieces } from './hand-out-pace.js';
 import type { BatchRequest, StoredBatch } from './ports.js';
 import { forgetBatch, judgeProducer, noteProducer } from './producers.js';
 import { answerRepeated, noteFirstTry } from './repeated-batch.js';
@@ -15,8 +17,26 @@ import { drop, settle } from './settle.js';
 type StoreBatch = Extract<QueueMessage, { kind: 'store-batch' }>;
 
 const view = new BatchView();
-/** Batches from other shards. One turn may bring hundreds, and each may have to be inflated and delivered. */
-const arrivals = new WeakMap<ShardContext, PacedQueue<readonly [from: ShardId, message: StoreBatch]>>();
+
+/** What paces the batches of one shard. */
+interface Pacing {
+  /** Batches from other shards. One turn may bring hundreds, and each may have to be inflated and delivered. */
+  readonly arrivals: PacedQueue<readonly [from: ShardId, message: StoreBatch]>;
+  readonly gate: HandOutGate;
+}
+const pacings = new WeakMap<ShardContext, Pacing>();
+
+function pacingOf(context: ShardContext): Pacing {
+  let pacing = pacings.get(context);
+  if (pacing === undefined) {
+    const arrivals: Pacing['arrivals'] = new PacedQueue(context, ([from, { ticket, request }]) =>
+      storeBatch(context, request, (stored) => context.broker.sendQueueMessage(from, { kind: 'batch-stored', ticket, stored })),
+    );
+    pacing = { arrivals, gate: new HandOutGate(context) };
+    pacings.set(context, pacing);
+  }
+  return pacing;
+}
 
 /** `done` when the batch is durable, wherever its partition is, or was not stored. Who hears that it failed may send it again. */
 export function publishBatch(context: ShardContext, request: BatchRequest, done: (stored: StoredBatch) => void): void {
@@ -31,14 +51,7 @@ export function publishBatch(context: ShardContext, request: BatchRequest, done:
 }
 
 export function onStoreBatch(context: ShardContext, from: ShardId, message: StoreBatch): void {
-  let queue = arrivals.get(context);
-  if (queue === undefined) {
-    queue = new PacedQueue(context, ([to, { ticket, request }]) =>
-      storeBatch(context, request, (stored) => context.broker.sendQueueMessage(to, { kind: 'batch-stored', ticket, stored })),
-    );
-    arrivals.set(context, queue);
-  }
-  queue.add([from, message]);
+  pacingOf(context).arrivals.add([from, message]);
 }
 
 export function onBatchStored(context: ShardContext, ticket: number, stored: StoredBatch): void {
@@ -54,67 +67,87 @@ export function onBatchOwnerReplaced(context: ShardContext, owner: ShardId): voi
 
 const NOT_STORED: StoredBatch = { outcome: APPENDED.failed, baseOffset: -1 };
 
-function storeBatch(context: ShardContext, request: BatchRequest, done: (stored: StoredBatch) => void): void {
+/** @param hasWaited the batch has passed the gate. */
+function storeBatch(context: ShardContext, request: BatchRequest, done: (stored: StoredBatch) => void, hasWaited = false): void {
   const { journal } = context;
-  const { target, bytes, recordCount, maxTimestampMs } = request;
+  const { target, bytes, mayRetain } = request;
   if (journal.state !== 'writable') {
     done(journal.state === 'full' ? { ...NOT_STORED, outcome: APPENDED.full } : NOT_STORED);
     return;
   }
   const partition = journal.partition(target.stream, target.partition, target.settings);
   view.reset(bytes, 0, bytes.length);
-  const { producerId } = view;
-  const isNumbered = producerId >= 0;
-  const verdict = isNumbered ? judgeProducer(partition, view, context.nowMs) : null;
+  const concerns = mayRetain === undefined ? mayConcern(context, request, view) : mayRetain || mayBeHeard(context, request);
+  const { gate } = pacingOf(context);
+  if (!hasWaited && gate.mustWait(partition, concerns && !view.isTransactional)) {
+    const kept = { ...request, bytes: new Uint8Array(bytes) };
+    // The gate does not open while copies are refused, which may last.
+    if (concerns && context.refusedCopies.length > 0) done({ ...NOT_STORED, outcome: APPENDED.full });
+    else gate.wait(partition, () => storeBatch(context, kept, done, true));
+    return;
+  }
+  const verdict = view.producerId >= 0 ? judgeProducer(partition, view, context.nowMs) : null;
   if (verdict?.kind === 'again') {
     const { baseOffset } = verdict;
-    answerRepeated(context, request, partition, baseOffset, (isStored) =>
+    answerRepeated(context, request, partition, baseOffset, concerns, (isStored) =>
       done(isStored ? { outcome: APPENDED.durable, baseOffset, logStart: partition.logStart } : NOT_STORED),
     );
     return;
   }
-  if (verdict !== null && verdict.kind !== 'next') {
-    done({ ...NOT_STORED, refusal: verdict.kind });
-    return;
-  }
-  const { isTransactional } = view;
-  if (isTransactional && partition.transactions.open.get(producerId)?.epoch !== view.producerEpoch) {
-    done({ ...NOT_STORED, refusal: 'no-transaction' });
-    return;
-  }
+  const refusal = verdict !== null && verdict.kind !== 'next' ? verdict.kind : refusalOf(context, request, partition);
+  if (refusal !== null) done({ ...NOT_STORED, refusal });
+  else if (concerns && context.refusedCopies.length > 0) done({ ...NOT_STORED, outcome: APPENDED.full });
+  else append(context, request, partition, concerns, gate, done);
+}
+
+/** Why the batch in `view` is not taken, though its sequence is right. */
+function refusalOf(context: ShardContext, { tenant }: BatchRequest, partition: PartitionLog): NonNullable<StoredBatch['refusal']> | null {
+  const { producerId, isTransactional } = view;
+  const open = producerId >= 0 ? partition.transactions.open.get(producerId) : undefined;
+  if (isTransactional && open?.epoch !== view.producerEpoch) return 'no-transaction';
   // Such a batch would advance the sequence of the transaction's producer, whose next batch would then count as a repetition.
-  if (isNumbered && !isTransactional && partition.transactions.open.has(producerId)) {
-    done({ ...NOT_STORED, refusal: 'outside-transaction' });
-    return;
-  }
-  if (context.tenantOf(request.tenant).isStorageFull) {
-    done({ ...NOT_STORED, refusal: 'storage-quota' });
-    return;
-  }
-  const { mayRetain } = request;
-  const concerns = mayRetain === undefined ? mayConcern(context, request, view) : mayRetain || mayBeHeard(context, request);
-  if (concerns && context.refusedCopies.length > 0) {
-    done({ ...NOT_STORED, outcome: APPENDED.full });
-    return;
-  }
+  if (!isTransactional && open !== undefined) return 'outside-transaction';
+  return context.tenantOf(tenant).isStorageFull ? 'storage-quota' : null;
+}
+
+/** Appends the batch in `view`. @param concerns its records may be for subscribers, or to be retained. */
+function append(
+  context: ShardContext,
+  request: BatchRequest,
+  partition: PartitionLog,
+  concerns: boolean,
+  gate: HandOutGate,
+  done: (stored: StoredBatch) => void,
+): void {
+  const { bytes, recordCount, maxTimestampMs } = request;
+  const { producerId, isTransactional } = view;
+  const isNumbered = producerId >= 0;
   const batch = partition.appendBatch(bytes, 0, bytes.length, recordCount, maxTimestampMs);
+  const { baseOffset } = batch;
   if (isNumbered) noteProducer(partition, view, batch, context.nowMs);
-  const endFirstTry = isNumbered && context.shards.length > 1 ? noteFirstTry(partition, batch.baseOffset) : null;
-  if (isTransactional) partition.transactions.wrote(producerId, batch.baseOffset, concerns);
+  const endFirstTry = isNumbered ? noteFirstTry(context, partition, baseOffset) : null;
+  if (isTransactional) partition.transactions.wrote(producerId, baseOffset, concerns);
+  const isHandedOut = concerns && !isTransactional; // Records of a transaction are handed out when it is committed.
+  const dense = isHandedOut && recordCount > BATCH_RECORDS_MAX ? new Uint8Array(bytes) : null;
+  if (isHandedOut) gate.enter(partition, recordCount);
   context.commitTimes.note(batch.commit);
   const receipt = context.pending.take();
   receipt.commit = batch.commit;
   receipt.waits = 1;
   receipt.users = 2; // The line of the commit, and this call.
-  receipt.onOutcome = (outcome) => {
-    if (isNumbered && outcome !== APPENDED.durable) forgetBatch(partition, producerId, batch.baseOffset);
-    done(
-      outcome === APPENDED.durable ? { outcome, baseOffset: batch.baseOffset, logStart: partition.logStart } : { ...NOT_STORED, outcome },
-    );
+  const finish = (outcome: Appended): void => {
+    if (isNumbered && outcome !== APPENDED.durable) forgetBatch(partition, producerId, baseOffset);
+    if (isHandedOut) gate.leave(partition, recordCount);
+    done(outcome === APPENDED.durable ? { outcome, baseOffset, logStart: partition.logStart } : { ...NOT_STORED, outcome });
     endFirstTry?.();
   };
-  // Records of a transaction are handed out when it is committed.
-  if (!isTransactional && concerns) {
+  receipt.onOutcome = finish;
+  if (dense !== null)
+    receipt.onOutcome = (outcome) => {
+      if (outcome === APPENDED.durable) context.later(() => handOutInPieces(context, request, [dense], () => finish(outcome)));
+      else finish(outcome);
+    };
+  else if (isHandedOut) {
     view.reset(bytes, 0, bytes.length);
     const awaitMore = (): (() => void) => {
       receipt.waits += 1;

@@ -5,7 +5,8 @@ import { unlessBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import { whenDurable } from '../cursors/turn.js';
 import { awaitAll } from './await-all.js';
-import { handOutAgain, mayConcern } from './hand-out.js';
+import { handOutAgain } from './hand-out.js';
+import { BATCH_RECORDS_MAX, handOutInPieces } from './hand-out-pace.js';
 import type { BatchRequest } from './ports.js';
 import { forgetBatch, isInLog, isRemembered } from './producers.js';
 
@@ -14,7 +15,7 @@ import { forgetBatch, isInLog, isRemembered } from './producers.js';
   commits of their own:
 
     the batch is of this life    its copies are there, or it waits for them with the first try
-    of an earlier one            nobody knows: they are made again
+    of an earlier one            nobody knows: they are made again. A dense batch (hand-out-pace.ts) is handed out again as a whole
 */
 
 /** What became of the numbered batches of a partition since the start. */
@@ -28,26 +29,32 @@ interface Life {
 const lives = new WeakMap<PartitionLog, Life>();
 const view = new BatchView();
 
-/** A numbered batch was appended, where there are several shards. @returns what is to be called when it is answered. */
-export function noteFirstTry(partition: PartitionLog, baseOffset: Offset): () => void {
+/** A numbered batch was appended. @returns what is to be called when it is answered; null where no other shard can have copies. */
+export function noteFirstTry({ shards }: ShardContext, partition: PartitionLog, baseOffset: Offset): (() => void) | null {
   const life = lifeOf(partition);
   life.from = Math.min(life.from, baseOffset);
-  return beginCopying(life, baseOffset);
+  return shards.length > 1 ? beginCopying(life, baseOffset) : null;
 }
 
-/** @param baseOffset that the batch has by its producer's row. @param done false: it was lost after all, or the log cannot be read now. */
+/**
+ * @param baseOffset that the batch has by its producer's row.
+ * @param concerns its records may be for subscribers, or to be retained.
+ * @param done false: it was lost after all, or the log cannot be read now.
+ */
 export function answerRepeated(
   context: ShardContext,
   request: BatchRequest,
   partition: PartitionLog,
   baseOffset: Offset,
+  concerns: boolean,
   done: (isStored: boolean) => void,
 ): void {
   view.reset(request.bytes, 0, request.bytes.length);
   const { producerId, isTransactional } = view;
   const life = lifeOf(partition);
   const isOfBefore = baseOffset < life.from;
-  const mayLackCopies = isOfBefore && context.shards.length > 1 && !isTransactional && mayConcern(context, request, view);
+  const mayLackCopies =
+    isOfBefore && concerns && !isTransactional && (context.shards.length > 1 || request.recordCount > BATCH_RECORDS_MAX);
   const bytes = mayLackCopies ? new Uint8Array(request.bytes) : null;
   whenDurable(context, () => {
     const isStored = isRemembered(partition, producerId, baseOffset) && unlessBusy(() => isInLog(partition, producerId, baseOffset), null);
@@ -67,6 +74,10 @@ export function answerRepeated(
 }
 
 function copyAgain(context: ShardContext, request: BatchRequest, bytes: Uint8Array, done: () => void): void {
+  if (request.recordCount > BATCH_RECORDS_MAX) {
+    handOutInPieces(context, request, [bytes], done);
+    return;
+  }
   const { awaitMore, end } = awaitAll(done);
   view.reset(bytes, 0, bytes.length);
   eachRecord(view, () => {
