@@ -12,6 +12,12 @@ export function isTurnSpent({ clock, nowMs: turnBeganMs }: ShardContext): boolea
   return clock.nowMs() - turnBeganMs >= TURN_MS_MAX;
 }
 
+/** Does the work now, or in a later turn if this one is spent. */
+export function whenTurnAllows(context: ShardContext, work: () => void): void {
+  if (isTurnSpent(context)) context.later(work);
+  else work();
+}
+
 /** Calls `step` until it returns false: in this turn while there is time, then in later turns. */
 export function stepInTurns(context: ShardContext, step: () => boolean): void {
   while (step()) {

@@ -2,7 +2,7 @@ import { BatchError, type BatchFault } from '../../journal/batch/batch-error.js'
 import { BatchView, INFLATED_BYTES_MAX } from '../../journal/batch/batch-view.js';
 import { deflateRecords, HAS_ZSTD } from '../../journal/batch/deflate.js';
 import { AT, ATTRIBUTE, BATCH_HEAD_BYTES, CODEC, readI16, readI64 } from '../../journal/batch/layout.js';
-import { recodeBatchAsync, setAppendTime, withRecords } from '../../journal/batch/recode.js';
+import { clearAppendTime, recodeBatchAsync, setAppendTime, withRecords } from '../../journal/batch/recode.js';
 import { BATCH_LIMITS, type BatchLimits, validateBatch } from '../../journal/batch/validate.js';
 import { HEADER } from '../messages/header-names.js';
 
@@ -89,6 +89,7 @@ export function checkBatch(bytes: Uint8Array, rules: BatchRules, nowMs: number):
   limits.timestampMsMax = hasAppendTime ? BATCH_LIMITS.timestampMsMax : nowMs + rules.aheadMsMax;
   view.inflatedBytesMax = inflatedBytesMaxOf(rules);
   view.recordsBytes = bytes;
+  if (!hasAppendTime) clearAppendTime(bytes);
   let maxTimestampMs: number;
   try {
     maxTimestampMs = validateBatch(view, bytes, 0, bytes.length, limits);

@@ -1,4 +1,4 @@
-import { BatchView, INFLATED_BYTES_MAX } from './batch-view.js';
+import { BatchView, INFLATED_BYTES_MAX, verifyCrc } from './batch-view.js';
 import { deflateRecords, deflateRecordsAsync } from './deflate.js';
 import { inflateRecords } from './inflate.js';
 import { AT, ATTRIBUTE, BATCH_HEAD_BYTES, CODEC, LENGTH_EXCLUDES, readI16, writeI16, writeI32, writeI64 } from './layout.js';
@@ -42,5 +42,13 @@ export function withRecords(bytes: Uint8Array, codec: number, body: Uint8Array):
 export function setAppendTime(bytes: Uint8Array, nowMs: number): void {
   writeI16(bytes, AT.attributes, readI16(bytes, AT.attributes) | ATTRIBUTE.logAppendTime);
   writeI64(bytes, AT.maxTimestamp, nowMs);
+  sealBatch(bytes, 0, bytes.length);
+}
+
+/** Only the broker may say that records have the time of their append. Bytes that are no intact batch stay as they are. */
+export function clearAppendTime(bytes: Uint8Array): void {
+  const attributes = bytes.length < BATCH_HEAD_BYTES ? 0 : readI16(bytes, AT.attributes);
+  if ((attributes & ATTRIBUTE.logAppendTime) === 0 || !verifyCrc(bytes, 0, bytes.length)) return;
+  writeI16(bytes, AT.attributes, attributes & ~ATTRIBUTE.logAppendTime);
   sealBatch(bytes, 0, bytes.length);
 }

@@ -15,48 +15,22 @@ import {
 } from '../../transport/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import type { ProtocolEngine } from '../ports.js';
-import { createAclsRoute, deleteAclsRoute, describeAclsRoute } from './answers/acls.js';
-import { describeClusterRoute, leaderEpochRoute, reassignmentsRoute } from './answers/cluster.js';
-import { configResourcesRoute } from './answers/config-resources.js';
-import { alterConfigsRoute, describeConfigsRoute, incrementalAlterConfigsRoute } from './answers/configs.js';
-import { consumerGroupRoutes } from './answers/consumer-groups.js';
-import { deleteRecordsRoute } from './answers/delete-records.js';
-import { electLeadersRoute } from './answers/elections.js';
-import { WaitingFetches } from './answers/fetch.js';
-import { FetchSessions } from './answers/fetch-sessions.js';
-import { fetchFromShards } from './answers/fetch-shards.js';
-import { offsetRoutes } from './answers/group-offsets.js';
-import { coordinatorRoute, groupRoutes } from './answers/groups.js';
-import { listOffsetsRoute } from './answers/list-offsets.js';
-import { logDirectoriesRoute } from './answers/log-directories.js';
-import { metadataRoute } from './answers/metadata.js';
-import { offsetDeleteRoute } from './answers/offset-delete.js';
-import { findProducerRoute, produceRoute } from './answers/produce.js';
-import { describeProducersRoute } from './answers/producers.js';
-import { alterQuotasRoute, describeQuotasRoute } from './answers/quotas.js';
-import { saslRoutes } from './answers/sasl.js';
-import { alterScramRoute, describeScramRoute } from './answers/scram-users.js';
-import { topicPagesRoute } from './answers/topic-pages.js';
-import { createPartitionsRoute, createTopicsRoute, deleteTopicsRoute } from './answers/topics.js';
-import { checkGroupRoute, settleOffsetsRoute, transactionRoutes } from './answers/transactions.js';
-import { versionsAnswer, versionsRoute } from './answers/versions.js';
+import { versionsAnswer } from './answers/versions.js';
+import { budgetOf } from './api-budgets.js';
 import type { Client } from './client.js';
 import { type FrameReader, KafkaConnection, LONG_FRAME_BYTES, type Place } from './connection.js';
 import { ERROR } from './error-codes.js';
-import { Coordinator } from './groups/coordinator.js';
+import { serveInPieces, serveLarge } from './large-requests.js';
 import { LoginDeadlines } from './login-deadlines.js';
 import { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './messages/connection.js';
-import { OFFSET_COMMIT } from './messages/offsets.js';
 import { FETCH, PRODUCE } from './messages/records.js';
-import { Peers } from './peers.js';
 import type { KafkaCatalogue, KafkaNode, KafkaTopics } from './ports.js';
 import { RequestCounts } from './request-counts.js';
 import type { Exchange, KafkaContext, Route } from './route.js';
+import { Routes } from './routes.js';
 import { boundRequest, meterRequest, meterResponse } from './throttle.js';
-import { TransactionCoordinator } from './transactions/coordinator.js';
-import { type Ask, marksRoute } from './transactions/marks.js';
 import { AnswerWriter } from './wire/answer-writer.js';
-import { BudgetExceeded, REQUEST_COST_MAX } from './wire/budget.js';
+import { BudgetExceeded, LARGE_REQUEST_COST, REQUEST_COST_MAX } from './wire/budget.js';
 import type { Draft, Fields } from './wire/fields.js';
 import { type RequestHeader, readRequestHeader, writeResponseHeader } from './wire/headers.js';
 import { KafkaReader } from './wire/kafka-reader.js';
@@ -65,15 +39,8 @@ const LENGTH_BYTES = 4;
 const MIB = 2 ** 20;
 /** The longest request of a client that has yet to log in, as Kafka's `sasl.server.max.receive.size`. */
 const LOGIN_REQUEST_BYTES_MAX = 512 * 1024;
-/** Only Produce is served in steps that are short whatever the size of the request. */
-const OTHER_REQUEST_BYTES_MAX = 16 * MIB;
-/** Estimates of the memory of a request: for each decoded element, and for the response by API key; 1 MiB for other keys. */
+/** An estimate of the memory of one decoded element. */
 const ELEMENT_BYTES = 256;
-const RESPONSE_BYTES: ReadonlyMap<number, number> = new Map([
-  [PRODUCE.definition.key, 0],
-  [OFFSET_COMMIT.definition.key, 0],
-  [FETCH.definition.key, 4 * MIB],
-]);
 const REFUSAL_LOG_MS = 1000;
 /** What a client asks before it says who it is. */
 const FIRST_KEYS: ReadonlySet<number> = new Set([API_VERSIONS, SASL_HANDSHAKE, SASL_AUTHENTICATE].map(({ definition }) => definition.key));
@@ -94,16 +61,9 @@ export class KafkaEngine implements ProtocolEngine {
   readonly #context: KafkaContext;
   readonly #connections = new Map<ConnectionId, KafkaConnection>();
   readonly #loginDeadlines = new LoginDeadlines<KafkaConnection>();
-  readonly #fetches = new WaitingFetches();
-  readonly #sessions = new FetchSessions();
-  readonly #coordinator: Coordinator;
-  readonly #transactions: TransactionCoordinator;
-  readonly #routes: ReadonlyMap<number, Route>;
-  readonly #peers: Peers;
+  readonly #routes: Routes;
   /** Whoever has no Kafka clients has nothing of theirs to look after. */
   #isUsed = false;
-  /** There is one shard. */
-  readonly #isAlone: boolean;
   readonly #reader = new KafkaReader(new Uint8Array(0), 0, 0);
   readonly #writer = new AnswerWriter(true);
   readonly #frameReader: FrameReader = {
@@ -116,39 +76,12 @@ export class KafkaEngine implements ProtocolEngine {
 
   constructor({ context: broker }: BrokerEngine, topics: KafkaTopics, node: KafkaNode, catalogue: KafkaCatalogue) {
     this.#context = { broker, topics, node, catalogue };
-    this.#coordinator = new Coordinator(broker, topics);
-    broker.consumerGroups = this.#coordinator;
-    const settleRoute = settleOffsetsRoute(this.#coordinator);
-    const ask: Ask = (...asked) => this.#dispatch(...asked);
-    this.#transactions = new TransactionCoordinator(this.#context, ask, settleRoute);
-    const checkRoute = checkGroupRoute(this.#transactions);
-    const findRoute = findProducerRoute(this.#transactions);
     this.#requests = new RequestCounts(broker.metrics);
-    const routes = [
-      ...[versionsRoute(() => this.#routes.values()), ...saslRoutes((connection) => this.#welcome(connection)), metadataRoute],
-      ...[createTopicsRoute, deleteTopicsRoute, createPartitionsRoute, topicPagesRoute],
-      ...[describeConfigsRoute, alterConfigsRoute, incrementalAlterConfigsRoute, configResourcesRoute],
-      ...[describeClusterRoute, reassignmentsRoute, leaderEpochRoute],
-      ...[logDirectoriesRoute, electLeadersRoute, offsetDeleteRoute(this.#coordinator)],
-      ...[describeScramRoute, alterScramRoute, describeQuotasRoute, alterQuotasRoute],
-      ...[describeAclsRoute, createAclsRoute, deleteAclsRoute],
-      produceRoute(this.#context, ask, findRoute),
-      this.#sessions.routeTo((request, exchange) => fetchFromShards(ask, this.#fetches.route, request, exchange)),
-      ...[listOffsetsRoute, deleteRecordsRoute, coordinatorRoute],
-      ...[...groupRoutes(this.#coordinator), ...consumerGroupRoutes(this.#coordinator), ...offsetRoutes(this.#coordinator)],
-      ...[describeProducersRoute, ...transactionRoutes(this.#transactions, this.#coordinator, ask, checkRoute)],
-    ];
-    this.#routes = new Map(routes.map((route) => [route.api.definition.key, route]));
-    // Shards ask each other for more than clients are offered.
-    this.#peers = new Peers(
+    this.#routes = new Routes(
       this.#context,
-      new Map(
-        [...routes, marksRoute, settleRoute, checkRoute, findRoute, this.#fetches.route].map((each) => [each.api.definition.key, each]),
-      ),
+      (connection) => this.#welcome(connection),
       (client, reason) => this.#refuse(client, reason),
     );
-    this.#isAlone = broker.shards.length === 1;
-    broker.protocolPeers.set(this.name, this.#peers);
   }
 
   get connectionCount(): number {
@@ -174,13 +107,8 @@ export class KafkaEngine implements ProtocolEngine {
   }
 
   onTick(): void {
-    const { clock, nowMs: epochMs } = this.#context.broker;
-    this.#transactions.onTick(epochMs); // Whether anybody is connected or not: what is left open keeps readers of every protocol waiting.
-    if (!this.#isUsed && !this.#peers.wereAsked && !this.#coordinator.hasGroups) return;
-    const nowMs = clock.monotonicMs();
-    this.#loginDeadlines.closeLate(nowMs);
-    this.#fetches.onTick(nowMs);
-    this.#coordinator.onTick();
+    if (this.#isUsed) this.#loginDeadlines.closeLate(this.#context.broker.clock.monotonicMs());
+    this.#routes.onTick(this.#isUsed);
   }
 
   beginDrain(): void {
@@ -226,9 +154,9 @@ export class KafkaEngine implements ProtocolEngine {
     reader.reset(arena, from, to);
     reader.beginBudget(REQUEST_COST_MAX);
     try {
-      const header = readRequestHeader(reader, (asked, of) => this.#routeOf(asked, of)?.api.isFlexible(of) === true);
+      const header = readRequestHeader(reader, (asked, of) => this.#routes.find(asked, of)?.api.isFlexible(of) === true);
       const { key, version, correlationId } = header;
-      const route = this.#routeOf(key, version);
+      const route = this.#routes.find(key, version);
       if (connection.identity === null && !FIRST_KEYS.has(key) && !this.#letIn(connection, header.clientId ?? '')) {
         if (!connection.isClosing) connection.requeue(arena, from, to);
       } else if (route !== null) this.#serve(connection, route, header);
@@ -302,32 +230,22 @@ export class KafkaEngine implements ProtocolEngine {
     });
   }
 
-  /** Null: it is not offered. */
-  #routeOf(key: number, version: number): Route | null {
-    const route = this.#routes.get(key);
-    if (route === undefined) return null;
-    const [first, last] = route.api.definition.versions;
-    return first <= version && version <= last ? route : null;
-  }
-
   #serve(connection: KafkaConnection, route: Route, { version, correlationId, clientId }: RequestHeader): void {
     const { api } = route;
+    const { key, name } = api.definition;
     const reader = this.#reader;
     const bodyBytes = reader.remaining;
-    const isProduce = api.definition.key === PRODUCE.definition.key;
-    if (api.definition.key === FETCH.definition.key && connection.isGone) return;
-    if (bodyBytes > OTHER_REQUEST_BYTES_MAX && !isProduce)
-      throw new BudgetExceeded(
-        `a ${api.definition.name} request has ${bodyBytes} bytes; only Produce may exceed ${OTHER_REQUEST_BYTES_MAX}`,
-      );
-    reader.elementCost = 1; // A long client id is not repeated for the elements.
+    const budget = budgetOf(key);
+    if (key === FETCH.definition.key && connection.isGone) return;
+    if (bodyBytes > budget.requestBytesMax) throw new BudgetExceeded(`its ${name} request has more than ${budget.requestBytesMax} bytes`);
+    reader.beginBudget(budget.costMax);
     const request = api.readRequest(reader, version);
-    const place = connection.expectAnswer(bodyBytes + reader.cost * ELEMENT_BYTES + (RESPONSE_BYTES.get(api.definition.key) ?? MIB));
-    const startedMs = this.#requests.begin(api.definition.key);
-    const hasTags = api.isFlexible(version) && api.definition.key !== API_VERSIONS.definition.key;
+    const place = connection.expectAnswer(bodyBytes + reader.cost * ELEMENT_BYTES + budget.responseBytes);
+    const startedMs = this.#requests.begin(key);
+    const hasTags = api.isFlexible(version) && key !== API_VERSIONS.definition.key;
     const { broker } = this.#context;
-    const waitMs = meterRequest(broker, connection, api.definition.key, request);
-    const heldBytes = isProduce && bodyBytes > LONG_FRAME_BYTES ? bodyBytes : 0;
+    const waitMs = meterRequest(broker, connection, key, request);
+    const heldBytes = key === PRODUCE.definition.key && bodyBytes > LONG_FRAME_BYTES ? bodyBytes : 0;
     broker.transport.inputBudget.hold(heldBytes); // No further long frames are read while too many wait for the disk.
     const exchange: Exchange<Draft<Fields>> = {
       kafka: this.#context,
@@ -338,9 +256,9 @@ export class KafkaEngine implements ProtocolEngine {
         broker.transport.inputBudget.release(heldBytes);
         if (connection.isClosing) return;
         this.#answer(connection, place, correlationId, hasTags, () =>
-          api.writeResponse(this.#writer, version, meterResponse(broker, connection, api.definition.key, waitMs, response)),
+          api.writeResponse(this.#writer, version, meterResponse(broker, connection, key, waitMs, response)),
         );
-        this.#requests.end(api.definition.key, startedMs, this.#writer.hasError);
+        this.#requests.end(key, startedMs, this.#writer.hasError);
       },
       isKept: false,
       answerNothing: () => {
@@ -349,19 +267,20 @@ export class KafkaEngine implements ProtocolEngine {
       },
       onHurry: () => {},
     };
-    this.#dispatch(route, boundRequest(broker, connection, api.definition.key, request), exchange);
-  }
-
-  /** Here, or where what it is about is. */
-  #dispatch(route: Route, request: object, exchange: Exchange<Draft<Fields>>): void {
-    if (this.#isAlone) route.serve(request, exchange);
-    else this.#peers.serve(route, request, exchange);
+    const bounded = boundRequest(broker, connection, key, request);
+    if (reader.cost <= LARGE_REQUEST_COST || reader.hasViews || key === PRODUCE.definition.key) {
+      this.#routes.dispatch(route, bounded, exchange);
+      return;
+    }
+    const serve = (part: object, ofPart: Exchange<Draft<Fields>>): void => this.#routes.dispatch(route, part, ofPart);
+    if (budget.isDivisible) serveInPieces(connection, bounded, exchange, serve, (reason) => this.#refuse(connection, reason));
+    else serveLarge(connection, bounded, exchange, serve);
   }
 
   /** Their answer has the form of version 0, for no other is agreed on. */
   #sayVersions(connection: KafkaConnection, correlationId: number): void {
-    const own = [...this.#routes.values()].filter(({ api }) => api.definition.key === API_VERSIONS.definition.key);
-    const response = versionsAnswer(ERROR.unsupportedVersion, own);
+    const own = this.#routes.find(API_VERSIONS.definition.key, 0);
+    const response = versionsAnswer(ERROR.unsupportedVersion, own === null ? [] : [own]);
     this.#answer(connection, connection.expectAnswer(), correlationId, false, () => API_VERSIONS.writeResponse(this.#writer, 0, response));
   }
 

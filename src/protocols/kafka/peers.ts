@@ -4,7 +4,7 @@ import { sessionKey } from '../../base/tenant-names.js';
 import type { ProtocolPeer } from '../../broker/clients/protocol.js';
 import { homeOfGroup } from '../../broker/groups/group-offsets.js';
 import type { ShardId } from '../../broker/model.js';
-import { PacedQueue } from '../../broker/turn-budget.js';
+import { PacedQueue, whenTurnAllows } from '../../broker/turn-budget.js';
 import { WireViolation } from '../../wire/violation.js';
 import { type Client, KnownRights, tenantOf } from './client.js';
 import type { Exchange, KafkaContext, Places, Route } from './route.js';
@@ -113,19 +113,19 @@ export class Peers implements ProtocolPeer {
     }
     const { spread } = route;
     const answers: Response[] = [];
-    let hurries: (() => void)[] = [];
+    const hurries: (() => void)[] = [];
+    // Small requests keep their order among each other, which transactions rely on.
+    const step = (work: () => void): void => (exchange.isLarge === true ? whenTurnAllows(broker, work) : work());
     const settle: Settle = (response) => {
       if (response === null) {
         exchange.client.close();
         return;
       }
       answers.push(response);
-      if (answers.length === parts.size) exchange.answer(spread.join(answers));
-      const waiting = hurries;
-      hurries = [];
-      for (const hurry of waiting) hurry();
+      if (answers.length === parts.size) step(() => exchange.answer(spread.join(answers)));
+      for (const hurry of hurries.splice(0)) hurry();
     };
-    for (const [shard, part] of parts) {
+    const start = (shard: ShardId, part: object): void => {
       if (shard === self) {
         const own: Exchange<Response> = { ...exchange, answer: settle, isKept: true, answerNothing: () => {}, onHurry: () => {} };
         hurries.push(() => own.onHurry());
@@ -136,8 +136,9 @@ export class Peers implements ProtocolPeer {
           if (this.#asked.has(ticket)) this.#tell(shard, { kind: 'hurry', ticket });
         });
       }
-    }
-    if (answers.length > 0) for (const hurry of hurries.splice(0)) hurry();
+      if (answers.length > 0) for (const hurry of hurries.splice(0)) hurry();
+    };
+    for (const [shard, part] of parts) step(() => start(shard, part));
   }
 
   onMessage(from: ShardId, body: unknown): void {

@@ -23,6 +23,8 @@ export interface Exchange<Response> {
   answer(response: Response): void;
   /** The response is looked at after the call of `answer`: what is bytes in it has to be its own. */
   readonly isKept: boolean;
+  /** The request has many elements and no views of its frame: its steps may take a turn each. */
+  readonly isLarge?: boolean;
   /** The client expects none. */
   answerNothing(): void;
   /** Set by who waits for more than there is: another shard has answered its part, so this one is wanted as it is. */

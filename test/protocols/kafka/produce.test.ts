@@ -6,17 +6,18 @@ import { gzipSync } from 'node:zlib';
 import { USER_PUT } from '../../../src/admin/questions/mqtt-access.js';
 import { TENANTS } from '../../../src/admin/questions/mqtt-rules.js';
 import { AT, BATCH_HEAD_BYTES, CODEC, setBaseOffset, writeI32 } from '../../../src/journal/batch/layout.js';
-import { recodeBatch, withRecords } from '../../../src/journal/batch/recode.js';
+import { recodeBatch, setAppendTime, withRecords } from '../../../src/journal/batch/recode.js';
 import { CREATE_ACLS } from '../../../src/protocols/kafka/messages/access.js';
-import { LIST_OFFSETS, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
+import { FETCH, LIST_OFFSETS, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { ADD_PARTITIONS_TO_TXN, END_TXN, INIT_PRODUCER_ID } from '../../../src/protocols/kafka/messages/transactions.js';
 import { writeRequestHeader } from '../../../src/protocols/kafka/wire/headers.js';
 import { KafkaWriter } from '../../../src/protocols/kafka/wire/kafka-writer.js';
+import { connectClient, Inbox, urlOf } from '../../clients/running-broker.js';
 import { eventually } from '../../resilience/deadline.js';
 import { batchOfValue, createTopic, produceToAll, zstdBomb } from './batches.js';
 import { KafkaClient } from './kafka-client.js';
 import { readPartition } from './read-partition.js';
-import { batchOf, numbered, produceOf, transactional } from './requests.js';
+import { batchOf, fetchOf, numbered, produceOf, transactional } from './requests.js';
 import { loggedIn, withUsers } from './users.js';
 
 const SHARDS = 'runtime.shards=3';
@@ -170,4 +171,32 @@ test('produce: the response has the start of the log, and a batch with a base of
   const { responses } = await client.ask(PRODUCE, 9, produceToAll('offsets', [batchOf('x'), placed]));
   const results = responses[0].partitionResponses.map(({ errorCode, logStartOffset }) => `${errorCode} ${logStartOffset}`);
   assert.deepEqual(results, ['0 0', '87 -1']);
+});
+
+test('produce: a producer cannot mark its records as having the time of their append', async (context) => {
+  const { client } = await open(context);
+  await createTopic(client, 'create-time', 1);
+  const marked = batchOf('x');
+  setAppendTime(marked, Date.now());
+  assert.deepEqual(await codesOf(client, produceOf('create-time', 0, marked)), [0]);
+  const { responses } = await client.ask(FETCH, 11, fetchOf('create-time', 0, 0));
+  assert.equal(Buffer.from(responses[0].partitions[0].records ?? []).readInt16BE(AT.attributes), 0);
+});
+
+test('produce: subscribers get the records of a dense batch and of the batches around it, in their order', async (context) => {
+  const { node, port } = await withUsers(SHARDS);
+  const client = await KafkaClient.connect(port);
+  context.after(() => client.close());
+  await createTopic(client, 'dense', 1);
+  const subscriber = await connectClient(context, urlOf(node));
+  const inbox = new Inbox(subscriber);
+  await subscriber.subscribeAsync('dense');
+  const batches = [3000, 3000, 3000, 10_001, 1].map((length, batch) => Array.from({ length }, (_, at) => `${batch}.${at}`));
+  const codes = await Promise.all(batches.map((values) => codesOf(client, produceOf('dense', 0, batchOf(...values)))));
+  assert.deepEqual(codes.flat(), [0, 0, 0, 0, 0]);
+  const heard = await inbox.until(batches.flat().length);
+  assert.deepEqual(
+    heard.map(({ payload }) => payload),
+    batches.flat(),
+  );
 });

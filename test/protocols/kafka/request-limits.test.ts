@@ -4,13 +4,14 @@ import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
 import { API_VERSIONS } from '../../../src/protocols/kafka/messages/connection.js';
 import { DESCRIBE_GROUPS } from '../../../src/protocols/kafka/messages/groups.js';
+import { OFFSET_COMMIT, OFFSET_FETCH } from '../../../src/protocols/kafka/messages/offsets.js';
 import { FETCH, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { METADATA } from '../../../src/protocols/kafka/messages/topics.js';
 import { DurableBroker } from '../../durability/durable-broker.js';
 import { eventually } from '../../resilience/deadline.js';
 import { batchOfValue, createTopic, produceToAll } from './batches.js';
 import { KafkaClient } from './kafka-client.js';
-import { fetchOf, metadataOf, produceOf } from './requests.js';
+import { fetchOf, metadataOf, NO_ID, produceOf } from './requests.js';
 import { loggedIn, withUsers } from './users.js';
 
 const MIB = 2 ** 20;
@@ -60,6 +61,34 @@ test('request limits: a request of too many elements or long names closes its ow
   await assert.rejects((await open()).ask(FETCH, 7, { ...fetch, topics: [{ ...fetch.topics[0], partitions }], sessionEpoch: 0 }), /closed/);
   assert.equal((await other.ask(METADATA, 12, metadataOf([]))).brokers.length, 1);
   other.close();
+});
+
+test('request limits: a large request that is served in pieces gets one response, and comes before the request behind it', async () => {
+  const client = await open();
+  const sizes = { first: 3, long: 3000, last: 600 };
+  for (const [name, count] of Object.entries(sizes)) await createTopic(client, name, count);
+  const named = Object.entries(sizes).map(([name, length]) => ({
+    name,
+    topicId: NO_ID,
+    partitionIndexes: Array.from({ length }, (_, at) => at),
+  }));
+  const topics = named.map((topic) => ({
+    ...topic,
+    partitions: topic.partitionIndexes.map((partitionIndex) => ({ partitionIndex, committedOffset: partitionIndex })),
+  }));
+  const [committed, fetched] = await Promise.all([
+    client.ask(OFFSET_COMMIT, 8, { groupId: 'large', memberId: '', topics }),
+    client.ask(OFFSET_FETCH, 8, { groupId: '', groups: [{ groupId: 'large', topics: named }], requireStable: false }),
+  ]);
+  assert.deepEqual(
+    committed.topics.map(({ name, partitions }) => [name, partitions.filter(({ errorCode }) => errorCode === 0).length]),
+    Object.entries(sizes),
+  );
+  assert.deepEqual(
+    fetched.groups.map((group) => group.topics.map(({ name, partitions }) => [name, partitions.map((each) => each.committedOffset)])),
+    [named.map(({ name, partitionIndexes }) => [name, partitionIndexes])],
+  );
+  client.close();
 });
 
 test('request limits: pipelined fetches of a client that reads late are all answered, though together they exceed its output limit', async () => {

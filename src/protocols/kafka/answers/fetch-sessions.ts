@@ -3,7 +3,7 @@ import { ERROR, type ErrorCode } from '../error-codes.js';
 import { FETCH } from '../messages/records.js';
 import { type Exchange, type Route, route } from '../route.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
-import { REQUEST_COST_MAX } from '../wire/budget.js';
+import { LARGE_REQUEST_COST, REQUEST_COST_MAX } from '../wire/budget.js';
 import { batchesOf } from './fetch-shards.js';
 
 /*
@@ -149,6 +149,7 @@ export class FetchSessions {
   #telling(exchange: Exchange<Response>, session: Session, isFirst: boolean): Exchange<Response> {
     return {
       ...exchange,
+      isLarge: session.partitions.size > LARGE_REQUEST_COST || exchange.isLarge === true,
       answer: (response) => {
         // Each topic is named once, though the session may have read its partitions apart: some clients keep only the last mention.
         const told = new Map<string, { readonly topic: string; readonly topicId: string; readonly partitions: Answer[] }>();

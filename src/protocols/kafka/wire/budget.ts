@@ -12,6 +12,8 @@ import { WireViolation } from '../../../wire/violation.js';
 
 /** Admits a request that names 100,000 topics or partitions. */
 export const REQUEST_COST_MAX: number = 2 ** 17;
+/** A request above this cost takes several turns. */
+export const LARGE_REQUEST_COST = 2048;
 export const TEXT_BYTES_PER_COST = 128;
 export const NAME_BYTES_PER_COST = 512;
 /** Somewhat below V8's 16,384 characters, since keys join several names. */

@@ -15,6 +15,8 @@ export class KafkaReader extends WireReader {
   cost = 0;
   /** The cost of one list element at this position. It rises with the longest text of the enclosing structures. */
   elementCost = 1;
+  /** `readBytes` was called since `beginBudget`, so what was read does not outlast its frame. */
+  hasViews = false;
   #costMax = Number.POSITIVE_INFINITY;
   /** Of the whole memory that frames lie in: made when there is another, and not for each text. */
   #memory: Buffer = Buffer.alloc(0);
@@ -24,6 +26,7 @@ export class KafkaReader extends WireReader {
   beginBudget(costMax: number): void {
     this.cost = 0;
     this.elementCost = 1;
+    this.hasViews = false;
     this.#costMax = costMax;
   }
 
@@ -90,6 +93,7 @@ export class KafkaReader extends WireReader {
   /** A view: good as long as the frame is. */
   readBytes(length: number): Uint8Array {
     const at = this.skip(length);
+    this.hasViews = true;
     return this.bytes.subarray(at, at + length);
   }
 

@@ -1,0 +1,130 @@
+import { createAclsRoute, deleteAclsRoute, describeAclsRoute } from './answers/acls.js';
+import { describeClusterRoute, leaderEpochRoute, reassignmentsRoute } from './answers/cluster.js';
+import { configResourcesRoute } from './answers/config-resources.js';
+import { alterConfigsRoute, describeConfigsRoute, incrementalAlterConfigsRoute } from './answers/configs.js';
+import { consumerGroupRoutes } from './answers/consumer-groups.js';
+import { deleteRecordsRoute } from './answers/delete-records.js';
+import { electLeadersRoute } from './answers/elections.js';
+import { WaitingFetches } from './answers/fetch.js';
+import { FetchSessions } from './answers/fetch-sessions.js';
+import { fetchFromShards } from './answers/fetch-shards.js';
+import { offsetRoutes } from './answers/group-offsets.js';
+import { coordinatorRoute, groupRoutes } from './answers/groups.js';
+import { listOffsetsRoute } from './answers/list-offsets.js';
+import { logDirectoriesRoute } from './answers/log-directories.js';
+import { metadataRoute } from './answers/metadata.js';
+import { offsetDeleteRoute } from './answers/offset-delete.js';
+import { findProducerRoute, produceRoute } from './answers/produce.js';
+import { describeProducersRoute } from './answers/producers.js';
+import { alterQuotasRoute, describeQuotasRoute } from './answers/quotas.js';
+import { saslRoutes } from './answers/sasl.js';
+import { alterScramRoute, describeScramRoute } from './answers/scram-users.js';
+import { topicPagesRoute } from './answers/topic-pages.js';
+import { createPartitionsRoute, createTopicsRoute, deleteTopicsRoute } from './answers/topics.js';
+import { checkGroupRoute, settleOffsetsRoute, transactionRoutes } from './answers/transactions.js';
+import { versionsRoute } from './answers/versions.js';
+import type { Client } from './client.js';
+import type { KafkaConnection } from './connection.js';
+import { Coordinator } from './groups/coordinator.js';
+import { Peers } from './peers.js';
+import type { Exchange, KafkaContext, Route } from './route.js';
+import { TransactionCoordinator } from './transactions/coordinator.js';
+import { type Ask, marksRoute } from './transactions/marks.js';
+import type { Draft, Fields } from './wire/fields.js';
+
+/** The routes of all APIs on one shard, and the state that they share. */
+export class Routes {
+  readonly #context: KafkaContext;
+  readonly #fetches = new WaitingFetches();
+  readonly #sessions = new FetchSessions();
+  readonly #coordinator: Coordinator;
+  readonly #transactions: TransactionCoordinator;
+  readonly #offered: ReadonlyMap<number, Route>;
+  readonly #peers: Peers;
+  /** There is one shard. */
+  readonly #isAlone: boolean;
+
+  /** @param welcome a step of a login has ended. @param onExcess closes a client whose response is over its budget. */
+  constructor(context: KafkaContext, welcome: (connection: KafkaConnection) => void, onExcess: (client: Client, reason: string) => void) {
+    const { broker, topics } = context;
+    this.#context = context;
+    this.#coordinator = new Coordinator(broker, topics);
+    broker.consumerGroups = this.#coordinator;
+    const settleRoute = settleOffsetsRoute(this.#coordinator);
+    const ask: Ask = (...asked) => this.dispatch(...asked);
+    this.#transactions = new TransactionCoordinator(context, ask, settleRoute);
+    this.#coordinator.onForgetTenants = (isGone) => this.#transactions.forgetTenants(isGone);
+    const checkRoute = checkGroupRoute(this.#transactions);
+    const findRoute = findProducerRoute(this.#transactions);
+    const routes = [
+      versionsRoute(() => this.#offered.values()),
+      ...saslRoutes(welcome),
+      metadataRoute,
+      createTopicsRoute,
+      deleteTopicsRoute,
+      createPartitionsRoute,
+      topicPagesRoute,
+      describeConfigsRoute,
+      alterConfigsRoute,
+      incrementalAlterConfigsRoute,
+      configResourcesRoute,
+      describeClusterRoute,
+      reassignmentsRoute,
+      leaderEpochRoute,
+      logDirectoriesRoute,
+      electLeadersRoute,
+      offsetDeleteRoute(this.#coordinator),
+      describeScramRoute,
+      alterScramRoute,
+      describeQuotasRoute,
+      alterQuotasRoute,
+      describeAclsRoute,
+      createAclsRoute,
+      deleteAclsRoute,
+      produceRoute(context, ask, findRoute),
+      this.#sessions.routeTo((request, exchange) => fetchFromShards(ask, this.#fetches.route, request, exchange)),
+      listOffsetsRoute,
+      deleteRecordsRoute,
+      coordinatorRoute,
+      ...groupRoutes(this.#coordinator),
+      ...consumerGroupRoutes(this.#coordinator),
+      ...offsetRoutes(this.#coordinator),
+      describeProducersRoute,
+      ...transactionRoutes(this.#transactions, this.#coordinator, ask, checkRoute),
+    ];
+    this.#offered = new Map(routes.map((route) => [route.api.definition.key, route]));
+    // Shards ask each other for more than clients are offered.
+    this.#peers = new Peers(
+      context,
+      new Map(
+        [...routes, marksRoute, settleRoute, checkRoute, findRoute, this.#fetches.route].map((each) => [each.api.definition.key, each]),
+      ),
+      onExcess,
+    );
+    this.#isAlone = broker.shards.length === 1;
+    broker.protocolPeers.set('kafka', this.#peers);
+  }
+
+  /** Null: it is not offered. */
+  find(key: number, version: number): Route | null {
+    const route = this.#offered.get(key);
+    if (route === undefined) return null;
+    const [first, last] = route.api.definition.versions;
+    return first <= version && version <= last ? route : null;
+  }
+
+  /** Serves a request here, or on the shards that have what it is about. */
+  dispatch(route: Route, request: object, exchange: Exchange<Draft<Fields>>): void {
+    if (this.#isAlone) route.serve(request, exchange);
+    else this.#peers.serve(route, request, exchange);
+  }
+
+  /** @param hasClients a Kafka client has connected to this shard. */
+  onTick(hasClients: boolean): void {
+    const { clock, nowMs: epochMs } = this.#context.broker;
+    this.#transactions.onTick(epochMs); // Whether anybody is connected or not: what is left open keeps readers of every protocol waiting.
+    if (!hasClients && !this.#peers.wereAsked && !this.#coordinator.hasGroups) return;
+    this.#fetches.onTick(clock.monotonicMs());
+    this.#coordinator.onTick();
+  }
+}
