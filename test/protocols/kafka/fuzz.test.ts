@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { test } from 'node:test';
+import { SeededRandom } from '../../../src/base/random.js';
+import { Generator } from './fuzz/generator.js';
+import { type Findings, Round } from './fuzz/round.js';
+
+/*
+  Generated requests of all APIs and versions against a real broker, which must stay below a memory cap and keep all its shards responsive.
+
+    KAFKA_FUZZ_REQUESTS=1000000   how many requests; each 25,000 get a fresh broker
+    KAFKA_FUZZ_LARGE=8            how many of those 25,000 are as large as a request may be
+    KAFKA_FUZZ_APIS=Fetch         only APIs with such a name get large requests
+    FUZZ_SEED                     repeats the choices; ids that the broker gives out differ from run to run
+*/
+
+const REQUESTS = Number(process.env.KAFKA_FUZZ_REQUESTS ?? 3000);
+const LARGE = Number(process.env.KAFKA_FUZZ_LARGE ?? 4);
+const APIS = new RegExp(process.env.KAFKA_FUZZ_APIS ?? '.');
+const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
+const ROUND_REQUESTS = 25_000;
+/** The share of a round that superusers take part in. */
+const SUPERUSER_SHARE = 0.04;
+const skip = existsSync('/proc/thread-self/schedstat') ? false : 'the kernel does not report the processor time of a thread';
+
+test(`kafka fuzz: no request ends a shard, holds one for 250 ms, or exhausts the memory (FUZZ_SEED=${SEED})`, { skip }, async (context) => {
+  const generator = new Generator(new SeededRandom(SEED));
+  const findings: Findings = { faults: [], requests: 0, heldMsMax: 0, residentBytesMax: 0 };
+  while (findings.requests < REQUESTS) {
+    const count = Math.min(ROUND_REQUESTS, REQUESTS - findings.requests);
+    const late = Math.ceil(count * SUPERUSER_SHARE);
+    const round = new Round(generator, findings);
+    try {
+      await round.start();
+      await round.sendSmall(count - late - LARGE);
+      for (let sent = 0; sent < LARGE; sent += 1) {
+        if (sent === Math.ceil(LARGE * 0.75)) await round.admitSuperusers();
+        await round.sendLarge(APIS);
+      }
+      await round.sendSmall(late);
+    } finally {
+      await round.dispose();
+    }
+  }
+  const mebibytes = Math.round(findings.residentBytesMax / 2 ** 20);
+  context.diagnostic(`${findings.requests} requests; longest hold ${findings.heldMsMax} ms; most memory ${mebibytes} MiB`);
+  assert.deepEqual(findings.faults, []);
+});
