@@ -161,6 +161,15 @@ napi_value releaseFreeMemory(napi_env, napi_callback_info) {
   return nullptr;
 }
 
+// glibc raises these thresholds up to 32 and 64 MiB as large blocks are freed, and then keeps that much for each thread.
+napi_value releaseLargeBlocksAtOnce(napi_env, napi_callback_info) {
+#ifdef __GLIBC__
+  ::mallopt(M_MMAP_THRESHOLD, 256 * 1024);
+  ::mallopt(M_TRIM_THRESHOLD, 1024 * 1024);
+#endif
+  return nullptr;
+}
+
 napi_value layoutTable(napi_env env) {
   napi_value table = nullptr;
   if (napi_create_object(env, &table) != napi_ok) return nullptr;
@@ -198,6 +207,7 @@ extern "C" __attribute__((visibility("default"))) napi_value napi_register_modul
   robust::defineFunction(env, exports, "prefetch", robust::prefetch);
   robust::defineFunction(env, exports, "setThreadSlice", robust::threadSlice);
   robust::defineFunction(env, exports, "releaseFreeMemory", robust::releaseFreeMemory);
+  robust::defineFunction(env, exports, "releaseLargeBlocksAtOnce", robust::releaseLargeBlocksAtOnce);
   return exports;
 }
 

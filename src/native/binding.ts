@@ -166,6 +166,8 @@ export interface NativeBinding {
   setThreadSlice(nanoseconds: number): number;
   /** Gives the system the pages that any thread has freed. A thread that allocates waits while its own are looked at. */
   releaseFreeMemory(): void;
+  /** From now on every large block that any thread frees goes back to the system at once. Allocating such blocks becomes slower. */
+  releaseLargeBlocksAtOnce(): void;
 }
 
 export interface NativeUnavailable {
@@ -179,6 +181,7 @@ const FUNCTIONS = [
   ...['crc32c', 'crc32cByTable', 'raiseDescriptorLimit', 'closeDescriptor', 'duplicateDescriptor'],
   ...['endProcess', 'argon2', 'setThreadSlice', 'releaseFreeMemory', 'writeRecords', 'readCached', 'prefetch'],
   'fragmentBytes',
+  'releaseLargeBlocksAtOnce',
 ];
 
 /** The addon, or why there is none. Loading it again gives the same. */

@@ -79,7 +79,7 @@ export class Lane implements GroupHost {
   readonly groups: readonly Group[];
   readonly clock: Clock;
   readonly segments: Segments;
-  readonly writers: Writers = new Writers();
+  readonly writers: Writers;
   readonly inflated: InflatedBatches = new InflatedBatches();
   readonly pending: PendingBytes;
   readonly store: SegmentStore;
@@ -108,6 +108,7 @@ export class Lane implements GroupHost {
     this.store = store;
     this.clock = clock;
     this.pending = options.pending;
+    this.writers = new Writers(limits.tailBytes / 2);
     const memory = new EntryMemory(Math.max(limits.tailBytes, 1 << 22));
     this.#builder = new EntryBuilder(memory);
     this.#tail = new Tail(memory, limits.tailBytes);

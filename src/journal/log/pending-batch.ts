@@ -9,7 +9,12 @@ const WRITERS_BYTES_MAX = 16 * 1024 * 1024;
 /** Writers between two uses. */
 export class Writers {
   readonly #spare: BatchWriter[] = [];
+  readonly #bytesMax: number;
   #bytes = 0;
+
+  constructor(bytesMax: number = WRITERS_BYTES_MAX) {
+    this.#bytesMax = Math.min(bytesMax, WRITERS_BYTES_MAX);
+  }
 
   take(): BatchWriter {
     const writer = this.#spare.pop();
@@ -19,7 +24,7 @@ export class Writers {
   }
 
   give(writer: BatchWriter): void {
-    if (this.#bytes + writer.bytes.length > WRITERS_BYTES_MAX) return;
+    if (this.#bytes + writer.bytes.length > this.#bytesMax) return;
     this.#bytes += writer.bytes.length;
     this.#spare.push(writer);
   }
