@@ -1,12 +1,10 @@
-import { BatchView } from '../../journal/batch/batch-view.js';
-import { eachRecord } from '../../journal/batch/each-record.js';
 import { endMarker } from '../../journal/batch/end-marker.js';
 import type { Offset, PartitionLog, RecordBatch } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import { whenDurable } from '../cursors/turn.js';
-import { awaitAll } from './await-all.js';
-import { handOutStored, mayBeHeard, type RecordSource } from './hand-out.js';
+import { mayBeHeard, type RecordSource } from './hand-out.js';
+import { handOutInPieces } from './hand-out-pace.js';
 import { epochOf, noteEpoch } from './producers.js';
 
 /*
@@ -29,8 +27,6 @@ interface Producer {
 
 /** Of one turn. */
 const PIECE_BYTES = 64 * 1024;
-
-const view = new BatchView();
 
 export function beginTransaction(
   context: ShardContext,
@@ -114,18 +110,10 @@ function handOut(
   }
   if (status !== 'ok') next = partition.highWatermark; // What cannot be read nobody gets.
   const isLast = next >= partition.highWatermark;
-  const { awaitMore, end } = awaitAll(() => {
+  handOutInPieces(context, source, batches, () => {
     if (isLast) done(true);
     else context.later(() => handOut(context, source, partition, producerId, next, done));
   });
-  for (const batch of batches) {
-    view.reset(batch, 0, batch.length);
-    eachRecord(view, () => {
-      handOutStored(context, source, view, awaitMore);
-      return true;
-    });
-  }
-  end();
 }
 
 function mark(
