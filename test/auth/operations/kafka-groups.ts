@@ -91,7 +91,7 @@ export const GROUP_OPERATIONS: readonly Operation[] = [
     protocolType: 'consumer',
     protocols: [{ name: 'range', metadata: Buffer.alloc(0) }],
   })),
-  row(SYNC_GROUP, ['use-group'], () => ({ groupId: 'group', generationId: 1, memberId: 'member', assignments: [] })),
+  row(SYNC_GROUP, ['use-group'], () => ({ groupId: 'group', generationId: 1, memberId: 'member', assignments: [] }), { version: 4 }),
   row(HEARTBEAT, ['use-group'], () => ({ groupId: 'group', generationId: 1, memberId: 'member' })),
   row(LEAVE_GROUP, ['use-group'], () => ({ groupId: 'group', memberId: '', members: [{ memberId: 'member' }] })),
   row(DESCRIBE_GROUPS, ['describe-group'], () => ({ groups: ['group'], includeAuthorizedOperations: false })),

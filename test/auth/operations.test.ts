@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { suite, type TestContext, test } from 'node:test';
-import type { RunningNode } from '../../../src/runtime/main/node.js';
-import { sharedBroker } from '../../clients/shared-broker.js';
-import { eventually } from '../../resilience/deadline.js';
-import { holds, QUOTA_COLUMNS, RIGHTS_COLUMNS, writeRules } from './columns.js';
-import { KAFKA_TABLE } from './kafka.js';
-import { MQTT_TABLE } from './mqtt.js';
-import type { Attempt, Delivery, Operation, Outcome, ProtocolTable } from './operation.js';
-import { SCENE_SETTINGS, Scene } from './scene.js';
+import type { RunningNode } from '../../src/runtime/main/node.js';
+import { sharedBroker } from '../clients/shared-broker.js';
+import { eventually } from '../resilience/deadline.js';
+import { holds, QUOTA_COLUMNS, RIGHTS_COLUMNS, writeRules } from './operations/columns.js';
+import { KAFKA_TABLE } from './operations/kafka.js';
+import { MQTT_TABLE } from './operations/mqtt.js';
+import type { Attempt, Delivery, Operation, Outcome, ProtocolTable } from './operations/operation.js';
+import { SCENE_SETTINGS, Scene } from './operations/scene.js';
 
 /*
   Every operation of every protocol (rows) against every right and quota (columns), on a broker with three shards. Each column has a tenant
@@ -47,6 +47,7 @@ async function prepareAll(scene: Scene): Promise<readonly Attempt[]> {
  * @param withheld the outcome if a message does not arrive; null: messages are not sent, and a granted subscription is done.
  */
 async function assertColumn(
+  scene: Scene,
   attempts: readonly Attempt[],
   expectedOf: (operation: Operation) => Outcome,
   withheld: Outcome | null,
@@ -57,16 +58,19 @@ async function assertColumn(
     if (typeof result !== 'string' && withheld !== null) await result.send();
     results.push(result);
   }
+  await scene.settle(); // A round trip to every shard, behind the last message.
   const outcomeAt = (at: number): Outcome => {
     const result = results[at];
     if (typeof result === 'string') return result;
     return withheld === null || result.hasArrived() ? 'done' : withheld;
   };
+  const isAwaited = (each: Operation, at: number): boolean =>
+    typeof results[at] !== 'string' && expectedOf(each) === 'done' && outcomeAt(at) !== 'done';
   const wrong = (): string[] =>
     OPERATIONS.flatMap((each, at) =>
       outcomeAt(at) === expectedOf(each) ? [] : [`${nameOf(each)}: ${outcomeAt(at)}, not ${expectedOf(each)}`],
     );
-  await eventually('all messages have arrived', () => wrong().length === 0, ARRIVAL_MS_MAX).catch(() => {}); // The assertion names them.
+  await eventually('all messages have arrived', () => !OPERATIONS.some(isAwaited), ARRIVAL_MS_MAX).catch(() => {}); // The assertion names them.
   assert.deepEqual(wrong(), []);
 }
 
@@ -102,6 +106,7 @@ suite('operations', { concurrency: 8 }, () => {
       const scene = await openScene(context, column.allowed.includes('superuser'));
       await writeRules(scene, column);
       await assertColumn(
+        scene,
         await prepareAll(scene),
         ({ needs }) => (needs.every((right) => holds(column, right)) ? 'done' : 'refused'),
         'refused',
@@ -115,6 +120,11 @@ suite('operations', { concurrency: 8 }, () => {
       await exhaust(scene);
       // Under the other quotas root cannot publish, or no delivery depends on them.
       const withheld = quota === 'consumer_byte_rate' || quota === 'subscriptions' ? 'limited' : null;
-      await assertColumn(attempts, ({ limitedBy = [] }) => (limitedBy.some((each) => each === quota) ? 'limited' : 'done'), withheld);
+      await assertColumn(
+        scene,
+        attempts,
+        ({ limitedBy = [] }) => (limitedBy.some((each) => each === quota) ? 'limited' : 'done'),
+        withheld,
+      );
     });
 });
