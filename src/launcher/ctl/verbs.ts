@@ -164,7 +164,7 @@ const JOURNAL_PAGES: readonly VerbPage[] = [
   {
     verb: 'verify',
     summary: 'Check every file of a stopped broker for damage',
-    description: 'Check every file of a stopped broker for damage. Nothing is changed. Exits with 1 if something is damaged',
+    description: 'Check every file of a stopped broker for damage. Nothing is changed. Exits with 1 if something is damaged or missing',
     name: null,
     options: [],
     examples: ['journal verify', 'journal verify --data-path ./data', 'journal verify -o json'],

@@ -190,6 +190,7 @@ export class Supervisor {
         },
         onNotice: (notice) => this.#onNotice(shard, notice),
         onExit: (exit) => this.#onExit(shard, exit),
+        onUnstoppable: () => this.#becomeFatal(new BrokerError('RMQ-1013', `${number} hangs outside of JavaScript and cannot be replaced`)),
       }),
       heartbeat: 0,
       isDrained: false,
