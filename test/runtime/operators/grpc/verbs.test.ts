@@ -22,7 +22,7 @@ const NOTHING = new Uint8Array();
 const OF_CATALOGUE =
   /^mqtt-(?:(?:acl-rule|ban|topic-rewrite|auto-subscription|tenant)-(?:list|put|delete)|user-(?:list|delete)|tenant-clear)$/;
 /** What is not of MQTT, and what is asked by people: `Ask` has them. */
-const BY_NAME = /^(?!mqtt-|alarm-)|^mqtt-follow$/;
+const BY_NAME = /^(?!mqtt-|alarm-)|^mqtt-follow$|^mqtt-acl-first-test$/;
 
 function fieldsOf(question: string): readonly string[] {
   const found = QUESTIONS.find(({ name }) => name === question) ?? assert.fail(question);
