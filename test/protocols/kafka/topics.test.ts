@@ -75,6 +75,7 @@ test('kafka topics: deleting unknown settings does nothing, and concurrent chang
   await createTopics(one, [newTopic('mirrored', 1, { 'cleanup.policy': 'compact' })]);
   assert.equal(await alter(one, 'mirrored', [SET, 'segment.ms', '5000'], [DELETE, 'of.another.vendor', null]), ERROR.none);
   assert.equal((await settingsOf(one, 'mirrored'))['segment.ms'], '5000');
+  assert.equal(await alter(one, 'absent', [SET, 'segment.ms', '0']), ERROR.invalidConfig, 'the value is checked before the topic');
   await eventually('the other shard knows the topic', async () => (await metadata(other, 'mirrored')).errorCode === ERROR.none);
   await Promise.all([alter(one, 'mirrored', [SET, 'retention.ms', '-1']), alter(other, 'mirrored', [SET, 'cleanup.policy', 'delete'])]);
   const { settings } = await operator.ask(STREAM_SHOW, { name: 'mirrored' });
