@@ -53,8 +53,8 @@ export class StagedOffsets {
     this.#put(group, producerId, [epoch, nowMs, []]);
   }
 
-  /** These were committed without a transaction: what was staged before does not take them back. */
-  overtake(group: string, offsets: readonly StagedOffset[]): void {
+  /** These were committed without a transaction, or deleted: what was staged before does not undo that. */
+  overtake(group: string, offsets: readonly Pick<StagedOffset, 'topicId' | 'partition'>[]): void {
     const producers = this.#indexed().get(group);
     if (producers === undefined) return;
     const committed = new Set(offsets.map(({ topicId, partition }) => `${topicId} ${partition}`));

@@ -36,6 +36,7 @@ export function offsetDeleteRoute(coordinator: Coordinator): Route {
       const fault = isAllowed ? faultOf(groupId, key) : ERROR.groupAuthorizationFailed;
       if (fault !== ERROR.none) return answer({ errorCode: fault, throttleTimeMs: 0, topics: [] });
       const read = topicsRead(key);
+      const deleted: { readonly topicId: string; readonly partition: number }[] = [];
       const answers = topics.map(({ name, partitions }) => {
         const topic = kafka.topics.find(client.tenantName, name);
         const mayReadTopic = mayByName(kafka, client, name, mayRead);
@@ -44,10 +45,12 @@ export function offsetDeleteRoute(coordinator: Coordinator): Route {
           if (topic === null || partition < 0 || partition >= topic.partitionCount) return ERROR.unknownTopicOrPartition;
           if (read === null || read.has(name)) return ERROR.groupSubscribedToTopic;
           offsets.forgetPartition(key, topic.topicId, partition);
+          deleted.push({ topicId: topic.topicId, partition });
           return ERROR.none;
         };
         return { name, partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: errorOf(partitionIndex) })) };
       });
+      coordinator.transactions.overtake(key, deleted);
       coordinator.keep(key);
       whenDurable(kafka.broker, () => answer({ errorCode: ERROR.none, throttleTimeMs: 0, topics: answers }));
     },
