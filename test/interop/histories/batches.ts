@@ -5,6 +5,9 @@ import { crc32c } from '../../../src/wire/crc32c.js';
 
 /* Record batches: as a history plans them, and as it compares those that are fetched. */
 
+/** Records in one batch. */
+export const RECORDS_MAX = 4;
+
 export const FAULTS = [
   'wrong checksum',
   'cut short',

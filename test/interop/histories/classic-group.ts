@@ -134,11 +134,11 @@ export class ClassicGroup implements Membership {
     const former = this.#members.find(isSame);
     const waits = others.length === 0 ? [false, false] : await this.#history.onBoth((side) => this.#isWaiting(side, join));
     const generation = former === undefined ? 0 : this.#generation; // An empty group may have been deleted since.
-    const restartsWithOtherTopic = member.memberId === '' && former !== undefined && former.topic !== member.topic;
+    this.#history.facts.restartsWithOtherTopic = member.memberId === '' && former !== undefined && former.topic !== member.topic;
     const [ours, theirs] = await this.#history.onBoth(async (side) => ({
       starts: waits[this.#history.sides.indexOf(side)] || (await join.generationOn(side)) > generation,
     }));
-    this.#history.check('Rebalance', member.version, { ...this.#request(member), restartsWithOtherTopic }, ours, theirs);
+    this.#history.check('Rebalance', member.version, this.#request(member), ours, theirs);
     if (ours.starts !== theirs.starts) throw new Diverged();
     if (!waits[1] && (await join.finish()) !== ERROR.none) return;
     this.#members = [...others, member];

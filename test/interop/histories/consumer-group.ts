@@ -115,7 +115,7 @@ export class ConsumerGroup implements Membership {
       { instanceId: 'unknown' },
       { rackId: '' },
       { serverAssignor: 'none' },
-      { subscribedTopicRegex: '(' },
+      this.#members.length === 0 ? {} : { subscribedTopicRegex: '(' },
       { ...joining, rebalanceTimeoutMs: -1 },
       { ...joining, subscribedTopicNames: null },
       { ...joining, topicPartitions: null },

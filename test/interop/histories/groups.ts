@@ -1,10 +1,12 @@
 import { CONSUMER_GROUP_DESCRIBE } from '../../../src/protocols/kafka/messages/consumer-groups.js';
 import { DELETE_GROUPS, DESCRIBE_GROUPS, FIND_COORDINATOR, LIST_GROUPS } from '../../../src/protocols/kafka/messages/groups.js';
 import { OFFSET_COMMIT, OFFSET_DELETE, OFFSET_FETCH } from '../../../src/protocols/kafka/messages/offsets.js';
-import type { RequestOf } from '../../../src/protocols/kafka/wire/api.js';
+import type { RequestOf, ResponseOf } from '../../../src/protocols/kafka/wire/api.js';
 import { NO_ID } from '../../protocols/kafka/requests.js';
 import type { History } from './history.js';
 import type { Topics } from './topics.js';
+
+type Offsets = RequestOf<typeof OFFSET_COMMIT>['topics'];
 
 /** Who commits offsets: a member of a group, or a client that is none. */
 export interface Speaker {
@@ -47,7 +49,8 @@ export class Groups {
     };
   }
 
-  offsets(): RequestOf<typeof OFFSET_COMMIT>['topics'] {
+  /** Apache Kafka creates the group of a client that is no member even if all its metadata is too long, so only members send such. */
+  offsets({ generationIdOrMemberEpoch: generation }: Pick<Speaker, 'generationIdOrMemberEpoch'>): Offsets {
     const { dice } = this.#history;
     return this.#topics.partitions().map(({ topic, indexes }) => ({
       name: topic.name,
@@ -56,13 +59,27 @@ export class Groups {
         partitionIndex,
         committedOffset: dice.mostly(dice.between(0, 99), -1, -5),
         committedLeaderEpoch: dice.pick([-1, 0, 3]),
-        committedMetadata: dice.mostly(dice.pick(['', 'note', null]), 'm'.repeat(4096), 'm'.repeat(4097)),
+        committedMetadata: dice.mostly(dice.pick(['', 'note', null]), 'm'.repeat(4096), 'm'.repeat(generation < 0 ? 4096 : 4097)),
       })),
     }));
   }
 
   async commit(speaker: Speaker = this.speaker()): Promise<void> {
-    await this.#history.ask(OFFSET_COMMIT, this.#history.dice.version(OFFSET_COMMIT), { ...speaker, topics: this.offsets() });
+    const topics = this.offsets(speaker);
+    const answer = await this.#history.ask(OFFSET_COMMIT, this.#history.dice.version(OFFSET_COMMIT), { ...speaker, topics });
+    this.noteCommit(speaker.groupId, topics, answer?.topics ?? [], false);
+  }
+
+  noteCommit(groupId: string, asked: Offsets, answered: ResponseOf<typeof OFFSET_COMMIT>['topics'], isTransactional: boolean): void {
+    const { plainCommits } = this.#history.facts;
+    for (const { name, partitions } of asked)
+      for (const { partitionIndex, committedOffset } of partitions) {
+        const results = answered.find((topic) => topic.name === name)?.partitions;
+        if (results?.find((result) => result.partitionIndex === partitionIndex)?.errorCode !== 0) continue;
+        const key = `${groupId} ${name} ${partitionIndex}`;
+        if (isTransactional) plainCommits.delete(key);
+        else plainCommits.set(key, committedOffset);
+      }
   }
 
   async fetchOffsets(speaker: Speaker = this.speaker()): Promise<void> {

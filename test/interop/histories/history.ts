@@ -3,7 +3,7 @@ import type { Draft, Message } from '../../../src/protocols/kafka/wire/fields.js
 import { PlannedBatch } from './aliases.js';
 import { compare, type Difference, type Structure } from './compare.js';
 import { Dice } from './dice.js';
-import { JUSTIFIED, type Justified } from './justified.js';
+import { type Facts, JUSTIFIED, type Justified } from './justified.js';
 import { type Broker, Side } from './side.js';
 
 const TEXT_LENGTH_MAX = 60;
@@ -18,6 +18,7 @@ export class History {
   /** Begins the name of every topic, group and transactional id, since histories share the brokers. */
   readonly prefix: string;
   readonly sides: readonly [ours: Side, theirs: Side];
+  readonly facts: Facts = { isInTransaction: false, restartsWithOtherTopic: false, plainCommits: new Map(), deletedBefore: new Set() };
   readonly log: string[] = [];
   readonly differences: Difference[] = [];
   readonly justified: Justified[] = [];
@@ -57,7 +58,7 @@ export class History {
     let hasDiverged = false;
     for (const each of found) {
       const difference = { api, version, request, ...each };
-      const justified = JUSTIFIED.find(({ covers }) => covers(difference));
+      const justified = JUSTIFIED.find(({ covers }) => covers(difference, this.facts));
       if (justified === undefined) this.differences.push(difference);
       else this.justified.push(justified);
       this.log.push(`    ${justified === undefined ? 'DIFFERENT' : 'justified'}: ${each.path}`);

@@ -11,7 +11,7 @@ import { Transactions } from './transactions.js';
 
 const STEPS = 40;
 /** A history that takes longer has a request that one broker never answers. */
-const HISTORY_MS_MAX = 240_000;
+const HISTORY_MS_MAX = 180_000;
 
 type Steps = (readonly [weight: number, step: () => Promise<void>])[];
 
@@ -26,6 +26,7 @@ async function play(history: History): Promise<void> {
   const memberships = [classic, consumers].filter((group) => group !== null);
   const groups = new Groups(history, topics, memberships);
   const transactions = dice.chance(45) ? new Transactions(history, topics, producers, groups) : null;
+  topics.reusesNames = transactions === null;
   const steps: Steps = [
     [2, () => producers.plain()],
     [2, () => readers.fetch()],

@@ -4,7 +4,7 @@ import { PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { DESCRIBE_PRODUCERS, INIT_PRODUCER_ID } from '../../../src/protocols/kafka/messages/transactions.js';
 import { NO_ID, produceOf } from '../../protocols/kafka/requests.js';
 import { PlannedBatch } from './aliases.js';
-import { type BatchPlan, FAULTS, type PlannedRecord } from './batches.js';
+import { type BatchPlan, FAULTS, type PlannedRecord, RECORDS_MAX } from './batches.js';
 import type { History } from './history.js';
 import type { Partition, Topics } from './topics.js';
 
@@ -20,6 +20,10 @@ export interface Producer {
   readonly epoch: number;
   /** The batches that were accepted, by partition. */
   readonly sent: Map<string, BatchPlan[]>;
+  /** The partitions that have a batch of its open transaction. */
+  readonly written: Set<string>;
+  /** Its epoch is not one that the coordinator gave out. Only transactional batches are checked for that. */
+  readonly isMadeUp?: true;
 }
 
 export function keyOf({ topic, index }: Partition): string {
@@ -64,12 +68,9 @@ export class Producers {
     const { dice } = this.#history;
     const [topic] = this.#topics.live;
     if (topic === undefined) return;
-    const records = dice.mostly(
-      new PlannedBatch({ ...this.#plan(), fault: dice.pick(FAULTS) }),
-      null,
-      new Uint8Array(0),
-      new Uint8Array(5),
-    );
+    // When Apache Kafka compresses a batch anew that claims the broker's time, it gives all records one timestamp.
+    const faults = FAULTS.filter((fault) => fault !== 'append time' || !this.#topics.recompressed.has(topic.name));
+    const records = dice.mostly(new PlannedBatch({ ...this.#plan(), fault: dice.pick(faults) }), new Uint8Array(0), new Uint8Array(5));
     await this.#history.ask(PRODUCE, dice.version(PRODUCE), produceOf(topic.name, 0, records));
   }
 
@@ -90,7 +91,13 @@ export class Producers {
     if (this.#idempotent.length === 0 || dice.chance(10)) {
       const answer = await this.#history.ask(INIT_PRODUCER_ID, dice.version(INIT_PRODUCER_ID), { transactionTimeoutMs: -1 });
       if (answer?.errorCode !== 0) return;
-      this.#idempotent.push({ transactionalId: null, producerId: answer.producerId, epoch: answer.producerEpoch, sent: new Map() });
+      this.#idempotent.push({
+        transactionalId: null,
+        producerId: answer.producerId,
+        epoch: answer.producerEpoch,
+        sent: new Map(),
+        written: new Set(),
+      });
     }
     const producer = dice.pick(this.#idempotent);
     // A producer raises its own epoch after an error (KIP-360). The one with the earlier epoch goes on trying.
@@ -104,7 +111,9 @@ export class Producers {
     const { dice } = this.#history;
     const sent = producer.sent.get(keyOf(partition)) ?? [];
     producer.sent.set(keyOf(partition), sent);
-    if (sent.length > 0 && dice.chance(15)) {
+    // Apache Kafka refuses the right first batch of a transaction for good once it has seen one with a lower number.
+    const mayErr = producer.transactionalId === null || producer.written.has(keyOf(partition));
+    if (mayErr && sent.length > 0 && dice.chance(15)) {
       await this.#send(partition, dice.pick(sent), producer.transactionalId);
       return;
     }
@@ -114,10 +123,12 @@ export class Producers {
       ...this.#plan(),
       producerId: producer.producerId,
       epoch: producer.epoch,
-      sequence: dice.mostly(next, next + 3, 0, producer.transactionalId === null ? -1 : next),
-      isTransactional: producer.transactionalId !== null && dice.chance(96),
+      sequence: mayErr ? dice.mostly(next, next + 3, 0, -1) : next,
+      isTransactional: producer.transactionalId !== null && (producer.isMadeUp === true || dice.chance(96)),
     };
-    if (await this.#send(partition, plan, dice.chance(98) ? producer.transactionalId : null)) sent.push(plan);
+    if (!(await this.#send(partition, plan, dice.chance(98) ? producer.transactionalId : null))) return;
+    if (plan.sequence >= next) sent.push(plan); // Otherwise it was taken for a repeated batch.
+    if (plan.isTransactional) producer.written.add(keyOf(partition));
   }
 
   async describe(): Promise<void> {
@@ -136,7 +147,7 @@ export class Producers {
 
   #plan(): BatchPlan {
     const { dice } = this.#history;
-    const records = Array.from({ length: dice.between(1, 4) }, () => this.#record());
+    const records = Array.from({ length: dice.between(1, RECORDS_MAX) }, () => this.#record());
     const codec = dice.chance(35) ? dice.pick(CODECS) : CODEC.none;
     return { records, codec, producerId: -1, epoch: -1, sequence: -1, isTransactional: false, fault: null };
   }

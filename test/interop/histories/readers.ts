@@ -135,6 +135,7 @@ export class Readers {
     const offset = dice.chance(15) ? dice.pick([-1, -1, -2]) : this.#offsetIn(partition);
     const topics = [{ name: partition.topic.name, partitions: [{ partitionIndex: partition.index, offset }] }];
     this.#truncated.add(partition.topic.name);
+    this.#history.facts.deletedBefore.add(offset);
     await this.#history.ask(DELETE_RECORDS, dice.version(DELETE_RECORDS), { topics, timeoutMs: 30_000 });
   }
 

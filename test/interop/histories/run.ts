@@ -3,7 +3,7 @@ import { Report } from './report.js';
 
 /* node run.js OUR_PORT KAFKA_PORT: plays histories against two running brokers and reports how they differ. See ../README.md. */
 
-const CONCURRENCY = 24;
+const CONCURRENCY = 40;
 
 const [ours, theirs] = process.argv.slice(2).map(Number);
 const firstSeed = Number(process.env.HISTORY_SEED ?? 1);

@@ -87,6 +87,7 @@ export class Side {
   readonly broker: Broker;
   readonly #aliases: Aliases;
   readonly #connections = new Map<string, Promise<KafkaClient>>();
+  #isClosed = false;
 
   constructor(broker: Broker, prefix: string) {
     this.#aliases = new Aliases(prefix);
@@ -101,9 +102,11 @@ export class Side {
     api: Api<D>,
     version: number,
     request: Draft<D['request']>,
-    connection = 'main',
+    // A client drops its fetch session with its connection, which a refused Produce may close.
+    connection: string = api.definition.name === 'Fetch' ? 'fetch' : 'main',
   ): Promise<Message<D['response']> | null> {
     const once = async (): Promise<Message<D['response']> | null> => {
+      if (this.#isClosed) return null;
       const client = await this.#connect(connection);
       const asked = client.ask(api, version, this.#aliases.toRequest(request) as typeof request);
       const answer = await Promise.race([asked.catch(() => null), client.closed.then(() => null)]);
@@ -119,6 +122,7 @@ export class Side {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     for (const client of await Promise.all(this.#connections.values())) client.close();
   }
 

@@ -70,6 +70,8 @@ export class Topics {
   readonly recompressed: Set<string> = new Set();
   /** Topics whose records may get the broker's time: which of them is the latest then depends on milliseconds. */
   readonly withAppendTime: Set<string> = new Set();
+  /** Apache Kafka knows a transaction's partitions by name, so a topic that is created again would be in it, and get its marker. */
+  reusesNames = true;
   readonly #history: History;
   /** The first ones get records, and the last one gets settings of any kind. */
   readonly #names: readonly string[];
@@ -217,7 +219,8 @@ export class Topics {
   }
 
   #name(): string {
-    return this.#history.dice.pick([...this.#names, this.#names[2]]);
+    const names = this.#names.filter((name) => this.reusesNames || !this.#missing.some((topic) => topic.name === name));
+    return this.#history.dice.pick([...names, this.#names[2]]);
   }
 
   #settingsFor(topic: string): { readonly name: string; readonly value: string | null }[] {

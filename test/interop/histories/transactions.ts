@@ -49,17 +49,25 @@ export class Transactions {
     const transactionalId = current?.transactionalId ?? dice.mostly(dice.pick(this.#ids), '');
     const [, described] = await this.#history.onBoth((side) => side.ask(DESCRIBE_TRANSACTIONS, 0, { transactionalIds: [transactionalId] }));
     const [known] = described?.transactionStates ?? [];
-    // This is not sent. It tells justified.ts about the situation.
-    const situation = { isInTransaction: known?.transactionState === 'Ongoing' && known.producerEpoch === current?.epoch };
+    // Apache Kafka lets a fenced producer abort the open transaction of its successor in this way.
+    if (current !== null && known?.transactionState === 'Ongoing' && known.producerEpoch !== current.epoch) return;
+    this.#history.facts.isInTransaction = known?.transactionState === 'Ongoing' && current !== null;
     const answer = await this.#history.ask(INIT_PRODUCER_ID, dice.version(INIT_PRODUCER_ID), {
-      ...situation,
       transactionalId,
       transactionTimeoutMs: dice.mostly(TIMEOUT_MS, 0, 900_000, 900_001),
       producerId: current?.producerId ?? -1,
       producerEpoch: current?.epoch ?? dice.mostly(-1, -1, 0),
     });
     if (answer?.errorCode !== ERROR.none) return;
-    this.#holders.push({ transactionalId, producerId: answer.producerId, epoch: answer.producerEpoch, sent: new Map(), added: [] });
+    if (this.#holders.some(({ producerId, epoch }) => producerId === answer.producerId && epoch === answer.producerEpoch)) return;
+    this.#holders.push({
+      transactionalId,
+      producerId: answer.producerId,
+      epoch: answer.producerEpoch,
+      sent: new Map(),
+      written: new Set<string>(),
+      added: [],
+    });
   }
 
   /** Writes to a partition, which it usually adds to the transaction first. */
@@ -79,7 +87,9 @@ export class Transactions {
     await this.#history.ask(ADD_OFFSETS_TO_TXN, dice.version(ADD_OFFSETS_TO_TXN), request);
     const member = dice.chance(80) ? speaker : {};
     const version = dice.version(TXN_OFFSET_COMMIT, 'memberId' in member ? 3 : 0);
-    await this.#history.ask(TXN_OFFSET_COMMIT, version, { ...request, ...member, topics: this.#groups.offsets() });
+    const topics = this.#groups.offsets({ generationIdOrMemberEpoch: -1, ...member });
+    const answer = await this.#history.ask(TXN_OFFSET_COMMIT, version, { ...request, ...member, topics });
+    this.#groups.noteCommit(speaker.groupId, topics, answer?.topics ?? [], true);
     if (dice.chance(40)) await this.#groups.fetchOffsets(speaker);
   }
 
@@ -92,6 +102,7 @@ export class Transactions {
     const { transactionalId, producerId, epoch: producerEpoch } = holder;
     await this.#history.ask(END_TXN, dice.version(END_TXN), { transactionalId, producerId, producerEpoch, committed: dice.chance(55) });
     holder.added = [];
+    for (const each of this.#holders) if (each.transactionalId === transactionalId) each.written.clear();
     // Apache Kafka answers before it has written the markers.
     await this.#history.onBoth((side) =>
       poll(
@@ -140,10 +151,21 @@ export class Transactions {
   async #holder(): Promise<Holder> {
     const { dice } = this.#history;
     if (this.#holders.length === 0) await this.init();
-    const stranger = { transactionalId: this.#ids[0], producerId: UNKNOWN_PRODUCER_ID, epoch: 0, sent: new Map(), added: [] };
+    const stranger = {
+      transactionalId: this.#ids[0],
+      producerId: UNKNOWN_PRODUCER_ID,
+      epoch: 0,
+      sent: new Map(),
+      written: new Set<string>(),
+      added: [],
+    };
     if (this.#holders.length === 0 || dice.chance(2)) return stranger;
     const some = dice.pick(this.#holders);
     const latest = this.#holders.findLast(({ transactionalId }) => transactionalId === some.transactionalId) ?? some;
-    return dice.chance(15) ? some : dice.chance(3) ? { ...latest, epoch: latest.epoch + 1, sent: new Map(), added: [] } : latest;
+    return dice.chance(15)
+      ? some
+      : dice.chance(3)
+        ? { ...latest, epoch: latest.epoch + 1, isMadeUp: true, sent: new Map(), written: new Set<string>(), added: [] }
+        : latest;
   }
 }
