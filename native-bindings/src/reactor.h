@@ -137,7 +137,8 @@ class Reactor {
   void readLongFrame(Connection& connection);
   void cutCarry(Connection& connection);
   void cutFresh(Connection& connection, uint32_t from, uint32_t end);
-  void maybeRequestInput(Connection& connection);
+  void onFramePart(Connection& connection);
+  void touchArena(uint32_t end);
   void releaseInput(Connection& connection);
   void endOfInput(Connection& connection, ssize_t received, int error);
   void discardInput(Connection& connection);

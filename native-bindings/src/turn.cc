@@ -3,6 +3,7 @@
 #include <sys/socket.h>
 #include <time.h>
 
+#include <algorithm>
 #include <cerrno>
 
 #include "reactor.h"
@@ -12,6 +13,7 @@ namespace robust {
 namespace {
 
 constexpr int pollEventsMax = 1024;
+constexpr uint32_t pageBytesMin = 4096;
 
 uint64_t nowNs() {
   timespec time;
@@ -150,7 +152,7 @@ void Reactor::cutFresh(Connection& connection, uint32_t from, uint32_t end) {
   uint32_t stopped = cutter_.cut(connection, from, end, batch_);
   arenaFill_ = stopped;
   if (!connection.isFaulted && stopped < end) connection.carry.append(memory_.arena + stopped, end - stopped);
-  maybeRequestInput(connection);
+  onFramePart(connection);
   if (connection.isHeld && connection.takesInput()) markReady(connection);
   if (!connection.takesInput()) output_.markDirty(connection);  // Gate or fault: reading stops at the end of the turn.
 }
@@ -176,16 +178,25 @@ void Reactor::readLongFrame(Connection& connection) {
   if (carry.length == connection.need) {
     cutCarry(connection);
   } else {
-    maybeRequestInput(connection);
+    onFramePart(connection);
   }
 }
 
-// A peer asks for room only after it has sent the unbudgeted part of its frame, so announcing a length reserves nothing.
-void Reactor::maybeRequestInput(Connection& connection) {
+// Input was buffered. A peer asks for room only after it has sent the unbudgeted part of its frame, so announcing a length reserves nothing.
+void Reactor::onFramePart(Connection& connection) {
   uint32_t length = connection.carry.length;
+  if (length > arenaKeptBytes && length < connection.need) touchArena(length);
   if (length < UNBUDGETED_INPUT_BYTES || length >= connection.need || connection.grant != InputGrant::none) return;
   connection.grant = InputGrant::requested;
   notices_.push_back(Notice{VIRTUAL_WANTS_INPUT, connection.id, connection.need});
+}
+
+// Faults the arena's pages in while a long frame arrives. Doing it for all of them in the frame's last turn would hold the thread.
+void Reactor::touchArena(uint32_t end) {
+  volatile uint8_t* arena = memory_.arena;
+  for (uint32_t at = std::max(arenaTouched_, arenaKeptBytes); at < end; at += pageBytesMin) arena[at] = arena[at];
+  arenaTouched_ = std::max(arenaTouched_, end);
+  arenaTouchedTick_ = tick_;
 }
 
 void Reactor::grantInput(Connection& connection) {
@@ -212,10 +223,7 @@ void Reactor::cutCarry(Connection& connection) {
     std::memcpy(memory_.arena + from, carry.front(), length);
     uint32_t stopped = cutter_.cut(connection, from, from + length, batch_);
     arenaFill_ = stopped;
-    if (from + length > arenaKeptBytes) {
-      if (from + length > arenaTouched_) arenaTouched_ = from + length;
-      arenaTouchedTick_ = tick_;
-    }
+    if (from + length > arenaKeptBytes) touchArena(from + length);
     if (stopped > from || connection.isFaulted) releaseInput(connection);
     if (connection.isFaulted) {
       carry.release();
@@ -227,7 +235,7 @@ void Reactor::cutCarry(Connection& connection) {
   }
   if (connection.isHeld && connection.takesInput()) markReady(connection);
   if (!connection.takesInput()) output_.markDirty(connection);
-  maybeRequestInput(connection);
+  onFramePart(connection);
   // Also where more of a long frame is missing than its pusher has been let in with.
   bool wantsMore = connection.carry.length <= pushBytesMax / 2 || (connection.carry.length < connection.need && !connection.waitsForGrant());
   if (connection.isVirtual && connection.isThrottled && wantsMore) {

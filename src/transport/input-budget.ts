@@ -11,9 +11,9 @@ import { COUNTER, type ConnectionId, type InputAccount, type OversizeLock, TRAFF
 */
 
 /** The pace of a sender is checked after this many ticks of 100 ms. */
-const WINDOW_TICKS = 50;
+const WINDOW_TICKS = 100;
 /** Windows for which one frame may keep others waiting. */
-const WINDOWS_MAX = 12;
+const WINDOWS_MAX = 6;
 
 /** What the budget needs of a reactor beyond the transport port. */
 export interface InputGate {

@@ -149,7 +149,7 @@ export function inputBudgetConformance(name: string, create: CreateUnderTest): v
       short.send(frameOf(100 * KIB));
       await probe.untilRow(short.connection, EVENT.frame);
       assert.ok(receivedOf(probe, waiting) < 512 * KIB);
-      tick(probe, 100);
+      tick(probe, 200);
       await probe.untilRow(stalled.connection, EVENT.closed);
       await probe.untilRow(waiting.connection, EVENT.frame);
       assert.equal(probe.transport.counters[COUNTER.closedForInput], 1);

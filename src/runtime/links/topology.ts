@@ -5,7 +5,9 @@ import { createRing, RING_CAPACITY_DEFAULT } from '../../ring/layout.js';
 import type { PeerRings } from './links.js';
 
 /** Bytes of all rings between shards together: with many shards each ring is smaller. Memory is touched only as it is used. */
-const RINGS_BYTES_MAX: number = Math.min(512 * 1024 * 1024, MACHINE.memoryBytes / 16);
+const RINGS_BYTES_MAX: number = 512 * 1024 * 1024;
+/** They also take at most this share of the memory limit. */
+const RINGS_MEMORY_SHARE = 1 / 48;
 const RING_CAPACITY_LEAST: number = 128 * 1024;
 /** Bytes of the ring from main to a shard: descriptors for thousands of connections at once. */
 const MAIN_RING_CAPACITY: number = 128 * 1024;
@@ -26,10 +28,10 @@ export class Topology {
   readonly #fromMain: SharedArrayBuffer[] = [];
   readonly #capacity: number;
 
-  constructor(shardCount: number) {
+  constructor(shardCount: number, memoryMaxBytes: number = MACHINE.memoryBytes) {
     assert(Number.isInteger(shardCount) && shardCount > 0, 'a node has shards');
     this.shardCount = shardCount;
-    this.#capacity = ringCapacity(shardCount);
+    this.#capacity = ringCapacity(shardCount, Math.min(RINGS_BYTES_MAX, memoryMaxBytes * RINGS_MEMORY_SHARE));
     for (let from = 0; from < shardCount; from += 1) {
       this.#fromMain.push(createRing(MAIN_RING_CAPACITY));
       this.#rings.push(Array.from({ length: shardCount }, (_, to) => (to === from ? null : createRing(this.#capacity))));
@@ -65,9 +67,9 @@ export class Topology {
 }
 
 /** Bytes of one ring between shards, a power of two. */
-function ringCapacity(shardCount: number): number {
+function ringCapacity(shardCount: number, ringsBytesMax: number): number {
   const pairs = shardCount * (shardCount - 1);
   let capacity = RING_CAPACITY_DEFAULT;
-  while (capacity > RING_CAPACITY_LEAST && capacity * pairs > RINGS_BYTES_MAX) capacity /= 2;
+  while (capacity > RING_CAPACITY_LEAST && capacity * pairs > ringsBytesMax) capacity /= 2;
   return capacity;
 }

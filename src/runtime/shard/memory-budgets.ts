@@ -5,11 +5,12 @@ const MIB = 2 ** 20;
 /** Share of the machine's or container's memory that the process may use, unless the settings give a limit. */
 const MEMORY_SHARE = 0.9;
 /** Shares of the memory limit. The rest is for the threads themselves, sessions, the journal, and garbage that is not collected yet. */
-const INPUT_SHARE = 1 / 8;
-const OUTPUT_SHARE = 1 / 8;
-const BACKLOG_SHARE = 1 / 12;
+const INPUT_SHARE = 1 / 16;
+const OUTPUT_SHARE = 1 / 10;
+const BACKLOG_SHARE = 1 / 16;
 /** Clients of a shard are still served if the limit is set below what the process needs to start. */
 const BUDGET_BYTES_MIN = 4 * MIB;
+const BARE_SHARD_BYTES = 128 * MIB;
 const FULL_SHARD_BYTES = 768 * MIB;
 const JOURNAL_DEFAULTS = { pending_bytes_max: 64 * MIB, tail_bytes: 32 * MIB, cache_bytes: 8 * MIB } as const;
 
@@ -42,9 +43,9 @@ export interface JournalBudgets {
   readonly cacheBytes: number;
 }
 
-/** The settings' defaults suit a shard that has FULL_SHARD_BYTES. With less they shrink in proportion; other values stay as they are set. */
+/** The settings' defaults suit a shard that has FULL_SHARD_BYTES. With less they shrink, down to 1 MiB; other values stay as they are set. */
 export function journalBudgets(settings: Settings, shards: number): JournalBudgets {
-  const scale = Math.min(1, memoryMaxBytes(settings) / shards / FULL_SHARD_BYTES);
+  const scale = Math.min(1, (memoryMaxBytes(settings) / shards - BARE_SHARD_BYTES) / (FULL_SHARD_BYTES - BARE_SHARD_BYTES));
   const bytesOf = (name: keyof typeof JOURNAL_DEFAULTS): number => {
     const bytes = settings.journal[name];
     return bytes === JOURNAL_DEFAULTS[name] ? Math.max(MIB, Math.floor(bytes * scale)) : bytes;

@@ -4,8 +4,10 @@ import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import { answerOf, faultOf } from './answers.js';
 import { ShardBridges } from './bridges.js';
 import { followCatalogue } from './catalogue-changes.js';
+import { GarbageWatch } from './garbage-watch.js';
 import { setGauges } from './gauges.js';
 import { ShardListeners } from './listeners.js';
+import { memoryMaxBytes } from './memory-budgets.js';
 import { MemoryWatch } from './memory-watch.js';
 import type { ShardHandOver, ShardNotice, ShardOrder } from './orders.js';
 import { buildShard, ENGINES, type OpenProtocol, type ShardParts } from './parts.js';
@@ -36,6 +38,7 @@ export class Shard {
   readonly #listeners: ShardListeners;
   readonly #bridges: ShardBridges;
   readonly #memoryWatch: MemoryWatch;
+  readonly #garbageWatch: GarbageWatch;
   #timer: NodeJS.Timeout | null = null;
   #ticks = 0;
   #unwantedTicks = UNWANTED_TICKS;
@@ -79,6 +82,7 @@ export class Shard {
       if (state === 'failed') post({ kind: 'journal-failed' });
     };
     this.#memoryWatch = new MemoryWatch(parts, handOver.shard);
+    this.#garbageWatch = new GarbageWatch(handOver.peers.length);
     this.#bridges = new ShardBridges(parts, handOver);
     this.#listeners = this.#openListeners();
   }
@@ -134,6 +138,7 @@ export class Shard {
     this.#turns.onTick();
     const { transport, metrics } = this.#parts;
     transport.onTick();
+    this.#garbageWatch.look(memoryMaxBytes(this.#handOver.settings));
     metrics.settleSent(transport.counters[COUNTER.droppedQos0]);
     metrics.settleBytes(transport.counters[COUNTER.bytesIn], transport.counters[COUNTER.bytesOut]);
     this.#listeners.tick();

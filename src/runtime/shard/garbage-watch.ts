@@ -1,0 +1,46 @@
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { loadNative } from '../../native/binding.js';
+import { residentBytes } from '../threads/resident-memory.js';
+
+/** Garbage is left to V8 while the process uses less than this share of its memory limit. */
+const RELAXED_SHARE = 0.4;
+/** Beyond that, a shard collects when its buffers have grown by its part of this share of the limit. */
+const GARBAGE_SHARE = 1 / 32;
+
+/**
+ * Collects a shard's garbage early when the process nears its memory limit. V8 lets each thread pile up 64 MiB and more of dead buffers,
+ * which long requests do within a fraction of a second, and it knows nothing of the other threads.
+ */
+export class GarbageWatch {
+  readonly #shardCount: number;
+  readonly #native = loadNative();
+  #collect: (() => void) | null = null;
+  /** The least that this thread's buffers took since the last collection. */
+  #lowestBytes = 0;
+
+  constructor(shardCount: number) {
+    this.#shardCount = shardCount;
+  }
+
+  /** Called on every tick. */
+  look(memoryMaxBytes: number): void {
+    const bytes = getHeapStatistics().external_memory;
+    this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
+    if (bytes - this.#lowestBytes < (memoryMaxBytes * GARBAGE_SHARE) / this.#shardCount) return;
+    if (residentBytes() < memoryMaxBytes * RELAXED_SHARE) return;
+    if (this.#collect === null) {
+      this.#collect = exposeCollector();
+      if (!('unavailable' in this.#native)) this.#native.releaseLargeBlocksAtOnce();
+    }
+    this.#collect();
+    this.#lowestBytes = getHeapStatistics().external_memory;
+  }
+}
+
+/** Done at the first need, because V8 discards its cached code when a flag is set, and threads then start more slowly. */
+function exposeCollector(): () => void {
+  setFlagsFromString('--expose-gc');
+  const collect: unknown = runInNewContext('gc');
+  return () => typeof collect === 'function' && collect();
+}
