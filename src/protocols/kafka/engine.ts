@@ -23,7 +23,7 @@ import { ERROR } from './error-codes.js';
 import { serveInPieces, serveLarge } from './large-requests.js';
 import { LoginDeadlines } from './login-deadlines.js';
 import { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './messages/connection.js';
-import { FETCH, PRODUCE } from './messages/records.js';
+import { PRODUCE } from './messages/records.js';
 import type { KafkaCatalogue, KafkaNode, KafkaTopics } from './ports.js';
 import { RequestCounts } from './request-counts.js';
 import type { Exchange, KafkaContext, Route } from './route.js';
@@ -41,6 +41,8 @@ const MIB = 2 ** 20;
 const LOGIN_REQUEST_BYTES_MAX = 512 * 1024;
 /** An estimate of the memory of one decoded element. */
 const ELEMENT_BYTES = 256;
+/** These requests change nothing, so they are dropped when their client has gone. */
+const READING_APIS = /^(Fetch|List|Describe)/;
 const REFUSAL_LOG_MS = 1000;
 /** What a client asks before it says who it is. */
 const FIRST_KEYS: ReadonlySet<number> = new Set([API_VERSIONS, SASL_HANDSHAKE, SASL_AUTHENTICATE].map(({ definition }) => definition.key));
@@ -236,7 +238,7 @@ export class KafkaEngine implements ProtocolEngine {
     const reader = this.#reader;
     const bodyBytes = reader.remaining;
     const budget = budgetOf(key);
-    if (key === FETCH.definition.key && connection.isGone) return;
+    if (connection.isGone && READING_APIS.test(name)) return;
     if (bodyBytes > budget.requestBytesMax) throw new BudgetExceeded(`its ${name} request has more than ${budget.requestBytesMax} bytes`);
     reader.beginBudget(budget.costMax);
     const request = api.readRequest(reader, version);

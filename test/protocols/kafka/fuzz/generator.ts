@@ -1,4 +1,5 @@
 import type { Random } from '../../../../src/base/random.js';
+import { countRecords } from '../../../../src/broker/flow/batch-rates.js';
 import { budgetOf } from '../../../../src/protocols/kafka/api-budgets.js';
 import { APIS } from '../../../../src/protocols/kafka/messages/all.js';
 import type { Api, ApiDefinition } from '../../../../src/protocols/kafka/wire/api.js';
@@ -26,6 +27,8 @@ const ALL = [...APIS.values()];
 /** Mutations leave the length, key, version and correlation id alone, so that the fuzzer knows which response to expect. */
 const KEPT_BYTES = 12;
 const FRAME_BYTES_MAX = 99 * 2 ** 20;
+/** Bounds the duration of a run: each record may have to be delivered to the subscriber. */
+const RECORDS_MAX = 300_000;
 const SHAPES = ['repeated', 'distinct', 'long names', 'pipelined'] as const;
 
 export class Generator {
@@ -114,10 +117,12 @@ export class Generator {
     const batch = hasLargeBatches ? pick(random, this.values.largeBatches) : null;
     const first = batch === null ? list[0] : withBatch(list[0], batch);
     const nameLength = shape === 'long names' ? pick(random, [240, 15_000, 32_000]) : 0;
-    const { elements, bytes } = sizeOf(first);
+    const { elements, bytes, records } = sizeOf(first);
     const cost = elements * (1 + nameLength / 512) + nameLength / 128;
     const countMax = Math.min((costMax - 100) / cost, FRAME_BYTES_MAX / (bytes + nameLength), nameLength > 16_000 ? 30 : Infinity);
-    const count = Math.floor(countMax * pick(random, batch === null ? [1, 1, 1, 0.1, 1.01] : [0.01, 0.1, 1]));
+    const count = Math.floor(
+      Math.min(countMax, RECORDS_MAX / records) * pick(random, batch === null ? [1, 1, 1, 0.1, 1.01] : [0.01, 0.1, 1]),
+    );
     list.length = 0;
     for (let at = 0; at < Math.max(1, count); at += 1) list.push(shape === 'repeated' ? first : varied(first, at, nameLength));
   }
@@ -152,15 +157,16 @@ function withBatch(value: unknown, batch: Uint8Array): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, withBatch(each, batch)]));
 }
 
-/** List elements and, at most, encoded bytes of one element. */
-function sizeOf(value: unknown): { elements: number; bytes: number } {
-  if (value instanceof Uint8Array || typeof value === 'string') return { elements: 1, bytes: value.length + 4 };
-  if (typeof value !== 'object' || value === null) return { elements: 1, bytes: 8 };
-  const size = { elements: 1, bytes: 4 };
+/** The list elements, the records and, at most, the encoded bytes of one element. */
+function sizeOf(value: unknown): { elements: number; bytes: number; records: number } {
+  if (value instanceof Uint8Array) return { elements: 1, bytes: value.length + 4, records: countRecords(value) };
+  if (typeof value !== 'object' || value === null) return { elements: 1, bytes: 8 + String(value).length, records: 0 };
+  const size = { elements: 1, bytes: 4, records: 0 };
   for (const each of Object.values(value)) {
-    const { elements, bytes } = sizeOf(each);
+    const { elements, bytes, records } = sizeOf(each);
     size.elements += elements - (Array.isArray(value) ? 0 : 1);
     size.bytes += bytes;
+    size.records += records;
   }
   return size;
 }

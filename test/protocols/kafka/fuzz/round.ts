@@ -103,7 +103,7 @@ export class Round {
   async sendLarge(only: RegExp): Promise<void> {
     const [lane] = this.#lanes;
     const generated = this.#generator.large(lane.learned, only);
-    await this.#send(lane, generated, 3000);
+    await this.#send(lane, generated, 1500);
     await this.#judge(generated.description);
   }
 
@@ -114,7 +114,8 @@ export class Round {
   }
 
   async #send(lane: Lane, generated: Generated, waitMs: number): Promise<void> {
-    const mayWait = WAITING.test(generated.api.definition.name) || this.#mayBeThrottled;
+    const isFlood = generated.times > LANES; // Its requests may take long in sum.
+    const mayWait = WAITING.test(generated.api.definition.name) || this.#mayBeThrottled || isFlood;
     this.#findings.requests += 1; // A frame that is sent many times counts once.
     const outcome = await lane.send(generated, mayWait ? waitMs : ANSWER_MS_MAX);
     if (outcome === 'silent' && !mayWait) this.#report(`no response to ${generated.description}`);
