@@ -33,7 +33,7 @@ const DIVISIBLE: ApiBudget = { ...PACED, isDivisible: true };
 
 const TABLE: readonly (readonly [ApiBudget, readonly Api<ApiDefinition>[]])[] = [
   [{ ...PACED, requestBytesMax: Number.POSITIVE_INFINITY, responseBytes: 0 }, [PRODUCE]],
-  [{ ...PACED, responseBytes: 4 * MIB }, [FETCH]],
+  [{ ...PACED, responseBytes: 8 * MIB }, [FETCH]],
   [PACED, [LIST_OFFSETS, DELETE_RECORDS, DESCRIBE_LOG_DIRS, LIST_PARTITION_REASSIGNMENTS, CONSUMER_GROUP_HEARTBEAT]],
   [PACED, [METADATA, CREATE_TOPICS, DELETE_TOPICS, CREATE_PARTITIONS, DESCRIBE_TOPIC_PARTITIONS]],
   [PACED, [DESCRIBE_CONFIGS, ALTER_CONFIGS, INCREMENTAL_ALTER_CONFIGS]],

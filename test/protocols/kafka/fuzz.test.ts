@@ -8,19 +8,20 @@ import { type Findings, Round } from './fuzz/round.js';
 /*
   Generated requests of all APIs and versions against a real broker, which must stay below a memory cap and keep all its shards responsive.
 
-    KAFKA_FUZZ_REQUESTS=1000000   how many requests; each 25,000 get a fresh broker
-    KAFKA_FUZZ_LARGE=8            how many of those 25,000 are as large as a request may be
+    KAFKA_FUZZ_REQUESTS=1000000   how many requests; each 250,000 get a fresh broker
+    KAFKA_FUZZ_LARGE=50           how many of those are as large as a request may be; by default one in 10,000, and at least 4
     KAFKA_FUZZ_APIS=Fetch         only APIs with such a name get large requests
     FUZZ_SEED                     repeats the choices; ids that the broker gives out differ from run to run
 */
 
 const REQUESTS = Number(process.env.KAFKA_FUZZ_REQUESTS ?? 3000);
-const LARGE = Number(process.env.KAFKA_FUZZ_LARGE ?? 4);
 const APIS = new RegExp(process.env.KAFKA_FUZZ_APIS ?? '.');
 const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
-const ROUND_REQUESTS = 25_000;
-/** The share of a round that superusers take part in. */
-const SUPERUSER_SHARE = 0.04;
+const ROUND_REQUESTS = 250_000;
+const LARGE = Number(process.env.KAFKA_FUZZ_LARGE ?? Math.max(4, Math.floor(Math.min(REQUESTS, ROUND_REQUESTS) / 10_000)));
+/** The share of a round that superusers take part in, and the most requests that this can be. */
+const SUPERUSER_SHARE = 0.1;
+const SUPERUSER_REQUESTS_MAX = 2000;
 const skip = existsSync('/proc/thread-self/schedstat') ? false : 'the kernel does not report the processor time of a thread';
 
 test(`kafka fuzz: no request ends a shard, holds one for 250 ms, or exhausts the memory (FUZZ_SEED=${SEED})`, { skip }, async (context) => {
@@ -28,7 +29,7 @@ test(`kafka fuzz: no request ends a shard, holds one for 250 ms, or exhausts the
   const findings: Findings = { faults: [], requests: 0, heldMsMax: 0, residentBytesMax: 0 };
   while (findings.requests < REQUESTS) {
     const count = Math.min(ROUND_REQUESTS, REQUESTS - findings.requests);
-    const late = Math.ceil(count * SUPERUSER_SHARE);
+    const late = Math.min(Math.ceil(count * SUPERUSER_SHARE), SUPERUSER_REQUESTS_MAX);
     const round = new Round(generator, findings);
     try {
       await round.start();
