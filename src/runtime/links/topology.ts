@@ -1,5 +1,4 @@
 import { assert } from '../../base/assert.js';
-import { MACHINE } from '../../base/machine.js';
 import type { ShardId } from '../../broker/model.js';
 import { createRing, RING_CAPACITY_DEFAULT } from '../../ring/layout.js';
 import type { PeerRings } from './links.js';
@@ -28,7 +27,7 @@ export class Topology {
   readonly #fromMain: SharedArrayBuffer[] = [];
   readonly #capacity: number;
 
-  constructor(shardCount: number, memoryMaxBytes: number = MACHINE.memoryBytes) {
+  constructor(shardCount: number, memoryMaxBytes: number = Number.POSITIVE_INFINITY) {
     assert(Number.isInteger(shardCount) && shardCount > 0, 'a node has shards');
     this.shardCount = shardCount;
     this.#capacity = ringCapacity(shardCount, Math.min(RINGS_BYTES_MAX, memoryMaxBytes * RINGS_MEMORY_SHARE));

@@ -19,6 +19,7 @@ import { NodeAnswers } from '../operators/node-answers.js';
 import { OperatorAccounts } from '../operators/operator-accounts.js';
 import { SignInLinks } from '../operators/sign-in-links.js';
 import { type Propose, StreamCatalogue } from '../operators/stream-catalogue.js';
+import { memoryMaxBytes } from '../shard/memory-budgets.js';
 import type { ShardHandOver } from '../shard/orders.js';
 import { type SpawnShard, spawnShard } from '../shard/spawn.js';
 import { ShardCounters } from '../threads/shard-counters.js';
@@ -83,7 +84,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
   const clock = new SystemClock();
   const inForce = (): Settings => settings.inForce;
   const propose: Propose = (commands) => metadata.propose(commands);
-  const topology = new Topology(shardCount);
+  const topology = new Topology(shardCount, memoryMaxBytes(settings.inForce));
   const counters = new ShardCounters(shardCount);
   const quotas = new QuotaMemory(shardCount);
   const handOver = handOvers(opened, topology, counters, quotas);
