@@ -97,9 +97,9 @@ function pickOf(pieces: readonly string[], random: Random): string {
   return pieces[random.below(pieces.length)];
 }
 
-/** Neither wildcards nor control characters (MQTT 5.0 §1.5.4, §4.7), and no topic of the server. */
+/** No wildcards, control characters or non-characters (MQTT 5.0 §1.5.4, §4.7), and no topic of the server. */
 function nameOf(text: string): string {
-  const name = text.replace(/[\p{Cc}+#]/gu, '').replace(/^\$/, '');
+  const name = text.replace(/[\p{Cc}\p{Noncharacter_Code_Point}+#]/gu, '').replace(/^\$/, '');
   return wellFormed(name.slice(0, 15_000));
 }
 

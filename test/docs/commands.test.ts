@@ -21,7 +21,6 @@ import { Shell } from './shell.js';
 
 /** Commands that are not run here, and why. */
 const NOT_RUN: ReadonlyMap<string, string> = new Map([
-  ['npm pack\nnpm install --global ./robustmq-0.1.0.tgz', '.ci/installed does it, into a folder of its own'],
   ['npm pack\nnpm install --global ./robustmq-*.tgz', '.ci/installed does it, into a folder of its own'],
   ['npm ci', 'would replace the dependencies of this very run; .ci/run does it in a fresh clone'],
 ]);
