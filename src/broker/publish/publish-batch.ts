@@ -128,7 +128,7 @@ function append(
   const endFirstTry = isNumbered ? noteFirstTry(context, partition, baseOffset) : null;
   if (isTransactional) partition.transactions.wrote(producerId, baseOffset, concerns);
   const isHandedOut = concerns && !isTransactional; // Records of a transaction are handed out when it is committed.
-  const dense = isHandedOut && recordCount > BATCH_RECORDS_MAX ? new Uint8Array(bytes) : null;
+  const isDense = isHandedOut && recordCount > BATCH_RECORDS_MAX;
   if (isHandedOut) gate.enter(partition, recordCount);
   context.commitTimes.note(batch.commit);
   const receipt = context.pending.take();
@@ -141,13 +141,8 @@ function append(
     done(outcome === APPENDED.durable ? { outcome, baseOffset, logStart: partition.logStart } : { ...NOT_STORED, outcome });
     endFirstTry?.();
   };
-  receipt.onOutcome = finish;
-  if (dense !== null)
-    receipt.onOutcome = (outcome) => {
-      if (outcome === APPENDED.durable) context.later(() => handOutInPieces(context, request, [dense], () => finish(outcome)));
-      else finish(outcome);
-    };
-  else if (isHandedOut) {
+  receipt.onOutcome = isDense ? handOutWhenDurable(context, request, finish) : finish;
+  if (isHandedOut && !isDense) {
     view.reset(bytes, 0, bytes.length);
     const awaitMore = (): (() => void) => {
       receipt.waits += 1;
@@ -161,4 +156,17 @@ function append(
   }
   context.pending.push(receipt); // Behind its messages: they are delivered before it is acknowledged.
   drop(context, receipt);
+}
+
+/** @returns what takes the outcome of a dense batch's commit, and passes it on when the records are handed out. */
+function handOutWhenDurable(
+  context: ShardContext,
+  request: BatchRequest,
+  finish: (outcome: Appended) => void,
+): (outcome: Appended) => void {
+  const batches = [new Uint8Array(request.bytes)];
+  return (outcome) => {
+    if (outcome === APPENDED.durable) context.later(() => handOutInPieces(context, request, batches, () => finish(outcome)));
+    else finish(outcome);
+  };
 }

@@ -44,6 +44,7 @@ interface Answer {
   recordErrors: readonly { readonly batchIndex: number; readonly batchIndexErrorMessage: string | null }[];
   errorMessage: string | null;
 }
+const NO_TOPICS: Request['topicData'] = [];
 const NO_ERRORS: Answer['recordErrors'] = [];
 
 /** What the Produce requests of one shard share. */
@@ -80,11 +81,14 @@ export function produceRoute(kafka: KafkaContext, ask: Ask, find: Route): Route 
   or a batch needs another thread. Its remaining batches are then copied out of the frame, and later requests of its connection wait behind it.
 */
 class Produce {
-  readonly #request: Request;
+  readonly #acks: number;
+  readonly #transactionalId: string | null;
+  /** Dropped once all batches are started: what waits for the disk survives collections of garbage, which costs more than the request. */
+  #topicData: Request['topicData'];
   readonly #exchange: Exchange<Response>;
   readonly #connection: KafkaConnection;
   readonly #producing: Producing;
-  readonly #responses: { name: string; topicId: string; partitionResponses: Answer[] }[] = [];
+  readonly #responses: { name: string; topicId: string; partitionResponses: Answer[] }[];
   /** The next batch. */
   #topicAt = 0;
   #partitionAt = 0;
@@ -100,7 +104,11 @@ class Produce {
 
   constructor(request: Request, exchange: Exchange<Response>, producing: Producing) {
     assert(exchange.client instanceof KafkaConnection, 'Produce is served on the shard of its connection');
-    this.#request = request;
+    this.#acks = request.acks;
+    this.#transactionalId = request.transactionalId;
+    this.#topicData = request.topicData;
+    // Lists of their final length: one that grows by `push` takes room for 17 elements.
+    this.#responses = new Array(request.topicData.length);
     this.#exchange = exchange;
     this.#connection = exchange.client;
     this.#producing = producing;
@@ -113,13 +121,13 @@ class Produce {
   }
 
   #run(): void {
-    const { topicData } = this.#request;
+    const topicData = this.#topicData;
     const { broker } = this.#exchange.kafka;
     const { window } = this.#producing;
     let isFirst = true;
     for (; this.#topicAt < topicData.length; this.#topicAt += 1, this.#partitionAt = 0) {
       const { name, topicId, partitionData } = topicData[this.#topicAt];
-      this.#responses[this.#topicAt] ??= { name, topicId, partitionResponses: [] };
+      this.#responses[this.#topicAt] ??= { name, topicId, partitionResponses: new Array(partitionData.length) };
       while (this.#partitionAt < partitionData.length) {
         if (!isFirst && (window.isFull || isTurnSpent(broker))) {
           window.wait(this.#suspend());
@@ -130,6 +138,7 @@ class Produce {
         if (!this.#start(name, index, this.#bytesOf(records))) return;
       }
     }
+    this.#topicData = NO_TOPICS;
     if (this.#copy !== null) {
       this.#copy = null;
       this.#connection.release();
@@ -140,7 +149,7 @@ class Produce {
   /** Copies the remaining batches, which lie in one frame. @returns what continues the request. */
   #suspend(): () => void {
     if (this.#copy === null) {
-      const rest = this.#request.topicData
+      const rest = this.#topicData
         .slice(this.#topicAt)
         .flatMap(({ partitionData }, at) => partitionData.slice(at === 0 ? this.#partitionAt : 0));
       const first = rest.find(({ records }) => records !== null)?.records ?? NO_BYTES;
@@ -171,7 +180,7 @@ class Produce {
       recordErrors: NO_ERRORS,
       errorMessage: null,
     };
-    this.#responses[this.#topicAt].partitionResponses.push(answer);
+    this.#responses[this.#topicAt].partitionResponses[this.#partitionAt] = answer;
     this.#partitionAt += 1;
     this.#open += 1;
     const refusal = fault === ERROR.transactionalIdAuthorizationFailed ? fault : this.#check(name, bytes, fault, answer);
@@ -183,7 +192,7 @@ class Produce {
   #faultOfTransaction(bytes: Uint8Array): ErrorCode | null {
     const producerId = transactionalProducerOf(bytes);
     if (producerId === null) return ERROR.none;
-    const { transactionalId } = this.#request;
+    const transactionalId = this.#transactionalId;
     const { broker } = this.#exchange.kafka;
     const connection = this.#connection;
     if (transactionalId === null || !mayUseTransaction(broker, connection, transactionalId))
@@ -214,7 +223,7 @@ class Produce {
     const isThere = topic !== null && answer.index >= 0 && answer.index < topic.partitionCount;
     const target = isThere ? topics.logOf(tenant, topic, answer.index) : null;
     if (topic === null || target === null) return ERROR.unknownTopicOrPartition;
-    if (!ACKS.includes(this.#request.acks)) return ERROR.invalidRequiredAcks;
+    if (!ACKS.includes(this.#acks)) return ERROR.invalidRequiredAcks;
     if (producerFault !== ERROR.none) return producerFault;
     this.#inflatedBytesLeft += INFLATION_MAX * bytes.length;
     if (this.#inflatedBytesLeft <= 0) return ERROR.requestTimedOut;
@@ -271,7 +280,7 @@ class Produce {
 
   #end(answer: Answer, errorCode: ErrorCode): void {
     answer.errorCode = errorCode;
-    if (this.#request.acks === 0 && errorCode !== ERROR.none) this.#connection.close(); // There is no other way to tell.
+    if (this.#acks === 0 && errorCode !== ERROR.none) this.#connection.close(); // There is no other way to tell.
     this.#settle();
   }
 
@@ -279,7 +288,7 @@ class Produce {
     this.#open -= 1;
     if (this.#open > 0) return;
     // A request without a response keeps its place until now too: requests that wait for the disk are what holds a producer back.
-    if (this.#request.acks === 0) this.#exchange.answerNothing();
+    if (this.#acks === 0) this.#exchange.answerNothing();
     else this.#exchange.answer({ responses: this.#responses });
   }
 }
