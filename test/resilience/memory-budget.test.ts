@@ -124,3 +124,33 @@ test('memory: stalled subscribers and producers of 16 MiB requests keep the proc
   assert.ok(peakMib < LIMIT_MIB, `the process took ${peakMib} MiB`);
   assert.ok(!broker.log.some(({ event }) => event === 'overload.shedding'));
 });
+
+test('memory: stalled subscribers that each wait for other messages are disconnected, and the log names memory', async (context) => {
+  // Without shedding, such a limit only makes the budgets small.
+  const broker = await ChildBroker.start(
+    context,
+    null,
+    'runtime.shards=3',
+    'mqtt.overload.memory_max=64MiB',
+    'mqtt.overload.enabled=false',
+  );
+  const url = broker.urlOf('mqtt.tcp');
+  const topics = Array.from({ length: 18 }, (_, i) => `own/${i}`);
+  for (const filter of topics) await stalledSubscriber(context, url, { clientId: filter, filter, qos: 0, isPersistent: false });
+  const publisher = await RawClient.connect(context, url);
+  const payload = Buffer.alloc(MIB);
+  const isAnyClosed = async (): Promise<boolean> => {
+    for (const topic of topics) publisher.say({ cmd: 'publish', topic, payload, qos: 0, dup: false, retain: false });
+    await publisher.publish({ topic: 'round/done', qos: 1 }, 1);
+    return (await broker.status()).node.shards.some(({ transport }) => transport.closedForOutput > 0);
+  };
+  await eventually('a stalled subscriber is disconnected', isAnyClosed, DEADLINE_MS);
+  await broker.until(() => broker.log.some(({ event }) => event === 'memory.short'), 'the shortage is logged', DEADLINE_MS);
+});
+
+test('memory: a process above its limit sheds load, and the log says that memory is the cause', async (context) => {
+  const broker = await ChildBroker.start(context, null, 'runtime.shards=3', 'mqtt.overload.memory_max=32MiB');
+  const namesMemory = (): boolean =>
+    broker.log.some((line) => line.event === 'overload.shedding' && /memory limit/.test(JSON.stringify(line)));
+  await broker.until(namesMemory, 'shedding for memory is logged', DEADLINE_MS);
+});
