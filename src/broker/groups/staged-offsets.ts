@@ -26,6 +26,8 @@ export class StagedOffsets {
   readonly #offsets: GroupOffsets;
   /** The producers that have offsets staged, by group. Built from the tables when it is first needed. */
   #producers: Map<string, Set<number>> | null = null;
+  /** For each partition of a group, the producers that have staged an offset, the latest last. After a start, the times of their rows decide. */
+  readonly #lines = new Map<string, Set<number>>();
 
   constructor(journal: Journal, offsets: GroupOffsets) {
     this.#journal = journal;
@@ -40,6 +42,7 @@ export class StagedOffsets {
     for (const { topicId, partition, place } of offsets)
       all.set(`${topicId} ${partition}`, [topicId, partition, place.offset, place.leaderEpoch, place.metadata]);
     this.#put(group, producerId, [epoch, nowMs, [...all.values()]]);
+    for (const { topicId, partition } of offsets) this.#lineUp(lineOf(group, topicId, partition), producerId);
     return true;
   }
 
@@ -47,9 +50,11 @@ export class StagedOffsets {
   settle(group: string, producerId: number, epoch: number, isCommitted: boolean, nowMs: number): void {
     const [known, , staged] = this.#find(group, producerId);
     if (epoch < known) return;
-    if (isCommitted && epoch === known)
+    if (isCommitted && epoch === known) {
       for (const [topicId, partition, offset, leaderEpoch, metadata] of staged)
         this.#offsets.commit(group, topicId, partition, { offset, leaderEpoch, metadata }, nowMs);
+      this.#overtakeEarlier(group, producerId, staged);
+    }
     this.#put(group, producerId, [epoch, nowMs, []]);
   }
 
@@ -58,11 +63,7 @@ export class StagedOffsets {
     const producers = this.#indexed().get(group);
     if (producers === undefined) return;
     const committed = new Set(offsets.map(({ topicId, partition }) => `${topicId} ${partition}`));
-    for (const producerId of [...producers]) {
-      const [epoch, usedMs, staged] = this.#find(group, producerId);
-      const left = staged.filter(([topicId, partition]) => !committed.has(`${topicId} ${partition}`));
-      if (left.length < staged.length) this.#put(group, producerId, [epoch, usedMs, left]);
-    }
+    for (const producerId of [...producers]) this.#drop(group, producerId, committed);
   }
 
   /** The groups in which a transaction that is not over has offsets. */
@@ -101,24 +102,59 @@ export class StagedOffsets {
     }
   }
 
+  /** Offsets that other transactions staged earlier must not replace these when they commit later. */
+  #overtakeEarlier(group: string, producerId: number, staged: readonly Staged[]): void {
+    this.#indexed();
+    const overtaken = new Map<number, Set<string>>();
+    for (const [topicId, partition] of staged)
+      for (const earlier of this.#lines.get(lineOf(group, topicId, partition)) ?? []) {
+        if (earlier === producerId) break;
+        overtaken.set(earlier, (overtaken.get(earlier) ?? new Set<string>()).add(`${topicId} ${partition}`));
+      }
+    for (const [earlier, partitions] of overtaken) this.#drop(group, earlier, partitions);
+  }
+
+  /** @param partitions each as topic id, a space, partition. */
+  #drop(group: string, producerId: number, partitions: ReadonlySet<string>): void {
+    const [epoch, usedMs, staged] = this.#find(group, producerId);
+    const left = staged.filter(([topicId, partition]) => !partitions.has(`${topicId} ${partition}`));
+    if (left.length < staged.length) this.#put(group, producerId, [epoch, usedMs, left]);
+  }
+
+  #lineUp(key: string, producerId: number): void {
+    const line = this.#lines.get(key) ?? new Set<number>();
+    line.delete(producerId);
+    this.#lines.set(key, line.add(producerId));
+  }
+
   #find(group: string, producerId: number): Row {
     const stored = this.#tableOf(group).get(group + SEPARATOR + producerId);
     return stored === undefined ? [-1, 0, []] : (unpack(stored) as Row);
   }
 
   #put(group: string, producerId: number, row: Row): void {
-    this.#tableOf(group).put(group + SEPARATOR + producerId, pack(row));
     note(this.#indexed(), group, producerId, row);
+    const kept = new Set(row[2].map(([topicId, partition]) => lineOf(group, topicId, partition)));
+    for (const [topicId, partition] of this.#find(group, producerId)[2]) {
+      const key = lineOf(group, topicId, partition);
+      const line = kept.has(key) ? undefined : this.#lines.get(key);
+      if (line?.delete(producerId) && line.size === 0) this.#lines.delete(key);
+    }
+    this.#tableOf(group).put(group + SEPARATOR + producerId, pack(row));
   }
 
   #indexed(): Map<string, Set<number>> {
     if (this.#producers !== null) return this.#producers;
     const index = new Map<string, Set<number>>();
-    for (const home of this.#journal.groups)
-      for (const [key, stored] of home.table(TABLE).entries()) {
-        const at = key.lastIndexOf(SEPARATOR);
-        note(index, key.slice(0, at), Number(key.slice(at + 1)), unpack(stored) as Row);
-      }
+    const rows = this.#journal.groups.flatMap((home) =>
+      [...home.table(TABLE).entries()].map(([key, stored]) => ({ key, row: unpack(stored) as Row })),
+    );
+    for (const { key, row } of rows.sort((a, b) => a.row[1] - b.row[1])) {
+      const at = key.lastIndexOf(SEPARATOR);
+      const [group, producerId] = [key.slice(0, at), Number(key.slice(at + 1))];
+      note(index, group, producerId, row);
+      for (const [topicId, partition] of row[2]) this.#lineUp(lineOf(group, topicId, partition), producerId);
+    }
     this.#producers = index;
     return index;
   }
@@ -128,6 +164,10 @@ export class StagedOffsets {
     assert(home !== undefined, 'a group is asked about where it is');
     return home.table(TABLE);
   }
+}
+
+function lineOf(group: string, topicId: string, partition: number): string {
+  return `${topicId} ${partition} ${group}`;
 }
 
 function note(index: Map<string, Set<number>>, group: string, producerId: number, [, , staged]: Row): void {

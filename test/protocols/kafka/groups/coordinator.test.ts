@@ -92,6 +92,21 @@ test('kafka group: groups that have only offsets count towards the limit, and a 
   assert.equal(faultOf('one more'), ERROR.none);
 });
 
+test('kafka group: of two transactions that commit an offset of one partition, the one that sent it later wins, also after a start', async () => {
+  for (const restarts of [false, true]) {
+    const disk = new MemoryDisk();
+    let rig = new GroupRig(disk);
+    for (const producerId of [2, 1]) {
+      const place = { offset: producerId === 2 ? 10 : 20, leaderEpoch: 0, metadata: '' };
+      rig.coordinator.transactions.stage('g', producerId, 0, [{ topicId: 'id', partition: 0, place }], rig.pass(1));
+    }
+    await rig.journal.settle();
+    if (restarts) rig = new GroupRig(disk);
+    for (const producerId of [1, 2]) rig.coordinator.transactions.settle('g', producerId, 0, true, rig.context.nowMs);
+    assert.equal(rig.offset, 20);
+  }
+});
+
 test('kafka group: members stay when the clock of the system is set', () => {
   const rig = new GroupRig();
   rig.join();
