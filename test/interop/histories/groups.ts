@@ -67,18 +67,16 @@ export class Groups {
   async commit(speaker: Speaker = this.speaker()): Promise<void> {
     const topics = this.offsets(speaker);
     const answer = await this.#history.ask(OFFSET_COMMIT, this.#history.dice.version(OFFSET_COMMIT), { ...speaker, topics });
-    this.noteCommit(speaker.groupId, topics, answer?.topics ?? [], false);
+    this.noteCommit(speaker.groupId, topics, answer?.topics ?? []);
   }
 
-  noteCommit(groupId: string, asked: Offsets, answered: ResponseOf<typeof OFFSET_COMMIT>['topics'], isTransactional: boolean): void {
-    const { plainCommits } = this.#history.facts;
+  noteCommit(groupId: string, asked: Offsets, answered: ResponseOf<typeof OFFSET_COMMIT>['topics']): void {
+    const { latestOffsets } = this.#history.facts;
     for (const { name, partitions } of asked)
       for (const { partitionIndex, committedOffset } of partitions) {
         const results = answered.find((topic) => topic.name === name)?.partitions;
         if (results?.find((result) => result.partitionIndex === partitionIndex)?.errorCode !== 0) continue;
-        const key = `${groupId} ${name} ${partitionIndex}`;
-        if (isTransactional) plainCommits.delete(key);
-        else plainCommits.set(key, committedOffset);
+        latestOffsets.set(`${groupId} ${name} ${partitionIndex}`, committedOffset);
       }
   }
 

@@ -18,7 +18,7 @@ export class History {
   /** Begins the name of every topic, group and transactional id, since histories share the brokers. */
   readonly prefix: string;
   readonly sides: readonly [ours: Side, theirs: Side];
-  readonly facts: Facts = { isInTransaction: false, restartsWithOtherTopic: false, plainCommits: new Map(), deletedBefore: new Set() };
+  readonly facts: Facts = { isInTransaction: false, restartsWithOtherTopic: false, latestOffsets: new Map(), deletedBefore: new Set() };
   readonly log: string[] = [];
   readonly differences: Difference[] = [];
   readonly justified: Justified[] = [];

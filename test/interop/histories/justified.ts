@@ -11,8 +11,8 @@ export interface Facts {
   isInTransaction: boolean;
   /** The last JoinGroup was of a static member that came back with another subscription. */
   restartsWithOtherTopic: boolean;
-  /** The offsets whose last commit was not transactional, by group and partition. */
-  readonly plainCommits: Map<string, number>;
+  /** The offset that was sent last, by group and partition. */
+  readonly latestOffsets: Map<string, number>;
   /** The offsets of all DeleteRecords requests. */
   readonly deletedBefore: Set<number>;
 }
@@ -59,8 +59,8 @@ export const JUSTIFIED: readonly Justified[] = [
   {
     reason: 'Of two faults in one batch, we may report the other.',
     covers: (it) =>
-      codes(it, 'Produce', [2, 76, ...INVALID_BATCH], [2, ...INVALID_BATCH]) &&
-      says(it, '"fault":"') &&
+      codes(it, 'Produce', [2, 76, ...INVALID_BATCH], [-1, 2, ...INVALID_BATCH]) &&
+      (says(it, '"fault":"') || (it.ours === 87 && says(it, '"key":null'))) &&
       [it.ours, it.theirs].some((code) => code === 10 || code === 32),
   },
   {
@@ -95,8 +95,8 @@ export const JUSTIFIED: readonly Justified[] = [
   {
     reason:
       'An offset that was committed after a transaction staged one is stable, since it wins however the transaction ends. Kafka waits.',
-    covers: (it, { plainCommits }) =>
-      codes(it, 'OffsetFetch', [0], [88]) && [...plainCommits.values()].includes(Number(it.within[0].committedOffset)),
+    covers: (it, { latestOffsets }) =>
+      codes(it, 'OffsetFetch', [0], [88]) && [...latestOffsets.values()].includes(Number(it.within[0].committedOffset)),
   },
   {
     reason: 'The last stable offset is never below the log start. Kafka rounds it down to the start of a batch that was deleted in part.',

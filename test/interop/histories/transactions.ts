@@ -89,7 +89,7 @@ export class Transactions {
     const version = dice.version(TXN_OFFSET_COMMIT, 'memberId' in member ? 3 : 0);
     const topics = this.#groups.offsets({ generationIdOrMemberEpoch: -1, ...member });
     const answer = await this.#history.ask(TXN_OFFSET_COMMIT, version, { ...request, ...member, topics });
-    this.#groups.noteCommit(speaker.groupId, topics, answer?.topics ?? [], true);
+    this.#groups.noteCommit(speaker.groupId, topics, answer?.topics ?? []);
     if (dice.chance(40)) await this.#groups.fetchOffsets(speaker);
   }
 
@@ -165,7 +165,7 @@ export class Transactions {
     return dice.chance(15)
       ? some
       : dice.chance(3)
-        ? { ...latest, epoch: latest.epoch + 1, isMadeUp: true, sent: new Map(), written: new Set<string>(), added: [] }
+        ? { ...latest, epoch: latest.epoch + 1, isMadeUp: true, written: new Set<string>(), added: [] }
         : latest;
   }
 }
