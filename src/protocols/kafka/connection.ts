@@ -16,6 +16,8 @@ const UNANSWERED_BYTES_MAX = 16 * 2 ** 20;
 const TURN_OUTPUT_BYTES_MAX = 2 ** 20;
 /** A longer frame counts in the transport's input budget. It is served at once if it is next, since a copy would cost as much as serving it. */
 export const LONG_FRAME_BYTES: number = 128 * 1024;
+/** Copying a longer frame fills a turn, so it is decoded in the next. */
+const HUGE_FRAME_BYTES = 32 * 2 ** 20;
 /** What is still to be written is, for so long. */
 const LINGER_MS = 2000;
 
@@ -90,7 +92,7 @@ export class KafkaConnection extends Connection implements Client {
   /** A request came. Its bytes are good during the call alone. */
   onFrame(bytes: Uint8Array, from: number, to: number): void {
     if (this.isClosing) return;
-    const isNext = this.#queued.length === 0 && !this.#isHeld;
+    const isNext = this.#queued.length === 0 && !this.#isHeld && to - from <= HUGE_FRAME_BYTES;
     if (isNext && (to - from > LONG_FRAME_BYTES || (this.#mayServe() && !this.#hasHadItsTurn()))) {
       this.#reader.serve(this, bytes, from, to);
       return;
@@ -195,6 +197,8 @@ export class KafkaConnection extends Connection implements Client {
   }
 
   #mayServe(): boolean {
+    // A long frame does not wait for its client to read, since it keeps its share of the input budget from others.
+    if (this.#queued.length > 0 && this.#queued[0].length > LONG_FRAME_BYTES) return !this.#isHeld;
     return !this.#isHeld && (this.isGone || !this.#isCongested) && this.#unansweredBytes < UNANSWERED_BYTES_MAX;
   }
 

@@ -154,8 +154,10 @@ class Produce {
         .flatMap(({ partitionData }, at) => partitionData.slice(at === 0 ? this.#partitionAt : 0));
       const first = rest.find(({ records }) => records !== null)?.records ?? NO_BYTES;
       const last = rest.findLast(({ records }) => records !== null)?.records ?? NO_BYTES;
+      const span = new Uint8Array(first.buffer, first.byteOffset, last.byteOffset + last.length - first.byteOffset);
       this.#copiedFrom = first.byteOffset;
-      this.#copy = new Uint8Array(first.buffer, first.byteOffset, last.byteOffset + last.length - first.byteOffset).slice();
+      // A frame outside the arena was queued by its connection, and is a copy already.
+      this.#copy = first.buffer === this.#exchange.kafka.broker.transport.arena.buffer ? span.slice() : span;
       this.#connection.hold();
     }
     return () => this.#run();
