@@ -30,6 +30,8 @@ const RECORD_ERRORS_MAX = 2 ** 16;
 /** A request may inflate this many bytes, and INFLATION_MAX more for each byte of its batches. Its other batches get a retriable error. */
 const INFLATED_BYTES_FREE = 64 * 2 ** 20;
 const INFLATION_MAX = 100;
+/** The bytes that one request may have in flight. A commit is built in one turn, so a long request must not make it long. */
+const STORING_BYTES_MAX = 24 * 2 ** 20;
 
 type Request = RequestOf<typeof PRODUCE>;
 type Response = ResponseOf<typeof PRODUCE>;
@@ -94,6 +96,9 @@ class Produce {
   #partitionAt = 0;
   /** Batches without a result, and one more until all have been started. */
   #open = 1;
+  #storingBytes = 0;
+  /** Continues the request when it waits for its own batches to be stored. */
+  #onStored: (() => void) | null = null;
   #inflatedBytesLeft = INFLATED_BYTES_FREE;
   #recordErrorsLeft = RECORD_ERRORS_MAX;
   /** The coordinator's answer for this request. Undefined: it was not asked. Null: it did not answer. */
@@ -129,6 +134,10 @@ class Produce {
       const { name, topicId, partitionData } = topicData[this.#topicAt];
       this.#responses[this.#topicAt] ??= { name, topicId, partitionResponses: new Array(partitionData.length) };
       while (this.#partitionAt < partitionData.length) {
+        if (this.#storingBytes >= STORING_BYTES_MAX) {
+          this.#onStored = this.#suspend();
+          return;
+        }
         if (!isFirst && (window.isFull || isTurnSpent(broker))) {
           window.wait(this.#suspend());
           return;
@@ -270,8 +279,12 @@ class Produce {
     const { length } = bytes;
     kafka.broker.counts[COUNT.kafkaRecordsReceived] += recordCount;
     window.enter(length);
+    this.#storingBytes += length;
     publishBatch(kafka.broker, { tenant: client.tenantName, target, bytes, recordCount, maxTimestampMs, topics, mayRetain }, (stored) => {
       window.leave(length);
+      this.#storingBytes -= length;
+      if (this.#onStored !== null) window.wait(this.#onStored);
+      this.#onStored = null;
       answer.baseOffset = stored.baseOffset;
       answer.logStartOffset = stored.logStart ?? NONE;
       if (hasAppendTime) answer.logAppendTimeMs = maxTimestampMs;
