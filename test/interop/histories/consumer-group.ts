@@ -9,6 +9,7 @@ import type { Side } from './side.js';
 const [JOINS, LEAVES, IS_AWAY] = [0, -1, -2];
 /** A partition changes its owner in three heartbeats. */
 const ROUNDS = 4;
+const KEEP_ALIVE_MS = 5000;
 
 type Heartbeat = RequestOf<typeof CONSUMER_GROUP_HEARTBEAT>;
 type Owned = NonNullable<Heartbeat['topicPartitions']>;
@@ -39,6 +40,7 @@ export class ConsumerGroup implements Membership {
   readonly #history: History;
   #members: Member[] = [];
   #joins = 0;
+  #keptAliveMs = Date.now();
 
   constructor(history: History) {
     this.#history = history;
@@ -144,6 +146,13 @@ export class ConsumerGroup implements Membership {
     );
     for (const member of this.#members)
       member.epoch = answer?.groups[0].members.find(({ memberId }) => memberId === member.memberId)?.memberEpoch ?? member.epoch;
+  }
+
+  /** On a busy machine, a history may take longer than the session of a member. */
+  async keepAlive(): Promise<void> {
+    if (Date.now() - this.#keptAliveMs < KEEP_ALIVE_MS) return;
+    this.#keptAliveMs = Date.now();
+    await this.#history.onBoth((side) => this.#beatUntilStable(side));
   }
 
   async tearDown(): Promise<void> {

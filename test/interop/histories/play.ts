@@ -40,7 +40,10 @@ async function play(history: History): Promise<void> {
   if (transactions !== null) steps.push(...transactionSteps(transactions, producers));
   try {
     await topics.setUp();
-    for (let step = 0; step < STEPS; step += 1) await dice.weighted(steps)();
+    for (let step = 0; step < STEPS; step += 1) {
+      await dice.weighted(steps)();
+      await consumers?.keepAlive();
+    }
     await readers.fetchAll();
     await groups.fetchAll();
   } catch (error) {

@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from '../../../src/protocols/kafka/messages/configs.js';
 import { FIND_COORDINATOR } from '../../../src/protocols/kafka/messages/groups.js';
 import { CREATE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
+import { INIT_PRODUCER_ID } from '../../../src/protocols/kafka/messages/transactions.js';
 import type { Api, ApiDefinition } from '../../../src/protocols/kafka/wire/api.js';
 import type { Draft, Message } from '../../../src/protocols/kafka/wire/fields.js';
 import { KafkaClient } from '../../protocols/kafka/kafka-client.js';
@@ -41,6 +42,11 @@ export class Broker {
         () => client.ask(FIND_COORDINATOR, 3, { key: run, keyType, coordinatorKeys: [] }),
         ({ errorCode }) => errorCode === 0,
       );
+    // A new Apache Kafka gives out producer id 0 first, which is also what answers with an error hold in that field.
+    await poll(
+      () => client.ask(INIT_PRODUCER_ID, 4, { transactionTimeoutMs: -1 }),
+      ({ errorCode }) => errorCode === 0,
+    );
     return new Broker(port, client, topic.name);
   }
 
