@@ -64,7 +64,7 @@ for (const transport of TRANSPORTS)
   });
 
 test('access: a session that was opened without a name ends for a user with its client id, and then nobody without the name gets it', async (context) => {
-  await withNode(settingsFor(TRANSPORTS[0], 2), async (node, log) => {
+  await withNode(settingsFor(TRANSPORTS[0], 3), async (node, log) => {
     const operator = new Operator(node);
     const url = plainUrl(node);
     const connect = (secret: string | null): Promise<MqttClient> =>
@@ -103,7 +103,7 @@ test('access: a session that was opened without a name ends for a user with its 
 });
 
 test('access: rules and bans are there again after a restart, before the first client comes', async (context) => {
-  const settings = settingsFor(TRANSPORTS[0], 2);
+  const settings = settingsFor(TRANSPORTS[0], 3);
   await withNode(settings, async (node) => {
     const operator = new Operator(node);
     await operator.allow('one', 'a');
@@ -170,7 +170,7 @@ test('access: a client that connects too often on all shards together is banned 
 });
 
 test('access: refusals, changes and who made them are in the audit log, without secrets, in one chain', async (context) => {
-  const settings = settingsFor(TRANSPORTS[0], 2);
+  const settings = settingsFor(TRANSPORTS[0], 3);
   await withNode(settings, async (node) => {
     const operator = new Operator(node);
     await operator.allow('one', 'a');

@@ -12,14 +12,14 @@ import { Operator } from './operator.js';
 const QOS = [0, 1, 2] as const;
 
 function bridged(url: string, localUser: string): Settings {
-  const base = settingsFor(TRANSPORTS[0], 2);
+  const base = settingsFor(TRANSPORTS[0], 3);
   const topic = (direction: string, filter: string): object => ({ direction, filter, qos: 1, local_prefix: '', remote_prefix: '' });
   const bridge = {
     ...{ name: 'b', url, local_user: localUser, reconnect_min: '100ms', reconnect_max: '200ms' },
     topics: [topic('out', 'out/#'), topic('in', 'in/#')],
   };
   return SETTINGS_SCHEMA.parse({
-    ...{ data_path: base.data_path, runtime: { shards: 2 }, grpc: { enabled: false }, http: { enabled: false } },
+    ...{ data_path: base.data_path, runtime: { shards: 3 }, grpc: { enabled: false }, http: { enabled: false } },
     kafka: { tcp: { enabled: false } },
     mqtt: { tcp: { port: 0 }, tls: { enabled: false }, ws: { enabled: false }, wss: { enabled: false }, bridges: [bridge] },
   });

@@ -10,7 +10,7 @@ const WINDOW = 4;
 const BODIES = ['0', '1', '2', '3'];
 
 test('shared subscription: what a member has in hand and was not sent is another one’s when its right is revoked', async (context) => {
-  const node = await sharedNode('runtime.shards=1'); // Of several each gives a part of the window.
+  const node = await sharedNode('runtime.shards=1'); // One shard: with several, each gets only a part of the window.
   const { url } = node.listeners[0];
   const operator = new Operator(node);
   await operator.allow('everything', '#', { order: 1_000_000 });

@@ -25,7 +25,7 @@ function assignmentOf(bridges: Bridges): string {
 
 /** One of several brokers that the tests share. @param bridges until the next test asks for it. */
 function brokerNamed(name: string, bridges: Bridges = []): Promise<RunningNode> {
-  return sharedBroker(`node.id=${name}`, `runtime.shards=${name === 'near' ? 2 : 1}`, SHORT, assignmentOf(bridges));
+  return sharedBroker(`node.id=${name}`, SHORT, assignmentOf(bridges));
 }
 
 /** Something between the bridge and the other broker that can be cut. */
@@ -164,7 +164,7 @@ test('bridge: what comes back through a third broker is dropped, and counted now
 });
 
 test('bridge: what the other side does not take meanwhile waits here, and nothing is lost', async (context) => {
-  const remote = await startBroker(context, 'runtime.shards=1');
+  const remote = await startBroker(context, 'runtime.shards=3');
   const { cable, url } = await Cable.to(context, urlOf(remote));
   cable.cut(); // Nobody is there when the bridge is new.
   const topics = [

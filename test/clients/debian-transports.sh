@@ -41,7 +41,7 @@ echo 'meter-1:00112233445566778899aabbccddeeff' > "$work/keys.txt"
 cat > "$work/server.toml" << TOML
 data_path = "$work/data"
 [runtime]
-shards = 2
+shards = 3
 [mqtt.tcp]
 port = 0
 [mqtt.ws]

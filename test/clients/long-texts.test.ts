@@ -143,9 +143,9 @@ function assertWhole({ records }: RecordingLogger, when: string): void {
 
 test('long texts: no field of any legal length ends a shard, wherever it is copied to', async (context) => {
   const port = await freePort();
-  const plain = settingsWithAllPorts('native', 2);
+  const plain = settingsWithAllPorts('native', 3);
   const settings = SETTINGS_SCHEMA.parse({
-    ...{ data_path: plain.data_path, runtime: { shards: 2 }, grpc: { port: 0 }, http: { port: 0 }, kafka: { tcp: { port: 0 } } },
+    ...{ data_path: plain.data_path, runtime: { shards: 3 }, grpc: { port: 0 }, http: { port: 0 }, kafka: { tcp: { port: 0 } } },
     mqtt: {
       ...{ tcp: { port }, ws: { port: 0 }, tls: { enabled: false }, wss: { enabled: false } },
       slow_subscriptions: { enabled: true, threshold: '1ms' },

@@ -8,7 +8,7 @@ import { connectClient, connectInbox, urlOf } from './running-broker.js';
 import { sharedBroker } from './shared-broker.js';
 
 test('bridges of Mosquitto: what their CONNECT marks them for', async (context) => {
-  const url = urlOf(await sharedBroker('runtime.shards=1'));
+  const url = urlOf(await sharedBroker('runtime.shards=3'));
   const client = await connectClient(context, url);
   const bridge = await RawClient.open(context, url, 4);
   bridge.sayBytes(Buffer.from('\x10\x10\0\x04MQTT\x84\x02\0\0\0\x04edge', 'latin1')); // MQTT 3.1.1, and a bridge.
@@ -38,7 +38,7 @@ async function retainedAt(context: TestContext, url: string, count: number): Pro
 }
 
 test('bridges of Mosquitto: both ways, in a circle of two, by each version', { skip: WITHOUT_MOSQUITTO }, async (context) => {
-  const broker = urlOf(await sharedBroker('runtime.shards=1'));
+  const broker = urlOf(await sharedBroker('runtime.shards=3'));
   const versions = ['mqttv31', 'mqttv311', 'mqttv50'];
   const connections = versions.flatMap((version) => [
     `connection ${version}`,

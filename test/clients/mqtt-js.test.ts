@@ -129,7 +129,11 @@ test('mqtt.js: topic aliases both ways, the publisher’s never leak', async (co
   });
   for (const client of [plain, aliased]) await client.subscribeAsync('alias/#', { qos: 1 });
   const topics = ['alias/one', 'alias/two', 'alias/three', 'alias/one', 'alias/two', 'alias/three', 'alias/one'];
-  for (const topic of topics) await publisher.publishAsync(topic, topic, { qos: 1 });
+  for (const [index, topic] of topics.entries()) {
+    await publisher.publishAsync(topic, topic, { qos: 1 });
+    // Only messages of one topic keep their order.
+    for (const inbox of [plainInbox, aliasedInbox]) await inbox.until(index + 1);
+  }
   for (const inbox of [plainInbox, aliasedInbox]) {
     const messages = await inbox.until(topics.length);
     assert.deepEqual(

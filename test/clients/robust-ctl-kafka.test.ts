@@ -9,7 +9,7 @@ import { read, run, said } from './run-ctl.js';
 
 /* What robust-ctl does for Kafka's clients. */
 
-const broker = new DurableBroker({ settings: ['runtime.shards=2', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
+const broker = new DurableBroker({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
 before(() => broker.start());
 after(() => broker.dispose());
 

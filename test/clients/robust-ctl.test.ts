@@ -11,7 +11,7 @@ import { eventually } from '../resilience/deadline.js';
 import { type Ended, read, run, said } from './run-ctl.js';
 import { connectClient, disconnectOf } from './running-broker.js';
 
-/* robust-ctl as an operator uses it, against a broker of two shards: in this process where only what it says counts, which is quicker. */
+/* robust-ctl as an operator uses it, against a broker of three shards: in this process where only what it says counts, which is quicker. */
 
 const CTL = fileURLToPath(new URL('../../src/ctl.js', import.meta.url));
 
@@ -21,7 +21,7 @@ after(() => shared?.dispose());
 /** All tests share it, in this order: each counts what those before it left. */
 async function runningBroker(): Promise<DurableBroker> {
   if (shared === null) {
-    shared = new DurableBroker({ settings: ['runtime.shards=2'] });
+    shared = new DurableBroker({ settings: ['runtime.shards=3'] });
     await shared.start();
   }
   return shared;
@@ -110,7 +110,7 @@ test('robust-ctl: a stream is made, filled, looked at in both forms, exported an
 
   const { partitions } = await read(broker, 'stream', 'describe', 'sites');
   assert.equal(partitions.length, 4);
-  assert.deepEqual([...new Set(partitions.map((it: { shard: number }) => it.shard))].sort(), [0, 1], 'on both shards');
+  assert.deepEqual([...new Set(partitions.map((it: { shard: number }) => it.shard))].sort(), [0, 1, 2], 'on all shards');
   for (const { start, end, records } of partitions) assert.deepEqual([start, end], [0, records]);
   assert.match(
     await said(broker, 'stream', 'describe', 'sites'),
@@ -295,6 +295,7 @@ test('robust-ctl: the journal is shown while the broker runs, and verified and r
     [
       [0, 'writable'],
       [1, 'writable'],
+      [2, 'writable'],
     ],
   );
   for (const { lanes } of shards) assert.ok(lanes[0].segments >= 1 && lanes[0].freeBytes > 0 && lanes[0].bytes > 0);

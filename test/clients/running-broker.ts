@@ -9,6 +9,7 @@ import type { RunningNode } from '../../src/launcher/ports.js';
 import { startNode } from '../../src/runtime/main/node.js';
 import { loadSettings } from '../../src/settings/parse.js';
 import { WITHOUT } from './shared-broker.js';
+import { THREE_SHARDS } from './three-shards.js';
 
 /** Long, for machines that are busy: who passes does not wait for it. */
 const DEADLINE_MS: number = 20_000;
@@ -19,7 +20,7 @@ export async function startBroker(context: TestContext, ...assignments: string[]
   const { settings } = loadSettings({
     configPath: null,
     environment: {},
-    assignments: [`data_path=${dataPath}`, ...FREE_PORTS, ...WITHOUT, ...assignments],
+    assignments: [`data_path=${dataPath}`, ...FREE_PORTS, ...WITHOUT, THREE_SHARDS, ...assignments],
   });
   const starting = startNode(settings, SILENT_LOGGER);
   context.after(async () => {

@@ -15,6 +15,7 @@ import { type RunningNode, startNode } from '../../src/runtime/main/node.js';
 import { changesBetween, threadsOf } from '../../src/settings/changes.js';
 import { loadSettings } from '../../src/settings/parse.js';
 import type { Settings } from '../../src/settings/schema.js';
+import { THREE_SHARDS } from './three-shards.js';
 
 /*
   A start of a broker costs more than most tests. Those of one process share brokers, one after the other: one broker for each set of settings that a running one
@@ -31,8 +32,6 @@ export const WITHOUT: readonly string[] = [
   'kafka.tcp.enabled=false',
 ];
 
-/** Connections are dealt to both, so that most of what is said crosses a ring. */
-const TWO_SHARDS = 'runtime.shards=2';
 /** A machine that is busy with other tests is no reason to turn clients away. */
 const UNHURRIED = 'mqtt.overload.enabled=false';
 
@@ -50,7 +49,7 @@ export function sharedBroker(...assignments: readonly string[]): Promise<Running
 /** @param change is asked for settings that are easier to write as they are read. */
 export async function sharedBrokerWith(change: (settings: Settings) => Settings, ...assignments: readonly string[]): Promise<RunningNode> {
   const settingsAt = (dataPath: string): Settings => {
-    const all = [`data_path=${dataPath}`, ...FREE_PORTS, ...WITHOUT, TWO_SHARDS, UNHURRIED, ...assignments];
+    const all = [`data_path=${dataPath}`, ...FREE_PORTS, ...WITHOUT, THREE_SHARDS, UNHURRIED, ...assignments];
     return change(loadSettings({ configPath: null, environment: {}, assignments: all }).settings);
   };
   for (const broker of brokers) {

@@ -70,13 +70,14 @@ test('shared queues: members that outlive their connection and others share what
 test('shared queues: what a lost member had of QoS 1 goes to another', async (context) => {
   const broker = await sharedBroker();
   const url = urlOf(broker);
-  const lost = await silent(context, url, 'lost');
+  const window = 60; // Each of the three shards fills a third of it.
+  const lost = await silent(context, url, 'lost', window);
   await lost.subscribe('$share/g/jobs/#', 1);
   await publishAll(context, url, MESSAGES, 1);
-  await lost.until(() => lost.count('publish') === 100, 'a full window');
+  await lost.until(() => lost.count('publish') === window, 'a full window');
   const { client, inbox } = await connectInbox(context, url, { ...DURABLE, clientId: 'other' });
   await client.subscribeAsync('$share/g/jobs/#', { qos: 1 });
-  await inbox.until(MESSAGES - 100);
+  await inbox.until(MESSAGES - window);
   lost.socket.destroy();
   await inbox.until(MESSAGES);
   assert.deepEqual(heardBy(inbox), numbers(0, MESSAGES));
@@ -117,7 +118,7 @@ test('shared queues: QoS 2 in progress finishes with the same session, and with 
 });
 
 test('shared queues: a message that a member refuses is nobody’s any more (MQTT-4.8.2-6)', async (context) => {
-  const broker = await sharedBroker('runtime.shards=1');
+  const broker = await sharedBroker();
   const url = urlOf(broker);
   const refusing = await silent(context, url, 'refusing');
   refusing.onPacket = (packet) => {

@@ -5,7 +5,7 @@ import type { RunningNode } from '../../src/launcher/ports.js';
 import { connectClient, connectInbox, urlOf } from './running-broker.js';
 import { sharedBroker } from './shared-broker.js';
 
-/* Traces of packets, with other people's clients on two shards. */
+/* Traces of packets, with other people's clients on three shards. */
 
 async function ask(broker: RunningNode, verb: string, given: object): Promise<Record<string, unknown>> {
   return (await broker.query({ verb: 'ask', question: `mqtt-trace-${verb}`, ask: given })) as Record<string, unknown>;

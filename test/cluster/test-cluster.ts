@@ -143,6 +143,7 @@ export class TestCluster {
             'mqtt.ws.enabled=false',
             'mqtt.tls.enabled=false',
             'mqtt.wss.enabled=false',
+            // One shard: these tests are about the catalogue, and run up to five nodes on one machine.
             'runtime.shards=1',
             'log.format=json',
             ...files,

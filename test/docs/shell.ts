@@ -68,6 +68,7 @@ export class Shell {
     const data = { ROBUST_MQ_SERVER_DATA_PATH: join(this.folder, 'data') }; // `npm start` stands in the checkout.
     this.#environment = {
       ...process.env,
+      ROBUST_MQ_SERVER_RUNTIME_SHARDS: '3',
       ...Object.fromEntries(settings),
       ...data,
       PATH: path,

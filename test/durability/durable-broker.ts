@@ -6,6 +6,7 @@ import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
 import { askControl } from '../../src/launcher/control-client.js';
+import { THREE_SHARDS } from '../clients/three-shards.js';
 import { TEST_DISK } from './run-options.js';
 
 const MAIN = fileURLToPath(new URL('../../src/main.js', import.meta.url));
@@ -74,9 +75,9 @@ export class DurableBroker {
     this.dataPath = options.dataPath ?? mkdtempSync(join(TEST_DISK, 'robustmq-durable-'));
   }
 
-  /** A running broker with two shards that is gone when the test ends. */
+  /** A running broker that is gone when the test ends. */
   static async start(context: TestContext, ...settings: string[]): Promise<DurableBroker> {
-    const broker = new DurableBroker({ settings: ['runtime.shards=2', ...settings] });
+    const broker = new DurableBroker({ settings });
     context.after(() => broker.dispose());
     await broker.start();
     return broker;
@@ -100,6 +101,7 @@ export class DurableBroker {
       'grpc.enabled=false',
       'http.enabled=false',
       'log.format=json',
+      THREE_SHARDS,
       'mqtt.overload.enabled=false', // A machine that is busy with other tests is no reason to turn clients away.
       ...settings,
       ...this.#added,

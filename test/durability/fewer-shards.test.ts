@@ -12,7 +12,7 @@ const FIELDS = { clientId: 'twin', clean: false, properties: { sessionExpiryInte
 test('fewer shards: of a session that two shards have rows of, since it was on its way, the later ones count', async (context) => {
   const broker = new DurableBroker();
   context.after(() => broker.dispose());
-  broker.set('runtime.shards=2');
+  broker.set('runtime.shards=2'); // Two shards: each gets rows of the session.
   await broker.start();
   const client = await RawClient.connect(context, broker.url, FIELDS);
   await client.subscribe('m', 1);
@@ -37,7 +37,7 @@ test('fewer shards: of a session that two shards have rows of, since it was on i
     }
   });
 
-  broker.set('runtime.shards=1');
+  broker.set('runtime.shards=1'); // One shard: it finds the rows of both.
   await broker.start();
   const back = await RawClient.connect(context, broker.url, FIELDS);
   await back.hear('publish');

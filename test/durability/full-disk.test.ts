@@ -82,7 +82,7 @@ test('fault 7: a full disk refuses publishes with 0x97, serves readers, and take
   skip,
 }, async (context) => {
   const mount = mountSmall(context, MEBIBYTES);
-  const settings = ['runtime.shards=2', 'journal.segment_bytes=4MiB', 'journal.free_space_min=16MiB', 'mqtt.queue_bytes_max=1GiB'];
+  const settings = ['runtime.shards=3', 'journal.segment_bytes=4MiB', 'journal.free_space_min=16MiB', 'mqtt.queue_bytes_max=1GiB'];
   const broker = new DurableBroker({ dataPath: join(mount, 'data'), settings });
   context.after(() => broker.dispose());
   await broker.start();

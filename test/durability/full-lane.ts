@@ -6,6 +6,7 @@ import type { DurableBroker } from './durable-broker.js';
 import { mountSmall } from './mounts.js';
 
 /** Settings of a broker for `fillLane`. */
+// Two shards: one lane is full, and the other is not.
 export const TWO_LANES: readonly string[] = ['runtime.shards=2', 'journal.free_space_min=64MiB'];
 export const NEEDS_ROOT: string | false = process.getuid?.() === 0 ? false : 'needs root: it mounts file systems';
 

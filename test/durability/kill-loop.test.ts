@@ -41,7 +41,7 @@ test(`fault 1: after each of ${CYCLES} kill -9 at random times nothing acknowled
     assert.ok(accepted > CYCLES * 10, `bridges had something to carry: ${way} QoS ${qos}`);
 });
 
-for (const shards of [1, 2]) {
+for (const shards of [1, 3]) {
   test(`fault 1: kill loop is green when only the connections die (shards: ${shards})`, PROOF, async (context) => {
     const report = await run(context, [`runtime.shards=${shards}`], {
       ...{ ...SHORT_FORM, cycles: 2, lifeMsMax: 500, crash: async () => {}, revive: async () => 0 },

@@ -31,7 +31,7 @@ test('a disk without a byte of room: clients come in, a subscription that would 
   const mount = mountSmall(context, MEBIBYTES);
   const broker = new DurableBroker({
     dataPath: join(mount, 'data'),
-    settings: ['runtime.shards=2', 'journal.segment_bytes=4MiB', 'journal.free_space_min=1MiB'],
+    settings: ['runtime.shards=3', 'journal.segment_bytes=4MiB', 'journal.free_space_min=1MiB'],
   });
   context.after(() => broker.dispose());
   await broker.start();

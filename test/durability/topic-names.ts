@@ -1,7 +1,7 @@
 import { ownerOf } from '../../src/broker/routes/level-hash.js';
 
 /** Of each broker that is killed. */
-export const SHARDS = 2;
+export const SHARDS = 3;
 
 /** A child of `parent` that belongs to the shard. */
 export function nameOf(parent: string, shard: number, index: number): string {

@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
 import { FREE_PORTS } from '../../bench/macro/free-ports.js';
 import { askControl } from '../../src/launcher/control-client.js';
+import { THREE_SHARDS } from '../clients/three-shards.js';
 
 const MAIN = fileURLToPath(new URL('../../src/main.js', import.meta.url));
 /** Linux reports processor time in hundredths of a second whatever the kernel's own tick is. */
@@ -85,7 +86,7 @@ export class ChildBroker {
     const dataPath = mkdtempSync(join(tmpdir(), 'robustmq-child-'));
     // A machine that is busy with other tests is no reason to turn clients away.
     const unhurried = assignments.some((assignment) => assignment.startsWith('mqtt.overload.')) ? [] : ['mqtt.overload.enabled=false'];
-    const settings = [`data_path=${dataPath}`, ...FREE_PORTS, ...unhurried, ...assignments];
+    const settings = [`data_path=${dataPath}`, ...FREE_PORTS, THREE_SHARDS, ...unhurried, ...assignments];
     const args = [...nodeFlags, MAIN, 'start', '--foreground', ...settings.flatMap((setting) => ['--set', setting])];
     const limit = descriptorsMax === null ? '' : `ulimit -n ${descriptorsMax}; `;
     const child = spawn('/bin/sh', ['-c', `${limit}exec "$0" "$@"`, process.execPath, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });

@@ -14,7 +14,7 @@ const EXHAUSTED_MS = 1_000;
 const CPU_SHARE_MAX = 0.35;
 
 /** The certificate that TLS makes for itself at the first start would be counted as work. */
-const RESERVING: readonly string[] = ['runtime.shards=2', 'mqtt.tls.enabled=false', 'mqtt.wss.enabled=false'];
+const RESERVING: readonly string[] = ['runtime.shards=3', 'mqtt.tls.enabled=false', 'mqtt.wss.enabled=false'];
 /** Clients may take them all; what is loaded behind the start would not find any. */
 const SETTINGS: readonly string[] = [...RESERVING, 'runtime.descriptors_reserved=0', 'grpc.enabled=false', 'http.enabled=false'];
 

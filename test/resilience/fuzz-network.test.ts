@@ -12,7 +12,7 @@ import { RawClient } from '../clients/raw-client.js';
 import { PacketSource } from './packet-source.js';
 
 /*
-  A dozen clients that say anything (packet-source.ts), at any split. The broker runs as it does for users, on two shards. No shard may die of it,
+  A dozen clients that say anything (packet-source.ts), at any split. The broker runs as it does for users, on three shards. No shard may die of it,
   and a client that behaves must not notice.
 
   FUZZ_SECONDS makes it longer, FUZZ_SEED plays a run again.
@@ -86,7 +86,7 @@ async function startLogged(context: TestContext): Promise<{ url: string; port: n
     'mqtt.ws.enabled=false',
     'mqtt.tls.enabled=false',
     'mqtt.wss.enabled=false',
-    'runtime.shards=2',
+    'runtime.shards=3',
     'mqtt.queue_messages_max=50',
     'mqtt.inflight_max=30',
   ];

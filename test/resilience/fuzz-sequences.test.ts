@@ -87,7 +87,7 @@ function descriptorsOf(pid: number): number {
 async function start(context: TestContext): Promise<ChildBroker> {
   const limits = ['mqtt.queue_messages_max=50', 'mqtt.inflight_max=30', 'mqtt.session_expiry_max=5s', 'mqtt.retained_messages_max=1000'];
   const caches = ['journal.tail_bytes=1MiB', 'journal.cache_bytes=1MiB', 'journal.segment_bytes=16MiB'];
-  return await ChildBroker.startWithoutGarbage(context, 'runtime.shards=2', ...limits, ...caches);
+  return await ChildBroker.startWithoutGarbage(context, 'runtime.shards=3', ...limits, ...caches);
 }
 
 test(`fuzz: ${SEQUENCES} lives of two clients leave nothing behind, and a third is served (FUZZ_SEED=${SEED})`, async (context) => {

@@ -31,7 +31,7 @@ async function retain(context: TestContext, url: string, count: number): Promise
   publisher.socket.destroy();
 }
 
-for (const shards of [1, 2]) {
+for (const shards of [1, 3]) {
   test(`retained: a subscriber with a small window gets each of ${FEW}, and once (shards: ${shards})`, async (context) => {
     const url = await start(shards);
     await retain(context, url, FEW);

@@ -13,6 +13,7 @@ import { RawClient } from '../clients/raw-client.js';
 import { eventually } from './deadline.js';
 import { Stretch } from './stretch.js';
 
+// Two shards: one dies and one survives, and the tests count the clients of each.
 const SHARDS = 2;
 const VICTIM = 0;
 const SURVIVOR = 1;

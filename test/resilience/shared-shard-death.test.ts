@@ -10,7 +10,7 @@ import { Fleet } from '../durability/fleet.js';
 import { countOf, seededRandom } from '../durability/run-options.js';
 import { eventually, pass } from './deadline.js';
 
-const SHARDS = countOf('SHARDS', 2);
+const SHARDS = countOf('SHARDS', 3);
 const DEATHS = countOf('SHARD_DEATHS', 4);
 const LIFE_MS = 400;
 const BACK_MS_MAX = 60_000;

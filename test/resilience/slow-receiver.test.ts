@@ -108,7 +108,7 @@ for (const qos of [0, 1] as const) {
       'mqtt.output_low_mark=65536',
       `mqtt.queue_bytes_max=${QUEUE_BYTES_MAX}`,
     ];
-    const broker = await ChildBroker.start(context, null, 'runtime.shards=2', ...budgets);
+    const broker = await ChildBroker.start(context, null, 'runtime.shards=3', ...budgets);
     const url = broker.urlOf('mqtt.tcp');
     const samples: number[] = [];
     await openReceivers(context, url, qos, samples);
@@ -181,8 +181,8 @@ for (const qos of [0, 1] as const) {
 }
 
 test('slow receiver: one laggard among many holds no publisher (QoS 1)', async (context) => {
-  // One shard: with more, a publisher might wait for the ring to another.
   const budgets = [`mqtt.output_high_mark=${HIGH_MARK_BYTES}`, 'mqtt.output_low_mark=65536'];
+  // One shard: with more, a publisher might wait for the ring to another.
   const broker = await ChildBroker.start(context, null, 'runtime.shards=1', ...budgets);
   const url = broker.urlOf('mqtt.tcp');
   await openReceivers(context, url, 1, []);

@@ -78,7 +78,7 @@ const noSessionIsLeft = (broker: ChildBroker): Promise<void> =>
   eventually('no session is left', async () => (await broker.status()).node.shards.every(({ sessions }) => sessions === 0));
 
 test(`storm: ${CONNECTIONS} connections at once are served in seconds, and go at once`, async (context) => {
-  const broker = await ChildBroker.start(context, null, 'runtime.shards=2');
+  const broker = await ChildBroker.start(context, null, 'runtime.shards=3');
   for (let round = 0; round < ROUNDS; round += 1) {
     const stretch = new Stretch();
     const sockets = await storm(broker.urlOf('mqtt.tcp'), round, CONNECTIONS);
@@ -94,7 +94,7 @@ test(`storm: ${CONNECTIONS} connections at once are served in seconds, and go at
 });
 
 test(`storm: ${JUDGED_CONNECTIONS} connections at once leave nothing behind in memory`, async (context) => {
-  const broker = await ChildBroker.startWithoutGarbage(context, 'runtime.shards=2');
+  const broker = await ChildBroker.startWithoutGarbage(context, 'runtime.shards=3');
   const resident: number[] = [];
   for (let round = 0; round < ROUNDS_JUDGED; round += 1) {
     const sockets = await storm(broker.urlOf('mqtt.tcp'), round, JUDGED_CONNECTIONS);

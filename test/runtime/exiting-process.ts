@@ -12,7 +12,7 @@ import { settingsFor } from './running-node.js';
     hung           process.exit while a shard hangs
 */
 const [, , mode, delayMs = '0'] = process.argv;
-const ending = startNode(settingsFor('node', 2, 'uws'), SILENT_LOGGER);
+const ending = startNode(settingsFor('node', 3, 'uws'), SILENT_LOGGER);
 if (mode === 'starting') setTimeout(() => process.exit(1), Number(delayMs));
 const node = await ending;
 if (mode === 'bug') setImmediate(() => assert.fail('a bug'));

@@ -6,10 +6,10 @@ import { settingsFor } from './running-node.js';
 
 /** mqtt.tls as given, the other default listeners off, and further ones. */
 export function settingsWith(transport: 'native' | 'node', tls: object, listeners: readonly object[] = [], hasHttp = false): Settings {
-  const { data_path } = settingsFor(transport, 1);
+  const { data_path } = settingsFor(transport, 3);
   return SETTINGS_SCHEMA.parse({
     data_path,
-    runtime: { shards: 1, transport },
+    runtime: { shards: 3, transport },
     kafka: { tcp: { enabled: false } },
     mqtt: { tcp: { port: 0 }, ws: { enabled: false }, wss: { enabled: false }, tls: { port: 0, ...tls }, listeners },
     grpc: { enabled: false },

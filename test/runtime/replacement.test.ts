@@ -9,6 +9,7 @@ for (const transport of TRANSPORTS) {
     timeout: DEADLINE_MS,
   }, async () => {
     const startedMs = performance.now();
+    // Two shards: one is replaced and one survives, and the tests count the clients of each.
     await withNode(settingsFor(transport, 2), async (node, log) => {
       const startMs = performance.now() - startedMs;
       const url = node.listeners[0].url;
@@ -38,6 +39,7 @@ for (const transport of TRANSPORTS) {
 
 test('node: a shard that hangs is ended where it stands, with the process and the others alive', { timeout: DEADLINE_MS }, async () => {
   await withNode(
+    // Two shards: one is replaced and one survives, and the tests count the clients of each.
     settingsFor(TRANSPORTS[0], 2),
     async (node, log) => {
       const [survivor] = await clientsOn(node, node.listeners[0].url, [1]);

@@ -93,7 +93,7 @@ test('tenants: the next one of a name begins with nothing of the one before', as
 });
 
 test('tenants: what a session of a tenant missed waits for it, also over a restart', async (context) => {
-  const settings = settingsFor(TRANSPORTS[0], 2);
+  const settings = settingsFor(TRANSPORTS[0], 3);
   const session = { clean: false, properties: { ...ACME.properties, sessionExpiryInterval: 600 } };
   await withNode(settings, async (node) => {
     await putTenant(node, 'acme');

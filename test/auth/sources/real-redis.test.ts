@@ -100,7 +100,7 @@ test('a real Redis and a whole broker: a revoked user goes within 5 s; without R
   const { passwordHash } = await makeCredentials('secret');
   for (const name of ['alice', 'bob']) await admin.hset(`mqtt:user:${name}`, { password_hash: passwordHash });
   const sources = JSON.stringify([{ name: 'redis', type: 'redis', port, password: 'pw', cache_ttl: '1s' }]);
-  const broker = await startBroker(context, 'runtime.shards=2', `auth.sources=${sources}`, 'auth.chain=redis');
+  const broker = await startBroker(context, 'runtime.shards=3', `auth.sources=${sources}`, 'auth.chain=redis');
   assert.ok(broker instanceof RunningNode);
   const connect = (username: string) => connectClient(context, urlOf(broker), { username, password: 'secret', protocolVersion: 5 });
   const alice = await connect('alice');

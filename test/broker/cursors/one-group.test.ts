@@ -8,6 +8,7 @@ const TOPICS = Array.from({ length: 60 }, (_, number) => `t/${number % 5}`);
 const sessionOf = (clientId: string) => ({ clientId, clean: false, properties: { sessionExpiryInterval: 600 } });
 
 test('cursors: sessions get all of a commit that goes back and forth between the partitions of one log group, in its order', async (context) => {
+  // One shard: all partitions must be in one log group.
   const broker = await DurableBroker.start(context, 'runtime.shards=1', 'journal.groups=1');
   const [there, away] = await Promise.all(['there', 'away'].map((name) => RawClient.connect(context, broker.url, sessionOf(name))));
   for (const client of [there, away]) await client.subscribe('t/+', 1);

@@ -17,6 +17,7 @@ import { FakeGroupLog } from './fake-group-log.js';
 export const KEY = '$share/g/jobs';
 const FILTER = 'jobs';
 /** The owner of the queue is shard 0; members are on both. */
+// Two shards: this is a model of one owner and one other shard, and no broker runs.
 const SHARDS = 2;
 
 type Given = Extract<SharedQueueMessage, { kind: 'shared-given' }>;

@@ -12,6 +12,7 @@ import { fill, fillAccounts } from './content.js';
 */
 const [main, file] = process.argv.slice(2).map((path) => resolve(path));
 const dataPath = mkdtempSync(join(tmpdir(), 'robustmq-format-'));
+// One shard: the archive stays small.
 const node = await NodeProcess.startFrom(main, dataPath, 'runtime.shards=1');
 await fill(`mqtt://127.0.0.1:${node.port}`);
 await fillAccounts(dataPath);

@@ -46,7 +46,7 @@ export class SharedLives {
   }
 
   private constructor(settings: readonly string[]) {
-    this.broker = new DurableBroker({ settings: ['runtime.shards=2', ...settings] });
+    this.broker = new DurableBroker({ settings: ['runtime.shards=3', ...settings] });
     this.#started = this.broker.start();
   }
 

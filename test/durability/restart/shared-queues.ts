@@ -22,8 +22,9 @@ async function publishAll(context: TestContext, url: string, qos: 1 | 2, place: 
   publisher.onPacket = (packet) => {
     if (packet.cmd === 'pubrec') publisher.say({ cmd: 'pubrel', messageId: packet.messageId as number });
   };
+  // Each shard fills its part of a member's window, so each needs some of the topics.
   for (let i = from; i < from + MESSAGES; i += 1)
-    publisher.say({ cmd: 'publish', topic: `${place}/${i % 7}`, payload: String(i), qos, messageId: i + 1, dup: false, retain: false });
+    publisher.say({ cmd: 'publish', topic: `${place}/${i}`, payload: String(i), qos, messageId: i + 1, dup: false, retain: false });
   await publisher.until(() => publisher.count(answer) === MESSAGES, 'all are acknowledged');
   publisher.socket.destroy();
 }

@@ -11,7 +11,7 @@ const LINES = Array.from({ length: 5000 }, (_, i) => `{"sensor":${i % 97},"celsi
 
 const hasKcat = spawnSync('kcat', ['-V']).status === 0;
 test('kafka: librdkafka reads what a topic compresses its own way', { skip: hasKcat ? false : 'kcat is not installed' }, async () => {
-  const { port } = listenerOf(await sharedNode('runtime.shards=1', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'), 'kafka.tcp');
+  const { port } = listenerOf(await sharedNode('runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'), 'kafka.tcp');
   const client = await KafkaClient.connect(port);
   for (const compression of Object.keys(COMPRESSIONS)) {
     const name = `packed-${compression}`;

@@ -10,7 +10,7 @@ import { KafkaClient } from './kafka-client.js';
 import { batchOf, fetchOf, metadataOf, NO_ID, produceOf } from './requests.js';
 
 test('kafka metrics: requests, errors, records and bytes are counted apart from those of MQTT, and lag is told for each partition', async () => {
-  const settings = settingsWithAllPorts('native', 2);
+  const settings = settingsWithAllPorts('native', 3);
   const { kafka } = settings;
   await withNode(
     { ...settings, kafka: { ...kafka, default_partitions: 16, tcp: { ...kafka.tcp, enabled: true, port: 0 } } },

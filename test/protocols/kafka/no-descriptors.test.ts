@@ -16,7 +16,7 @@ const skip: string | false = spawnSync('prlimit', ['--version']).status === 0 ? 
 test('kafka: while no file can be opened, who needs an old segment is told to try again, and then gets it', { skip }, async (context) => {
   const broker = await DurableBroker.start(
     context,
-    'runtime.shards=1',
+    'runtime.shards=3',
     'journal.segment_bytes=1MiB',
     'kafka.tcp.enabled=true',
     'kafka.tcp.port=0',

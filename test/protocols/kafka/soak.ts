@@ -247,7 +247,7 @@ export function slopeOf(samples: readonly number[]): number {
 }
 
 export async function soak(minutes: number, say: (line: string) => void, settings: readonly string[] = []): Promise<SoakFindings> {
-  const broker = new DurableBroker({ settings: ['runtime.shards=2', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', ...settings] });
+  const broker = new DurableBroker({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', ...settings] });
   try {
     await broker.start();
     return await new Soak(broker).run(minutes * 60_000, say);

@@ -30,6 +30,7 @@ async function start(): Promise<void> {
     `data_path=${dataPath}`,
     'mqtt.tcp.port=0',
     'mqtt.ws.port=0',
+    // One shard: the sample protocol has no requests between shards.
     'runtime.shards=1',
     'mqtt.overload.enabled=false',
     ...WITHOUT,

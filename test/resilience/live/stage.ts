@@ -29,7 +29,7 @@ export class Stage {
   readonly #base: Table;
 
   static async open(context: TestContext): Promise<Stage> {
-    const settings = ['runtime.shards=2', 'grpc.enabled=false', 'mqtt.wss.enabled=false', 'mqtt.overload.lag_max=1m'];
+    const settings = ['runtime.shards=3', 'grpc.enabled=false', 'mqtt.wss.enabled=false', 'mqtt.overload.lag_max=1m'];
     const broker = await ChildBroker.start(context, null, ...settings);
     const passwords = join(broker.dataPath, 'passwords');
     writeFileSync(passwords, PASSWORD_LINE);

@@ -34,7 +34,7 @@ function readingOf(text: string, sample: string): number {
 }
 
 test('metrics: messages of real clients are counted where they came, went and were dropped', async () => {
-  await withNode(settingsWithAllPorts('native', 2), async (node) => {
+  await withNode(settingsWithAllPorts('native', 3), async (node) => {
     const before = await page(node);
     assert.equal(readingOf(before, 'robustmq_connections{protocol="mqtt",listener="mqtt.tcp"}'), 0);
     const [publisher, subscriber] = await Promise.all(
@@ -81,7 +81,7 @@ test('metrics: messages of real clients are counted where they came, went and we
 });
 
 test('metrics: every counter of the list is there, each family has help and type once, and promtool has no complaint', async (context) => {
-  await withNode(settingsWithAllPorts('native', 1), async (node) => {
+  await withNode(settingsWithAllPorts('native', 3), async (node) => {
     const text = await page(node);
     for (const { name, help, samples } of SLOT_FAMILIES) {
       assert.ok(text.includes(`# HELP ${name} ${help}\n`), name);
@@ -116,7 +116,7 @@ test('metrics: every counter of the list is there, each family has help and type
 });
 
 test('http: what a shard counted before it died is still counted', async () => {
-  await withNode(settingsWithAllPorts('native', 1), async (node) => {
+  await withNode(settingsWithAllPorts('native', 3), async (node) => {
     const client = await mqtt.connectAsync(plainUrl(node), { reconnectPeriod: 0 });
     client.on('error', () => {});
     await client.publishAsync('a', 'x', { qos: 1 });
@@ -137,7 +137,7 @@ test('http: what a shard counted before it died is still counted', async () => {
 });
 
 test('http: the API answers with the token that the first start made, and changes what there is', async () => {
-  const settings = settingsWithAllPorts('native', 2);
+  const settings = settingsWithAllPorts('native', 3);
   const path = join(settings.data_path, 'secrets', 'http-token');
   await withNode(settings, async (node) => {
     assert.equal(statSync(path).mode & 0o777, 0o600);
@@ -179,7 +179,7 @@ test('http: a port in use is one clear error, and nothing is half started', asyn
   await new Promise<void>((resolve) => taken.listen(0, '127.0.0.1', resolve));
   const bound = taken.address();
   assert.ok(typeof bound === 'object' && bound !== null);
-  const settings = settingsWithAllPorts('native', 1);
+  const settings = settingsWithAllPorts('native', 3);
   const busy = { ...settings, http: { ...settings.http, port: bound.port } };
   await assert.rejects(
     withNode(busy, async () => {}),

@@ -15,7 +15,7 @@ test('https: people sign in over TLS with a cookie that no plain page gets, and 
     for (const end of ['pem', 'key']) copyFileSync(authority.path(`${name}.${end}`), authority.path(`server.${end}`));
   };
   put('one');
-  const settings = settingsFor('node', 1);
+  const settings = settingsFor('node', 3);
   const token = 'a-token-of-sixteen-characters';
   const tls = { ...settings.http.tls, enabled: true, cert: authority.path('server.pem'), key: authority.path('server.key') };
   await withNode({ ...settings, http: { ...settings.http, enabled: true, token, tls } }, async (node) => {

@@ -16,7 +16,7 @@ test('flapping bans: bans of clients that came and went are deleted when they ar
     expected: null,
   });
   catalogue.apply([ban('over', BY_FLAPPING, 1), ban('not-yet', BY_FLAPPING, Date.now() + 600_000), ban('by-hand', 'ann', 1)]);
-  const settings = settingsFor(TRANSPORTS[0], 1);
+  const settings = settingsFor(TRANSPORTS[0], 3);
   const flapping = new FlappingBans({
     ...{
       settings: () => settings,

@@ -31,7 +31,7 @@ for (const transport of TRANSPORTS) {
 
 test('node: a client that comes while the other listeners are still being opened is served', { timeout: DEADLINE_MS }, async () => {
   const port = await claimPort('127.0.0.1', 0);
-  const settings = settingsFor(TRANSPORTS[0], 1);
+  const settings = settingsFor(TRANSPORTS[0], 3);
   const starting = startNode({ ...settings, mqtt: { ...settings.mqtt, tcp: { ...settings.mqtt.tcp, port } } }, new RecordingLogger());
   const client = mqtt.connect(`mqtt://127.0.0.1:${port}`, { reconnectPeriod: 1, connectTimeout: DEADLINE_MS });
   client.on('error', () => {}); // Refused, until the port is open.
@@ -45,7 +45,7 @@ test('node: a client that comes while the other listeners are still being opened
 test('node: a port in use is one error with a cure, and nothing stays open', { timeout: DEADLINE_MS }, async () => {
   await withSharedNode(async (node) => {
     const [tcp, ws] = node.listeners;
-    const settings = settingsFor(TRANSPORTS[0], 1);
+    const settings = settingsFor(TRANSPORTS[0], 3);
     const taken = { ...settings, mqtt: { ...settings.mqtt, tcp: { ...settings.mqtt.tcp, port: tcp.port } } };
     await assert.rejects(startNode(taken, new RecordingLogger()), /RMQ-1003 cannot listen on 127\.0\.0\.1:\d+ \(mqtt tcp\): .*use/);
     const takenWs = { ...settings, mqtt: { ...settings.mqtt, ws: { ...settings.mqtt.ws, port: ws.port } } };
@@ -54,7 +54,7 @@ test('node: a port in use is one error with a cure, and nothing stays open', { t
 });
 
 test('node: the other WebSocket engine serves too', { timeout: DEADLINE_MS }, async () => {
-  await withNode(settingsFor(TRANSPORTS[0], 2, 'ws'), async (node) => {
+  await withNode(settingsFor(TRANSPORTS[0], 3, 'ws'), async (node) => {
     assert.match(node.webSocketEngine, /^ws/);
     const client = await open(node.listeners[1].url);
     await client.endAsync();
@@ -62,7 +62,7 @@ test('node: the other WebSocket engine serves too', { timeout: DEADLINE_MS }, as
 });
 
 test('node: stop tells the clients, closes the ports and ends the shards', { timeout: DEADLINE_MS }, async () => {
-  const node = await startNode(settingsWithAllPorts(TRANSPORTS[0], 2), new RecordingLogger());
+  const node = await startNode(settingsWithAllPorts(TRANSPORTS[0], 3), new RecordingLogger());
   const clients = await Promise.all(node.listeners.map(({ url }) => open(url, { rejectUnauthorized: false })));
   const told = clients.map((client) => new Promise((resolve) => client.once('disconnect', (packet) => resolve(packet.reasonCode))));
   const stretch = new Stretch();

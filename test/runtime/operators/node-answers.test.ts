@@ -12,6 +12,7 @@ import { Traces } from '../../../src/runtime/watch/traces.js';
 import { STREAM_SCHEMA } from '../../../src/settings/journal-schema.js';
 import { OneCatalogue } from '../one-catalogue.js';
 
+// Two shards: they are stand-ins, and no broker runs.
 const SHARDS = 2;
 type Reply = (shard: number, question: ShardQuestion) => ShardAnswers[ShardQuestion['kind']];
 

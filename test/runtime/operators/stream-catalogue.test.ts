@@ -117,6 +117,7 @@ test('shape: it stays as it was made but for more lanes', () => {
   assert.deepEqual(openShape(at(1), null), { groups: 16, groupLanes: 2, lanes: 4 });
   assert.equal(hasLanes(path), false);
   const other = join(root, 'shape-of-legacy');
+  // Two shards: no broker runs; the number only shapes a data directory.
   const settings = SETTINGS_SCHEMA.parse({ data_path: other, runtime: { shards: 2 } });
   assert.deepEqual(openShape(settings, { groups: 4, groupLanes: 1, lanes: 1 }), { groups: 4, groupLanes: 1, lanes: 2 });
   assert.deepEqual(openShape(settings, null), { groups: 4, groupLanes: 1, lanes: 2 }, 'it was written down');

@@ -103,7 +103,7 @@ for (const transport of TRANSPORTS) {
   test(`tls, ${transport}: TLS and WSS serve with a certificate of the development authority, which clients can verify`, {
     timeout: DEADLINE_MS,
   }, async () => {
-    await withNode(settingsWithAllPorts(transport, 2), async (node) => {
+    await withNode(settingsWithAllPorts(transport, 3), async (node) => {
       assert.deepEqual(
         node.listeners.map(({ name }) => name),
         ['mqtt.tcp', 'mqtt.ws', 'mqtt.tls', 'mqtt.wss'],

@@ -8,7 +8,7 @@ import { TRANSPORTS } from '../../../runtime/running-node.js';
 import { readTitle } from '../statements/titles.js';
 import { Peer } from './peer.js';
 
-const SHARDS = Number(process.env.CONFORMANCE_SHARDS ?? 1);
+const SHARDS = Number(process.env.CONFORMANCE_SHARDS ?? 3);
 const TRANSPORT = process.env.CONFORMANCE_TRANSPORT === 'node' ? 'node' : TRANSPORTS[0];
 
 /** The place of one test: nobody else has its topics and client identifiers. */

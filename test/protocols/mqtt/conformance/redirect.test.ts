@@ -25,7 +25,7 @@ prove('3.1.1 MQTT-3.2.2-5: to MQTT 3 a server that has moved is not available', 
 });
 
 test('redirect: a node that stops sends its clients to the other server, MQTT 5 with 0x9C', async () => {
-  const settings = settingsFor(TRANSPORTS[0], 1);
+  const settings = settingsFor(TRANSPORTS[0], 3);
   const node = await startNode({ ...settings, mqtt: { ...settings.mqtt, redirect: 'b.example' } }, SILENT_LOGGER);
   const port = Number(new URL(node.listeners[0].url).port);
   const peers = await Promise.all(([4, 5] as const).map((version) => Peer.dial(port, version)));

@@ -138,7 +138,7 @@ test('mqtt api: retained and delayed messages, shared groups, slow subscriptions
 });
 
 test('mqtt api: a user gets a password, rules are tested, and the audit log says who changed something', async (context: TestContext) => {
-  const settings = settingsWithAllPorts('native', 2);
+  const settings = settingsWithAllPorts('native', 3);
   await withNode(settings, async (node) => {
     const grpc = openClient(context, node.grpcAddress);
     const ann = { tenant: '', name: 'ann', password: 'pw-of-ann', isSuperuser: undefined, comment: undefined, expectedRevision: undefined };
