@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { ERROR_TABLE } from '../src/base/errors.js';
 import { PRODUCT_VERSION } from '../src/base/version.js';
+import { listFiles, ROOT, readSource, type Source } from './source-files.js';
 
 /*
   House rules that a machine can check. Each failure names the file and what to do. An exception has its reason beside it.
@@ -91,27 +91,9 @@ const ENTRIES = [
 
 const FORBIDDEN_WORDS = /util|helper|manager|handler|service|common|misc/i;
 
-interface Source {
-  /** From the root: `src/base/errors.ts`. */
-  readonly path: string;
-  readonly text: string;
-  /** The text without comments and without what is inside quotes. */
-  readonly code: string;
-  /** Files of ours it imports, and those of them it needs when it runs. */
-  readonly imports: readonly string[];
-  readonly runtimeImports: readonly string[];
-  /** Files that it starts in another thread or process: no import, but they are in use. */
-  readonly starts: readonly string[];
-}
+/** How many files of the broker other than `ports.ts` the first protocols import. The numbers may only fall; a new protocol has none. */
+const INNER_BROKER_FILES: Readonly<Record<string, number>> = { 'protocols/kafka': 26, 'protocols/mqtt': 47 };
 
-/** Comments, quoted text and regular expressions; the last only where an operand can begin. */
-const NOT_CODE =
-  /\/\*[\s\S]*?\*\/|\/\/[^\n]*|'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\.|[^`\\])*`|(?<=[=(,:!&|?[]\s*|return\s+)\/(?![*/])(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/\\\n[])+\/[a-z]*/g;
-
-/** The broker does what all protocols need: one that is longer does some of it itself. */
-const PROTOCOL_LINES_MAX = 9000;
-
-const ROOT = findRoot();
 const SOURCES: readonly Source[] = [
   ...['src', 'workers', 'bench', 'test'].flatMap((folder) => listFiles(folder, '.ts')),
   ...listFiles('dashboard', '.ts', '.tsx'),
@@ -120,42 +102,6 @@ const SOURCES: readonly Source[] = [
 const WRITTEN = SOURCES.filter(({ path }) => !path.startsWith(GENERATED));
 const BY_PATH: ReadonlyMap<string, Source> = new Map(SOURCES.map((source) => [source.path, source]));
 const PRODUCT = SOURCES.filter((source) => !source.path.startsWith('test/'));
-
-function findRoot(): string {
-  let folder = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(folder, 'package.json'))) folder = dirname(folder);
-  return folder;
-}
-
-function listFiles(folder: string, ...endings: readonly string[]): string[] {
-  const full = join(ROOT, folder);
-  if (!existsSync(full)) return [];
-  return readdirSync(full, { recursive: true, encoding: 'utf8' })
-    .filter((name) => endings.some((ending) => name.endsWith(ending)))
-    .map((name) => join(folder, name))
-    .sort();
-}
-
-function readSource(path: string): Source {
-  const text = readFileSync(join(ROOT, path), 'utf8');
-  const imports: string[] = [];
-  const runtimeImports: string[] = [];
-  const starts: string[] = [];
-  const statements =
-    /^(?:import|export)\s+(type\s+)?(?:[^'";]*?\sfrom\s+)?'(\.[^']+)';|\bimport\('(\.[^']+)'\)|new URL\('(\.[^']+\.js)', import\.meta\.url\)/gm;
-  for (const match of text.matchAll(statements)) {
-    const module = join(dirname(path), (match[2] ?? match[3] ?? match[4]).replace(/\.js$/, '.ts'));
-    const target = existsSync(join(ROOT, `${module}x`)) ? `${module}x` : module;
-    if (match[4] !== undefined) {
-      starts.push(target);
-      continue;
-    }
-    imports.push(target);
-    const isTypeOnly = match[1] !== undefined || /^import\s+\{\s*(?:type\s+[^,}]+,?\s*)+\}/.test(match[0]);
-    if (!isTypeOnly) runtimeImports.push(target);
-  }
-  return { path, text, code: text.replace(NOT_CODE, "''"), imports, runtimeImports, starts };
-}
 
 function roomOf(path: string): string {
   const parts = path.split('/');
@@ -250,15 +196,29 @@ test('tidy: files that need each other stand in one folder (types included)', ()
   expectNone(found, 'import circles over more than one folder: give one side a type of its own, or move what both need');
 });
 
-test('tidy: a protocol is its wire, and no more', () => {
-  const lines = new Map<string, number>();
-  for (const { path, text } of PRODUCT) {
+test('tidy: a protocol reaches the broker through its ports', () => {
+  const inner = new Map<string, Set<string>>();
+  for (const { path, imports } of PRODUCT) {
     const house = houseOf(path);
-    if (house.startsWith('protocols/')) lines.set(house, (lines.get(house) ?? 0) + text.split('\n').length - 1);
+    if (!house.startsWith('protocols/')) continue;
+    const files = imports.filter((to) => roomOf(to) === 'broker' && basename(to) !== 'ports.ts');
+    inner.set(house, new Set([...(inner.get(house) ?? []), ...files]));
   }
-  assert.ok(lines.size > 0, 'there are protocols');
-  const found = [...lines].filter(([, count]) => count >= PROTOCOL_LINES_MAX).map(([house, count]) => `${house} has ${count} lines`);
-  expectNone(found, 'what other protocols need too belongs to src/broker');
+  assert.ok(inner.size > 0, 'there are protocols');
+  const found = [...inner]
+    .filter(([house, files]) => files.size !== (INNER_BROKER_FILES[house] ?? 0))
+    .map(([house, files]) => `${house} imports ${files.size} files, and INNER_BROKER_FILES has ${INNER_BROKER_FILES[house] ?? 0}`);
+  expectNone(found, 'import only ports.ts files of the broker, and lower the number when it falls');
+});
+
+test('tidy: tests start brokers with three shards, or say why not', () => {
+  const fewer = /runtime\.shards=[12]\b|runtime: \{ shards: [12]\b|settings(?:For|WithAllPorts)\([^,()]+, [12]\b|\bSHARDS = [12];/;
+  const found = SOURCES.filter(({ path }) => path.startsWith('test/')).flatMap(({ path, text }) => {
+    const lines = text.split('\n');
+    const hasReason = (at: number): boolean => /(?:\/\/|\/\*\*) (?:One shard|Two shards): /.test(`${lines[at - 1]} ${lines[at]}`);
+    return lines.flatMap((line, at) => (fewer.test(line) && !hasReason(at) ? [`${path}:${at + 1}`] : []));
+  });
+  expectNone(found, 'use three shards, or write "// One shard: <reason>" or "// Two shards: <reason>" on that line or above it');
 });
 
 test('tidy: every file is reached from an entry', () => {
