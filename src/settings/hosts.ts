@@ -57,11 +57,11 @@ export function isReachableAddress(address: string): boolean {
   return isHost(named) && !isWildcardAddress(named) && port >= 1 && port <= 65_535;
 }
 
-/** Digits and dots alone are a mistyped address or a port, not a name. */
+/** Digits and dots alone are a mistyped address or a port, except for the short forms that resolvers take: `0` and `127.1`. */
 function isHost(text: string): boolean {
-  return isIP(text) !== 0 || (HOST_NAME.test(text) && !/^[\d.]+$/.test(text));
+  return isIP(text) !== 0 || (HOST_NAME.test(text) && !/^[\d.]+$/.test(text)) || /^(?:0|\d{1,3}\.\d+)$/.test(text);
 }
 
 function isWildcardAddress(text: string): boolean {
-  return isIP(text) !== 0 && /^[0.:]+$/.test(text);
+  return isHost(text) && /^[0.:]+$/.test(text);
 }
