@@ -46,13 +46,13 @@ export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
     reason: 'queue-full',
     of: 'delivery',
     sentence: 'the queue of the session was full, because its client was offline or slower than the publishers',
-    settings: ['mqtt.queue_messages_max', 'mqtt.queue_bytes_max', 'mqtt.queue_overflow'],
+    settings: ['mqtt.queue_messages_max', 'mqtt.queue_bytes_max', 'mqtt.queue_overflow', 'mqtt.overload.memory_max'],
   },
   congested: {
     reason: 'congested',
     of: 'delivery',
     sentence: 'it was QoS 0, and the client did not read fast enough',
-    settings: ['mqtt.output_high_mark'],
+    settings: ['mqtt.output_high_mark', 'mqtt.overload.memory_max'],
   },
   expired: {
     reason: 'expired',
