@@ -105,7 +105,7 @@ async function passOne(context: TestContext, url: string, isKept: boolean): Prom
   let seen = 0;
   worker.onPacket = (packet) => {
     worker.packets.length = 0;
-    if (packet.cmd === 'suback') worker.packets.push(packet);
+    if (packet.cmd === 'suback' || packet.cmd === 'pingresp') worker.packets.push(packet);
     if (packet.cmd !== 'publish') return;
     const { messageId = 0 } = packet;
     seen += 1;
@@ -123,6 +123,9 @@ async function passOne(context: TestContext, url: string, isKept: boolean): Prom
   for (let sent = 0; sent < PASSING; sent += 1)
     publisher.say({ cmd: 'publish', topic: 'jobs', payload: 'x', qos: 1, messageId: sent + 1, dup: false, retain: false });
   await eventually(`all come, kept ${isKept}`, () => seen === PASSING, 60_000);
+  // The broker must have read all acknowledgements before the connection is reset.
+  worker.say({ cmd: 'pingreq' });
+  await worker.hear('pingresp');
   worker.socket.destroy();
   publisher.socket.destroy();
   if (!isKept) return;
