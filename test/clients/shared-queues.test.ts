@@ -126,12 +126,13 @@ test('shared queues: a message that a member refuses is nobody’s any more (MQT
     const cmd = packet.qos === 1 ? 'puback' : 'pubrec';
     refusing.say({ cmd, messageId: packet.messageId as number, reasonCode: 0x80 });
   };
-  await refusing.subscribe('$share/g/jobs/#', 2);
+  // The group has its own name, since the queue of an earlier test outlives its members for a moment.
+  await refusing.subscribe('$share/refusers/jobs/#', 2);
   await publishAll(context, url, 20, 1);
   await publishAll(context, url, 20, 2, 20);
   await refusing.until(() => refusing.count('publish') === 40, 'all of them');
   const { client, inbox } = await connectInbox(context, url, { ...DURABLE, clientId: 'second' });
-  await client.subscribeAsync('$share/g/jobs/#', { qos: 2 });
+  await client.subscribeAsync('$share/refusers/jobs/#', { qos: 2 });
   refusing.socket.destroy();
   await publishAll(context, url, 1, 1, 40);
   await inbox.until(1);
