@@ -16,13 +16,30 @@ const LONGEST = 'test/durability/';
 /** So many files share a process at most, and so many that start brokers: what comes last should be short. */
 const SHARING_MAX = 24;
 const SHARING_BROKERS_MAX = 8;
-/** Whole brokers that are killed, cut off and restarted for a sixth of the time of all tests: they run where they are asked for, and for every commit in .ci/run. */
-const LOOPS = [
+/**
+  Loops of kills and outages, loads, fuzzers and tests in a browser take a third of the time of all tests, and `npm test` has five minutes. They run
+  when their path is named, and for every commit in .ci/run.
+*/
+const SLOW = [
+  'test/bench/kafka.test.ts',
+  'test/bench/macro.test.ts',
   'test/broker/cursors/lives.test.ts',
   'test/cluster/outage.test.ts',
+  'test/dashboard/behind-a-proxy.test.ts',
+  'test/dashboard/by-keyboard.test.ts',
+  'test/dashboard/in-browser.test.ts',
+  'test/dashboard/overview.test.ts',
+  'test/dashboard/same-numbers.test.ts',
+  'test/dashboard/strange-texts.test.ts',
   'test/durability/kill-loop.test.ts',
+  'test/durability/power-cut.test.ts',
+  'test/protocols/kafka/crossing-faults.test.ts',
+  'test/protocols/kafka/fuzz.test.ts',
   'test/protocols/kafka/kill-loop.test.ts',
   'test/protocols/kafka/soak.test.ts',
+  'test/resilience/fuzz-network.test.ts',
+  'test/resilience/fuzz-sequences.test.ts',
+  'test/resilience/memory-budget.test.ts',
   'test/resilience/storm.test.ts',
 ];
 /** A change to one of them may reach everything. */
@@ -31,8 +48,8 @@ const FOUNDATIONS = ['package-lock.json', 'tsconfig.json', 'bin/build.js', 'bin/
 const HOUSE_RULES = 'test/tidy.test.ts';
 
 /**
-  @param {string[]} wanted parts of paths; `changed` stands for what a change reaches, `all` for everything. None: all but the loops.
-  @returns {{ tests: string[], leftOut: string[] }} `leftOut`: loops that would else be among them.
+  @param {string[]} wanted parts of paths; `changed` stands for what a change reaches, `all` for everything. None: all but the slow ones.
+  @returns {{ tests: string[], leftOut: string[] }} `leftOut`: slow tests that would otherwise be among them.
 */
 function chooseTests(wanted, graph) {
   const { tests } = graph;
@@ -40,7 +57,7 @@ function chooseTests(wanted, graph) {
   const parts = wanted.filter((word) => word !== 'changed');
   const named = tests.filter((test) => parts.some((part) => test.includes(part)));
   const reached = wanted.length === 0 ? tests : parts.length < wanted.length ? testsOfChange(tests, graph) : [];
-  const leftOut = LOOPS.filter((test) => reached.includes(test) && !named.includes(test));
+  const leftOut = SLOW.filter((test) => reached.includes(test) && !named.includes(test));
   return { tests: tests.filter((test) => (named.includes(test) || reached.includes(test)) && !leftOut.includes(test)), leftOut };
 }
 

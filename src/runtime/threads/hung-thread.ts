@@ -4,7 +4,7 @@ import { Session } from 'node:inspector';
  * From the request until the thread has closed. A thread that runs JS pauses at once, but on a busy machine its processor may be
  * taken; to give up on it early risks the process.
  */
-const CLOSE_MS_MAX = 3000;
+const CLOSE_MS_MAX = 10_000;
 
 /** What a thread calls its listener for, when main stops it in the middle of something: `process.emit` of this name. */
 export const CLOSE_EVENT = 'closeBeforeThreadEnds';

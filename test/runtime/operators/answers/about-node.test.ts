@@ -17,16 +17,17 @@ async function ask<A extends object, R extends object>(node: RunningNode, questi
 test('about the node: listeners count their connections, shards say how they are, and the disk has room', async () => {
   const node = await sharedNode('mqtt.tls.enabled=true', 'mqtt.tls.port=0');
   const url = node.listeners.find(({ name }) => name === 'mqtt.tcp')?.url ?? '';
-  const clients = await clientsOn(node, url, [0, 1]);
+  const clients = await clientsOn(node, url, [0, 1, 2]);
   const page = await ask(node, NODE_SHOW);
   const byName = new Map(page.listeners.map((listener) => [listener.name, listener]));
-  assert.deepEqual(byName.get('mqtt.tcp'), { name: 'mqtt.tcp', protocol: 'mqtt', address: url, isTls: false, connections: 2 });
+  assert.deepEqual(byName.get('mqtt.tcp'), { name: 'mqtt.tcp', protocol: 'mqtt', address: url, isTls: false, connections: 3 });
   assert.equal(byName.get('mqtt.tls')?.isTls, true);
   assert.deepEqual(
     page.shards.map(({ shard, isServing, connections }) => [shard, isServing, connections]),
     [
       [0, true, 1],
       [1, true, 1],
+      [2, true, 1],
     ],
   );
   for (const { busy } of page.shards) assert.ok(busy >= 0 && busy <= 1);

@@ -47,7 +47,8 @@ test('operator questions: clients are listed over all shards in pages, found by 
       (await allOf(node, CLIENT_LIST, { limit: 1 })).map(({ clientId }) => clientId),
       ids,
     );
-    assert.deepEqual(new Set((await allOf(node, CLIENT_LIST, {})).map(({ shard }) => shard)), new Set([0, 1]));
+    const shardOf = new Map((await allOf(node, CLIENT_LIST, {})).map(({ clientId, shard }) => [clientId, shard]));
+    assert.deepEqual([shardOf.get(idOf(one)), shardOf.get(idOf(two))], [0, 1]);
 
     const found = async (given: Partial<ClientRow> & { match?: string }): Promise<string[]> =>
       (await allOf(node, CLIENT_LIST, given)).map(({ clientId }) => clientId);
