@@ -20,10 +20,11 @@ import { budgetOf } from './api-budgets.js';
 import type { Client } from './client.js';
 import { type FrameReader, KafkaConnection, LONG_FRAME_BYTES, type Place } from './connection.js';
 import { ERROR } from './error-codes.js';
+import { FetchRoom } from './fetch-room.js';
 import { serveInPieces, serveLarge } from './large-requests.js';
 import { LoginDeadlines } from './login-deadlines.js';
 import { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './messages/connection.js';
-import { PRODUCE } from './messages/records.js';
+import { FETCH, PRODUCE } from './messages/records.js';
 import type { KafkaCatalogue, KafkaNode, KafkaTopics } from './ports.js';
 import { RequestCounts } from './request-counts.js';
 import type { Exchange, KafkaContext, Route } from './route.js';
@@ -75,6 +76,7 @@ export class KafkaEngine implements ProtocolEngine {
   /** Refused requests are logged at most once a second. */
   #quietUntilMs = 0;
   readonly #requests: RequestCounts;
+  readonly #fetchRoom = new FetchRoom();
 
   constructor({ context: broker }: BrokerEngine, topics: KafkaTopics, node: KafkaNode, catalogue: KafkaCatalogue) {
     this.#context = { broker, topics, node, catalogue };
@@ -109,6 +111,7 @@ export class KafkaEngine implements ProtocolEngine {
   }
 
   onTick(): void {
+    this.#fetchRoom.onTick();
     if (this.#isUsed) this.#loginDeadlines.closeLate(this.#context.broker.clock.monotonicMs());
     this.#routes.onTick(this.#isUsed);
   }
@@ -249,12 +252,15 @@ export class KafkaEngine implements ProtocolEngine {
     const waitMs = meterRequest(broker, connection, key, request);
     const heldBytes = key === PRODUCE.definition.key && bodyBytes > LONG_FRAME_BYTES ? bodyBytes : 0;
     broker.transport.inputBudget.hold(heldBytes); // No further long frames are read while too many wait for the disk.
+    const bounded = boundRequest(broker, connection, this.#fetchRoom, key, request);
+    const leaveRoom = key === FETCH.definition.key ? this.#fetchRoom.enter() : null;
     const exchange: Exchange<Draft<Fields>> = {
       kafka: this.#context,
       client: connection,
       version,
       clientId: clientId ?? '',
       answer: (response) => {
+        leaveRoom?.();
         broker.transport.inputBudget.release(heldBytes);
         if (connection.isClosing) return;
         this.#answer(connection, place, correlationId, hasTags, () =>
@@ -269,7 +275,6 @@ export class KafkaEngine implements ProtocolEngine {
       },
       onHurry: () => {},
     };
-    const bounded = boundRequest(broker, connection, key, request);
     if (reader.cost <= LARGE_REQUEST_COST || reader.hasViews || key === PRODUCE.definition.key) {
       this.#routes.dispatch(route, bounded, exchange);
       return;

@@ -1,6 +1,7 @@
 import type { ShardContext } from '../../broker/context.js';
 import { meterBatches } from '../../broker/flow/batch-rates.js';
 import type { KafkaConnection } from './connection.js';
+import type { FetchRoom } from './fetch-room.js';
 import { FETCH, PRODUCE } from './messages/records.js';
 import type { RequestOf, ResponseOf } from './wire/api.js';
 import type { Draft, Fields } from './wire/fields.js';
@@ -8,8 +9,6 @@ import type { Draft, Fields } from './wire/fields.js';
 /*
   Clients that send or get more than they may are answered at once, hear for how long they are not read, and are not read for so long (KIP-219).
 */
-
-const OUTPUT_ROOM_SHARE = 1 / 4;
 
 /** What came counts when it comes: its bytes are not there any more when it is answered. @returns for how many milliseconds the client is not read. */
 export function meterRequest(context: ShardContext, connection: KafkaConnection, key: number, request: object): number {
@@ -23,9 +22,15 @@ export function meterRequest(context: ShardContext, connection: KafkaConnection,
  * Caps a Fetch at one second of the client's quota, since a client that hears nothing for longer takes the broker for dead, and at a share of the
  * room that is left for output.
  */
-export function boundRequest({ transport }: ShardContext, { meter }: KafkaConnection, key: number, request: object): object {
+export function boundRequest(
+  { transport }: ShardContext,
+  { meter }: KafkaConnection,
+  room: FetchRoom,
+  key: number,
+  request: object,
+): object {
   if (key !== FETCH.definition.key) return request;
-  const bytesMax = Math.floor(Math.min(meter?.outputBytesMax ?? Number.POSITIVE_INFINITY, transport.outputRoom() * OUTPUT_ROOM_SHARE));
+  const bytesMax = Math.floor(Math.min(meter?.outputBytesMax ?? Number.POSITIVE_INFINITY, room.bytesMax(transport.outputRoom())));
   return (request as RequestOf<typeof FETCH>).maxBytes <= bytesMax ? request : { ...request, maxBytes: bytesMax };
 }
 
