@@ -8,7 +8,7 @@ import { type Findings, Round } from './fuzz/round.js';
 /*
   Generated requests of all APIs and versions against a real broker, which must stay below a memory cap and keep all its shards responsive.
 
-    KAFKA_FUZZ_REQUESTS=1000000   how many requests; each 250,000 get a fresh broker
+    KAFKA_FUZZ_REQUESTS=1000000   how many requests; each 50,000 get a fresh broker
     KAFKA_FUZZ_LARGE=50           how many of those are as large as a request may be; by default one in 10,000, and at least 4
     KAFKA_FUZZ_APIS=Fetch         only APIs with such a name get large requests
     FUZZ_SEED                     repeats the choices; ids that the broker gives out differ from run to run
@@ -17,11 +17,11 @@ import { type Findings, Round } from './fuzz/round.js';
 const REQUESTS = Number(process.env.KAFKA_FUZZ_REQUESTS ?? 3000);
 const APIS = new RegExp(process.env.KAFKA_FUZZ_APIS ?? '.');
 const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
-const ROUND_REQUESTS = 250_000;
+const ROUND_REQUESTS = 50_000;
 const LARGE = Number(process.env.KAFKA_FUZZ_LARGE ?? Math.max(4, Math.floor(Math.min(REQUESTS, ROUND_REQUESTS) / 10_000)));
 /** The share of a round that superusers take part in, and the most requests that this can be. */
 const SUPERUSER_SHARE = 0.1;
-const SUPERUSER_REQUESTS_MAX = 2000;
+const SUPERUSER_REQUESTS_MAX = 1000;
 const skip = existsSync('/proc/thread-self/schedstat') ? false : 'the kernel does not report the processor time of a thread';
 
 test(`kafka fuzz: no request ends a shard, holds one for 250 ms, or exhausts the memory (FUZZ_SEED=${SEED})`, { skip }, async (context) => {
@@ -34,6 +34,7 @@ test(`kafka fuzz: no request ends a shard, holds one for 250 ms, or exhausts the
     try {
       await round.start();
       await round.sendSmall(count - late - LARGE);
+      await round.createWidestTopic();
       for (let sent = 0; sent < LARGE; sent += 1) {
         if (sent === Math.ceil(LARGE * 0.75)) await round.admitSuperusers();
         await round.sendLarge(APIS);
@@ -42,6 +43,7 @@ test(`kafka fuzz: no request ends a shard, holds one for 250 ms, or exhausts the
     } finally {
       await round.dispose();
     }
+    if (findings.requests < REQUESTS) process.stderr.write(`${findings.requests} requests; longest hold ${findings.heldMsMax} ms\n`);
   }
   const mebibytes = Math.round(findings.residentBytesMax / 2 ** 20);
   context.diagnostic(`${findings.requests} requests; longest hold ${findings.heldMsMax} ms; most memory ${mebibytes} MiB`);

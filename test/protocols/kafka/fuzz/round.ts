@@ -18,6 +18,7 @@ const MEMORY_BYTES_MAX = 2 ** 30;
 const MEMORY_LOOK_MS = 50;
 const PAGE_BYTES = 4096;
 const LANES = 48;
+const PARTITIONS_PER_TOPIC_MAX = 100_000;
 /** These may wait for records or for other members as long as they say. The lane then leaves, as a client would that gives up. */
 const WAITING = /^(Fetch|JoinGroup|SyncGroup)$/;
 const ANSWER_MS_MAX = 120_000;
@@ -75,6 +76,12 @@ export class Round {
       `each shard has a probe: ${broker.complaints}`,
     );
     broker.complaints.length = 0; // Threads are held while they load their code.
+  }
+
+  /** Creates a topic with as many partitions as one may have. */
+  async createWidestTopic(): Promise<void> {
+    assert.ok(this.#witness !== null);
+    await createTopic(this.#witness, 'widest', PARTITIONS_PER_TOPIC_MAX, {});
   }
 
   /** Half of the clients are superusers from now on, so that requests about users, rules and quotas take effect. */

@@ -123,6 +123,7 @@ export class Values {
       case 'flag':
         return random.below(2) === 0;
       case 'uuid':
+        if (path.startsWith('DeleteTopics.')) return (isExtreme ? 'f' : '0').repeat(32); // The topics with special settings must stay.
         return isExtreme ? 'f'.repeat(32) : pick(random, ['0'.repeat(32), ...this.topicIds]);
       case 'maybeText':
       case 'text':
@@ -137,7 +138,9 @@ export class Values {
           : new Uint8Array(pick(random, [0, 3, 32, 100])).map(() => random.below(3));
       default: {
         const top = 2 ** (BITS[type] - 1);
-        return pick(random, isExtreme ? [-top, -2, -1, 0, 127, 100_000 % top, Math.min(top - 1, 2 ** 53)] : this.#poolOf(path, NUMBERS));
+        // With a topic of 100,000 partitions each list of all topics takes long, so a round creates one only for its last requests.
+        const large = /numPartitions$|count$/.test(path) ? 100_001 : 100_000 % top;
+        return pick(random, isExtreme ? [-top, -2, -1, 0, 127, large, Math.min(top - 1, 2 ** 53)] : this.#poolOf(path, NUMBERS));
       }
     }
   }
