@@ -7,9 +7,10 @@ import { mayDescribe, mayDescribeGroup, mayRead, mayUseGroup } from '../../../br
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { ASSIGNORS, isAssignor } from '../groups/assignors.js';
-import { type ConsumerGroup, HEARTBEAT_MS } from '../groups/consumer-group.js';
+import { type ConsumerGroup, HEARTBEAT_MS, MEMBERS_MAX } from '../groups/consumer-group.js';
 import { type ConsumerMember, type Heartbeat, IS_AWAY, JOINS, LEAVES } from '../groups/consumer-member.js';
 import type { Coordinator } from '../groups/coordinator.js';
+import { GROUP_PARTITIONS_MAX } from '../groups/subscriptions.js';
 import { byTopic, partitionsIn, type TopicPartition } from '../groups/topic-partitions.js';
 import { CONSUMER_GROUP_DESCRIBE, CONSUMER_GROUP_HEARTBEAT } from '../messages/consumer-groups.js';
 import { type Exchange, type KafkaContext, type Route, route, type Spread } from '../route.js';
@@ -42,7 +43,7 @@ class Refusal {
 /** Of what the group itself says no to. */
 const MESSAGES: Partial<Record<ErrorCode, string>> = {
   [ERROR.unknownMemberId]: 'the group has no such member: it may join',
-  [ERROR.groupMaxSizeReached]: 'the group is full',
+  [ERROR.groupMaxSizeReached]: `a group has at most ${MEMBERS_MAX} members and ${GROUP_PARTITIONS_MAX} partitions; the classic protocol allows more`,
   [ERROR.fencedInstanceId]: 'another member has this instance id now',
   [ERROR.unreleasedInstanceId]: 'another member has this instance id still',
   [ERROR.fencedMemberEpoch]: 'the member has another epoch: it has to give up its partitions and join again',

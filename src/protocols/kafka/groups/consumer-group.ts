@@ -73,6 +73,10 @@ export class ConsumerGroup {
     member.aliveUntilMs = nowMs + SESSION_MS;
     if (member.update(said) || isNew) this.#divide();
     else this.#lookAtTopics();
+    if (this.#subscriptions.isInExcess(member)) {
+      this.#remove([member]);
+      return { errorCode: ERROR.groupMaxSizeReached, memberId, memberEpoch: 0, assignment: null };
+    }
     const { epoch } = member;
     const revoked = member.revoking.size;
     const isMoved = !this.#isSettled(member) && this.#ownership.reconcile(member, owned, this.epoch);

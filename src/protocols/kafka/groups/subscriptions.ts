@@ -2,6 +2,9 @@ import type { Audience } from './assignors.js';
 import type { ConsumerMember } from './consumer-member.js';
 import { isSameList, type TopicPartition, topicPartition } from './topic-partitions.js';
 
+/** The partitions of a group are assigned in one turn, at about 3 microseconds each, and a short pattern can subscribe to all of them. */
+export const GROUP_PARTITIONS_MAX = 25_000;
+
 export interface GroupTopic {
   readonly name: string;
   readonly topicId: string;
@@ -26,6 +29,13 @@ interface Subscribed {
 export class Subscriptions {
   #known: ReadonlyMap<string, Subscribed> = new Map();
   #all: readonly GroupTopic[] | null = null;
+  /** Topics that would take the group above GROUP_PARTITIONS_MAX. Those of earlier members come first. */
+  readonly #excess = new Set<string>();
+
+  /** Whether the member subscribes to a topic that was left out because the group has too many partitions. */
+  isInExcess({ subscribed }: ConsumerMember): boolean {
+    return this.#excess.size > 0 && subscribed.some((name) => this.#excess.has(name));
+  }
 
   /** Whether a topic is another one since they were read. */
   areOutdated(topics: GroupTopics): boolean {
@@ -55,8 +65,13 @@ export class Subscriptions {
       }
     const found = new Map<string, Subscribed>();
     const audiences = new Map<string, { readonly topics: (readonly TopicPartition[])[]; readonly subscribers: ConsumerMember[] }>();
+    let room = GROUP_PARTITIONS_MAX;
+    this.#excess.clear();
     for (const [name, those] of listsOf) {
-      const subscribed = this.#find(name, topics);
+      const topic = topics.find(name);
+      if ((topic?.partitionCount ?? 0) > room) this.#excess.add(name);
+      const subscribed = this.#excess.has(name) ? { topic, partitions: [] } : this.#withPartitions(name, topic);
+      room -= subscribed.partitions.length;
       found.set(name, subscribed);
       const key = those.join();
       const audience = audiences.get(key);
@@ -68,11 +83,10 @@ export class Subscriptions {
     return [...audiences.values()];
   }
 
-  #find(name: string, topics: GroupTopics): Subscribed {
-    const topic = topics.find(name);
+  #withPartitions(name: string, topic: GroupTopic | null): Subscribed {
     const known = this.#known.get(name);
-    if (known !== undefined && isSame(known.topic, topic)) return known;
     const { topicId = '', partitionCount = 0 } = topic ?? {};
+    if (known?.partitions.length === partitionCount && isSame(known.topic, topic)) return known;
     return { topic, partitions: Array.from({ length: partitionCount }, (_, partition) => topicPartition(topicId, partition)) };
   }
 }

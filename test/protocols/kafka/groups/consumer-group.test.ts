@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ERROR } from '../../../../src/protocols/kafka/error-codes.js';
 import { MEMBERS_MAX, SESSION_MS } from '../../../../src/protocols/kafka/groups/consumer-group.js';
+import { GROUP_PARTITIONS_MAX } from '../../../../src/protocols/kafka/groups/subscriptions.js';
 import { ConsumerRig, numbersIn, partitions } from './consumer-rig.js';
 
 /** Two members, each with half of the partitions. */
@@ -110,4 +112,19 @@ test('kafka consumer group: it is full at some point, and members of before may 
   for (let member = 0; member < MEMBERS_MAX; member += 1) rig.join(`m${member}`);
   assert.equal(rig.join('one more').errorCode, 81);
   assert.equal(rig.join('m0').errorCode, 0);
+});
+
+test('kafka consumer group: a member whose topics take the group above its limit of partitions is refused, and the others go on', () => {
+  const rig = new ConsumerRig();
+  rig.topics.set('wide', GROUP_PARTITIONS_MAX - 3);
+  rig.topics.set('growing', 1);
+  rig.join('a');
+  assert.equal(rig.join('b', { topicNames: ['wide'] }).errorCode, ERROR.groupMaxSizeReached);
+  assert.equal(rig.join('c', { topicNames: ['growing'] }).errorCode, ERROR.none);
+  rig.topics.set('growing', GROUP_PARTITIONS_MAX);
+  assert.equal(rig.heartbeat('c', rig.epochOf('c')).errorCode, ERROR.groupMaxSizeReached);
+  assert.deepEqual([...rig.group.members.keys()], ['a']);
+  assert.deepEqual(rig.group.members.get('a')?.assigned, partitions(0, 1, 2, 3));
+  rig.heartbeat('a', -1);
+  assert.equal(rig.join('b', { topicNames: ['wide'] }).assignment?.size, GROUP_PARTITIONS_MAX - 3);
 });
