@@ -8,7 +8,7 @@ import { type Findings, Round } from './fuzz/round.js';
 /*
   Generated requests of all APIs and versions against a real broker, which must stay below a memory cap and keep all its shards responsive.
 
-    KAFKA_FUZZ_REQUESTS=1000000   how many requests; each 50,000 get a fresh broker
+    KAFKA_FUZZ_REQUESTS=1000000   how many requests; each 250,000 get a fresh broker
     KAFKA_FUZZ_LARGE=50           how many of those are as large as a request may be; by default one in 10,000, and at least 4
     KAFKA_FUZZ_APIS=Fetch         only APIs with such a name get large requests
     FUZZ_SEED                     repeats the choices; ids that the broker gives out differ from run to run
@@ -17,7 +17,7 @@ import { type Findings, Round } from './fuzz/round.js';
 const REQUESTS = Number(process.env.KAFKA_FUZZ_REQUESTS ?? 3000);
 const APIS = new RegExp(process.env.KAFKA_FUZZ_APIS ?? '.');
 const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
-const ROUND_REQUESTS = 50_000;
+const ROUND_REQUESTS = 250_000;
 const LARGE = Number(process.env.KAFKA_FUZZ_LARGE ?? Math.max(4, Math.floor(Math.min(REQUESTS, ROUND_REQUESTS) / 10_000)));
 /** The share of a round that superusers take part in, and the most requests that this can be. */
 const SUPERUSER_SHARE = 0.1;
