@@ -17,8 +17,8 @@ const LONGEST = 'test/durability/';
 const SHARING_MAX = 24;
 const SHARING_BROKERS_MAX = 8;
 /**
-  Loops of kills and outages, loads, fuzzers and tests in a browser take a third of the time of all tests, and `npm test` has five minutes. They run
-  when their path is named, and for every commit in .ci/run.
+  Loops of kills and outages, loads, fuzzers and tests in a browser take too long for `npm test`. They run when their path is named,
+  and for every commit in .ci/run.
 */
 const SLOW = [
   'test/bench/kafka.test.ts',
