@@ -224,7 +224,7 @@ export interface StreamIndex {
 
 /** The rules of all tenants on one shard. */
 export interface RightsBook {
-  /** Raised by every change of a rule, or of streams that rules depend on: compiled rights are made anew then. */
+  /** Raised by every change of a rule, or of streams that rules depend on. Rights are then compiled again. */
   readonly version: number;
   compile(identity: Identity): Rights;
   /** Called after `version` was raised. Set once by the broker. */

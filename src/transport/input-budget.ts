@@ -15,7 +15,7 @@ const WINDOW_TICKS = 100;
 /** Windows for which one frame may keep others waiting. */
 const WINDOWS_MAX = 6;
 
-/** What the budget needs of a reactor beyond the transport port. */
+/** The reactor operations that the budget needs beyond the transport port. */
 export interface InputGate {
   grant(connection: ConnectionId): void;
   isPaused(connection: ConnectionId): boolean;

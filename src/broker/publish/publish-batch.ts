@@ -18,7 +18,7 @@ type StoreBatch = Extract<QueueMessage, { kind: 'store-batch' }>;
 
 const view = new BatchView();
 
-/** What paces the batches of one shard. */
+/** The queues that pace the batches of one shard. */
 interface Pacing {
   /** Batches from other shards. One turn may bring hundreds, and each may have to be inflated and delivered. */
   readonly arrivals: PacedQueue<readonly [from: ShardId, message: StoreBatch]>;

@@ -4,7 +4,7 @@ import type { Delivery } from '../messages/stored-run.js';
 /** Table memory for one message in flight. Tables are about half full. */
 const SLOT_BYTES = 8;
 const KEPT_SLOT_BYTES = 64;
-/** What a session may have in flight while the backlog budget restricts it. */
+/** Limits of a session's messages and bytes in flight while the backlog budget restricts it. */
 const RESTRICTED_WINDOW = 16;
 const RESTRICTED_KEPT_BYTES = 16 * 1024;
 

@@ -166,7 +166,7 @@ export class Peers implements ProtocolPeer {
 
   /** What it was asked nobody answers: clients try again. */
   onReplaced(shard: ShardId): void {
-    this.#messages.flush(); // What the shard sent before it ended comes first.
+    this.#messages.flush(); // Messages that the shard sent before it ended come first.
     for (const [ticket, asked] of [...this.#asked]) {
       if (asked.shard !== shard) continue;
       this.#asked.delete(ticket);

@@ -16,7 +16,7 @@ export function streamIdOf(topicId: string): number {
   return Number.parseInt(topicId.slice(CLUSTER_DIGITS), 16);
 }
 
-/** What is derived from the streams of one tenant, when it is first needed. */
+/** Data derived from the streams of one tenant, computed at first use. */
 interface TenantIndex {
   topics?: readonly KafkaTopic[];
   /** Streams with `.` or `_` in their names, by the name with `_` for both. */

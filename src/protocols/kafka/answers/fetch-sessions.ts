@@ -32,7 +32,7 @@ interface Followed {
   readonly topic: string;
   readonly topicId: string;
   wanted: Topic['partitions'][number];
-  /** What the client was told last. A high watermark of NaN equals nothing, so the next response names the partition. */
+  /** The values last sent to the client. A high watermark of NaN equals nothing, so the next response names the partition. */
   highWatermark: number;
   lastStableOffset: number | undefined;
   logStartOffset: number | undefined;

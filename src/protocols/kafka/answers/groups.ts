@@ -36,7 +36,7 @@ export const coordinatorRoute: Route = route(FIND_COORDINATOR, ({ key, keyType, 
   answer({ ...placeOf(keys[0]), throttleTimeMs: 0, coordinators: keys.map(placeOf) });
 });
 
-/** What a member is told whose group does not exist. */
+/** The response to a member whose group does not exist. */
 function faultOfMissing(groupId: string): ErrorCode {
   return isGroupId(groupId) ? ERROR.unknownMemberId : ERROR.invalidGroupId;
 }

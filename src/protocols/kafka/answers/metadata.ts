@@ -109,7 +109,7 @@ export function lookUp(kafka: KafkaContext, client: Client, { name, topicId }: W
   return 'errorCode' in topic ? topic.errorCode : topic;
 }
 
-/** What a client may do with a topic that it may describe, as a set of bits (KIP-430). */
+/** The client's authorized operations on a topic that it may describe, as a set of bits (KIP-430). */
 export function authorizedOperations({ broker }: KafkaContext, client: Client, topic: KafkaTopic): number {
   const { name, filters } = topic;
   let bits = (1 << OPERATION.describe) | (1 << OPERATION.describeConfigs);

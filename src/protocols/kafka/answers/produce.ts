@@ -49,7 +49,7 @@ interface Answer {
 const NO_TOPICS: Request['topicData'] = [];
 const NO_ERRORS: Answer['recordErrors'] = [];
 
-/** What the Produce requests of one shard share. */
+/** State shared by the Produce requests of one shard. */
 interface Producing {
   readonly window: BatchWindow;
   /** @param done gets the producer id that the transactional id has now; null if its coordinator did not answer. */

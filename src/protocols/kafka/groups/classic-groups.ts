@@ -17,7 +17,7 @@ const FIRST_DELAY_MS = 3000;
 /** In the id of a member. */
 const CLIENT_ID_LENGTH_MAX = 256;
 
-/** Of this shard, by sessionKey of tenant-names.ts. A group stays when its last member leaves, so that its generations go on counting. */
+/** The classic groups of this shard, by sessionKey. A group stays when its last member leaves, so that its generations go on counting. */
 export class ClassicGroups {
   readonly #context: ShardContext;
   readonly #groups = new Map<string, ClassicGroup>();

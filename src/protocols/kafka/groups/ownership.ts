@@ -58,7 +58,7 @@ export class Ownership {
     }
   }
 
-  /** As it was stored. Since when the member has its partitions is not stored, so they count from its epoch then. */
+  /** Restores a stored member. Assignment epochs are not stored, so its partitions count from its stored epoch. */
   restore(member: ConsumerMember): void {
     for (const some of [member.assigned, member.revoking])
       for (const partition of some) this.#owners.set(partition, { member, epoch: member.epoch });

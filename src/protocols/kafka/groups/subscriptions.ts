@@ -2,7 +2,7 @@ import type { Audience } from './assignors.js';
 import type { ConsumerMember } from './consumer-member.js';
 import { isSameList, type TopicPartition, topicPartition } from './topic-partitions.js';
 
-/** The partitions of a group are assigned in one turn, at about 3 microseconds each, and a short pattern can subscribe to all of them. */
+/** The partitions of a group are assigned in one turn, and a short pattern can subscribe to all of them. */
 export const GROUP_PARTITIONS_MAX = 25_000;
 
 export interface GroupTopic {
