@@ -98,3 +98,17 @@ export interface GroupPartitionFacts extends PartitionPlace {
   /** Null: no member has it. */
   readonly member: Pick<MemberFacts, 'memberId' | 'clientId' | 'address'> | null;
 }
+
+/** A transaction that has not ended, as its coordinator knows it. */
+export interface CoordinatedTransaction {
+  readonly tenant: string;
+  readonly transactionalId: string;
+  readonly producerId: number;
+  readonly epoch: number;
+  /** Kafka's name of the state: Ongoing, PrepareCommit or PrepareAbort. */
+  readonly state: string;
+  /** Milliseconds since the epoch. */
+  readonly startedAtMs: number;
+  /** The coordinator aborts the transaction this long after its start. */
+  readonly timeoutMs: number;
+}
