@@ -1,0 +1,13 @@
+import { deleteConsumerGroup, setGroupOffsets } from '../operator/change-consumer-group.js';
+import { countConsumerGroups, listConsumerGroups } from '../operator/list-consumer-groups.js';
+import { listGroupMembers, listGroupPartitions } from '../operator/show-consumer-group.js';
+
+/** The part of operator/questions.ts that is about streams and their consumers. */
+export class ConsumerQuestions {
+  readonly 'consumer-groups': typeof listConsumerGroups = listConsumerGroups;
+  readonly 'count-groups': typeof countConsumerGroups = countConsumerGroups;
+  readonly 'group-members': typeof listGroupMembers = listGroupMembers;
+  readonly 'group-partitions': typeof listGroupPartitions = listGroupPartitions;
+  readonly 'set-group-offsets': typeof setGroupOffsets = setGroupOffsets;
+  readonly 'delete-consumer-group': typeof deleteConsumerGroup = deleteConsumerGroup;
+}
