@@ -1,16 +1,14 @@
+import { ConsumerQuestions } from '../consumers/questions.js';
 import type { ShardContext } from '../context.js';
 import { explain } from '../observe/explain.js';
 import { testAccess } from './access.js';
-import { deleteConsumerGroup, setGroupOffsets } from './change-consumer-group.js';
 import { disconnectClient, listClients, showClient } from './clients.js';
 import { cancelDelayed, clearDelayed, listDelayed } from './delayed.js';
 import { beginFollow, lookAtFollowed, publishFollowed } from './follow.js';
-import { countConsumerGroups, listConsumerGroups } from './list-consumer-groups.js';
 import { publishByOperator } from './publish.js';
 import { deleteRetained, listRetained, showRetained } from './retained.js';
 import { countRuledClients } from './ruled-clients.js';
 import { listSharedGroups } from './shared-groups.js';
-import { listGroupMembers, listGroupPartitions } from './show-consumer-group.js';
 import { listSlow } from './slow.js';
 import { addSubscription, listSubscriptions, removeSubscription } from './subscriptions.js';
 import { listTopics } from './topics.js';
@@ -19,7 +17,7 @@ import { listTopics } from './topics.js';
   What main asks a shard for operators. Each is a function of the context and of plain data, which answers with plain data, at
   once or later; it runs in a turn of its own, so it may change things. A new one is a line here.
 */
-export class OperatorQuestions {
+export class OperatorQuestions extends ConsumerQuestions {
   readonly clients: typeof listClients = listClients;
   readonly client: typeof showClient = showClient;
   readonly 'disconnect-client': typeof disconnectClient = disconnectClient;
@@ -27,12 +25,6 @@ export class OperatorQuestions {
   readonly 'add-subscription': typeof addSubscription = addSubscription;
   readonly 'remove-subscription': typeof removeSubscription = removeSubscription;
   readonly 'shared-groups': typeof listSharedGroups = listSharedGroups;
-  readonly 'consumer-groups': typeof listConsumerGroups = listConsumerGroups;
-  readonly 'count-groups': typeof countConsumerGroups = countConsumerGroups;
-  readonly 'group-members': typeof listGroupMembers = listGroupMembers;
-  readonly 'group-partitions': typeof listGroupPartitions = listGroupPartitions;
-  readonly 'set-group-offsets': typeof setGroupOffsets = setGroupOffsets;
-  readonly 'delete-consumer-group': typeof deleteConsumerGroup = deleteConsumerGroup;
   readonly delayed: typeof listDelayed = listDelayed;
   readonly 'cancel-delayed': typeof cancelDelayed = cancelDelayed;
   readonly 'clear-delayed': typeof clearDelayed = clearDelayed;
