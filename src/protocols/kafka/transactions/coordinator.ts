@@ -2,6 +2,7 @@ import { assert } from '../../../base/assert.js';
 import { sessionKey, splitSessionKey } from '../../../base/tenant-names.js';
 import { whenDurable } from '../../../broker/cursors/turn.js';
 import { homeOfGroup } from '../../../broker/groups/group-offsets.js';
+import type { CoordinatedTransaction } from '../../../broker/groups/ports.js';
 import type { StateTable } from '../../../journal/ports.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { SETTLE_OFFSETS } from '../messages/marks.js';
@@ -66,6 +67,14 @@ export class TransactionCoordinator {
         if (its === tenant) found.push(id);
       }
     return found;
+  }
+
+  /** Lists the transactions that have not ended, for operators. */
+  *open(): Iterable<CoordinatedTransaction> {
+    for (const [key, { producerId, epoch, phase, startedMs, timeoutMs }] of this.#live) {
+      const { tenant, clientId: transactionalId } = splitSessionKey(key);
+      yield { tenant, transactionalId, producerId, epoch, state: phase, startedAtMs: startedMs, timeoutMs };
+    }
   }
 
   /** A producer takes the id: whoever had it before is fenced, and what it left open is aborted. @param current whom it takes itself for (KIP-360). */
