@@ -74,7 +74,7 @@ export interface AdminAccess {
   /** QoS 0 that transports passed over, of all shards. */
   transportDrops(): number;
   nodeSamples(): readonly NodeSample[];
-  /** Of consumer groups: shards are asked, and not waited for longer than a scrape can. */
+  /** Samples that the shards are asked for, such as those of consumer groups and streams. A shard that hangs delays them only briefly. */
   groupSamples(): Promise<readonly NodeSample[]>;
   readonly accounts: Accounts;
   /** For the audit log. @param error why it was refused, in words; null: signed in. */

@@ -14,6 +14,8 @@ export interface AlarmSettings {
   readonly memory_high: number;
   /** Bytes. */
   readonly disk_free_low: number;
+  /** Milliseconds; 0 turns the alarm off. */
+  readonly disk_full_within: number;
   /** Per cent of mqtt.connections_max. */
   readonly connections_high: number;
   /** Milliseconds. */
@@ -32,6 +34,12 @@ export const ALARMS_SCHEMA: z.ZodType<AlarmSettings, Record<string, unknown> | u
     cpu_high: percent(80, 'CPU use of the process that raises an alarm, as a share of all cores'),
     memory_high: percent(80, 'Memory use that raises an alarm, as a share of the machine or container'),
     disk_free_low: size(GIB, 0, 2 ** 50, 'Free disk space at data_path below which an alarm is raised'),
+    disk_full_within: duration(
+      6 * 60 * MINUTE,
+      0,
+      365 * DAY,
+      'Forecast time until the disk is full below which an alarm is raised; 0: never',
+    ),
     connections_high: percent(90, 'Open connections that raise an alarm, as a share of mqtt.connections_max'),
     certificate_expires_within: duration(30 * DAY, 0, 3650 * DAY, 'Remaining validity of a certificate below which an alarm is raised'),
     hold: duration(10 * SECOND, 0, DAY, 'Time that a condition must last before its alarm is raised or cleared'),

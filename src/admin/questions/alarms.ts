@@ -8,6 +8,10 @@ export interface AlarmRow {
   /** Empty: the node. */
   readonly subject: string;
   readonly message: string;
+  /** What this kind of alarm means. */
+  readonly summary: string;
+  /** What to do about it; commands and settings are in backticks. */
+  readonly advice: string;
   readonly activatedAtMs: number;
   /** Null: it is active. */
   readonly deactivatedAtMs: number | null;
@@ -19,12 +23,20 @@ export interface AlarmListAsk extends PageAsk {
 
 export const ALARM_LIST: Question<AlarmListAsk, Page<AlarmRow>> = {
   name: 'alarm-list',
-  summary: 'Lists alarms that are active, or those that are over, the newest first',
-  asks: z.strictObject({ ...pageAsk, isPast: z.stringbool().or(z.boolean()).default(false).describe('Those that are over') }),
+  summary: 'Lists active alarms, or resolved ones with the newest first',
+  asks: z.strictObject({
+    ...pageAsk,
+    isPast: z.stringbool().or(z.boolean()).default(false).describe('List resolved alarms instead of active ones'),
+  }),
   answers: pageOf(
     z.looseObject({
-      ...{ name: z.string(), subject: z.string(), message: z.string() },
-      ...{ activatedAtMs: z.number(), deactivatedAtMs: z.number().nullable() },
+      name: z.string(),
+      subject: z.string(),
+      message: z.string(),
+      summary: z.string(),
+      advice: z.string(),
+      activatedAtMs: z.number(),
+      deactivatedAtMs: z.number().nullable(),
     }),
   ),
   http: { method: 'GET', path: '/alarms' },

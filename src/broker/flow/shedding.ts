@@ -17,8 +17,11 @@ export function watchOverload(context: ShardContext): void {
   if (!hasChanged) return;
   const { level } = overload;
   const cause = overload.isForMemory ? 'memory' : 'lag';
-  if (level > before) log.warn('overload.shedding', `${CAUSES[cause]}: ${SENTENCES[level]}`, { level, cause });
-  else log.info('overload.easing', level === SHED.nothing ? 'everything is served again' : `still: ${SENTENCES[level]}`, { level });
+  if (level > before) log.warn('overload.shedding', `${CAUSES[cause]}; ${SENTENCES[level]}`, { level, cause });
+  else
+    log.info('overload.easing', level === SHED.nothing ? 'the overload has ended' : `the overload is easing; ${SENTENCES[level]}`, {
+      level,
+    });
 }
 
 /** From level 2 on. @returns true if the run goes no further. */
@@ -32,8 +35,8 @@ export function isShed(context: ShardContext, connection: Connection, run: RunVi
 }
 
 const CAUSES = {
-  memory: 'the process has reached its memory limit (mqtt.overload.memory_max)',
-  lag: 'more to do than can be done',
+  memory: 'overloaded (memory): the process has reached its memory limit, mqtt.overload.memory_max',
+  lag: 'overloaded (CPU): the event loop is delayed by more than mqtt.overload.lag_max',
 } as const;
 
 const SENTENCES: readonly string[] = [

@@ -7,9 +7,9 @@ import { freeBytesOf, fullDiskText } from '../data-directory/free-space.js';
 import type { Dealer } from '../listeners/dealer.js';
 import type { DescriptorWatch } from '../listeners/descriptor-watch.js';
 import type { Listeners } from '../listeners/listeners.js';
-import { GroupWatch } from '../operators/group-watch.js';
 import type { NodeAnswers } from '../operators/node-answers.js';
 import type { OperatorAccounts } from '../operators/operator-accounts.js';
+import { PolledSamples } from '../operators/polled-samples.js';
 import type { SignInLinks } from '../operators/sign-in-links.js';
 import type { ShardCounters } from '../threads/shard-counters.js';
 import type { ThreadCells } from '../threads/thread-cells.js';
@@ -19,6 +19,7 @@ import { bridgeSamples } from '../watch/bridge-samples.js';
 import { listenerSamples } from '../watch/listener-samples.js';
 import type { NodeWatch } from '../watch/node-watch.js';
 import { buildInfo, leaderCheck, NONE, one, processSamples, raftSamples } from '../watch/process-samples.js';
+import { alarmSamples, diskSamples } from '../watch/watch-samples.js';
 import type { AuthSupervisor } from './auth-supervisor.js';
 import type { MetadataLink } from './metadata-link.js';
 import type { SettingsInForce } from './settings-in-force.js';
@@ -46,7 +47,11 @@ export interface NodeFacts {
 }
 
 export function adminAccess(node: NodeFacts): AdminAccess {
-  const groups = new GroupWatch(() => node.answers.groupSamples());
+  const hasKafka = (): boolean => node.listeners.definitions.some(({ protocol }) => protocol === 'kafka');
+  const polled = [
+    new PolledSamples(async () => (hasKafka() ? await node.answers.groupSamples() : [])),
+    new PolledSamples(() => node.answers.streamSamples()),
+  ];
   return {
     version: PRODUCT_VERSION,
     get isServing() {
@@ -56,7 +61,7 @@ export function adminAccess(node: NodeFacts): AdminAccess {
     shardMetrics: () => node.counters.metrics,
     transportDrops: () => sum(node, COUNTER.droppedQos0),
     nodeSamples: () => samplesOf(node),
-    groupSamples: async () => (node.listeners.definitions.some(({ protocol }) => protocol === 'kafka') ? await groups.samples() : []),
+    groupSamples: async () => (await Promise.all(polled.map((source) => source.samples()))).flat(),
     accounts: node.accounts,
     noteSignIn: (by, error) => node.audit.noteSignIn(by, error),
     takeKey: (key) => node.links.take(key),
@@ -87,7 +92,7 @@ export function checksOf(node: Pick<NodeFacts, 'counters' | 'supervisor' | 'desc
       name: 'shards',
       isWell: down.length === 0,
       isNeeded: down.length === node.counters.metrics.length,
-      sentence: down.length === 0 ? 'all shards serve' : `shards that are being replaced: ${down.join(', ')}`,
+      sentence: down.length === 0 ? 'all shards are running' : `shards that are restarting: ${down.join(', ')}`,
     },
     {
       name: 'journal',
@@ -99,7 +104,7 @@ export function checksOf(node: Pick<NodeFacts, 'counters' | 'supervisor' | 'desc
       name: 'descriptors',
       isWell: !isShort,
       isNeeded: true,
-      sentence: isShort ? 'the process has no descriptors left: connections wait' : 'there are descriptors left',
+      sentence: isShort ? 'no file descriptors are left; new connections have to wait' : 'file descriptors are available',
     },
     leaderCheck(node.metadata.status),
   ];
@@ -124,13 +129,13 @@ function samplesOf(node: NodeFacts): NodeSample[] {
     {
       name: 'robustmq_shard_up',
       kind: 'gauge',
-      help: '1 if the shard serves',
+      help: '1 if the shard is running',
       samples: byShard((shard) => (node.supervisor.isServing(shard) ? 1 : 0)),
     },
     {
       name: 'robustmq_shard_busy_ratio',
       kind: 'gauge',
-      help: 'Part of the time since the last scrape that the loop of the shard was busy',
+      help: 'Fraction of the time since the last scrape that the event loop of the shard was busy',
       samples: byShard((shard) => node.supervisor.busyRatioOf(shard)),
     },
     {
@@ -142,7 +147,7 @@ function samplesOf(node: NodeFacts): NodeSample[] {
     {
       name: 'robustmq_shard_output_memory_bytes',
       kind: 'gauge',
-      help: 'Memory that waiting output takes; receivers of the same message share it',
+      help: 'Memory used by waiting output; receivers of the same message share one copy',
       samples: byShard((shard) => node.counters.transports[shard][COUNTER.outputMemory]),
     },
     {
@@ -154,7 +159,9 @@ function samplesOf(node: NodeFacts): NodeSample[] {
         [{ budget: 'output' }, sum(node, COUNTER.closedForOutput)],
       ],
     },
-    one('robustmq_shard_restarts_total', 'counter', 'Shards that were replaced', node.supervisor.restarts),
+    one('robustmq_shard_restarts_total', 'counter', 'Shards that were restarted after a crash or hang', node.supervisor.restarts),
+    alarmSamples(node.watch.alarms.active),
+    ...diskSamples(node.watch.disk),
     ...raftSamples(node.metadata.status),
     ...authSamples(node.auth.status, node.auth.passwords),
     ...certificateSamples(node.listeners.certificates.expiries),

@@ -98,6 +98,12 @@ export class NodeAnswers {
     return await readGroupSamples(this.#asked);
   }
 
+  /** Reads the sizes of streams for `/metrics`. */
+  async streamSamples(): Promise<readonly NodeSample[]> {
+    const { readStreamSamples } = await import('./answers/storage-samples.js');
+    return await readStreamSamples(this.#asked);
+  }
+
   /** @throws BrokerError RMQ-1018, RMQ-1022, RMQ-1023, RMQ-1024, and what answers of questions throw. */
   async answer(question: NodeQuestion): Promise<object> {
     switch (question.verb) {

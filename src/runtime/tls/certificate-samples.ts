@@ -7,22 +7,17 @@ export function certificateSamples(terms: readonly CertificateTerm[]): NodeSampl
     {
       name: 'robustmq_cert_expiry_timestamp_seconds',
       kind: 'gauge',
-      help: 'When the certificate of a listener ends, since the epoch; host: of which server name, empty for all others',
+      help: 'Expiry of the certificate of a listener, as Unix time; host is the SNI name, or empty for the default certificate',
       samples: terms.flatMap(({ kind, listener, host, notAfterMs }) =>
         kind === 'certificate' ? [[{ listener, host }, notAfterMs / 1000] as const] : [],
       ),
     },
-    byName(
-      terms,
-      ['authority', 'chain'],
-      'robustmq_ca_expiry_timestamp_seconds',
-      'When the certificate of an authority ends, since the epoch',
-    ),
+    byName(terms, ['authority', 'chain'], 'robustmq_ca_expiry_timestamp_seconds', 'Expiry of a CA certificate, as Unix time'),
     byName(
       terms,
       ['revoked-list'],
       'robustmq_crl_expiry_timestamp_seconds',
-      'When a list of revoked certificates is past its next update, since the epoch: all of its authority are refused from then on',
+      'Next update of a certificate revocation list, as Unix time; after it, all certificates of that CA are refused',
     ),
   ];
 }

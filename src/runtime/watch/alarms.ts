@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/logger.js';
+import { ALARMS, type AlarmName } from './alarm-kinds.js';
 
 /*
   Alarms: states of the node that need an operator. The list is closed, and each is told twice: when it is raised, and when it is over.
@@ -8,28 +9,11 @@ import type { Logger } from '../../base/logger.js';
     event   raised when it happens, over when it has not happened for `eventStaysMs`.
 */
 
-export const ALARMS = {
-  'high-cpu': 'the process uses more of the processors than it should',
-  'high-memory': 'the process uses more memory than it should',
-  'disk-low': 'the disk of the data directory is nearly full',
-  'disk-full': 'the journal takes no records, for the disk of the data directory is full',
-  'descriptors-short': 'the process has no file descriptors left, and takes no connections',
-  'connections-high': 'there are nearly as many connections as there may be',
-  'overload-shedding': 'a shard sheds work',
-  'memory-short': 'memory for client buffers is short, so stalled clients lose messages or are disconnected',
-  'publishes-refused': 'most publishes are refused',
-  'certificate-expiring': 'a certificate, or a list of revoked ones, ends soon or is not good now',
-  'shard-restarted': 'a shard died and was replaced',
-  'authentication-source-down': 'a source of authentication does not answer',
-} as const;
-
-export type AlarmName = keyof typeof ALARMS;
-
 export interface Alarm {
   readonly name: AlarmName;
   /** What it is about, where there are several: a certificate, a shard. Empty: the node. */
   readonly subject: string;
-  /** In words, with the figures. */
+  /** Says what is wrong, with the latest figures. */
   readonly message: string;
   readonly activatedAtMs: number;
 }
@@ -98,10 +82,11 @@ export class Alarms {
     return [...this.#past].reverse();
   }
 
-  /** What a look at a state showed. `message` is asked for when the alarm is raised. */
+  /** Takes the result of checking a state. `message` is called when the alarm is raised, and again while its state stays bad. */
   look(name: AlarmName, subject: string, state: AlarmState, message: () => string, nowMs: number): void {
     const watched = this.#watch(name, subject);
     if (watched === null) return;
+    if (watched.active !== null && state === 'bad') watched.active = { ...watched.active, message: message() };
     const isActive = watched.active !== null;
     if (state === 'between' || (state === 'bad') === isActive) {
       watched.differsSinceMs = -1;
@@ -146,7 +131,7 @@ export class Alarms {
     const alarm = { name, subject, message, activatedAtMs: nowMs };
     watched.active = alarm;
     watched.differsSinceMs = -1;
-    log.warn('alarm.activated', `${ALARMS[name]}: ${message}`, { alarm: name, ...(subject === '' ? {} : { subject }) });
+    log.warn('alarm.activated', message, { alarm: name, ...(subject === '' ? {} : { subject }) });
     tell('activate', alarm);
   }
 
@@ -160,7 +145,7 @@ export class Alarms {
     watched.endsAtMs = 0;
     this.#past.push(past);
     while (this.#past.length > historyMax) this.#past.shift();
-    log.info('alarm.deactivated', `no longer: ${ALARMS[active.name]}`, {
+    log.info('alarm.deactivated', `alarm ${active.name} is resolved`, {
       alarm: active.name,
       ...(active.subject === '' ? {} : { subject: active.subject }),
     });

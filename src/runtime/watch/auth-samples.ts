@@ -14,7 +14,7 @@ export function authSamples(status: AuthStatus | null, passwords: Float64Array):
     {
       name: 'robustmq_passwords_total',
       kind: 'counter',
-      help: 'Passwords, by what became of them: hashed, known by memory, told that the server is busy, or the client had gone',
+      help: 'Password checks, by outcome: hashed, answered from the cache, refused because the server was busy, or abandoned by the client',
       samples: keysOf(VERIFIED).map((outcome) => [{ outcome }, passwords[VERIFIED[outcome]]] as const),
     },
   ];

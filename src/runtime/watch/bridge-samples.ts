@@ -11,13 +11,13 @@ export function bridgeSamples(reports: readonly BridgeReport[]): NodeSample[] {
     {
       name: 'robustmq_bridge_up',
       kind: 'gauge',
-      help: '1 if the bridge carries messages',
+      help: '1 if the bridge is connected and forwarding',
       samples: each(({ state }) => (state === 'running' ? 1 : 0)),
     },
     {
       name: 'robustmq_bridge_messages_total',
       kind: 'counter',
-      help: 'Messages that the bridge carried to the other broker (out) and from there (in)',
+      help: 'Messages that the bridge forwarded to the remote broker (out) and from it (in)',
       samples: reports.flatMap(({ name, sent, received }) => [
         [{ bridge: name, direction: 'out' }, sent] as const,
         [{ bridge: name, direction: 'in' }, received] as const,
@@ -26,7 +26,7 @@ export function bridgeSamples(reports: readonly BridgeReport[]): NodeSample[] {
     {
       name: 'robustmq_bridge_dropped_total',
       kind: 'counter',
-      help: 'Messages that the bridge did not carry',
+      help: 'Messages that the bridge dropped',
       samples: reports.flatMap(({ name, dropped }) =>
         keysOf(dropped).map((reason) => [{ bridge: name, reason }, dropped[reason]] as const),
       ),
@@ -34,7 +34,7 @@ export function bridgeSamples(reports: readonly BridgeReport[]): NodeSample[] {
     {
       name: 'robustmq_bridge_held',
       kind: 'gauge',
-      help: 'Messages that the other side refuses for now, and those of the same topic behind them',
+      help: 'Messages held back because the remote broker refuses them for now, including later ones of the same topic',
       samples: each(({ held }) => held),
     },
   ];

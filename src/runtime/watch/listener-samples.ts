@@ -18,7 +18,7 @@ export function listenerSamples(shards: readonly ShardMetrics[], listeners: read
     {
       name: CONNECTIONS,
       kind: 'gauge',
-      help: 'Connections that are open',
+      help: 'Open connections',
       samples: listeners.map(({ name, tag, protocol }) => [{ protocol, listener: name }, gauge(COUNT.connections, tag)]),
     },
     {
@@ -30,25 +30,25 @@ export function listenerSamples(shards: readonly ShardMetrics[], listeners: read
     {
       name: 'robustmq_tls_handshakes_failed_total',
       kind: 'counter',
-      help: 'TLS handshakes that did not succeed, or were not begun',
+      help: 'TLS handshakes that failed or were refused, by reason',
       samples: byReason(HANDSHAKE_FAILURE, withTls),
     },
     {
       name: 'robustmq_tls_handshakes_waiting',
       kind: 'gauge',
-      help: 'Connections whose TLS handshake is under way or waits for its turn',
+      help: 'Connections whose TLS handshake is in progress or queued',
       samples: withTls.map(({ name, tag }) => [{ listener: name }, gauge(COUNT.handshakesWaiting, tag)]),
     },
     {
       name: 'robustmq_proxy_headers_total',
       kind: 'counter',
-      help: 'Headers of the PROXY protocol that were accepted',
+      help: 'PROXY protocol headers that were accepted',
       samples: proxied.map(({ name, tag }) => [{ listener: name }, counted(HEADERS_ACCEPTED, tag)]),
     },
     {
       name: 'robustmq_proxy_headers_refused_total',
       kind: 'counter',
-      help: 'Connections that were ended for want of a good header of the PROXY protocol',
+      help: 'Connections closed because they sent no valid PROXY protocol header',
       samples: byReason(HEADER_REFUSAL, proxied),
     },
   ];

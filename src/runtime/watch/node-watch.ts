@@ -8,6 +8,7 @@ import type { Settings } from '../../settings/schema.js';
 import type { AlarmSettings } from '../../settings/watch-schema.js';
 import { COUNTS_COUNT } from '../../telemetry/metrics/slots.js';
 import { COUNTER, COUNTERS_COUNT } from '../../transport/ports.js';
+import { diskOf } from '../data-directory/free-space.js';
 import type { DescriptorWatch } from '../listeners/descriptor-watch.js';
 import type { ShardOrder, ShardStatus } from '../shard/orders.js';
 import type { LoopTime } from '../threads/busy-meter.js';
@@ -16,12 +17,15 @@ import type { ThreadCells } from '../threads/thread-cells.js';
 import type { CertificateTerm } from '../tls/certificate-terms.js';
 import { AlarmWatch, processFacts, type WatchedNode } from './alarm-watch.js';
 import { type Alarm, type AlarmRules, Alarms, type PastAlarm } from './alarms.js';
+import { DiskForecast, type DiskOutlook } from './disk-forecast.js';
 import { Events } from './events.js';
 import { NodeNumbers } from './node-numbers.js';
 import { publishCounts } from './publish-counts.js';
 import { SystemTree } from './system-tree.js';
 import type { NodeFigures } from './system-values.js';
 import { Traces } from './traces.js';
+
+const DISK_INTERVAL_MS = 1000;
 
 /** The shards, as main knows them. */
 export interface WatchedShards {
@@ -54,6 +58,10 @@ export class NodeWatch {
   readonly traces: Traces;
   readonly events: Events;
   readonly numbers: NodeNumbers;
+  /** The disk of the data directory, measured once a second; null if it cannot be measured. */
+  disk: DiskOutlook | null = null;
+  readonly #forecast = new DiskForecast();
+  #diskMeasuredMs = 0;
   readonly #host: WatchHost;
   readonly #tree: SystemTree;
   readonly #alarmWatch: AlarmWatch;
@@ -73,7 +81,9 @@ export class NodeWatch {
     const numbers = (): object => ({ atMs: host.clock.nowMs(), totals: this.numbers.totals, rates: this.numbers.rates });
     this.events = new Events({ clock: host.clock, numbers, tellShards: (wants) => this.#order({ kind: 'listen', wants }) });
     const alarmSettings = (): AlarmSettings => this.#host.settings().alarms;
-    this.#alarmWatch = new AlarmWatch(this.alarms, alarmSettings, processFacts(settings.data_path), () => this.#watched());
+    const facts = processFacts(settings.data_path, () => this.disk);
+    this.#alarmWatch = new AlarmWatch(this.alarms, alarmSettings, facts, () => this.#watched());
+    this.#measureDisk(this.#startedMs);
   }
 
   /** The settings in force are others. */
@@ -90,6 +100,7 @@ export class NodeWatch {
     const { clock } = this.#host;
     const monotonicMs = clock.monotonicMs();
     this.numbers.tick();
+    if (monotonicMs - this.#diskMeasuredMs >= DISK_INTERVAL_MS) this.#measureDisk(monotonicMs);
     this.#tree.tick(monotonicMs);
     this.#alarmWatch.tick(clock.nowMs(), monotonicMs);
     this.traces.tick(clock.nowMs());
@@ -138,7 +149,14 @@ export class NodeWatch {
   onShardDown(shard: ShardId): void {
     const { settings, clock } = this.#host;
     if (settings().alarms.enabled)
-      this.alarms.happened('shard-restarted', `shard ${shard}`, `shard ${shard}; the log says why`, clock.nowMs());
+      this.alarms.happened('shard-restarted', `shard ${shard}`, `shard ${shard} was restarted; the log has the cause`, clock.nowMs());
+  }
+
+  #measureDisk(monotonicMs: number): void {
+    const { data_path: dataPath, journal } = this.#host.settings();
+    const space = diskOf(dataPath);
+    this.disk = space === null ? null : this.#forecast.observe(space, journal.free_space_min, monotonicMs);
+    this.#diskMeasuredMs = monotonicMs;
   }
 
   #figures(): NodeFigures {

@@ -10,15 +10,15 @@ export const NONE: Labels = {};
 
 export function buildInfo(transport: string): NodeSample {
   const labels = { version: PRODUCT_VERSION, node: process.version, transport };
-  return one('robustmq_build_info', 'gauge', 'Always 1; what runs is in the labels', 1, labels);
+  return one('robustmq_build_info', 'gauge', 'Always 1; the labels have the versions and the transport', 1, labels);
 }
 
 export function processSamples(): NodeSample[] {
   const { user, system } = process.cpuUsage();
   return [
-    one('process_cpu_seconds_total', 'counter', 'Processor time of the process', (user + system) / 1_000_000),
-    one('process_resident_memory_bytes', 'gauge', 'Memory of the process', residentBytes()),
-    one('process_start_time_seconds', 'gauge', 'When the process began, since the epoch', performance.timeOrigin / 1000),
+    one('process_cpu_seconds_total', 'counter', 'CPU time of the process', (user + system) / 1_000_000),
+    one('process_resident_memory_bytes', 'gauge', 'Resident memory of the process', residentBytes()),
+    one('process_start_time_seconds', 'gauge', 'Start of the process, as Unix time', performance.timeOrigin / 1000),
   ];
 }
 
@@ -35,16 +35,16 @@ export function raftSamples(status: NodeStatus | null): NodeSample[] {
       Math.max(0, commitIndex - appliedIndex),
       group,
     ),
-    one('robustmq_raft_term', 'gauge', 'Term of the group', term, group),
-    one('robustmq_raft_has_leader', 'gauge', '1 if this node knows who leads', leader === 0 ? 0 : 1, group),
-    one('robustmq_raft_is_leader', 'gauge', '1 if this node leads', leader === nodeId ? 1 : 0, group),
+    one('robustmq_raft_term', 'gauge', 'Current Raft term', term, group),
+    one('robustmq_raft_has_leader', 'gauge', '1 if a leader is elected and this node knows it', leader === 0 ? 0 : 1, group),
+    one('robustmq_raft_is_leader', 'gauge', '1 if this node is the leader', leader === nodeId ? 1 : 0, group),
   ];
 }
 
 /** Not needed to serve clients: what is known goes on. */
 export function leaderCheck(status: NodeStatus | null): HealthCheck {
   const hasLeader = status !== null && status.leader !== 0;
-  const sentence = hasLeader ? `node ${status.leader} leads` : 'no node leads: nothing can be changed';
+  const sentence = hasLeader ? `node ${status.leader} is the leader` : 'no leader elected; metadata cannot be changed';
   return { name: 'metadata', isWell: hasLeader, isNeeded: false, sentence };
 }
 

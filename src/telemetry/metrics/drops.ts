@@ -57,7 +57,7 @@ export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
   expired: {
     reason: 'expired',
     of: 'delivery',
-    sentence: 'its Message Expiry Interval passed before the client could take it',
+    sentence: 'its Message Expiry Interval passed before it could be delivered',
     settings: [],
   },
   tooLarge: {
@@ -88,7 +88,7 @@ export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
     reason: 'not-stored',
     of: 'publish',
     sentence:
-      'it could not be stored, because the disk is full or failed or the shard that stores it was restarting; its publisher was told',
+      'it could not be stored, because the disk is full or failed or the shard that stores it was restarting; its publisher got an error',
     settings: ['journal.free_space_min'],
   },
   linkFull: {
@@ -106,7 +106,7 @@ export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
   retainedFull: {
     reason: 'retained-full',
     of: 'publish',
-    sentence: 'it was delivered but not retained, because a limit of retained messages is reached or the disk is full',
+    sentence: 'it was delivered but not retained, because a limit on retained messages was reached or the disk is full',
     settings: ['mqtt.retained_messages_max'],
   },
   groupEmpty: {
@@ -118,19 +118,19 @@ export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
   noSubscriber: {
     reason: 'no-subscriber',
     of: 'publish',
-    sentence: 'nobody was subscribed to its topic, and no stream stores it',
+    sentence: 'its topic had no subscriber, and no stream stores it',
     settings: [],
   },
   rateLimited: {
     reason: 'rate-limited',
     of: 'publish',
-    sentence: 'a rate limit of its publisher was exceeded',
+    sentence: 'its publisher exceeded a rate limit',
     settings: ['mqtt.limits.on_excess'],
   },
   deliveryRateLimited: {
     reason: 'delivery-rate-limited',
     of: 'delivery',
-    sentence: 'it was QoS 0, and a rate limit of the client was exceeded',
+    sentence: 'it was QoS 0, and the receiving client was above its outgoing rate limit',
     settings: ['mqtt.limits.client.messages_out_per_second', 'mqtt.limits.client.bytes_out_per_second'],
   },
   overloaded: {
@@ -160,7 +160,7 @@ export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
   receiverRefused: {
     reason: 'receiver-refused',
     of: 'delivery',
-    sentence: 'its client refused it with an error code; for a bridge `robust-server status -o json` says why',
+    sentence: 'the receiver refused it with an error code; for a bridge, `robust-server status -o json` shows the code',
     settings: [],
   },
   disallowedText: {

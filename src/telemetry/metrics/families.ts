@@ -43,11 +43,11 @@ export const SLOT_FAMILIES: readonly SlotFamily[] = [
   {
     name: 'robustmq_messages_sent_total',
     kind: 'counter',
-    help: 'Messages sent to clients, without repeated ones of MQTT',
+    help: 'Messages sent to clients, not counting MQTT retransmissions',
     samples: [...byQos(COUNT.messagesTaken), [KAFKA, COUNT.kafkaRecordsSent]],
   },
-  both('robustmq_received_bytes_total', 'Bytes from clients', COUNT.mqttBytesReceived, COUNT.kafkaBytesReceived),
-  both('robustmq_sent_bytes_total', 'Bytes to clients', COUNT.mqttBytesSent, COUNT.kafkaBytesSent),
+  both('robustmq_received_bytes_total', 'Bytes received from clients', COUNT.mqttBytesReceived, COUNT.kafkaBytesReceived),
+  both('robustmq_sent_bytes_total', 'Bytes sent to clients', COUNT.mqttBytesSent, COUNT.kafkaBytesSent),
   {
     name: 'robustmq_messages_dropped_total',
     kind: 'counter',
@@ -83,9 +83,9 @@ export const SLOT_FAMILIES: readonly SlotFamily[] = [
     ]),
   },
   single('robustmq_sessions_taken_over_total', 'counter', 'Sessions taken over by another connection', COUNT.sessionsTakenOver),
-  single('robustmq_keep_alive_expired_total', 'counter', 'Connections closed because of the keep-alive', COUNT.keepAliveExpired),
+  single('robustmq_keep_alive_expired_total', 'counter', 'Connections closed because the keep-alive expired', COUNT.keepAliveExpired),
   single('robustmq_protocol_violations_total', 'counter', 'Protocol violations of clients', COUNT.violations),
-  single('robustmq_wills_published_total', 'counter', 'Wills published', COUNT.willsPublished),
+  single('robustmq_wills_published_total', 'counter', 'Will messages published', COUNT.willsPublished),
   single('robustmq_publishers_paused_total', 'counter', 'Times that a publisher was paused', COUNT.publishersPaused),
   single('robustmq_subscriptions_denied_total', 'counter', 'Subscriptions refused by access rules', COUNT.deniedSubscriptions),
   {
@@ -100,7 +100,7 @@ export const SLOT_FAMILIES: readonly SlotFamily[] = [
   single(
     'robustmq_quota_rows_missing_total',
     'counter',
-    'Connections that no quota counts, because the table of quotas was full',
+    'Connections not counted against a quota because the quota table was full',
     COUNT.quotaRowsMissing,
   ),
   single(
@@ -112,13 +112,13 @@ export const SLOT_FAMILIES: readonly SlotFamily[] = [
   {
     name: 'robustmq_kafka_requests_total',
     kind: 'counter',
-    help: 'Requests of Kafka clients, by API',
+    help: 'Kafka requests, by API',
     samples: KAFKA_APIS.map(([api, key]) => [{ api }, COUNT.kafkaRequests + key] as const),
   },
   {
     name: 'robustmq_kafka_requests_failed_total',
     kind: 'counter',
-    help: 'Requests of Kafka clients whose answer has an error, such as that a group is being rebalanced',
+    help: 'Kafka requests answered with an error, including routine ones such as REBALANCE_IN_PROGRESS',
     samples: KAFKA_APIS.map(([api, key]) => [{ api }, COUNT.kafkaFailures + key] as const),
   },
   single('robustmq_sessions', 'gauge', 'Sessions of connected and offline clients', COUNT.sessions),
@@ -147,7 +147,7 @@ export interface HistogramFamily {
 export const HISTOGRAM_FAMILIES: readonly HistogramFamily[] = [
   {
     name: 'robustmq_wal_fsync_seconds',
-    help: 'Duration of a commit of the journal, flush included',
+    help: 'Duration of a journal commit, including the flush',
     samples: [[{}, HISTOGRAM.walFsync]],
   },
   {
@@ -162,7 +162,7 @@ export const HISTOGRAM_FAMILIES: readonly HistogramFamily[] = [
   },
   {
     name: 'robustmq_kafka_request_seconds',
-    help: 'Time from a request of a Kafka client until its answer; that of Fetch has the wait for records in it. Under load one of several requests is measured',
+    help: 'Time from a Kafka request to its response; Fetch includes the wait for records. Requests are sampled under load',
     samples: [
       [{ api: 'Produce' }, HISTOGRAM.kafkaProduce],
       [{ api: 'Fetch' }, HISTOGRAM.kafkaFetch],

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { AlarmWatch, type ProcessFacts, type WatchedNode } from '../../../src/runtime/watch/alarm-watch.js';
 import { Alarms } from '../../../src/runtime/watch/alarms.js';
+import { DiskForecast, type DiskOutlook } from '../../../src/runtime/watch/disk-forecast.js';
 import type { AlarmSettings } from '../../../src/settings/watch-schema.js';
 
 function alarmsOf(historyMax = 10): { readonly alarms: Alarms; readonly told: string[] } {
@@ -64,6 +65,7 @@ test('alarms: subjects are apart, the history is bounded and its newest come fir
 const SETTINGS: AlarmSettings = {
   ...{ enabled: true, cpu_high: 80, memory_high: 80, disk_free_low: 1000, connections_high: 90 },
   ...{ certificate_expires_within: 10_000, hold: 1000, event_stays: 5000, history_max: 10 },
+  disk_full_within: 6 * 3_600_000,
 };
 
 test('alarm watch: each state of the node raises its own alarm with its figures, and ends it', () => {
@@ -75,7 +77,7 @@ test('alarm watch: each state of the node raises its own alarm with its figures,
     cpuMicroseconds: () => facts.cpu,
     memoryBytes: () => facts.memory * 2 ** 20,
     memoryBytesMax: () => 100 * 2 ** 20,
-    freeBytes: () => facts.free,
+    disk: () => (facts.free === null ? null : new DiskForecast().observe({ freeBytes: facts.free, totalBytes: 10_000 }, 0, 0)),
   };
   const well: WatchedNode = {
     ...{ connections: 5, connectionsMax: 100, isShortOfDescriptors: false, certificates: [], sources: [{ name: 'ldap', isDown: false }] },
@@ -115,12 +117,12 @@ test('alarm watch: each state of the node raises its own alarm with its figures,
     ],
   );
   assert.ok(
-    told.some((line) => /high-cpu +90 % of 2 cores/.test(line)),
+    told.some((line) => /high-cpu +CPU use is 90 % of 2 cores/.test(line)),
     told.join('\n'),
   );
-  assert.ok(told.some((line) => /overload-shedding.*memory limit/.test(line)));
+  assert.ok(told.some((line) => /overload-shedding.*overloaded \(memory\)/.test(line)));
   assert.ok(told.some((line) => /connections-high +95 of 100/.test(line)));
-  assert.ok(told.some((line) => /disk-full +shard 0 0 MiB are free on the disk of \/data/.test(line)));
+  assert.ok(told.some((line) => /disk-full +shard 0 the disk of \/data is full; 0 MiB are free/.test(line)));
   Object.assign(facts, { memory: 77, free: null });
   node = well;
   run(4, 77);
@@ -143,7 +145,7 @@ test('alarm watch: it is silent where it is switched off', () => {
   const fail = (): never => {
     throw new Error('nobody looks');
   };
-  const facts = { cores: 1, dataPath: '', cpuMicroseconds: fail, memoryBytes: fail, memoryBytesMax: fail, freeBytes: fail };
+  const facts = { cores: 1, dataPath: '', cpuMicroseconds: fail, memoryBytes: fail, memoryBytesMax: fail, disk: fail };
   new AlarmWatch(alarms, () => ({ ...SETTINGS, enabled: false }), facts, fail).tick(1000, 1000);
 });
 
@@ -155,7 +157,7 @@ test('alarm watch: refusing most publishes raises an alarm, a few refusals do no
     cpuMicroseconds: () => 0,
     memoryBytes: () => 1,
     memoryBytesMax: () => 100,
-    freeBytes: () => null,
+    disk: () => null,
   };
   const totals = { received: 0, refused: 0, memoryShortages: 0 };
   const node = (): WatchedNode => ({
@@ -165,7 +167,17 @@ test('alarm watch: refusing most publishes raises an alarm, a few refusals do no
     certificates: [],
     sources: [],
     shards: [{ isShedding: false, shedsForMemory: false, memoryShortages: totals.memoryShortages, isJournalFull: false }],
-    publishes: [{ protocol: 'mqtt', received: totals.received, refused: totals.refused }],
+    publishes: [
+      {
+        protocol: 'mqtt',
+        received: totals.received,
+        refused: totals.refused,
+        reasons: new Map([
+          ['rateLimited', 500],
+          ['publisherDenied', totals.refused],
+        ]),
+      },
+    ],
   });
   const watch = new AlarmWatch(alarms, () => SETTINGS, facts, node);
   let nowMs = 0;
@@ -181,8 +193,54 @@ test('alarm watch: refusing most publishes raises an alarm, a few refusals do no
   assert.deepEqual(activeAfter(30, 1, 1), []);
   assert.deepEqual(activeAfter(5, 100, 30), []);
   assert.deepEqual(activeAfter(5, 100, 90), ['publishes-refused']);
+  assert.match(alarms.active[0].message, /^90 % of the publishes over mqtt are refused, mostly as publisher-denied: access rules/);
   assert.deepEqual(activeAfter(15, 0, 0), []);
   totals.memoryShortages += 1;
   assert.deepEqual(activeAfter(1, 0, 0), ['memory-short']);
   assert.deepEqual(activeAfter(6, 0, 0), []);
+});
+
+test('alarm watch: a disk that will be full within hours raises an alarm with the current forecast, which ends when the filling stops', () => {
+  const { alarms } = alarmsOf();
+  const forecast = new DiskForecast();
+  const MIB = 2 ** 20;
+  let freeBytes = 10_000 * MIB;
+  let disk: DiskOutlook | null = null;
+  let nowMs = 0;
+  const facts: ProcessFacts = {
+    cores: 1,
+    dataPath: '/data',
+    cpuMicroseconds: () => 0,
+    memoryBytes: () => 1,
+    memoryBytesMax: () => 100,
+    disk: () => disk,
+  };
+  const node: WatchedNode = {
+    connections: 0,
+    connectionsMax: 100,
+    isShortOfDescriptors: false,
+    certificates: [],
+    sources: [],
+    shards: [],
+    publishes: [],
+  };
+  const watch = new AlarmWatch(
+    alarms,
+    () => SETTINGS,
+    facts,
+    () => node,
+  );
+  const messagesAfter = (minutes: number, mibPerMinute: number): string[] => {
+    for (let step = 0; step < minutes * 6; step += 1) {
+      nowMs += 10_000;
+      freeBytes -= (mibPerMinute * MIB) / 6;
+      disk = forecast.observe({ freeBytes, totalBytes: 20_000 * MIB }, 0, nowMs);
+      watch.tick(nowMs, nowMs);
+    }
+    return alarms.active.map(({ name, message }) => `${name}: ${message}`);
+  };
+  assert.deepEqual(messagesAfter(9, 48), [], 'the first minutes after a start are no trend');
+  assert.deepEqual(messagesAfter(3, 48), ['disk-filling: the disk of /data will be full in about 3 h; 9424 MiB are free']);
+  assert.deepEqual(messagesAfter(120, 48), ['disk-filling: the disk of /data will be full in about 77 min; 3664 MiB are free']);
+  assert.deepEqual(messagesAfter(35, 0), []);
 });

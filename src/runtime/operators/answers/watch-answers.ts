@@ -13,6 +13,7 @@ import {
 import type { Page, PageAsk } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
 import { checkFilter } from '../../../broker/topics/topic-syntax.js';
+import { ALARMS } from '../../watch/alarm-kinds.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { pageOfAll } from './pages.js';
 
@@ -20,7 +21,8 @@ import { pageOfAll } from './pages.js';
 
 async function listAlarms({ watch }: AskedNode, ask: AlarmListAsk): Promise<Page<AlarmRow>> {
   const { alarms } = watch;
-  return pageOfAll<AlarmRow>(ask.isPast ? alarms.past : alarms.active.map((alarm) => ({ ...alarm, deactivatedAtMs: null })), ask);
+  const rows = (ask.isPast ? alarms.past : alarms.active).map((alarm) => ({ deactivatedAtMs: null, ...alarm, ...ALARMS[alarm.name] }));
+  return pageOfAll<AlarmRow>(rows, ask);
 }
 
 async function startTrace(node: AskedNode, { seconds, ...order }: TraceStartAsk): Promise<{ readonly text: string }> {

@@ -5,8 +5,8 @@ import { BrokerError } from '../../base/errors.js';
 /** Shards answer within a few milliseconds. */
 const WAIT_MS = 250;
 
-/** Consumer groups for `/metrics`. A shard that hangs delays nobody for long: then what was heard last is shown. */
-export class GroupWatch {
+/** Samples for `/metrics` that the shards must be asked for. If a shard hangs, a scrape waits briefly and then gets the last samples. */
+export class PolledSamples {
   readonly #read: () => Promise<readonly NodeSample[]>;
   #last: readonly NodeSample[] = [];
   #reading: Promise<void> | null = null;
@@ -27,7 +27,7 @@ export class GroupWatch {
     try {
       this.#last = await this.#read();
     } catch (error) {
-      if (!(error instanceof BrokerError)) throw error; // Of a shard that cannot read its disk nothing new is known.
+      if (!(error instanceof BrokerError)) throw error; // A shard could not answer: the last samples stay.
     } finally {
       this.#reading = null;
     }

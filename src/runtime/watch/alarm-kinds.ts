@@ -1,0 +1,84 @@
+/* The alarms that a node can raise. The API, the dashboard and docs/alarms.md show these texts; commands and settings are in backticks. */
+
+export type AlarmName =
+  | 'publishes-refused'
+  | 'disk-filling'
+  | 'disk-low'
+  | 'disk-full'
+  | 'overload-shedding'
+  | 'memory-short'
+  | 'high-memory'
+  | 'high-cpu'
+  | 'connections-high'
+  | 'descriptors-short'
+  | 'certificate-expiring'
+  | 'authentication-source-down'
+  | 'shard-restarted';
+
+export interface AlarmKind {
+  /** What the alarm means, in one sentence. */
+  readonly summary: string;
+  /** What the operator should do. */
+  readonly advice: string;
+}
+
+export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
+  'publishes-refused': {
+    summary: 'More than half of the MQTT publishes, or of the Kafka Produce requests, are refused.',
+    advice:
+      'Look at the drops by reason, and run `robust-ctl explain` for an affected client. ' +
+      'If an access rule or a quota has just changed, `robust-ctl audit tail` shows the change.',
+  },
+  'disk-filling': {
+    summary: 'At the current rate, the disk of the data directory will be full soon.',
+    advice: 'Find the largest streams with `robust-ctl stream list` and shorten their retention, or enlarge the disk.',
+  },
+  'disk-low': {
+    summary: 'The disk of the data directory is nearly full.',
+    advice: 'Shorten the retention of the largest streams, delete streams that you no longer need, or enlarge the disk.',
+  },
+  'disk-full': {
+    summary: 'The disk of the data directory is full, so publishes that must be stored are refused.',
+    advice:
+      'Free space or enlarge the disk; the broker resumes by itself. ' +
+      'Delete streams or shorten their retention, but never delete files in the data directory.',
+  },
+  'overload-shedding': {
+    summary: 'A shard is overloaded. It refuses new connections first, then drops QoS 0 messages, then slows publishers down.',
+    advice:
+      'If the cause is memory, add memory and raise `mqtt.overload.memory_max` if you have set it. ' +
+      'If it is CPU, find the busiest clients and limit them in `[mqtt.limits]`, or add cores.',
+  },
+  'memory-short': {
+    summary: 'Memory for client buffers is short, so clients that have stopped reading lose messages or are disconnected.',
+    advice: 'Find the clients with the longest queues and fix or disconnect them, or raise `mqtt.overload.memory_max`.',
+  },
+  'high-memory': {
+    summary: 'The broker uses most of the memory of its machine or container.',
+    advice: 'Check whether connections, sessions or retained messages have grown. Limit them with tenant quotas, or add memory.',
+  },
+  'high-cpu': {
+    summary: 'The broker uses most of the CPU of its machine or container.',
+    advice: 'Find the busiest clients and limit them in `[mqtt.limits]`, or add cores.',
+  },
+  'connections-high': {
+    summary: 'The number of connections is close to `mqtt.connections_max`.',
+    advice: 'Look for a client that opens connections without closing them, or raise `mqtt.connections_max` and reload.',
+  },
+  'descriptors-short': {
+    summary: 'The process has no file descriptors left, so it accepts no new connections.',
+    advice: 'Raise the limit of open files (`LimitNOFILE` in systemd, `--ulimit nofile` in Docker) and restart the broker.',
+  },
+  'certificate-expiring': {
+    summary: 'A certificate or a certificate revocation list expires soon, or is not valid now.',
+    advice: 'Replace the files and run `robust-server reload`. Open connections are not interrupted.',
+  },
+  'authentication-source-down': {
+    summary: 'An authentication source does not answer, so its users may be unable to connect.',
+    advice: 'Run `robust-ctl node sources` to see the last error, then check the server of that source and the network path to it.',
+  },
+  'shard-restarted': {
+    summary: 'A shard thread crashed or hung and was replaced. Its clients had to reconnect.',
+    advice: 'The log has the cause. Unless it is lack of memory, this is a bug: please report it with those log lines.',
+  },
+};
