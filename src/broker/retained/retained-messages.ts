@@ -48,6 +48,10 @@ export class RetainedMessages {
     return this.#store.bytesOf(tenant);
   }
 
+  countOf(tenant: string): number {
+    return this.#store.countOf(tenant);
+  }
+
   /** What waits for an answer of another shard. */
   get waitingCount(): number {
     return this.#relay.waitingCount + this.#pages.waitingCount;
