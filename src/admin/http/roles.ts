@@ -30,6 +30,8 @@ const ACTIONS: ReadonlySet<string> = new Set([
   ...['mqtt-client-disconnect', 'mqtt-session-delete', 'mqtt-subscription-add', 'mqtt-subscription-remove'],
   ...['mqtt-publish', 'mqtt-follow', 'mqtt-retained-delete', 'mqtt-retained-clear', 'mqtt-delayed-cancel', 'mqtt-delayed-clear'],
   ...['mqtt-ban-put', 'mqtt-ban-delete', 'mqtt-trace-start', 'mqtt-trace-stop', 'mqtt-trace-delete', 'group-reset'],
+  'client-disconnect',
+  'stream-produce',
 ]);
 /** Whom it is about is nobody's business but an admin's. */
 const LOOKS_OF_ADMINS: ReadonlySet<string> = new Set(['operator-list', 'token-list']);
@@ -74,7 +76,8 @@ function aboutAll(role: Role, { name, tenant }: Caller): BrokerError {
 export function askOfCaller(question: string, ask: object, need: Need, caller: Caller): object {
   const { tenant, name } = caller;
   if (tenant === null || need.tenant !== 'own') return ask;
-  if (question.startsWith('stream-') && 'name' in ask && ask.name === RETAINED_STREAM) throw aboutAll(need.role, caller);
+  const isAboutStream = question.startsWith('stream-') || ('kind' in ask && ask.kind === 'stream');
+  if (isAboutStream && 'name' in ask && ask.name === RETAINED_STREAM) throw aboutAll(need.role, caller);
   const wanted = 'tenant' in ask ? ask.tenant : undefined;
   if (wanted !== undefined && wanted !== '' && wanted !== tenant)
     throw new BrokerError('RMQ-1040', `(${name} is of tenant "${tenant}", and this is about another)`, {

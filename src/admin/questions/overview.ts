@@ -1,14 +1,22 @@
 import { z } from 'zod';
+import type { DropReason } from '../../telemetry/metrics/drops.js';
 import type { Question } from './question.js';
 
 /* How the node is now. */
 
 /** Per second. */
-export interface NodeRates {
+export interface Traffic {
   readonly messagesIn: number;
   readonly messagesOut: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
+}
+
+export interface ProtocolTraffic extends Traffic {
+  readonly protocol: string;
+}
+
+export interface NodeRates extends Traffic {
   /** Messages: once for each receiver, as `robustmq_messages_dropped_total` has it. */
   readonly drops: number;
 }
@@ -40,17 +48,58 @@ export interface OverviewAnswer {
   readonly silent: readonly number[];
 }
 
-export const OVERVIEW: Question<Record<never, never>, OverviewAnswer> = {
+/** One `reason` of `robustmq_messages_dropped_total`. */
+export interface DropRow extends DropReason {
+  /** Since the node started. */
+  readonly total: number;
+  /** Per second, over the last second. */
+  readonly rate: number;
+  readonly lastAtMs: number;
+}
+
+/** Where clients of a protocol connect. */
+export interface ClientAddress {
+  readonly protocol: string;
+  /** Empty if the listener is bound to all addresses. */
+  readonly host: string;
+  readonly port: number;
+  readonly isTls: boolean;
+}
+
+export interface OverviewPage extends OverviewAnswer {
+  readonly protocols: readonly (ProtocolTraffic & { readonly connections: number })[];
+  /** Only reasons that have occurred, the most frequent first. */
+  readonly dropReasons: readonly DropRow[];
+  readonly addresses: readonly ClientAddress[];
+  /** Names of the health checks that fail. */
+  readonly failedChecks: readonly string[];
+}
+
+const traffic = { messagesIn: z.number(), messagesOut: z.number(), bytesIn: z.number(), bytesOut: z.number() };
+
+export const OVERVIEW: Question<Record<never, never>, OverviewPage> = {
   name: 'overview',
-  summary: 'Says how the node is: connections, sessions, rates of the last second, load of its shards',
+  summary: 'Shows the state of the node: connections, sessions, rates by protocol, drops by reason, disk, and the load of its shards',
   asks: z.strictObject({}),
   answers: z.looseObject({
     node: z.looseObject({ name: z.string(), version: z.string(), startedAtMs: z.number() }),
     nowMs: z.number(),
     totals: z.looseObject({ connections: z.int(), sessions: z.int(), subscriptions: z.int(), retained: z.int() }),
-    rates: z.looseObject({
-      ...{ messagesIn: z.number(), messagesOut: z.number(), bytesIn: z.number(), bytesOut: z.number(), drops: z.number() },
-    }),
+    rates: z.looseObject({ ...traffic, drops: z.number() }),
+    protocols: z.array(z.looseObject({ protocol: z.string(), connections: z.int(), ...traffic })),
+    dropReasons: z.array(
+      z.looseObject({
+        reason: z.string(),
+        of: z.enum(['publish', 'delivery']),
+        sentence: z.string(),
+        settings: z.array(z.string()),
+        total: z.number(),
+        rate: z.number(),
+        lastAtMs: z.number(),
+      }),
+    ),
+    addresses: z.array(z.looseObject({ protocol: z.string(), host: z.string(), port: z.int(), isTls: z.boolean() })),
+    failedChecks: z.array(z.string()),
     alarms: z.int(),
     shards: z.array(
       z.looseObject({ shard: z.int(), isServing: z.boolean(), busy: z.number(), connections: z.int(), outputBytes: z.number() }),

@@ -1,10 +1,11 @@
 import { z } from 'zod';
+import { SERIES, type SeriesAnswer, secondsAsk } from './history.js';
 import type { NodeRates } from './overview.js';
 import type { Question } from './question.js';
 
-/* How the node was in the last hour. */
+/* The node's history of the last 24 hours. */
 
-/** `cpu`: cores in use. */
+/** `cpu` is the number of cores in use. */
 export type RateSeries = keyof NodeRates | 'connections' | 'memoryBytes' | 'cpu';
 
 export const RATE_SERIES: readonly RateSeries[] = [
@@ -18,26 +19,17 @@ export const RATE_SERIES: readonly RateSeries[] = [
   'cpu',
 ];
 
-/** The oldest first, a mean for each step; null where the node did not run. */
-export interface RatesAnswer {
-  readonly stepSeconds: number;
-  readonly endsAtMs: number;
-  readonly series: Readonly<Record<RateSeries, readonly (number | null)[]>>;
-}
-
-const line = z.array(z.number().nullable());
+/** Besides `RATE_SERIES` it has the traffic of each protocol, such as `kafka.messagesIn`. */
+export type RatesAnswer = SeriesAnswer;
 
 export const RATES: Question<{ readonly seconds: number }, RatesAnswer> = {
   name: 'rates',
-  summary: 'Says how the node was in the last seconds, up to an hour: rates, connections, memory and processor',
-  asks: z.strictObject({ seconds: z.coerce.number().int().min(1).max(3600).default(3600).describe('How far back') }),
+  summary: 'Reads the history of the node, up to 24 hours: rates in total and by protocol, connections, memory and CPU',
+  asks: z.strictObject({ seconds: secondsAsk }),
   answers: z.looseObject({
     stepSeconds: z.int(),
     endsAtMs: z.number(),
-    series: z.looseObject({
-      ...{ messagesIn: line, messagesOut: line, bytesIn: line, bytesOut: line, drops: line },
-      ...{ connections: line, memoryBytes: line, cpu: line },
-    }),
+    series: z.object(Object.fromEntries(RATE_SERIES.map((name) => [name, SERIES]))).catchall(SERIES),
   }),
   http: { method: 'GET', path: '/rates' },
 };

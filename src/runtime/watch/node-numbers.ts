@@ -1,16 +1,30 @@
-import type { NodeRates, NodeTotals } from '../../admin/questions/overview.js';
-import type { RatesAnswer } from '../../admin/questions/rates.js';
+import type { DropRow, NodeRates, NodeTotals, ProtocolTraffic, Traffic } from '../../admin/questions/overview.js';
+import { RATE_SERIES, type RatesAnswer } from '../../admin/questions/rates.js';
 import type { Clock } from '../../base/clock.js';
-import { DROP } from '../../telemetry/metrics/drops.js';
-import { COUNT, keysOf, LISTENERS_MAX, QOS_LEVELS } from '../../telemetry/metrics/slots.js';
-import { COUNTER } from '../../transport/ports.js';
+import { COUNT, LISTENERS_MAX, QOS_LEVELS } from '../../telemetry/metrics/slots.js';
 import { BusyMeter, type LoopTime } from '../threads/busy-meter.js';
 import { residentBytes } from '../threads/resident-memory.js';
 import type { ShardCounters } from '../threads/shard-counters.js';
+import { DropRates } from './drop-rates.js';
 import { RateHistory } from './rate-history.js';
+import { type Sampler, SubjectHistory } from './subject-history.js';
 
 const SECOND_MS = 1000;
-const DROP_SLOTS: readonly number[] = keysOf(DROP).map((name) => DROP[name]);
+/** The counters of each protocol. A protocol that is listed here appears in the overview and its charts. */
+const TRAFFIC_SLOTS: Readonly<Record<string, Readonly<Record<keyof Traffic, readonly [first: number, length?: number]>>>> = {
+  mqtt: {
+    messagesIn: [COUNT.messagesReceived, QOS_LEVELS],
+    messagesOut: [COUNT.messagesTaken, QOS_LEVELS],
+    bytesIn: [COUNT.mqttBytesReceived],
+    bytesOut: [COUNT.mqttBytesSent],
+  },
+  kafka: {
+    messagesIn: [COUNT.kafkaRecordsReceived],
+    messagesOut: [COUNT.kafkaRecordsSent],
+    bytesIn: [COUNT.kafkaBytesReceived],
+    bytesOut: [COUNT.kafkaBytesSent],
+  },
+};
 const NOTHING: NodeRates = { messagesIn: 0, messagesOut: 0, bytesIn: 0, bytesOut: 0, drops: 0 };
 
 type Counters = Pick<ShardCounters, 'metrics' | 'transports'>;
@@ -22,13 +36,16 @@ type Counters = Pick<ShardCounters, 'metrics' | 'transports'>;
 export class NodeNumbers {
   /** Per second, as of the last one. */
   rates: NodeRates = NOTHING;
+  byProtocol: readonly ProtocolTraffic[] = Object.keys(TRAFFIC_SLOTS).map((protocol) => ({ protocol, ...trafficOf(() => 0) }));
   readonly #counters: Counters;
   readonly #clock: Clock;
   readonly #loopTimeOf: (shard: number) => LoopTime;
-  readonly #history: RateHistory = new RateHistory();
+  readonly #history: RateHistory = new RateHistory([...RATE_SERIES, ...Object.keys(seriesOf(this.byProtocol))]);
+  readonly #subjects = new Map<string, SubjectHistory>();
+  readonly #drops: DropRates;
   readonly #meters: readonly BusyMeter[];
   #busy: readonly number[];
-  #sums: NodeRates;
+  #sums: readonly ProtocolTraffic[];
   #cpuMs: number = cpuMs();
   #lookedAtMs: number;
 
@@ -39,6 +56,7 @@ export class NodeNumbers {
     this.#meters = counters.metrics.map(() => new BusyMeter());
     this.#busy = this.#meters.map(() => 0);
     this.#sums = sumsOf(counters);
+    this.#drops = new DropRates(counters);
     this.#lookedAtMs = clock.monotonicMs();
   }
 
@@ -53,6 +71,10 @@ export class NodeNumbers {
     };
   }
 
+  get dropReasons(): DropRow[] {
+    return this.#drops.rows;
+  }
+
   connectionsOf(shard: number): number {
     return sumOf([this.#counters.metrics[shard]], COUNT.connections, LISTENERS_MAX);
   }
@@ -62,29 +84,35 @@ export class NodeNumbers {
     return this.#busy[shard] ?? 0;
   }
 
-  /** The last seconds, 3600 at most. */
+  /** The node's history, for at most 24 hours. */
   lastSeconds(seconds: number): RatesAnswer {
     return this.#history.read(seconds, this.#clock.nowMs() - this.#clock.monotonicMs());
   }
 
+  /** Returns the history of one kind of subject. The first call for a kind creates it, with that sampler. */
+  historyOf(kind: string, sampler: Sampler): SubjectHistory {
+    const history = this.#subjects.get(kind) ?? new SubjectHistory(sampler, this.#clock);
+    this.#subjects.set(kind, history);
+    return history;
+  }
+
   tick(): void {
+    for (const history of this.#subjects.values()) void history.tick();
     const nowMs = this.#clock.monotonicMs();
     const elapsedMs = nowMs - this.#lookedAtMs;
     if (elapsedMs < SECOND_MS) return;
     const sums = sumsOf(this.#counters);
     const usedMs = cpuMs();
-    const before = this.#sums;
-    const perSecond = (name: keyof NodeRates): number => ((sums[name] - before[name]) * SECOND_MS) / elapsedMs;
-    this.rates = {
-      messagesIn: perSecond('messagesIn'),
-      messagesOut: perSecond('messagesOut'),
-      bytesIn: perSecond('bytesIn'),
-      bytesOut: perSecond('bytesOut'),
-      drops: perSecond('drops'),
-    };
+    this.#drops.measure(elapsedMs, this.#clock.nowMs());
+    this.byProtocol = sums.map((sum, at) => ({
+      protocol: sum.protocol,
+      ...trafficOf((name) => ((sum[name] - this.#sums[at][name]) * SECOND_MS) / elapsedMs),
+    }));
+    this.rates = { ...trafficOf((name) => this.byProtocol.reduce((sum, rates) => sum + rates[name], 0)), drops: this.#drops.rate };
     this.#busy = this.#meters.map((meter, shard) => meter.ratio(this.#loopTimeOf(shard)));
     this.#history.note(Math.floor(nowMs / SECOND_MS), {
       ...this.rates,
+      ...seriesOf(this.byProtocol),
       connections: this.totals.connections,
       memoryBytes: residentBytes(),
       cpu: (usedMs - this.#cpuMs) / elapsedMs,
@@ -95,16 +123,25 @@ export class NodeNumbers {
   }
 }
 
-/** Since the node began. */
-function sumsOf({ metrics, transports }: Counters): NodeRates {
-  const passedOver = transports.reduce((sum, counters) => sum + counters[COUNTER.droppedQos0], 0);
+function trafficOf(figureOf: (name: keyof Traffic) => number): Traffic {
   return {
-    messagesIn: sumOf(metrics, COUNT.messagesReceived, QOS_LEVELS) + sumOf(metrics, COUNT.kafkaRecordsReceived),
-    messagesOut: sumOf(metrics, COUNT.messagesTaken, QOS_LEVELS) + sumOf(metrics, COUNT.kafkaRecordsSent),
-    bytesIn: sumOf(metrics, COUNT.mqttBytesReceived) + sumOf(metrics, COUNT.kafkaBytesReceived),
-    bytesOut: sumOf(metrics, COUNT.mqttBytesSent) + sumOf(metrics, COUNT.kafkaBytesSent),
-    drops: DROP_SLOTS.reduce((sum, slot) => sum + sumOf(metrics, slot), passedOver),
+    messagesIn: figureOf('messagesIn'),
+    messagesOut: figureOf('messagesOut'),
+    bytesIn: figureOf('bytesIn'),
+    bytesOut: figureOf('bytesOut'),
   };
+}
+
+/** The traffic of each protocol since the node started. */
+function sumsOf({ metrics }: Counters): ProtocolTraffic[] {
+  return Object.entries(TRAFFIC_SLOTS).map(([protocol, slots]) => ({ protocol, ...trafficOf((name) => sumOf(metrics, ...slots[name])) }));
+}
+
+/** Names each figure as its series, such as `kafka.messagesIn`. */
+function seriesOf(protocols: readonly ProtocolTraffic[]): Record<string, number> {
+  return Object.fromEntries(
+    protocols.flatMap(({ protocol, ...traffic }) => Object.entries(traffic).map(([name, value]) => [`${protocol}.${name}`, value])),
+  );
 }
 
 /** Of a row of slots, over all shards. */

@@ -1,56 +1,87 @@
-import { RATE_SERIES, type RateSeries, type RatesAnswer } from '../../admin/questions/rates.js';
+import { HISTORY_SECONDS_MAX, type SeriesAnswer } from '../../admin/questions/history.js';
 
-export const SECONDS_MAX = 3600;
-/** Longer ones are put together to so many at most. */
+/** The last hour is kept in fine steps, the last day in minutes. */
+export const FINE_SECONDS = 3600;
+const MINUTE_SECONDS = 60;
+/** Longer periods are averaged down to at most this many points. */
 const POINTS_MAX = 360;
+/** A gap up to this length means that the main thread was busy, and takes the value after it. A longer gap stays empty. */
+const GAP_SECONDS_MAX = 15;
 
-/**
- * How the node was in each second of the last hour: 115 kB, however long it runs.
- *
- *   second   ..  last - 3599  ..   last        of a clock that never goes back; those before the start are NaN
- *   cell     second % 3600
- */
-export class RateHistory {
-  readonly #cells: Readonly<Record<RateSeries, Float32Array>>;
+/** One series at one resolution. Step `n` is in cell `n % length`; NaN means that nothing was measured. */
+class Ring {
+  readonly #cells: Float32Array;
+  readonly #gapStepsMax: number;
   #last = -1;
 
-  constructor() {
-    const empty = (): Float32Array => new Float32Array(SECONDS_MAX).fill(Number.NaN);
-    this.#cells = Object.fromEntries(RATE_SERIES.map((name) => [name, empty()])) as Record<RateSeries, Float32Array>; // All there are.
+  constructor(seconds: number, stepSeconds: number) {
+    this.#cells = new Float32Array(seconds / stepSeconds).fill(Number.NaN);
+    this.#gapStepsMax = GAP_SECONDS_MAX / stepSeconds;
   }
 
-  /** Seconds that nobody noted since the last time were like this one: main was busy. */
-  note(second: number, values: Readonly<Record<RateSeries, number>>): void {
-    const from = this.#last < 0 ? second : Math.max(this.#last + 1, second - SECONDS_MAX + 1);
-    for (const name of RATE_SERIES) for (let at = from; at <= second; at += 1) this.#cells[name][at % SECONDS_MAX] = values[name];
-    this.#last = Math.max(this.#last, second);
+  note(step: number, value: number): void {
+    const { length } = this.#cells;
+    const filler = this.#last >= 0 && step - this.#last - 1 <= this.#gapStepsMax ? value : Number.NaN;
+    for (let at = Math.max(this.#last + 1, step - length + 1); at < step; at += 1) this.#cells[at % length] = filler;
+    this.#cells[step % length] = value;
+    this.#last = Math.max(this.#last, step);
   }
 
-  /** @param originMs when second 0 began, since the epoch. */
-  read(seconds: number, originMs: number): RatesAnswer {
-    const stepSeconds = Math.ceil(seconds / POINTS_MAX);
-    // Steps end at the same places whenever somebody asks, so that a chart does not flicker.
-    const end = Math.floor((this.#last + 1) / stepSeconds) * stepSeconds;
-    const points = Math.ceil(seconds / stepSeconds);
-    const series = Object.fromEntries(
-      RATE_SERIES.map((name) => [
-        name,
-        Array.from({ length: points }, (_, at) => this.#mean(this.#cells[name], end - (points - at) * stepSeconds, stepSeconds)),
-      ]),
-    ) as Record<RateSeries, (number | null)[]>; // Likewise.
-    return { stepSeconds, endsAtMs: Math.round(originMs + end * 1000), series };
-  }
-
-  /** Null: the node did not run then. */
-  #mean(cells: Float32Array, from: number, length: number): number | null {
+  /** Returns NaN if none of these steps has a value. */
+  mean(from: number, steps: number): number {
+    const { length } = this.#cells;
     let sum = 0;
     let count = 0;
-    for (let second = Math.max(0, from, this.#last - SECONDS_MAX + 1); second < from + length; second += 1) {
-      const value = cells[second % SECONDS_MAX];
+    for (let at = Math.max(0, from, this.#last - length + 1); at < from + steps && at <= this.#last; at += 1) {
+      const value = this.#cells[at % length];
       if (Number.isNaN(value)) continue;
       sum += value;
       count += 1;
     }
-    return count === 0 ? null : Math.round((sum / count) * 100) / 100;
+    return sum / count;
+  }
+}
+
+/** Named series over the last 24 hours, in constant memory: 20 kB for each series with steps of one second. Seconds are monotonic. */
+export class RateHistory {
+  readonly #rings: readonly { readonly name: string; readonly fine: Ring; readonly coarse: Ring }[];
+  readonly #stepSeconds: number;
+  #lastSecond = -1;
+
+  /** @param stepSeconds the interval at which values are noted; it divides a minute. */
+  constructor(names: readonly string[], stepSeconds = 1) {
+    this.#stepSeconds = stepSeconds;
+    this.#rings = names.map((name) => ({
+      name,
+      fine: new Ring(FINE_SECONDS, stepSeconds),
+      coarse: new Ring(HISTORY_SECONDS_MAX, MINUTE_SECONDS),
+    }));
+  }
+
+  /** A series without a value gets a gap. */
+  note(second: number, values: Readonly<Record<string, number | null | undefined>>): void {
+    const minute = Math.floor(second / MINUTE_SECONDS);
+    const stepsInMinute = MINUTE_SECONDS / this.#stepSeconds;
+    for (const { name, fine, coarse } of this.#rings) {
+      fine.note(Math.floor(second / this.#stepSeconds), values[name] ?? Number.NaN);
+      coarse.note(minute, fine.mean(minute * stepsInMinute, stepsInMinute));
+    }
+    this.#lastSecond = second;
+  }
+
+  /** @param originMs the time since the epoch at which second 0 began. @param lastSecond where the period ends. */
+  read(seconds: number, originMs: number, lastSecond: number = this.#lastSecond): SeriesAnswer {
+    const isFine = seconds <= FINE_SECONDS;
+    const cellSeconds = isFine ? this.#stepSeconds : MINUTE_SECONDS;
+    const cells = Math.ceil(seconds / cellSeconds / POINTS_MAX);
+    const stepSeconds = cells * cellSeconds;
+    // Steps end at fixed places, so that a chart does not flicker. Only long periods include the step that is not complete yet.
+    const end = (isFine ? Math.floor : Math.ceil)((Math.floor(lastSecond / cellSeconds) + 1) / cells) * cells;
+    const length = Math.ceil(seconds / stepSeconds);
+    const series = this.#rings.map(({ name, fine, coarse }) => {
+      const means = Array.from({ length }, (_, at) => (isFine ? fine : coarse).mean(end - (length - at) * cells, cells));
+      return [name, means.map((mean) => (Number.isNaN(mean) ? null : Math.round(mean * 100) / 100))] as const;
+    });
+    return { stepSeconds, endsAtMs: Math.round(originMs + end * cellSeconds * 1000), series: Object.fromEntries(series) };
   }
 }

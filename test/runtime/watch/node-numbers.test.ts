@@ -5,7 +5,7 @@ import { ManualClock } from '../../../src/base/clock.js';
 import { BusyMeter } from '../../../src/runtime/threads/busy-meter.js';
 import { ShardCounters } from '../../../src/runtime/threads/shard-counters.js';
 import { NodeNumbers } from '../../../src/runtime/watch/node-numbers.js';
-import { RateHistory, SECONDS_MAX } from '../../../src/runtime/watch/rate-history.js';
+import { FINE_SECONDS, RateHistory } from '../../../src/runtime/watch/rate-history.js';
 import { DROP } from '../../../src/telemetry/metrics/drops.js';
 import { COUNT } from '../../../src/telemetry/metrics/slots.js';
 import { COUNTER } from '../../../src/transport/ports.js';
@@ -42,7 +42,7 @@ test('node numbers: rates are those of the last second, over shards and protocol
 });
 
 test('rate history: the oldest first, null before the start, and what was missed is like the second after it', () => {
-  const history = new RateHistory();
+  const history = new RateHistory(RATE_SERIES);
   history.note(10, all(1));
   history.note(13, all(4));
   const { stepSeconds, endsAtMs, series } = history.read(6, 1000);
@@ -50,10 +50,10 @@ test('rate history: the oldest first, null before the start, and what was missed
 });
 
 test('rate history: an hour is put together to steps that end at the same places, and the hour before it is forgotten', () => {
-  const history = new RateHistory();
-  for (let second = 0; second < 2 * SECONDS_MAX + 7; second += 1) history.note(second, all(second < SECONDS_MAX ? 99 : second % 10));
+  const history = new RateHistory(RATE_SERIES);
+  for (let second = 0; second < 2 * FINE_SECONDS + 7; second += 1) history.note(second, all(second < FINE_SECONDS ? 99 : second % 10));
   const { stepSeconds, endsAtMs, series } = history.read(3600, 0);
-  assert.deepEqual([stepSeconds, endsAtMs, series.drops.length], [10, 2 * SECONDS_MAX * 1000, 360]);
+  assert.deepEqual([stepSeconds, endsAtMs, series.drops.length], [10, 2 * FINE_SECONDS * 1000, 360]);
   // Of the first step only the last three seconds are still there.
   assert.deepEqual([series.drops[0], new Set(series.drops.slice(1))], [8, new Set([4.5])]);
 });

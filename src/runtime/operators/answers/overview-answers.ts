@@ -1,8 +1,67 @@
-import { OVERVIEW } from '../../../admin/questions/overview.js';
+import { HISTORY_KINDS, HISTORY_READ, type HistoryAsk, type HistoryKind, type SeriesAnswer } from '../../../admin/questions/history.js';
+import type { NodeListener } from '../../../admin/questions/node.js';
+import { type ClientAddress, OVERVIEW, type OverviewPage } from '../../../admin/questions/overview.js';
 import { RATES } from '../../../admin/questions/rates.js';
-import { type Answerer, answerer } from './answerer.js';
+import { BrokerError } from '../../../base/errors.js';
+import { isSessionKey } from '../../../base/tenant-names.js';
+import type { SubjectHistory } from '../../watch/subject-history.js';
+import { type Answerer, type AskedNode, answerer } from './answerer.js';
+import { CLIENT_HISTORY } from './history-of-clients.js';
+import { GROUP_HISTORY } from './history-of-groups.js';
+import { STREAM_HISTORY } from './history-of-streams.js';
+import type { HistorySource } from './history-source.js';
+
+const HISTORY_SOURCES: Readonly<Record<HistoryKind, HistorySource>> = {
+  client: CLIENT_HISTORY,
+  stream: STREAM_HISTORY,
+  group: GROUP_HISTORY,
+};
+/** Listeners on TCP, with or without TLS. WebSocket listeners and Unix sockets do not match. */
+const TCP_ADDRESS = /^(?!ws)[\w+]+:\/\/(.+):(\d+)$/;
+const ANY_HOST = ['0.0.0.0', '[::]'];
+
+async function showOverview({ watch, about }: AskedNode): Promise<OverviewPage> {
+  const { listeners, checks } = about().page();
+  const { numbers } = watch;
+  const protocols = numbers.byProtocol.map((rates) => {
+    const own = listeners.filter(({ protocol }) => protocol === rates.protocol);
+    return { ...rates, connections: own.reduce((sum, { connections }) => sum + (connections ?? 0), 0) };
+  });
+  return {
+    ...watch.overview(),
+    protocols,
+    dropReasons: numbers.dropReasons,
+    addresses: protocols.flatMap(({ protocol }) => addressOf(protocol, listeners) ?? []),
+    failedChecks: checks.filter(({ isWell }) => !isWell).map(({ name }) => name),
+  };
+}
+
+/** Prefers a listener without TLS, because an example for it needs no certificate. */
+function addressOf(protocol: string, listeners: readonly NodeListener[]): ClientAddress | undefined {
+  const addresses = listeners.flatMap((listener) => {
+    const [, host, port] = (listener.protocol === protocol && TCP_ADDRESS.exec(listener.address)) || [];
+    return host === undefined ? [] : [{ protocol, host: ANY_HOST.includes(host) ? '' : host, port: Number(port), isTls: listener.isTls }];
+  });
+  return addresses.find(({ isTls }) => !isTls) ?? addresses[0];
+}
+
+function historyOf(node: AskedNode, kind: HistoryKind): SubjectHistory {
+  const source = HISTORY_SOURCES[kind];
+  return node.watch.numbers.historyOf(kind, { ...source, sample: (watched) => source.sample(node, watched) });
+}
+
+async function readHistory(node: AskedNode, { kind, seconds, ...subject }: HistoryAsk): Promise<SeriesAnswer> {
+  // In the default tenant, such a name would be the key of another tenant's client or group.
+  if (isSessionKey(subject.name)) throw new BrokerError('RMQ-1036', '(name: must not contain U+0000)');
+  return historyOf(node, kind).read(subject, seconds);
+}
 
 export const OVERVIEW_ANSWERS: readonly Answerer[] = [
-  answerer(OVERVIEW, async ({ watch }) => watch.overview()),
-  answerer(RATES, async ({ watch }, { seconds }) => watch.numbers.lastSeconds(seconds)),
+  answerer(OVERVIEW, showOverview),
+  answerer(RATES, async (node, { seconds }) => {
+    // An operator who looks at the node's charts may open a client or stream next, which should then have a history already.
+    for (const kind of HISTORY_KINDS) historyOf(node, kind).want();
+    return node.watch.numbers.lastSeconds(seconds);
+  }),
+  answerer(HISTORY_READ, readHistory),
 ];

@@ -1,0 +1,46 @@
+import { z } from 'zod';
+import { type Question, tenantAsk } from './question.js';
+
+/* Recent history of one client, stream or consumer group, for charts. */
+
+export const HISTORY_KINDS = ['client', 'stream', 'group'] as const;
+export type HistoryKind = (typeof HISTORY_KINDS)[number];
+
+export const HISTORY_SECONDS_MAX = 86_400;
+
+/** Each series has one mean for each step, the oldest first, and null where nothing was measured. */
+export interface SeriesAnswer<Name extends string = string> {
+  readonly stepSeconds: number;
+  readonly endsAtMs: number;
+  readonly series: Readonly<Record<Name, readonly (number | null)[]>>;
+}
+
+export interface HistoryAsk {
+  readonly kind: HistoryKind;
+  readonly tenant: string;
+  readonly name: string;
+  readonly seconds: number;
+}
+
+export const secondsAsk: z.ZodType<number> = z.coerce
+  .number()
+  .int()
+  .min(1)
+  .max(HISTORY_SECONDS_MAX)
+  .default(3600)
+  .describe('Length of the period, in seconds');
+
+export const SERIES: z.ZodType<readonly (number | null)[]> = z.array(z.number().nullable());
+
+export const HISTORY_READ: Question<HistoryAsk, SeriesAnswer> = {
+  name: 'history-read',
+  summary: 'Reads the history of a client, stream or consumer group. Sampling starts with the first request and lasts for 24 hours',
+  asks: z.strictObject({
+    kind: z.enum(HISTORY_KINDS),
+    tenant: tenantAsk,
+    name: z.string().max(65_535).default('').describe('Client ID, or name of the stream or consumer group'),
+    seconds: secondsAsk,
+  }),
+  answers: z.looseObject({ stepSeconds: z.int(), endsAtMs: z.number(), series: z.record(z.string(), SERIES) }),
+  http: { method: 'GET', path: '/history/{kind}' },
+};
