@@ -5,8 +5,16 @@ import { t } from '../texts/texts.js';
 import { Form } from './form.js';
 
 export interface AskFirstProps {
-  /** On the button, on the dialog and on the button that does it. */
+  /** The text of the button and the title of the dialog. */
   readonly action: string;
+  /** The text of the button in the dialog, such as "Create". By default it is `action`. */
+  readonly submit?: string;
+  /** The primary action of its page. */
+  readonly isMain?: boolean;
+  /** A wider dialog, for a table with a preview. */
+  readonly isWide?: boolean;
+  /** Gets all fields after each edit, for a preview. */
+  readonly onEdit?: (fields: FormData) => void;
   /** What will happen. */
   readonly about: ComponentChildren;
   /** Fields of the dialog. */
@@ -23,6 +31,10 @@ export interface AskFirstProps {
 /** A button that changes something: a dialog says first what, and asks for details. Whoever may not do it does not see it. */
 export function AskFirst({
   action,
+  submit = action,
+  isMain = false,
+  isWide = false,
+  onEdit,
   about,
   children,
   isDanger = false,
@@ -43,23 +55,25 @@ export function AskFirst({
     dialog.current?.close();
     return '';
   };
+  const cancel = (
+    <button type="button" onClick={() => dialog.current?.close()}>
+      {t.parts.cancel}
+    </button>
+  );
   return (
     <span class="ask-first">
-      <button type="button" class={isDanger ? 'danger' : ''} onClick={() => setIsOpen(true)}>
+      <button type="button" class={isDanger ? 'danger' : isMain ? 'main' : ''} onClick={() => setIsOpen(true)}>
         {action}
       </button>
       <span role="status" class="done">
         {done}
       </span>
       {isOpen && (
-        <dialog ref={dialog} aria-label={action} onClose={() => setIsOpen(false)}>
+        <dialog ref={dialog} class={isWide ? 'wide' : ''} aria-label={action} onClose={() => setIsOpen(false)}>
           <h2>{action}</h2>
           <p class="quiet">{about}</p>
-          <Form submit={action} isDanger={isDanger} onSubmit={onSubmit}>
+          <Form submit={submit} isDanger={isDanger} onSubmit={onSubmit} onEdit={onEdit} buttons={cancel}>
             {children}
-            <button type="button" onClick={() => dialog.current?.close()}>
-              {t.parts.cancel}
-            </button>
           </Form>
         </dialog>
       )}

@@ -10,6 +10,8 @@ import { t } from '../texts/texts.js';
 
 const HIDDEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\u{fffd}]/u;
 const LENGTH_MAX = 300;
+/** In a table, longer texts may wrap inside words. */
+const SHORT_LENGTH_MAX = 24;
 
 export interface ForeignTextProps {
   readonly of: string;
@@ -24,7 +26,7 @@ export function ForeignText({ of, lengthMax = LENGTH_MAX, hasLines = false }: Fo
   const shown = of.length > lengthMax ? of.slice(0, lengthMax) : of;
   const rest = of.length - shown.length;
   return (
-    <bdi class="foreign">
+    <bdi class={shown.length > SHORT_LENGTH_MAX ? 'foreign long' : 'foreign'}>
       {HIDDEN.test(shown) ? piecesOf(shown, hasLines) : shown}
       {rest > 0 && <span class="quiet"> {t.parts.moreCharacters(rest)}</span>}
     </bdi>

@@ -5,7 +5,7 @@ import { t } from '../texts/texts.js';
 import { ProblemNotice } from './notice.js';
 
 /*
-  Fields with their labels, and forms that say what came of them.
+  Fields with their labels, and forms that report their result. A form has one column, unless it `isInline`.
 
     <Form submit="Add" onSubmit={async (fields) => { await change('PUT', ...); return 'Added.'; }}>
       <Field name="name" label="Name" required />
@@ -28,22 +28,32 @@ export interface FieldProps {
   readonly autocomplete?: 'off' | 'username' | 'current-password' | 'new-password';
   readonly onInput?: (event: TargetedInputEvent<HTMLInputElement>) => void;
   readonly hint?: string;
+  /** Shown at the end of the field, such as `messages/s`. `Amount` offers a choice of units. */
+  readonly unit?: string;
   /** Offered while one types. */
   readonly suggestions?: readonly string[];
 }
 
-export function Field({ name, label, hint, suggestions, type = 'text', autocomplete = 'off', ...input }: FieldProps): JSX.Element {
+export function Field({ name, label, hint, unit, suggestions, type = 'text', autocomplete = 'off', ...input }: FieldProps): JSX.Element {
   const id = useId();
   // Preact's types want one element for each `type`.
   const attributes = {
-    ...{ id, name, type, autocomplete, spellcheck: false, ...input },
+    id,
+    name,
+    type,
+    autocomplete,
+    spellcheck: false,
+    ...input,
     ...(suggestions === undefined ? {} : { list: `${id}-list` }),
-    ...(hint === undefined ? {} : { 'aria-describedby': `${id}-hint` }),
+    'aria-describedby': [unit && `${id}-unit`, hint && `${id}-hint`].filter(Boolean).join(' ') || undefined,
   } as InputHTMLAttributes<HTMLInputElement>;
   return (
     <div class="field">
       <label for={id}>{label}</label>
-      <input {...attributes} />
+      <div class="with-unit">
+        <input {...attributes} />
+        {unit && <span id={`${id}-unit`}>{unit}</span>}
+      </div>
       {suggestions && (
         <datalist id={`${id}-list`}>
           {suggestions.map((text) => (
@@ -51,11 +61,33 @@ export function Field({ name, label, hint, suggestions, type = 'text', autocompl
           ))}
         </datalist>
       )}
-      {hint && (
-        <small id={`${id}-hint`} class="quiet">
-          {hint}
-        </small>
-      )}
+      <Hint id={id} text={hint} />
+    </div>
+  );
+}
+
+/** The line below the field with this id. */
+export function Hint({ id, text }: { readonly id: string; readonly text: string | undefined }): JSX.Element | null {
+  return text ? <small id={`${id}-hint`}>{text}</small> : null;
+}
+
+export interface TextAreaProps {
+  readonly name: string;
+  readonly label: string;
+  readonly rows?: number;
+  readonly defaultValue?: string;
+  readonly placeholder?: string;
+  readonly required?: boolean;
+  readonly hint?: string;
+}
+
+export function TextArea({ label, hint, rows = 3, ...area }: TextAreaProps): JSX.Element {
+  const id = useId();
+  return (
+    <div class="field whole">
+      <label for={id}>{label}</label>
+      <textarea id={id} rows={rows} spellcheck={false} aria-describedby={hint && `${id}-hint`} {...area} />
+      <Hint id={id} text={hint} />
     </div>
   );
 }
@@ -65,21 +97,23 @@ export interface ChoiceProps {
   readonly label: string;
   readonly options: readonly (readonly [value: string, text: string])[];
   readonly value?: string;
+  readonly hint?: string;
   readonly onChange?: (value: string) => void;
 }
 
-export function Choice({ name, label, options, value, onChange }: ChoiceProps): JSX.Element {
+export function Choice({ name, label, options, value, hint, onChange }: ChoiceProps): JSX.Element {
   const id = useId();
   return (
     <div class="field">
       <label for={id}>{label}</label>
-      <select id={id} name={name} onChange={(event) => onChange?.(event.currentTarget.value)}>
+      <select id={id} name={name} aria-describedby={hint && `${id}-hint`} onChange={(event) => onChange?.(event.currentTarget.value)}>
         {options.map(([word, text]) => (
           <option key={word} value={word} selected={word === value}>
             {text}
           </option>
         ))}
       </select>
+      <Hint id={id} text={hint} />
     </div>
   );
 }
@@ -127,10 +161,25 @@ export interface FormProps {
   readonly class?: string;
   /** It takes something away. */
   readonly isDanger?: boolean;
+  /** Puts the fields and the button in one row, for short queries without hints. */
+  readonly isInline?: boolean;
+  /** More buttons, beside the one that submits. */
+  readonly buttons?: ComponentChildren;
+  /** Gets all fields after each edit, for a preview. */
+  readonly onEdit?: ((fields: FormData) => void) | undefined;
   readonly children?: ComponentChildren;
 }
 
-export function Form({ submit, onSubmit, class: name = '', isDanger = false, children }: FormProps): JSX.Element {
+export function Form({
+  submit,
+  onSubmit,
+  class: name = '',
+  isDanger = false,
+  isInline = false,
+  buttons,
+  onEdit,
+  children,
+}: FormProps): JSX.Element {
   const [state, setState] = useState<{ isBusy: boolean; done: string; problem: Problem | null }>({
     isBusy: false,
     done: '',
@@ -149,15 +198,18 @@ export function Form({ submit, onSubmit, class: name = '', isDanger = false, chi
     }
   };
   return (
-    <form class={name} onSubmit={onForm}>
+    <form class={isInline ? `inline ${name}` : name} onSubmit={onForm} onInput={(event) => onEdit?.(new FormData(event.currentTarget))}>
       {children}
-      <button type="submit" class={isDanger ? 'danger' : 'main'} aria-disabled={state.isBusy}>
-        {submit}
-      </button>
-      <div role="status" class="done">
-        {state.done}
-      </div>
       <ProblemNotice problem={state.problem} />
+      <div class="buttons">
+        <button type="submit" class={isDanger ? 'main danger' : 'main'} aria-disabled={state.isBusy}>
+          {submit}
+        </button>
+        {buttons}
+        <span role="status" class="done">
+          {state.done}
+        </span>
+      </div>
     </form>
   );
 }

@@ -61,7 +61,7 @@ export function List<Row>({ list, filters, isShort = false, ...table }: ListProp
       <ProblemNotice problem={problem} />
       <Silent shards={value?.silent} />
       <Table {...table} rows={value?.items ?? null} />
-      {!isShort && value !== null && (hasPages || value.total !== undefined) && (
+      {!isShort && value !== null && (hasPages || (length > 0 && value.total !== undefined)) && (
         <nav class="pages" aria-label={t.parts.pagesOf(table.caption)}>
           <span>{t.parts.rowsOf(count(first), count(first + length - 1), value.total === undefined ? null : count(value.total))}</span>
           {hasPages && (

@@ -7,7 +7,11 @@ import { plainText } from './foreign-text.js';
 
 export interface PageProps {
   readonly title: string;
-  /** Beside the title: what the page is about, in a few words. */
+  /** The list that this page belongs to, as a link above the title. */
+  readonly parent?: { readonly title: string; readonly link: string };
+  /** Shown right of the title. */
+  readonly badges?: ComponentChildren;
+  /** Below the title: what the page is about, in a few words. */
   readonly about?: ComponentChildren;
   /** Buttons that do something with all of the page. */
   readonly actions?: ComponentChildren;
@@ -15,20 +19,28 @@ export interface PageProps {
 }
 
 /** Its title gets the focus, so that the keyboard and screen readers begin where the page does. */
-export function Page({ title, about, actions, children }: PageProps): JSX.Element {
+export function Page({ title, parent, badges, about, actions, children }: PageProps): JSX.Element {
   const heading = useRef<HTMLHeadingElement>(null);
   const shown = plainText(title);
   useEffect(() => {
     document.title = `${shown} · RobustMQ`;
-    if (document.activeElement === document.body || document.activeElement?.closest('nav')) heading.current?.focus();
+    if (document.activeElement === document.body || document.activeElement?.closest('.side')) heading.current?.focus();
   }, [shown]);
   return (
     <>
       <header class="page-head">
         <div>
-          <h1 ref={heading} tabIndex={-1}>
-            <bdi>{shown}</bdi>
-          </h1>
+          {parent && (
+            <a class="parent" href={parent.link} aria-label={t.parts.backTo(parent.title)}>
+              {parent.title}
+            </a>
+          )}
+          <div class="title">
+            <h1 ref={heading} tabIndex={-1}>
+              <bdi>{shown}</bdi>
+            </h1>
+            {badges}
+          </div>
           {about && <p class="about">{about}</p>}
         </div>
         {actions && <div class="actions">{actions}</div>}

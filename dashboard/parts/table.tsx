@@ -3,7 +3,7 @@ import { useRef } from 'preact/hooks';
 import { t } from '../texts/texts.js';
 
 /*
-  A real table. The first column is the header of its row, and mostly a link.
+  A real table. The first column is the header of its row, and mostly a link. On a phone, rows with many columns stack as cards.
 
     <Table caption="Clients" rows={items} keyOf={(row) => row.clientId} columns={[
       { name: 'Client', cell: (row) => row.clientId },
@@ -13,6 +13,8 @@ import { t } from '../texts/texts.js';
 
 /** As many links and buttons one would not press Tab through to get behind them. */
 const ROWS_MANY = 10;
+/** This many short columns fit side by side on a phone. */
+const NARROW_COLUMNS_MAX = 3;
 
 export interface Column<Row> {
   readonly name: string;
@@ -23,6 +25,10 @@ export interface Column<Row> {
   readonly sort?: string;
   /** Left out where there is little room. */
   readonly isExtra?: boolean;
+  /** Long text, such as a payload. It gets a line of its own when rows stack. */
+  readonly isWide?: boolean;
+  /** Buttons. They are aligned to the right, and only screen readers get the name of the column. */
+  readonly isActions?: boolean;
 }
 
 export interface TableProps<Row> {
@@ -42,6 +48,7 @@ export interface TableProps<Row> {
 export function Table<Row>(props: TableProps<Row>): JSX.Element {
   const { caption, rows, columns, keyOf, empty = t.parts.nothing } = props;
   const end = useRef<HTMLSpanElement>(null);
+  const isStacking = columns.filter(({ isExtra }) => !isExtra).length > NARROW_COLUMNS_MAX || columns.some(({ isWide }) => isWide);
   return (
     // biome-ignore lint/a11y/useSemanticElements: a fieldset is for fields.
     // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls has to do so by keyboard too.
@@ -51,7 +58,7 @@ export function Table<Row>(props: TableProps<Row>): JSX.Element {
           {t.parts.skipRows}
         </button>
       )}
-      <table aria-busy={rows === null}>
+      <table class={isStacking ? 'stacking' : ''} aria-busy={rows === null} hidden={rows?.length === 0}>
         <caption>{caption}</caption>
         <thead>
           <tr>
@@ -71,7 +78,7 @@ export function Table<Row>(props: TableProps<Row>): JSX.Element {
                     {cell}
                   </th>
                 ) : (
-                  <td key={column.name} class={name}>
+                  <td key={column.name} class={name} data-label={column.name}>
                     {cell}
                   </td>
                 );
@@ -93,7 +100,7 @@ function Header<Row>({ column, table }: { readonly column: Column<Row>; readonly
   if (sort === undefined || onSort === undefined)
     return (
       <th scope="col" class={classOf(column)}>
-        {name}
+        {column.isActions ? <span class="unseen">{name}</span> : name}
       </th>
     );
   const isSorted = table.sort === sort;
@@ -107,6 +114,6 @@ function Header<Row>({ column, table }: { readonly column: Column<Row>; readonly
   );
 }
 
-function classOf({ isNumber = false, isExtra = false }: { readonly isNumber?: boolean; readonly isExtra?: boolean }): string {
-  return `${isNumber ? 'number' : ''}${isExtra ? ' extra' : ''}`;
+function classOf<Row>({ isNumber, isExtra, isWide, isActions }: Column<Row>): string {
+  return [isNumber && 'number', isExtra && 'extra', isWide && 'wide', isActions && 'row-actions'].filter(Boolean).join(' ');
 }

@@ -1,7 +1,9 @@
 import type { JSX } from 'preact';
 import { change, Problem } from '../api/ask.js';
 import { AskFirst } from '../parts/ask-first.js';
+import { Badge } from '../parts/badge.js';
 import { Choice, Field, textOf } from '../parts/form.js';
+import { Icon } from '../parts/icon.js';
 import { t } from '../texts/texts.js';
 import { type Operator, signOut } from './operator.js';
 import { type Theme, takeTheme, themeNow } from './theme.js';
@@ -13,25 +15,31 @@ export interface AccountProps {
   readonly onSignOut: () => void;
 }
 
-/** Below the menu: who is signed in, and what is theirs. */
+/** The button in the top bar that opens the operator's own settings. */
 export function Account({ operator, onSignOut }: AccountProps): JSX.Element {
   return (
-    <div class="account">
-      <Choice
-        name="theme"
-        label={t.shell.theme}
-        value={themeNow()}
-        options={THEMES.map((theme) => [theme, t.shell.themes[theme]])}
-        onChange={(word) => takeTheme(THEMES.find((theme) => theme === word) ?? 'system')}
-      />
-      <p>
-        <span class="quiet">{t.shell.signedIn}</span> <bdi>{operator.name}</bdi> <span class="quiet">({t.shell.roles[operator.role]})</span>
-      </p>
-      {operator.hasPassword && <OwnPassword name={operator.name} />}
-      <button type="button" onClick={() => void signOut().then(onSignOut, () => {})}>
-        {t.shell.signOut}
+    <>
+      <button type="button" class="me" popovertarget="account" aria-label={t.account.title(operator.name)}>
+        <Icon name="user" />
+        <bdi>{operator.name}</bdi>
       </button>
-    </div>
+      <div id="account" class="account" popover="auto">
+        <p>
+          <span class="quiet">{t.shell.signedIn}</span> <bdi>{operator.name}</bdi> <Badge>{t.shell.roles[operator.role]}</Badge>
+        </p>
+        <Choice
+          name="theme"
+          label={t.shell.theme}
+          value={themeNow()}
+          options={THEMES.map((theme) => [theme, t.shell.themes[theme]])}
+          onChange={(word) => takeTheme(THEMES.find((theme) => theme === word) ?? 'system')}
+        />
+        {operator.hasPassword && <OwnPassword name={operator.name} />}
+        <button type="button" onClick={() => void signOut().then(onSignOut, () => {})}>
+          {t.shell.signOut}
+        </button>
+      </div>
+    </>
   );
 }
 

@@ -12,6 +12,8 @@ export interface Operator {
   readonly endsAtMs: number;
 }
 
+const TENANT_KEPT_AS = 'tenant';
+
 let operator: Operator | null = null;
 
 /** @returns null: nobody is. @throws Problem: the server has no answer. */
@@ -45,7 +47,16 @@ export function isAdmin(): boolean {
   return operator?.role === 'admin';
 }
 
+/** The operator's own tenant, or else the one in the tenant selector; '' means all. Components use `useTenant`. */
+export function chosenTenant(): string {
+  return operator?.tenant ?? sessionStorage.getItem(TENANT_KEPT_AS) ?? '';
+}
+
+export function chooseTenant(tenant: string): void {
+  sessionStorage.setItem(TENANT_KEPT_AS, tenant);
+}
+
 /** The tenant that forms begin with. */
 export function ownTenant(): string {
-  return operator?.tenant ?? 'default';
+  return chosenTenant() || 'default';
 }

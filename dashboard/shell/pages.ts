@@ -21,6 +21,7 @@ import { TopicPage } from '../pages/topics/one-topic.js';
 import { TopicsPage } from '../pages/topics/topics.js';
 import { TracePage } from '../pages/traces/one-trace.js';
 import { TracesPage } from '../pages/traces/traces.js';
+import type { IconName } from '../parts/icon.js';
 import { t } from '../texts/texts.js';
 import { isAdmin, isOfAll } from './operator.js';
 import type { PlaceProps } from './route.js';
@@ -29,11 +30,13 @@ import type { PlaceProps } from './route.js';
   All pages. A new one is a line here: the menu, the search and the address `#/<name>` follow from it.
 */
 
+export const MENU_GROUPS = ['monitor', 'messaging', 'streaming', 'access', 'server'] as const;
+
 export interface PageEntry {
   readonly name: string;
   readonly title: string;
-  /** In the menu they stand together. */
-  readonly group: 'messages' | 'access' | 'server';
+  readonly group: (typeof MENU_GROUPS)[number];
+  readonly icon: IconName;
   /** Others may not ask for what it shows. */
   readonly isForAdmins?: boolean;
   /** It is about all tenants, and not for those who are of one. */
@@ -44,23 +47,31 @@ export interface PageEntry {
 }
 
 const PAGES: readonly PageEntry[] = [
-  { name: 'overview', title: t.overview.title, group: 'messages', list: OverviewPage },
-  { name: 'clients', title: t.clients.title, group: 'messages', list: ClientsPage, one: ClientPage },
-  { name: 'sessions', title: t.clients.sessions, group: 'messages', list: SessionsPage, one: ClientPage },
-  { name: 'topics', title: t.topics.title, group: 'messages', list: TopicsPage, one: TopicPage },
-  { name: 'streams', title: t.streams.title, group: 'messages', list: StreamsPage, one: StreamPage },
-  { name: 'alarms', title: t.alarms.title, group: 'messages', isForAll: true, list: AlarmsPage },
-  { name: 'users', title: t.users.title, group: 'access', list: UsersPage, one: UserPage },
-  { name: 'rules', title: t.rules.title, group: 'access', list: RulesPage },
-  { name: 'bans', title: t.bans.title, group: 'access', list: BansPage },
-  { name: 'tenants', title: t.tenants.title, group: 'access', isForAll: true, list: TenantsPage },
-  { name: 'operators', title: t.operators.title, group: 'access', isForAdmins: true, isForAll: true, list: OperatorsPage },
-  { name: 'cluster', title: t.cluster.title, group: 'server', isForAll: true, list: ClusterPage },
-  { name: 'bridges', title: t.bridges.title, group: 'server', isForAll: true, list: BridgesPage },
-  { name: 'sources', title: t.authSources.title, group: 'server', isForAll: true, list: AuthSourcesPage },
-  { name: 'settings', title: t.settings.title, group: 'server', isForAll: true, list: SettingsPage },
-  { name: 'audit', title: t.audit.title, group: 'server', isForAll: true, list: AuditPage },
-  { name: 'traces', title: t.traces.title, group: 'server', isForAll: true, list: TracesPage, one: TracePage },
+  { name: 'overview', title: t.overview.title, group: 'monitor', icon: 'overview', list: OverviewPage },
+  { name: 'alarms', title: t.alarms.title, group: 'monitor', icon: 'alarm', isForAll: true, list: AlarmsPage },
+  { name: 'clients', title: t.clients.title, group: 'messaging', icon: 'client', list: ClientsPage, one: ClientPage },
+  { name: 'sessions', title: t.clients.sessions, group: 'messaging', icon: 'session', list: SessionsPage, one: ClientPage },
+  { name: 'topics', title: t.topics.title, group: 'messaging', icon: 'topic', list: TopicsPage, one: TopicPage },
+  { name: 'streams', title: t.streams.title, group: 'streaming', icon: 'stream', list: StreamsPage, one: StreamPage },
+  { name: 'users', title: t.users.title, group: 'access', icon: 'user', list: UsersPage, one: UserPage },
+  { name: 'rules', title: t.rules.title, group: 'access', icon: 'rule', list: RulesPage },
+  { name: 'bans', title: t.bans.title, group: 'access', icon: 'ban', list: BansPage },
+  { name: 'tenants', title: t.tenants.title, group: 'access', icon: 'tenant', isForAll: true, list: TenantsPage },
+  { name: 'sources', title: t.authSources.title, group: 'access', icon: 'key', isForAll: true, list: AuthSourcesPage },
+  { name: 'cluster', title: t.cluster.title, group: 'server', icon: 'server', isForAll: true, list: ClusterPage },
+  { name: 'bridges', title: t.bridges.title, group: 'server', icon: 'bridge', isForAll: true, list: BridgesPage },
+  { name: 'traces', title: t.traces.title, group: 'server', icon: 'trace', isForAll: true, list: TracesPage, one: TracePage },
+  { name: 'settings', title: t.settings.title, group: 'server', icon: 'settings', isForAll: true, list: SettingsPage },
+  {
+    name: 'operators',
+    title: t.operators.title,
+    group: 'server',
+    icon: 'operator',
+    isForAdmins: true,
+    isForAll: true,
+    list: OperatorsPage,
+  },
+  { name: 'audit', title: t.audit.title, group: 'server', icon: 'audit', isForAll: true, list: AuditPage },
 ];
 
 /** Those that whoever is signed in may see. */

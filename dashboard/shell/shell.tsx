@@ -1,18 +1,25 @@
 import type { JSX } from 'preact';
-import { useEffect, useErrorBoundary, useState } from 'preact/hooks';
+import { useEffect, useErrorBoundary, useMemo, useState } from 'preact/hooks';
+import type { OVERVIEW } from '../../src/admin/questions/overview.js';
 import { whenSignedOut } from '../api/ask.js';
 import { presenceNow, whenPresenceChanges } from '../api/presence.js';
+import { useAnswer } from '../api/use-answer.js';
+import { Icon, Mark } from '../parts/icon.js';
 import { timeOfDay } from '../parts/numbers.js';
 import { Page } from '../parts/page.js';
 import { t } from '../texts/texts.js';
 import { Account } from './account.js';
-import { findOperator, type Operator } from './operator.js';
+import { Health } from './health.js';
+import { Menu } from './menu.js';
+import { findOperator, isOfAll, type Operator } from './operator.js';
 import { type PageEntry, pagesNow } from './pages.js';
 import { linkTo, useRoute } from './route.js';
 import { Search } from './search.js';
 import { SignIn } from './sign-in.js';
+import { useTenant } from './tenant.js';
+import { TenantSelector } from './tenant-selector.js';
 
-const GROUPS: readonly PageEntry['group'][] = ['messages', 'access', 'server'];
+const HEALTH_MS = 5000;
 
 /** Everything around a page. */
 export function Shell(): JSX.Element {
@@ -45,42 +52,38 @@ function AwayNotice(): JSX.Element {
 function Inside({ operator, onSignOut }: { readonly operator: Operator; readonly onSignOut: () => void }): JSX.Element {
   const { path, query } = useRoute();
   const [isOpen, setIsOpen] = useState(false);
+  const overview = useAnswer<typeof OVERVIEW>('/overview', {}, { everyMs: HEALTH_MS });
   const address = JSON.stringify(path);
   useEffect(() => setIsOpen(false), [address]);
   const [name = '', ...rest] = path;
   const entry = pagesNow().find((page) => page.name === (name || 'overview') || (name === 'link' && page.name === 'overview'));
+  // The same element again spares the page from rendering whenever the health is refreshed. Another tenant renders it anew.
+  const tenant = useTenant();
+  const place = useMemo(
+    () => <Place key={`${address} ${tenant}`} entry={entry} rest={name === 'link' ? [] : rest} query={query} />,
+    [query, tenant],
+  );
   return (
     <div class="shell">
       <button type="button" class="skip" onClick={() => document.getElementById('main')?.focus()}>
         {t.shell.skip}
       </button>
       <header class="bar">
-        <button type="button" class="menu" aria-expanded={isOpen} onClick={() => setIsOpen(!isOpen)}>
-          {t.shell.menu}
+        <button type="button" class="menu" aria-label={t.shell.menu} aria-expanded={isOpen} onClick={() => setIsOpen(!isOpen)}>
+          <Icon name="menu" />
         </button>
         <a class="brand" href={linkTo(['overview'])}>
+          <Mark />
           RobustMQ
         </a>
         <Search />
-      </header>
-      <nav class={isOpen ? 'side open' : 'side'} aria-label={t.shell.pages}>
-        {GROUPS.map((group) => (
-          <ul key={group}>
-            {pagesNow()
-              .filter((page) => page.group === group)
-              .map((page) => (
-                <li key={page.name}>
-                  <a href={linkTo([page.name])} {...(page === entry ? { 'aria-current': 'page' } : {})}>
-                    {page.title}
-                  </a>
-                </li>
-              ))}
-          </ul>
-        ))}
+        {isOfAll() && <TenantSelector />}
+        <Health overview={overview.value} isStale={overview.problem !== null} />
         <Account operator={operator} onSignOut={onSignOut} />
-      </nav>
+      </header>
+      <Menu current={entry} isOpen={isOpen} activeAlarms={overview.value?.alarms ?? 0} />
       <main id="main" tabIndex={-1}>
-        <Place key={address} entry={entry} rest={name === 'link' ? [] : rest} query={query} />
+        {place}
       </main>
     </div>
   );

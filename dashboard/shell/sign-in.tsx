@@ -1,7 +1,9 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Problem } from '../api/ask.js';
+import { Command } from '../parts/command.js';
 import { Field, Form, textOf } from '../parts/form.js';
+import { Mark } from '../parts/icon.js';
 import { ProblemNotice } from '../parts/notice.js';
 import { t } from '../texts/texts.js';
 import { type Operator, signIn } from './operator.js';
@@ -36,7 +38,10 @@ export function SignIn({ onSignedIn }: SignInProps): JSX.Element {
   };
   return (
     <main class="sign-in">
-      <h1>RobustMQ</h1>
+      <h1 class="brand">
+        <Mark />
+        RobustMQ
+      </h1>
       {key !== '' ? (
         <p role="status">{t.signIn.byLink}</p>
       ) : (
@@ -55,9 +60,8 @@ export function SignIn({ onSignedIn }: SignInProps): JSX.Element {
           <button type="button" class="link" onClick={() => setIsByToken(!isByToken)}>
             {isByToken ? t.signIn.byPassword : t.signIn.byToken}
           </button>
-          <p class="quiet">
-            {t.signIn.linkHelp} <code>robust-ctl dashboard</code>
-          </p>
+          <p class="quiet">{t.signIn.linkHelp}</p>
+          <Command text="robust-ctl dashboard" />
         </>
       )}
     </main>

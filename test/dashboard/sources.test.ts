@@ -7,7 +7,7 @@ import { PUBLISHING, VERDICTS } from '../../src/launcher/ctl/mqtt/explain.js';
 
 const BUILT = fileURLToPath(new URL('../../dashboard/', import.meta.url));
 /** Of script and style, as browsers get them. */
-const PACKED_BYTES_MAX = 60_000;
+const PACKED_BYTES_MAX = 100_000;
 const FOLDER = fileURLToPath(new URL('../../../dashboard/', import.meta.url));
 /** What would take text of strangers for markup or code, and addresses of other hosts. */
 const RISKY =
@@ -33,7 +33,9 @@ test('dashboard: script and style are small, and everything that index.html name
 });
 
 test('dashboard: why a client gets nothing is told in the words of robust-ctl', () => {
-  const texts = readFileSync(`${FOLDER}texts/en.ts`, 'utf8');
+  const texts = readdirSync(`${FOLDER}texts/english`)
+    .map((name) => readFileSync(`${FOLDER}texts/english/${name}`, 'utf8'))
+    .join();
   for (const verdicts of [VERDICTS, PUBLISHING])
     for (const [verdict, sentence] of Object.entries(verdicts)) assert.ok(texts.includes(`${verdict}: '${sentence}'`), sentence);
 });

@@ -28,11 +28,11 @@ export function BansPage(): JSX.Element {
     return text;
   };
   const create = (
-    <AskFirst action={t.bans.create} about={t.client.banAbout} isDanger onDo={onCreate}>
+    <AskFirst action={t.bans.create} about={t.bans.createAbout} isDanger onDo={onCreate}>
       <Choice name="kind" label={t.bans.kind} options={Object.entries(t.bans.kinds)} />
       <Field name="value" label={t.bans.value} hint={t.bans.valueHint} required maxLength={255} />
-      <Choice name="time" label={t.client.banFor} options={Object.entries(t.client.banTimes)} />
-      <Field name="reason" label={t.client.banReason} maxLength={1024} />
+      <Choice name="time" label={t.bans.duration} options={Object.entries(t.bans.durations)} />
+      <Field name="reason" label={t.bans.reason} maxLength={1024} />
     </AskFirst>
   );
   return (
@@ -46,11 +46,11 @@ export function BansPage(): JSX.Element {
           { name: t.bans.value, cell: ({ value }) => <ForeignText of={value} lengthMax={80} /> },
           { name: t.bans.kind, cell: ({ kind }) => t.bans.kinds[kind] },
           { name: t.bans.until, cell: ({ untilMs }) => (untilMs === 0 ? t.bans.forEver : moment(untilMs)) },
-          { name: t.client.banReason, cell: ({ reason }) => reason && <ForeignText of={reason} lengthMax={200} /> },
+          { name: t.bans.reason, cell: ({ reason }) => reason && <ForeignText of={reason} lengthMax={200} /> },
           { name: t.bans.by, isExtra: true, cell: ({ by }) => by && <ForeignText of={by} lengthMax={60} /> },
           {
-            name: t.rules.change,
-            cell: (ban) => <AskFirst action={t.client.unban} about={t.client.unbanAbout} onDo={() => onLift(ban)} />,
+            name: t.words.actions,
+            cell: (ban) => <AskFirst action={t.bans.lift} about={t.bans.liftAbout} onDo={() => onLift(ban)} />,
           },
         ]}
       />

@@ -56,7 +56,7 @@ export function UserPage({ rest }: PlaceProps): JSX.Element {
       <AskFirst isForAdmins action={t.user.newPassword} about={t.user.newPasswordAbout} onDo={onPassword}>
         <Field name="password" label={t.users.password} type="password" required autocomplete="new-password" />
       </AskFirst>
-      <AskFirst isForAdmins action={t.user.delete} about={t.user.deleteAbout} isDanger onDo={onDelete} />
+      <AskFirst isForAdmins action={t.words.delete} about={t.user.deleteAbout} isDanger onDo={onDelete} />
     </>
   );
   return (
@@ -71,8 +71,8 @@ export function UserPage({ rest }: PlaceProps): JSX.Element {
             empty={t.user.noClients}
             keyOf={({ clientId }) => clientId}
             columns={[
-              { name: t.clients.client, cell: (row) => <ClientLink of={row} /> },
-              { name: t.clients.since, isNumber: true, cell: ({ connectedAtMs }) => duration(Date.now() - connectedAtMs) },
+              { name: t.words.client, cell: (row) => <ClientLink of={row} /> },
+              { name: t.user.connectedFor, isNumber: true, cell: ({ connectedAtMs }) => duration(Date.now() - connectedAtMs) },
             ]}
           />
         </Box>

@@ -54,7 +54,7 @@ function Operators(): JSX.Element {
         columns={[
           ...COLUMNS,
           {
-            name: t.rules.change,
+            name: t.words.actions,
             cell: (row) => (
               <>
                 <AskFirst
@@ -108,7 +108,7 @@ function Tokens(): JSX.Element {
           ...COLUMNS,
           { name: t.operators.ends, cell: ({ endsAtMs }) => (endsAtMs === 0 ? t.parts.never : moment(endsAtMs)) },
           {
-            name: t.rules.change,
+            name: t.words.actions,
             cell: ({ name }) => <Delete path={`/tokens/${part(name)}`} about={t.operators.deleteTokenAbout} onDone={list.again} />,
           },
         ]}
@@ -118,18 +118,18 @@ function Tokens(): JSX.Element {
 }
 
 const COLUMNS: readonly Column<OperatorRow>[] = [
-  { name: t.users.name, cell: ({ name }) => <ForeignText of={name} lengthMax={60} /> },
+  { name: t.words.name, cell: ({ name }) => <ForeignText of={name} lengthMax={60} /> },
   { name: t.operators.role, cell: ({ role }) => t.operators.roles[role] },
-  { name: t.parts.tenant, cell: ({ tenant }) => (tenant === null ? t.operators.allTenants : <ForeignText of={tenant} />) },
-  { name: t.users.comment, isExtra: true, cell: ({ comment }) => comment && <ForeignText of={comment} lengthMax={80} /> },
+  { name: t.words.tenant, cell: ({ tenant }) => (tenant === null ? t.operators.allTenants : <ForeignText of={tenant} />) },
+  { name: t.words.comment, isExtra: true, cell: ({ comment }) => comment && <ForeignText of={comment} lengthMax={80} /> },
 ];
 
 function Rights(): JSX.Element {
   return (
     <>
-      <Field name="name" label={t.users.name} required maxLength={255} />
+      <Field name="name" label={t.words.name} required maxLength={255} />
       <Choice name="role" label={t.operators.role} options={Object.entries(t.operators.roles)} />
-      <Field name="tenant" label={t.parts.tenant} hint={t.operators.tenantHint} maxLength={255} />
+      <Field name="tenant" label={t.words.tenant} hint={t.operators.tenantHint} maxLength={255} />
     </>
   );
 }
@@ -144,5 +144,5 @@ function Delete({ path, about, onDone }: { readonly path: string; readonly about
     onDone();
     return text;
   };
-  return <AskFirst isForAdmins action={t.user.delete} about={about} isDanger onDo={onDelete} />;
+  return <AskFirst isForAdmins action={t.words.delete} about={about} isDanger onDo={onDelete} />;
 }

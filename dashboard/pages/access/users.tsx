@@ -34,11 +34,11 @@ export function UsersPage({ query }: PlaceProps): JSX.Element {
   };
   const create = (
     <AskFirst isForAdmins action={t.users.create} about={t.users.createAbout} onDo={onCreate}>
-      <Field name="name" label={t.users.name} required maxLength={255} />
+      <Field name="name" label={t.words.name} required maxLength={255} />
       <Field name="password" label={t.users.password} type="password" required autocomplete="new-password" />
       <Field name="publish" label={t.users.mayPublish} hint={t.users.filtersHint} />
       <Field name="subscribe" label={t.users.maySubscribe} hint={t.users.filtersHint} />
-      <Field name="comment" label={t.users.comment} maxLength={1024} />
+      <Field name="comment" label={t.words.comment} maxLength={1024} />
       {isOpen && <Tick name="others" label={t.users.others} defaultChecked />}
     </AskFirst>
   );
@@ -52,7 +52,7 @@ export function UsersPage({ query }: PlaceProps): JSX.Element {
         keyOf={(row) => `${row.tenant} ${row.name}`}
         columns={[
           {
-            name: t.users.name,
+            name: t.words.name,
             cell: (row) => (
               <a class="id" href={linkTo(['users', row.tenant, row.name])}>
                 <ForeignText of={row.tenant === 'default' ? row.name : `${row.tenant} / ${row.name}`} lengthMax={60} />
@@ -61,7 +61,7 @@ export function UsersPage({ query }: PlaceProps): JSX.Element {
           },
           { name: t.users.superuser, cell: ({ isSuperuser }) => (isSuperuser ? t.users.mayAll : '') },
           { name: t.users.password, cell: ({ hasPassword }) => (hasPassword ? t.parts.yes : t.users.noPassword) },
-          { name: t.users.comment, isExtra: true, cell: ({ comment }) => comment && <ForeignText of={comment} lengthMax={80} /> },
+          { name: t.words.comment, isExtra: true, cell: ({ comment }) => comment && <ForeignText of={comment} lengthMax={80} /> },
         ]}
       />
     </Page>

@@ -2,14 +2,14 @@ import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { RateSeries, RatesAnswer } from '../../../src/admin/questions/rates.js';
 import { Chart, type Line } from '../../parts/chart.js';
-import { cores, count, rate, sizeRate, timeOfDay } from '../../parts/numbers.js';
+import { cores, count, rate, sizeRate } from '../../parts/numbers.js';
 import { t } from '../../texts/texts.js';
 import type { FigureName } from './figures.js';
 
 interface Plan {
   readonly title: string;
   readonly format: (value: number) => string;
-  readonly lines: readonly (readonly [series: RateSeries, name: string, colour: Line['colour']])[];
+  readonly lines: readonly (readonly [series: RateSeries, name: string, colour: string])[];
 }
 
 const PLANS: Readonly<Record<FigureName, Plan>> = {
@@ -42,14 +42,9 @@ export function HourChart({ figure, hour }: { readonly figure: FigureName; reado
     () => planned.map(([series, name, colour]): Line => ({ name, colour, values: (hour?.series[series] ?? []).slice(start) })),
     [hour, planned, start],
   );
-  const about = lines.flatMap(({ name, values }) => {
-    const most = Math.max(...values.map((value) => value ?? -1));
-    const at = times[values.indexOf(most)];
-    return most < 0 || at === undefined ? [] : [t.overview.most(name, format(most), timeOfDay(at))];
-  });
   return (
     <section class="hour" aria-label={`${t.overview.lastHour}: ${title}`}>
-      <Chart label={title} times={times} lines={lines} format={format} about={about.join(' · ') || t.overview.noHistory} />
+      <Chart title={title} times={times} lines={lines} format={format} />
     </section>
   );
 }

@@ -13,7 +13,7 @@ export function Shards({ shards }: { readonly shards: OverviewAnswer['shards'] |
         rows={shards}
         keyOf={({ shard }) => String(shard)}
         columns={[
-          { name: t.overview.shard, cell: ({ shard }) => shard },
+          { name: t.words.shard, cell: ({ shard }) => shard },
           {
             name: t.overview.busy,
             isNumber: true,

@@ -23,9 +23,9 @@ export function AuditPage({ query }: PlaceProps): JSX.Element {
         empty={t.audit.none}
         keyOf={({ seq }) => String(seq)}
         columns={[
-          { name: t.client.time, cell: ({ atMs }) => moment(atMs) },
-          { name: t.client.event, cell: ({ event }) => event },
-          { name: t.client.detail, cell: ({ fields }) => <ForeignText of={detailsOf(fields)} lengthMax={400} /> },
+          { name: t.words.time, cell: ({ atMs }) => moment(atMs) },
+          { name: t.audit.event, cell: ({ event }) => event },
+          { name: t.audit.detail, cell: ({ fields }) => <ForeignText of={detailsOf(fields)} lengthMax={400} /> },
         ]}
       />
     </Page>

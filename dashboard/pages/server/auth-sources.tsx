@@ -30,8 +30,8 @@ export function AuthSourcesPage(): JSX.Element {
         empty={t.authSources.none}
         keyOf={({ name }) => name}
         columns={[
-          { name: t.users.name, cell: ({ name, type }) => (name === type ? name : `${name} (${type})`) },
-          { name: t.traces.state, cell: ({ state }) => <State tone={STATES[state]}>{t.authSources.states[state]}</State> },
+          { name: t.words.name, cell: ({ name, type }) => (name === type ? name : `${name} (${type})`) },
+          { name: t.words.state, cell: ({ state }) => <State tone={STATES[state]}>{t.authSources.states[state]}</State> },
           { name: t.authSources.succeeded, isNumber: true, cell: ({ succeeded }) => count(succeeded) },
           { name: t.authSources.failed, isNumber: true, cell: ({ failed }) => count(failed) },
           { name: t.authSources.errors, isNumber: true, cell: ({ errors, timeouts }) => count(errors + timeouts) },
@@ -52,9 +52,9 @@ function TryOut({ names }: { readonly names: readonly string[] }): JSX.Element {
   };
   return (
     <Box title={t.authSources.test}>
-      <Form submit={t.tryOut.submit} onSubmit={onSubmit}>
+      <Form submit={t.authSources.submit} onSubmit={onSubmit}>
         <Choice name="source" label={t.authSources.source} options={names.map((name) => [name, name])} />
-        <Field name="user" label={t.tryOut.user} required />
+        <Field name="user" label={t.words.user} required />
         <Field name="password" type="password" label={t.authSources.password} autocomplete="new-password" />
       </Form>
       <div role="status">

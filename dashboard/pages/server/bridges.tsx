@@ -20,13 +20,13 @@ export function BridgesPage(): JSX.Element {
         empty={t.bridges.none}
         keyOf={({ name }) => name}
         columns={[
-          { name: t.users.name, cell: ({ name }) => name },
-          { name: t.traces.state, cell: ({ state }) => <State tone={TONES[state] ?? 'bad'}>{state}</State> },
+          { name: t.words.name, cell: ({ name }) => name },
+          { name: t.words.state, cell: ({ state }) => <State tone={TONES[state] ?? 'bad'}>{state}</State> },
           { name: t.bridges.backlog, isNumber: true, cell: ({ backlog }) => count(backlog) },
           { name: t.bridges.sent, isNumber: true, cell: ({ sent }) => count(sent) },
           { name: t.bridges.received, isNumber: true, cell: ({ received }) => count(received) },
           {
-            name: t.clients.drops,
+            name: t.overview.drops,
             isNumber: true,
             cell: ({ dropped }) => count(Object.values(dropped).reduce((sum, some) => sum + some, 0)),
           },

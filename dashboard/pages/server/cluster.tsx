@@ -44,16 +44,16 @@ function Members({ of: { members, nodeId } }: { readonly of: Cluster }): JSX.Ele
         rows={members}
         keyOf={({ id }) => String(id)}
         columns={[
-          { name: t.users.name, cell: ({ id, name }) => (id === nodeId ? t.cluster.thisOne(name) : name) },
+          { name: t.words.name, cell: ({ id, name }) => (id === nodeId ? t.cluster.thisOne(name) : name) },
           {
-            name: t.traces.state,
+            name: t.words.state,
             cell: ({ state, isReachable }) => (
               <State tone={toneOf(state, isReachable)}>{isReachable === false ? t.cluster.notReached : state}</State>
             ),
           },
           { name: t.operators.role, cell: ({ isLeader, membership }) => (isLeader ? t.cluster.leads : membership) },
           { name: t.cluster.lag, isNumber: true, cell: ({ lag }) => (lag === null ? '' : count(lag)) },
-          { name: t.clients.address, isExtra: true, cell: ({ address }) => address },
+          { name: t.words.address, isExtra: true, cell: ({ address }) => address },
           { name: t.cluster.version, isExtra: true, cell: ({ version }) => version },
         ]}
       />

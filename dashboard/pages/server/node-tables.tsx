@@ -18,12 +18,12 @@ export function NodeShards({ shards }: { readonly shards: readonly NodeShard[] }
         rows={shards}
         keyOf={({ shard }) => String(shard)}
         columns={[
-          { name: t.overview.shard, cell: ({ shard }) => shard },
-          { name: t.traces.state, cell: (shard) => <ShardState of={shard} /> },
+          { name: t.words.shard, cell: ({ shard }) => shard },
+          { name: t.words.state, cell: (shard) => <ShardState of={shard} /> },
           { name: t.overview.busy, isNumber: true, cell: ({ busy }) => share(busy) },
           { name: t.overview.connections, isNumber: true, cell: ({ connections }) => count(connections) },
-          { name: t.clients.sessions, isNumber: true, isExtra: true, cell: ({ sessions }) => count(sessions) },
-          { name: t.sessions.subscriptions, isNumber: true, isExtra: true, cell: ({ subscriptions }) => count(subscriptions) },
+          { name: t.cluster.sessions, isNumber: true, isExtra: true, cell: ({ sessions }) => count(sessions) },
+          { name: t.cluster.subscriptions, isNumber: true, isExtra: true, cell: ({ subscriptions }) => count(subscriptions) },
           { name: t.overview.waiting, isNumber: true, cell: ({ outputBytes }) => size(outputBytes) },
         ]}
       />
@@ -44,8 +44,8 @@ export function Listeners({ listeners }: { readonly listeners: readonly NodeList
         rows={listeners}
         keyOf={({ name }) => name}
         columns={[
-          { name: t.users.name, cell: ({ name }) => name },
-          { name: t.clients.address, cell: ({ address }) => <span class="id">{address}</span> },
+          { name: t.words.name, cell: ({ name }) => name },
+          { name: t.words.address, cell: ({ address }) => <span class="id">{address}</span> },
           { name: t.cluster.encrypted, cell: ({ isTls }) => (isTls ? t.parts.yes : t.parts.no) },
           { name: t.overview.connections, isNumber: true, cell: ({ connections }) => (connections === null ? '' : count(connections)) },
         ]}
@@ -63,8 +63,8 @@ export function Certificates({ certificates }: { readonly certificates: readonly
         empty={t.cluster.noCertificates}
         keyOf={({ listener, host, kind, name }) => `${listener} ${host} ${kind} ${name}`}
         columns={[
-          { name: t.users.name, cell: ({ name }) => <ForeignText of={name} lengthMax={80} /> },
-          { name: t.client.listener, cell: ({ listener, host }) => `${listener}${host === '' ? '' : ` (${host})`}` },
+          { name: t.words.name, cell: ({ name }) => <ForeignText of={name} lengthMax={80} /> },
+          { name: t.cluster.listener, cell: ({ listener, host }) => `${listener}${host === '' ? '' : ` (${host})`}` },
           { name: t.traces.kind, isExtra: true, cell: ({ kind }) => kind },
           { name: t.operators.ends, cell: ({ endsAtMs }) => <End atMs={endsAtMs} /> },
         ]}

@@ -54,7 +54,7 @@ export function TracesPage(): JSX.Element {
           },
           { name: t.traces.of, cell: ({ of }) => of && <ForeignText of={of} lengthMax={80} /> },
           {
-            name: t.traces.state,
+            name: t.words.state,
             cell: ({ isRunning, endsAtMs, changedAtMs }) =>
               isRunning ? (
                 <State tone="good">{t.traces.running(duration((endsAtMs ?? Date.now()) - Date.now()))}</State>
@@ -62,14 +62,14 @@ export function TracesPage(): JSX.Element {
                 t.traces.ended(moment(changedAtMs))
               ),
           },
-          { name: t.streams.size, isNumber: true, cell: ({ bytes }) => size(bytes) },
+          { name: t.words.size, isNumber: true, cell: ({ bytes }) => size(bytes) },
           {
-            name: t.rules.change,
+            name: t.words.actions,
             cell: (trace) =>
               trace.isRunning ? (
                 <AskFirst action={t.traces.stop} about={t.traces.stopAbout} onDo={() => onEnd(trace)} />
               ) : (
-                <AskFirst action={t.user.delete} about={t.traces.deleteAbout} isDanger onDo={() => onEnd(trace)} />
+                <AskFirst action={t.words.delete} about={t.traces.deleteAbout} isDanger onDo={() => onEnd(trace)} />
               ),
           },
         ]}

@@ -1,0 +1,34 @@
+import type { JSX } from 'preact';
+import type { Tenant } from '../../src/admin/questions/mqtt-rules.js';
+import type { Page } from '../../src/admin/questions/question.js';
+import { useAnswer } from '../api/use-answer.js';
+import { plainText } from '../parts/foreign-text.js';
+import { t } from '../texts/texts.js';
+import { selectTenant, useTenant } from './tenant.js';
+
+const TENANTS_MAX = 1000;
+const AGAIN_MS = 60_000;
+const NAME_LENGTH_MAX = 60;
+
+/** Narrows all lists to one tenant. Only for operators of all tenants. */
+export function TenantSelector(): JSX.Element {
+  const chosen = useTenant();
+  const { value, again } = useAnswer<Page<Tenant>>('/tenants', { limit: TENANTS_MAX }, { everyMs: AGAIN_MS });
+  // A tenant that was deleted stays in the list while it is selected, because it still filters the pages.
+  const names = new Set(['', 'default', ...(value?.items.map(({ name }) => name) ?? []), chosen]);
+  return (
+    <select
+      aria-label={t.shell.tenantSelector}
+      value={chosen}
+      onFocus={again}
+      onPointerEnter={again}
+      onChange={(event) => selectTenant(event.currentTarget.value)}
+    >
+      {[...names].map((name) => (
+        <option key={name} value={name}>
+          {name === '' ? t.shell.allTenants : plainText(name, NAME_LENGTH_MAX)}
+        </option>
+      ))}
+    </select>
+  );
+}
