@@ -94,7 +94,7 @@ const NO_JOURNAL: Journal = {
     onTick: unused,
     close: unused,
   },
-  ...{ onCommitted: unused, onFailed: unused, onStateChanged: unused },
+  ...{ onCommitted: unused, onFailed: unused, onReopened: unused, allGroups: [], hasReserve: true, onStateChanged: unused },
 };
 
 function unused(): never {

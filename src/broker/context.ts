@@ -3,9 +3,10 @@ import type { ArrivalClock } from '../base/arrival-clock.js';
 import { assert } from '../base/assert.js';
 import type { Clock } from '../base/clock.js';
 import { DeadlineHeap } from '../base/deadline-heap.js';
+import { describeError } from '../base/errors.js';
 import type { Logger } from '../base/logger.js';
 import type { Random } from '../base/random.js';
-import type { CommitNumber, GroupId, Journal } from '../journal/ports.js';
+import type { GroupId, Journal } from '../journal/ports.js';
 import type { ShardMetrics } from '../telemetry/metrics/shard-metrics.js';
 import type { CommandSink, ConnectionId, Transport } from '../transport/ports.js';
 import type { Connection } from './clients/connection.js';
@@ -17,7 +18,8 @@ import { RecordTimes } from './cursors/record-times.js';
 import { BacklogSurvey } from './cursors/survey.js';
 import type { Delayed } from './delayed/ports.js';
 import { Overload, type OverloadLimits } from './flow/overload.js';
-import type { ConsumerGroups } from './groups/ports.js';
+import type { ConsumerGroups, CoordinatedTransaction } from './groups/ports.js';
+import { Leadership } from './leadership/leadership.js';
 import type { ShardLimits } from './limits.js';
 import { FrameMemories } from './messages/frame-memory.js';
 import { RunView } from './messages/run-view.js';
@@ -29,6 +31,8 @@ import type { LiveEvents } from './observe/live-events.js';
 import { RecentEvents } from './observe/recent-events.js';
 import { type SlowSettings, SlowSubscriptions } from './observe/slow-subscriptions.js';
 import { TurnedAwayClients } from './observe/turned-away.js';
+import { Outboxes } from './outbox/outboxes.js';
+import { Peers } from './peers/peers.js';
 import {
   type AppendRequest,
   type Broker,
@@ -36,7 +40,6 @@ import {
   NO_GROUP,
   NO_PUBLISHER,
   NOT_LOGGED,
-  type QueueMessage,
   type Route,
   type RunLinks,
 } from './ports.js';
@@ -49,11 +52,12 @@ import type { ReplayLogs } from './replay/ports.js';
 import type { OpenReplay, Replay } from './replay/replay-state.js';
 import { releasePlan } from './routes/plan.js';
 import { RouteCache } from './routes/route-cache.js';
+import { setAside } from './sessions/set-aside.js';
 import { DoneLines } from './shared/done-lines.js';
 import { type IsKeptFrom, MemberChoice } from './shared/member-choice.js';
 import type { Share } from './shared/shares.js';
 import { type Tenant, Tenants } from './tenants/tenants.js';
-import type { HeldSends, MovingSession, PatientAnswer, PendingJoin, SentDelay } from './waiting.js';
+import type { MovingSession, PatientAnswer, PendingJoin, SentDelay } from './waiting.js';
 
 /** Of sessions whose rows name none. */
 export const DEFAULT_PROTOCOL = 'mqtt';
@@ -97,8 +101,6 @@ export interface BrokerParts {
   readonly slow: SlowSettings | null;
 }
 
-type Pulled = Extract<QueueMessage, { kind: 'pulled' }>;
-
 /** The state of the broker of one shard, handed to each of its parts. Protocols have it too. */
 export class ShardContext {
   readonly transport: Transport;
@@ -125,6 +127,8 @@ export class ShardContext {
   readonly protocolPeers: Map<string, ProtocolPeer> = new Map();
   /** Null: no protocol has any. */
   consumerGroups: ConsumerGroups | null = null;
+  /** Lists the open transactions that this shard coordinates. Null: no protocol has transactions. */
+  openTransactions: (() => Iterable<CoordinatedTransaction>) | null = null;
   readonly staging: Staging;
   /** Runs in the commits of this shard, and those that other shards append, by ticket. */
   readonly pending: PendingRuns = new PendingRuns();
@@ -200,16 +204,17 @@ export class ShardContext {
   readonly dirtySessions: Set<Session> = new Set();
   readonly lateProgress: Set<Session> = new Set();
   /** Questions to the logs of this shard that have to wait: the process has no descriptor left, or the link back is full. */
-  readonly unserved: { readonly from: ShardId; readonly message: QueueMessage }[] = [];
+  readonly unserved: (() => void)[] = [];
   readonly frameMemories: FrameMemories = new FrameMemories();
   readonly pullAnswer: PullAnswer = new PullAnswer();
   /** Wills of clients that were on line when the process ended before this one. */
   readonly startupWills: (() => void)[] = [];
   /** Answers to clients that wait for the disk, the oldest first. */
   readonly lateAnswers: Set<PatientAnswer> = new Set();
-  /** What waits for commits, in their order. */
-  readonly heldSends: HeldSends[] = [];
-  readonly afterCommit: { readonly commit: CommitNumber; readonly done: () => void; readonly lost: (() => void) | null }[] = [];
+  /** The groups that this shard leads, requests to the leader of any group, and the way from one group into another. */
+  readonly leadership: Leadership;
+  readonly peers: Peers;
+  readonly outbox: Outboxes;
   /** Messages that wait here to be published, and those of clients of this shard that are on their way to where they wait, by ticket. */
   readonly delayed: Delayed;
   readonly delays: Map<number, SentDelay> = new Map();
@@ -231,11 +236,6 @@ export class ShardContext {
   /** Questions to owners of logs, by ticket. */
   readonly pulls: Map<number, Session> = new Map();
   isPullingHere = false;
-  readonly fetches: Map<number, { readonly owner: ShardId; readonly question: QueueMessage; readonly done: (answer: Pulled) => void }> =
-    new Map();
-  readonly releases: Map<number, { readonly owner: ShardId; readonly question: QueueMessage; readonly done: () => void }> = new Map();
-  /** QoS 2 messages that came again before their first try was durable (cursors/received-ids.ts). */
-  readonly repetitions: Set<{ readonly key: string; readonly done: (isStored: boolean) => void }> = new Set();
   /** Sessions that another shard is taking over, by uid. */
   readonly moving: Map<number, MovingSession> = new Map();
   /** Likewise: what they subscribe to here is withdrawn when all shards know that it is subscribed there. Nobody is told meanwhile that nobody listens. */
@@ -287,6 +287,13 @@ export class ShardContext {
     this.resolveRetained = parts.retained.resolve;
     this.shards = Array.from({ length: parts.shardCount }, (_, shard) => shard);
     this.memberChoice = new MemberChoice(isKeptFrom);
+    const { journal, broker, clock, random } = parts;
+    this.leadership = new Leadership(journal.groups);
+    this.peers = new Peers({ journal, send: (to, message) => broker.sendQueueMessage(to, message), takeTicket: () => this.takeTicket() });
+    const onUnreadable = (source: GroupId, error: unknown): void =>
+      setAside(this, 'message between log groups', `from group ${source}`, describeError(error));
+    const logs = [...journal.groups, ...journal.sessionGroups];
+    this.outbox = new Outboxes({ leads: this.leadership, peers: this.peers, journal, clock, random, onUnreadable }, logs);
   }
 
   newRouteCache(tenant: string): RouteCache<Session> {

@@ -1,13 +1,13 @@
 import type { Identity } from '../auth/ports.js';
 import { DEFAULT_TENANT, tenantOfFilter } from '../base/tenant-names.js';
-import type { CommitNumber } from '../journal/ports.js';
+import type { CommitNumber, GroupLog } from '../journal/ports.js';
 import { DROP } from '../telemetry/metrics/drops.js';
 import { topicHashOf, topicOfFrame } from '../wire/frame/frame.js';
 import type { Protocol } from './clients/protocol.js';
 import { type BrokerParts, ShardContext } from './context.js';
 import { storeFilter } from './cursors/filter-rows.js';
-import { onLogOwnerReplaced, onQueueMessage, serveAgain } from './cursors/messages.js';
-import { onRowsCommitted, settleDurable, writeLateProgress, writeRows } from './cursors/turn.js';
+import { onLogOwnerReplaced, onQueueMessage, serveAgain, serveSessions } from './cursors/messages.js';
+import { writeLateProgress, writeRows } from './cursors/turn.js';
 import { onDelayOwnerReplaced } from './delayed/delay-run.js';
 import { publishDue } from './delayed/publish-due.js';
 import { countInTenant, countTenant } from './flow/entry.js';
@@ -35,7 +35,7 @@ import {
 } from './operator/inspection.js';
 import { answerOperator, type OperatorQuestionName } from './operator/questions.js';
 import { type AppendRequest, type ForwardedRun, NO_GROUP } from './ports.js';
-import { onAppend, onAppended, onCommitFailed, onCommitted, onOwnerReplaced } from './publish/log-publish.js';
+import { onAppend, onAppended, onCommitted, onOwnerReplaced, takeLostRuns } from './publish/log-publish.js';
 import { onBatchOwnerReplaced } from './publish/publish-batch.js';
 import { deliver } from './publish/spread.js';
 import { retryCopies } from './publish/store-copy.js';
@@ -103,6 +103,7 @@ export class BrokerEngine {
     parts.authenticator.onIdentityChanged = (owner, now) => onIdentityChanged(context, owner, now);
     runLinks.onAppended = (_from, ticket, outcome) => onAppended(context, ticket, outcome);
     runLinks.onLinkRelieved = (shard) => releaseLink(context, shard);
+    serveSessions(context);
   }
 
   /** Before `start`: sessions that were kept are made by their protocols. */
@@ -182,6 +183,7 @@ export class BrokerEngine {
     const restored = restoreSessions(this.context, done);
     tellReady(this.context); // Before others may claim a session: it would take along what the queues do not know of yet.
     this.context.broker.directory.announce(restored);
+    this.context.outbox.onTick();
   }
 
   get sessionCount(): number {
@@ -229,7 +231,7 @@ export class BrokerEngine {
       this.wantsTurn = broker.queues.turn() || !doneLines.isEmpty;
     }
     writeRows(context);
-    if (settleDurable(context)) this.wantsTurn = true; // They may have changed something.
+    if (context.leadership.endTurn()) this.wantsTurn = true; // They may have changed something.
   }
 
   /** A run from another shard, in a registered space; valid until the `submit` that follows. */
@@ -277,19 +279,29 @@ export class BrokerEngine {
   onCommitted(commit: CommitNumber): void {
     const { context } = this;
     context.nowMs = context.clock.nowMs();
-    context.delayed.onCommitted(commit);
+    context.delayed.onCommitted(context.journal.closedCommit);
     onCommitted(context, commit);
-    onRowsCommitted(context, commit, false);
+    context.leadership.onCommitted();
+    context.outbox.onCommitted();
     if (context.openReplays.size > 0) wakeReplays(context);
     releaseJournal(context);
   }
 
-  /** It was lost. */
-  onCommitFailed(commit: CommitNumber, why: 'full' | 'failed'): void {
+  /** A commit was lost, so its bytes no longer hold publishers back. */
+  onCommitFailed(commit: CommitNumber): void {
+    this.context.delayed.onLost(commit);
+    releaseJournal(this.context);
+  }
+
+  /** These groups have dropped what was not durable. Their leads end, and begin again from their tables. */
+  onReopened(logs: readonly GroupLog[], why: 'full' | 'failed'): void {
     const { context } = this;
-    context.delayed.onLost(commit);
-    onCommitFailed(context, commit, why);
-    if (why === 'full') onRowsCommitted(context, commit, true);
+    const { peers, outbox, leadership } = context;
+    // Callbacks may write to any group, so none is called before all groups have their new roles.
+    const callbacks = [...logs.map((log) => takeLostRuns(context, log, why)), ...logs.map((log) => outbox.endLead(log))];
+    const repeatCalls = peers.endLeads(logs);
+    leadership.reopen(logs);
+    for (const call of [repeatCalls, ...callbacks]) call();
     releaseJournal(context);
   }
 
@@ -298,6 +310,7 @@ export class BrokerEngine {
     const { context } = this;
     for (const { peerRoutes } of context.tenants.all()) peerRoutes.get(peer)?.clear();
     onOwnerReplaced(context, peer);
+    context.peers.onShardReplaced(peer);
     onLogOwnerReplaced(context, peer);
     onDelayOwnerReplaced(context, peer);
     onBatchOwnerReplaced(context, peer);
@@ -330,6 +343,7 @@ export class BrokerEngine {
     releaseMetered(context);
     writeLateProgress(context);
     serveAgain(context);
+    context.outbox.onTick();
     retryCopies(context);
     publishDue(context);
     if (this.#ticks % TRIM_TICKS === 0) context.delayed.trim();

@@ -22,6 +22,7 @@ import type {
   SubscribeResult,
 } from './model.js';
 import type { PeerMessage } from './peer-messages.js';
+import type { PeerRequestMessage } from './peers/ports.js';
 import type { ReplayMessage } from './replay/ports.js';
 import type { ExclusiveTopics } from './sessions/exclusive-topics.js';
 import type { SharedChoice, SharedPolicy, SharedQueueMessage, SharedQueueOwner } from './shared/ports.js';
@@ -242,8 +243,7 @@ export type QueueMessage =
     }
   | { readonly kind: 'weighed'; readonly ticket: number; readonly groups: readonly WeighedGroup[] }
   | SharedQueueMessage
-  /** Exactly these records. */
-  | { readonly kind: 'fetch'; readonly ticket: number; readonly group: GroupId; readonly sequences: readonly Sequence[] }
+  | PeerRequestMessage
   | {
       readonly kind: 'pulled';
       readonly ticket: number;
@@ -266,9 +266,6 @@ export type QueueMessage =
   | { readonly kind: 'protocol'; readonly protocol: string; readonly body: unknown }
   | DelayMessage
   | ReplayMessage
-  /** PUBREL: these packet ids of a session are free again. */
-  | { readonly kind: 'release-received'; readonly ticket: number; readonly session: number; readonly packetIds: readonly number[] }
-  | { readonly kind: 'received-released'; readonly ticket: number }
   | { readonly kind: 'forget-session'; readonly session: number }
   /** The session has its rows on another shard now. */
   | { readonly kind: 'session-moved'; readonly clientId: string; readonly session: number };

@@ -1,6 +1,5 @@
 import type { GroupLog } from '../journal/ports.js';
 import type { PendingRun } from './clients/pending-runs.js';
-import type { Session } from './clients/session.js';
 import type { ShardId } from './model.js';
 import type { QueueMessage } from './ports.js';
 
@@ -33,15 +32,6 @@ export interface MovingSession {
   readonly claimant: ShardId;
   readonly home: GroupLog;
   readonly filters: readonly string[];
-}
-
-/** What waits for a commit of rows. */
-export interface HeldSends {
-  readonly commit: number;
-  readonly session: Session;
-  readonly connection: number;
-  readonly publishes: readonly number[];
-  readonly releases: readonly number[];
 }
 
 /** Of joins that wait for an answer. */

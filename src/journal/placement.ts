@@ -62,3 +62,8 @@ export function groupsOfLane(lane: number, { groups, groupLanes }: JournalShape)
 export function memoryGroupsOf(shard: number, shape: JournalShape, shardCount: number): GroupId[] {
   return Array.from({ length: shape.groups }, (_, id) => MEMORY_GROUPS_FROM + id).filter((id) => shardOf(id, shape, shardCount) === shard);
 }
+
+/** All groups with records: those on the disk, and then those in memory. */
+export function recordGroupsOf({ groups }: JournalShape): GroupId[] {
+  return Array.from({ length: 2 * groups }, (_, at) => (at < groups ? at : MEMORY_GROUPS_FROM + at - groups));
+}

@@ -7,7 +7,8 @@ import type { BatchWriter } from './batch/batch-writer.js';
     stream       named log of a tenant, with partitions; settings: flush policy, retention, compaction, storage
     partition    ordered records with offsets; belongs to a group by hash, for good
     group        unit of order, flush and replication: the records of all its partitions in one sequence. A shard owns some groups
-    commit       what one turn of the shard appended to all its groups; durable at once, by one flush. Numbered from 1
+    entry        the records and rows that one group wrote in one commit; durable or lost as a whole
+    commit       the entries that a shard closed together, numbered from 1. Groups share a flush, but no caller may rely on that
     index        of a group: the sequences of the records that somebody will want, by key (MQTT: the filter of durable subscriptions)
     table        of a group: small durable state by key; every change rides in the commit of its turn
 */
@@ -187,6 +188,10 @@ export interface GroupLog {
   readonly id: GroupId;
   /** Sequence that the next committed record will get at least: everything below is committed. */
   readonly nextSequence: Sequence;
+  /** The commit that has, or will have, the group's latest change. */
+  readonly writtenCommit: CommitNumber;
+  /** The commit of the group's last durable entry. Other groups may be ahead of it or behind it. */
+  readonly durableCommit: CommitNumber;
   index(key: string): SequenceIndex | undefined;
   /** Existing or new; new with the open commit. */
   openIndex(key: string): SequenceIndex;
@@ -219,10 +224,14 @@ export interface Loan {
 
 export interface Journal {
   readonly state: JournalState;
+  /** The store takes writes. That is also so while the journal is `full` only because free space is below `journal.free_space_min`. */
+  readonly hasReserve: boolean;
   /** This shard's, ascending. */
   readonly groups: readonly GroupLog[];
   /** Groups without records, for what is of this shard alone: the first is its own, others are of shards that are no more. */
   readonly sessionGroups: readonly GroupLog[];
+  /** The groups with records of the whole node, on the disk and in memory. */
+  readonly allGroups: readonly GroupId[];
   /** Number of the shard that has the group. */
   ownerOf(group: GroupId): number;
   /** Its records are gone, and its sequences begin anew, with the shard that has it. */
@@ -254,10 +263,12 @@ export interface Journal {
   readonly pendingBytes: number;
   /** End of a turn: what it appended goes to the disk, together. Nothing to do costs a comparison. */
   flush(): void;
-  /** Set once. A commit became durable: in order, each once, never within `flush`. */
+  /** Set once. One lane's part of a commit is durable, so `durableCommit` of some groups has moved. It is never called within `flush`. */
   onCommitted: (commit: CommitNumber) => void;
-  /** Set once. A commit failed: none of its records exist. State of tables is kept and tried again. */
+  /** Set once. One lane's part of a commit was lost. A group that lost only rows writes them again later. Other groups are reopened. */
   onFailed: (commit: CommitNumber, why: 'full' | 'failed') => void;
+  /** Set once. The groups have dropped all records and rows that were not durable. Memory that was derived from those must go too. */
+  onReopened: (groups: readonly GroupLog[], why: 'full' | 'failed') => void;
   /** Set once. */
   onStateChanged: (state: JournalState) => void;
   /** Every 100 ms: interval flushes, rotation, retention, compaction, free space. Bounded work. */

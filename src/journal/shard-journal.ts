@@ -11,7 +11,7 @@ import type { Partition } from './log/partition.js';
 import type { PendingBytes } from './log/pending-batch.js';
 import { Retention } from './log/retention.js';
 import { partitionKeyOf, partitionOf, streamOf } from './partition-key.js';
-import { groupOf, isMemoryGroup, isSessionGroup, type JournalShape, shardOf } from './placement.js';
+import { groupOf, isMemoryGroup, isSessionGroup, type JournalShape, recordGroupsOf, shardOf } from './placement.js';
 import type { CommitNumber, GroupId, Journal, JournalState, Loan, Offset, PartitionKey, PartitionSettings, StreamId } from './ports.js';
 
 /** A second commit may be under way only when so much waits: below, waiting for the first costs less than a flush of its own. */
@@ -63,7 +63,6 @@ interface Commit {
   lanes: number;
   /** When it was sent; 0: nothing of it goes to a disk. */
   sentMs: number;
-  why: 'full' | 'failed' | null;
 }
 
 /** The journal of one shard: its lanes, and the commits that cover all of them. */
@@ -71,11 +70,13 @@ export class ShardJournal implements Journal {
   readonly shape: JournalShape;
   readonly groups: readonly Group[];
   readonly sessionGroups: readonly Group[];
+  readonly allGroups: readonly GroupId[];
   openCommit: CommitNumber = 1;
   closedCommit: CommitNumber = 0;
   state: JournalState = 'writable';
   onCommitted: (commit: CommitNumber) => void = () => {};
   onFailed: (commit: CommitNumber, why: 'full' | 'failed') => void = () => {};
+  onReopened: Journal['onReopened'] = () => {};
   onStateChanged: (state: JournalState) => void = () => {};
   /** A commit reached the disk, or failed: so long after it was sent. */
   onFlushed: (milliseconds: number) => void = () => {};
@@ -94,6 +95,8 @@ export class ShardJournal implements Journal {
   #sentSinceLook = 0;
   /** The store said so; the tick finds out whether it still is. */
   #isStoreFull = false;
+  /** The store was full, and a commit of rows is finding out whether it still is. */
+  #isProbing = false;
   /** Why it failed. */
   fault: StoreError | null = null;
   #onIdle: () => void = () => {};
@@ -104,6 +107,7 @@ export class ShardJournal implements Journal {
     const { lanes, shape, isDeleted = () => false, clock, log } = options;
     this.#options = options;
     this.shape = shape;
+    this.allGroups = recordGroupsOf(shape);
     this.#lanes = lanes.map(({ store, groups, limits }) => {
       return new Lane({
         store,
@@ -114,6 +118,7 @@ export class ShardJournal implements Journal {
         pending: this.#pending,
         openCommit: () => this.openCommit,
         onDone: (commit, error) => this.#onDone(commit, error),
+        onRecordsLost: (lost, error) => this.#onRecordsLost(lost, error),
         onFault: (error) => this.#onFault(error),
       });
     });
@@ -130,6 +135,10 @@ export class ShardJournal implements Journal {
 
   get pendingBytes(): number {
     return this.#pending.pendingBytes;
+  }
+
+  get hasReserve(): boolean {
+    return this.state !== 'failed' && !this.#isStoreFull && !this.#isProbing;
   }
 
   get isDurable(): boolean {
@@ -202,6 +211,16 @@ export class ShardJournal implements Journal {
     }
   }
 
+  /**
+   * Ends the lead of a group as if another node had taken it, and begins it again from what is durable. Never call it within a turn.
+   * @returns false if an entry of the group is under way. Then nothing happens.
+   */
+  endLead(group: Group): boolean {
+    if (this.#lanes.some((lane) => lane.groups.includes(group) && lane.isWriting(group))) return false;
+    this.#reopen([group], 'failed');
+    return true;
+  }
+
   /** `isDeleted` is true of more streams than before. */
   onStreamsDeleted(): void {
     this.#deleted.sweep();
@@ -249,7 +268,7 @@ export class ShardJournal implements Journal {
 
   /** @param isRefused what follows a lost commit is not written: a producer's batch would stand behind one that is missing. */
   #send(isRefused = false): void {
-    const commit: Commit = { number: this.openCommit, lanes: 0, sentMs: 0, why: null };
+    const commit: Commit = { number: this.openCommit, lanes: 0, sentMs: 0 };
     let isDirty = false;
     for (const lane of this.#lanes) if (lane.isDirty) isDirty = true;
     if (!isDirty) return;
@@ -304,24 +323,34 @@ export class ShardJournal implements Journal {
     const commit = this.#commits.find((it) => it.number === number);
     assert(commit !== undefined, 'what is done was under way');
     commit.lanes -= 1;
-    if (error !== null) {
-      commit.why = error.fault === 'disk-full' && commit.why !== 'failed' ? 'full' : 'failed';
-      this.#onFault(error);
-    }
+    if (error !== null) this.#onFault(error);
     while (this.#commits.length > 0 && this.#commits[0].lanes === 0) {
       const first = this.#commits.shift() as Commit;
       this.closedCommit = first.number;
       if (first.sentMs > 0) this.onFlushed(this.#options.clock.monotonicMs() - first.sentMs);
-      if (first.why === null) this.onCommitted(first.number);
-      else this.onFailed(first.number, first.why);
     }
+    if (this.#isProbing && this.#commits.length === 0) this.#watchSpace();
+    if (error === null) this.onCommitted(number);
+    else this.onFailed(number, causeOf(error));
     this.#onIdle();
+  }
+
+  #onRecordsLost(groups: readonly Group[], error: StoreError): void {
+    this.#onFault(error);
+    this.#reopen(groups, causeOf(error));
+  }
+
+  #reopen(groups: readonly Group[], why: 'full' | 'failed'): void {
+    for (const group of groups) group.reopen();
+    this.#deleted.sweep(); // Restored transactions may have brought back partitions of deleted streams.
+    this.onReopened(groups, why);
   }
 
   #onFault(error: StoreError): void {
     if (error.fault === 'closed' && this.#isClosed) return;
     if (error.fault === 'disk-full') {
       this.#isStoreFull = true;
+      this.#isProbing = false;
       this.#setState('full');
       return;
     }
@@ -343,8 +372,11 @@ export class ShardJournal implements Journal {
     for (const { store } of this.#lanes) free = Math.min(free, store.freeBytes());
     if (this.state === 'writable' && free < freeSpaceMin) this.#setState('full');
     else if (this.state === 'full' && free >= freeSpaceMin * FREE_SPACE_MARGIN) {
+      // A quota does not show in the free space. So the rows that wait go first, and records are taken only when those were stored.
+      this.#isProbing = this.#isStoreFull ? !this.isDurable : this.#isProbing && this.#commits.length > 0;
       this.#isStoreFull = false;
-      this.#setState('writable');
+      if (!this.#isProbing) this.#setState('writable');
+      else if (this.#commits.length === 0) this.#send();
     }
   }
 
@@ -358,4 +390,8 @@ export class ShardJournal implements Journal {
     else if (state === 'writable') this.#options.log.info('journal.writable', 'there is room on the disk again: publishes are taken', {});
     this.onStateChanged(state);
   }
+}
+
+function causeOf({ fault }: StoreError): 'full' | 'failed' {
+  return fault === 'disk-full' ? 'full' : 'failed';
 }

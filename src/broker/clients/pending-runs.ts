@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.js';
-import type { CommitNumber, OpenBatch } from '../../journal/ports.js';
+import type { CommitNumber, GroupLog, OpenBatch } from '../../journal/ports.js';
 import type { TopicId } from '../../transport/ports.js';
 import { CAUSE, type Cause } from '../cause.js';
 import type { LogTarget, ShardId } from '../model.js';
@@ -25,6 +25,8 @@ export class PendingRun {
   batch: OpenBatch | null = null;
   /** Of its first record in the batch. */
   recordIndex = 0;
+  /** The group and the commit that it waits for, if it was appended on this shard. */
+  log: GroupLog | null = null;
   commit: CommitNumber = 0;
   slab: StagingSlab | null = null;
   offset = 0;
@@ -149,22 +151,46 @@ export class PendingRuns {
     this.#free = run;
   }
 
-  push(run: PendingRun): void {
+  /** The run waits for the commit of the batch. */
+  push(run: PendingRun, batch: OpenBatch): void {
     assert(run.next === null && run !== this.#last, 'a run waits once');
+    run.log = batch.partition.group;
+    run.commit = batch.commit;
     if (this.#last === null) this.#first = run;
     else this.#last.next = run;
     this.#last = run;
     this.length += 1;
   }
 
-  /** The oldest whose commit is `commit` or earlier; null if there is none. Commits never go back. */
-  shift(commit: CommitNumber): PendingRun | null {
-    const run = this.#first;
-    if (run === null || run.commit > commit) return null;
-    this.#first = run.next;
-    if (run.next === null) this.#last = null;
-    run.next = null;
-    this.length -= 1;
-    return run;
+  /** Takes out the runs that their groups have made durable, up to this commit. @returns the oldest; `next` leads to the others. */
+  takeDurable(commit: CommitNumber): PendingRun | null {
+    return this.#takeOut(commit, null);
+  }
+
+  /** Takes out all runs of the group. @returns the oldest; `next` leads to the others. */
+  takeAllOf(log: GroupLog): PendingRun | null {
+    return this.#takeOut(Number.MAX_SAFE_INTEGER, log);
+  }
+
+  /** @param lost the group whose runs are wanted; null for the durable runs of all groups. */
+  #takeOut(commit: CommitNumber, lost: GroupLog | null): PendingRun | null {
+    let first: PendingRun | null = null;
+    let last: PendingRun | null = null;
+    let before: PendingRun | null = null;
+    for (let run = this.#first; run !== null && run.commit <= commit; ) {
+      const next: PendingRun | null = run.next;
+      if (lost === null ? run.log !== null && run.commit <= run.log.durableCommit : run.log === lost) {
+        if (before === null) this.#first = next;
+        else before.next = next;
+        if (next === null) this.#last = before;
+        run.next = null;
+        if (last === null) first = run;
+        else last.next = run;
+        last = run;
+        this.length -= 1;
+      } else before = run;
+      run = next;
+    }
+    return first;
   }
 }

@@ -8,12 +8,13 @@ import { keptBytesMaxOf } from '../limits.js';
 import { storeRun } from '../messages/run-view.js';
 import type { Delivery } from '../messages/stored-run.js';
 import { dropFor } from '../observe/drop-for.js';
-import type { QueueMessage } from '../ports.js';
 import { routeOf } from '../publish/spread.js';
 import { wayOf } from '../routes/way.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import { AWAITS_PUBREC, type InFlight, Outbound } from '../sessions/outbound.js';
 import { handedOver, sharedPlace } from '../shared/places.js';
+import type { Pulled } from './pull-answer.js';
+import { FETCH_RECORDS } from './serve-pull.js';
 
 /**
  * Deliveries of QoS 2 that an earlier process sent: before the first reconnect is answered their messages are fetched from the log, so that
@@ -40,22 +41,14 @@ export function fetchFlights(context: ShardContext, session: Session, done: () =
     return;
   }
   for (const [group, sequences] of byGroup) {
-    const ticket = context.takeTicket();
-    const owner = context.ownerOfGroup(group);
-    const question = { kind: 'fetch', ticket, group, sequences } as const;
-    context.fetches.set(ticket, {
-      owner,
-      question,
-      done: (answer) => {
-        collect(context, session, group, answer, found);
-        open -= 1;
-        if (open > 0) return;
-        if (durable.restored === restored) restore(context, session, durable, found);
-        done();
-      },
-    });
     sequences.sort((a, b) => a - b);
-    context.broker.sendQueueMessage(owner, question);
+    context.peers.ask(FETCH_RECORDS, group, sequences, (answer) => {
+      if (answer !== null) collect(context, session, group, answer, found);
+      open -= 1;
+      if (open > 0) return;
+      if (durable.restored === restored) restore(context, session, durable, found);
+      done();
+    });
   }
 }
 
@@ -63,7 +56,7 @@ function collect(
   context: ShardContext,
   session: Session,
   group: GroupId,
-  { frames, sequences: bytes, expired }: Extract<QueueMessage, { kind: 'pulled' }>,
+  { frames, sequences: bytes, expired }: Pulled,
   found: Map<string, Delivery>,
 ): void {
   dropFor(context, session, DROP.expired, expired);

@@ -13,45 +13,45 @@ import { onGiven } from '../shared/on-given.js';
 import { onCountWaiting, onWaiting, onWeighed, ownerAnswered } from './backlog.js';
 import { onPulled } from './on-pulled.js';
 import { pull } from './pull.js';
-import { onForgetSession, onReceivedReleased, onReleaseReceived } from './received-ids.js';
-import { onFetch, onPull } from './serve-pull.js';
+import { onForgetSession, serveReleases } from './received-ids.js';
+import { FETCH_RECORDS, onFetch, onPull } from './serve-pull.js';
 import { onSurvey } from './serve-survey.js';
 import { onWeighWaiting } from './weigh.js';
 
 /*
   Between a session that outlives its connection and the owners of logs:
 
-    pull, fetch        -> pulled                    what the indexes of its filters have; exactly these records
+    pull               -> pulled                    what the indexes of its filters have
     count-waiting      -> waiting                   how much that is
     weigh-waiting      -> weighed                   exactly
     survey             -> surveyed                  about how much that is, for many sessions
     replay             -> replayed                  what the log has for a filter, from a place on
     delay              -> delayed                   a message that is published later
     store-batch        -> batch-stored              records of another protocol
-    release-received   -> received-released         PUBREL of its client
     runs-dropped                                    from an owner: what it pushed has gaps
     forget-session, session-moved                   it has ended; its rows are on another shard now
 */
 export function onQueueMessage(context: ShardContext, from: ShardId, message: QueueMessage): void {
   switch (message.kind) {
-    case 'pull':
-      if (context.runLinks.isFull(from) || !isServed(context, () => onPull(context, from, message)))
-        context.unserved.push({ from, message });
+    case 'request':
+    case 'response':
+      context.peers.onMessage(from, message);
       return;
-    case 'fetch':
-      if (!isServed(context, () => onFetch(context, from, message))) context.unserved.push({ from, message });
+    case 'pull':
+      if (context.runLinks.isFull(from)) context.unserved.push(() => onQueueMessage(context, from, message));
+      else serveWhenReadable(context, () => onPull(context, from, message));
       return;
     case 'runs-dropped':
       onRunsDropped(context, from);
       return;
     case 'count-waiting':
-      if (!isServed(context, () => onCountWaiting(context, from, message))) context.unserved.push({ from, message });
+      serveWhenReadable(context, () => onCountWaiting(context, from, message));
       return;
     case 'waiting':
       onWaiting(context, from, message);
       return;
     case 'survey':
-      if (!isServed(context, () => onSurvey(context, from, message))) context.unserved.push({ from, message });
+      serveWhenReadable(context, () => onSurvey(context, from, message));
       return;
     case 'surveyed':
       context.survey.onSurveyed(context, message);
@@ -62,16 +62,9 @@ export function onQueueMessage(context: ShardContext, from: ShardId, message: Qu
     case 'weighed':
       onWeighed(context, from, message);
       return;
-    case 'pulled': {
-      const fetch = context.fetches.get(message.ticket);
-      if (fetch === undefined) {
-        onPulled(context, from, message);
-        return;
-      }
-      context.fetches.delete(message.ticket);
-      fetch.done(message);
+    case 'pulled':
+      onPulled(context, from, message);
       return;
-    }
     case 'replay':
       onReplay(context, from, message);
       return;
@@ -105,12 +98,6 @@ export function onQueueMessage(context: ShardContext, from: ShardId, message: Qu
     case 'shared-given':
       onGiven(context, message);
       return;
-    case 'release-received':
-      onReleaseReceived(context, from, message);
-      return;
-    case 'received-released':
-      onReceivedReleased(context, message.ticket);
-      return;
     case 'forget-session':
       onForgetSession(context, message.session);
       return;
@@ -120,21 +107,26 @@ export function onQueueMessage(context: ShardContext, from: ShardId, message: Qu
   }
 }
 
-/** @returns false if the log cannot be read now: the question waits. */
-function isServed(context: ShardContext, serve: () => void): boolean {
+/** Registers the requests that sessions send to the groups that they read. */
+export function serveSessions(context: ShardContext): void {
+  serveReleases(context.peers, context.leadership);
+  context.peers.serve(FETCH_RECORDS, (sequences, call) => serveWhenReadable(context, () => onFetch(context, sequences, call)));
+}
+
+/** If the log cannot be read now, the next tick tries again. */
+function serveWhenReadable(context: ShardContext, serve: () => void): void {
   try {
     serve();
-    return true;
   } catch (error) {
     if (!isBusy(error)) throw error;
     context.pullAnswer.clear();
-    return false;
+    context.unserved.push(() => serveWhenReadable(context, serve));
   }
 }
 
 /** Questions that the log could not be read for. */
 export function serveAgain(context: ShardContext): void {
-  for (const { from, message } of context.unserved.splice(0)) onQueueMessage(context, from, message);
+  for (const serve of context.unserved.splice(0)) serve();
 }
 
 /** Sessions pull what they were not pushed. */
@@ -154,8 +146,6 @@ function onRunsDropped(context: ShardContext, owner: ShardId): void {
 /** An owner of logs was replaced: what it was asked, its successor is asked; what it may not have pushed is pulled. */
 export function onLogOwnerReplaced(context: ShardContext, owner: ShardId): void {
   context.survey.onOwnerReplaced(context, owner);
-  for (const waiting of [context.fetches, context.releases])
-    for (const { owner: asked, question } of waiting.values()) if (asked === owner) context.broker.sendQueueMessage(owner, question);
   for (const session of context.sessions.values()) {
     const { durable } = session;
     if (durable === null) continue;

@@ -1,10 +1,9 @@
 import type { Sequence } from '../../journal/ports.js';
 import { FrameSink } from '../../wire/frame/frame-sink.js';
-import type { Session } from '../clients/session.js';
-import type { ShardId } from '../model.js';
-import type { Broker, QueueMessage } from '../ports.js';
+import type { QueueMessage } from '../ports.js';
 
-type PulledGroup = Extract<QueueMessage, { kind: 'pulled' }>['groups'][number];
+export type Pulled = Omit<Extract<QueueMessage, { kind: 'pulled' }>, 'kind' | 'ticket'>;
+type PulledGroup = Pulled['groups'][number];
 
 const FRAMES_FIRST = 1024;
 /** Frames and their sequences on the way to a session. One serves all questions of a shard: it is empty between them. */
@@ -45,7 +44,8 @@ export class PullAnswer {
     this.frames.length = 0;
   }
 
-  send(broker: Pick<Broker<Session>, 'sendQueueMessage'>, to: ShardId, ticket: number): void {
+  /** Returns what was collected, and starts afresh. */
+  take(): Pulled {
     const { groups, expired } = this;
     const own = this.#own;
     const sequences = this.#column(0);
@@ -55,7 +55,7 @@ export class PullAnswer {
     this.#own = [];
     this.#count = 0;
     this.expired = 0;
-    broker.sendQueueMessage(to, { kind: 'pulled', ticket, groups, sequences, orders, own, expired, frames });
+    return { groups, sequences, orders, own, expired, frames };
   }
 
   #column(which: 0 | 1): Uint8Array {

@@ -1,10 +1,9 @@
 import type { GroupLog } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import type { ShardId } from '../model.js';
-import type { QueueMessage } from '../ports.js';
+import type { Leads } from '../leadership/ports.js';
+import type { GroupRequests, RequestKind } from '../peers/ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
-import { type Committer, whenDurable } from './turn.js';
 
 /*
   QoS 2 publishes of sessions that outlive their connection (MQTT 5 §4.3.3): the owner of the log knows what it has.
@@ -21,6 +20,8 @@ export interface ReceivedId {
   readonly packetId: number;
 }
 
+export const RELEASE_RECEIVED: RequestKind<Omit<ReceivedId, 'log'>, true> = { name: 'release-received', whenLeadEnds: 'ask-again' };
+
 /** Whether the log has it, durable or not. */
 export function isReceived(id: ReceivedId): boolean {
   return id.log.table(RECEIVED_TABLE).get(keyOf(id)) !== undefined;
@@ -32,25 +33,14 @@ export function receive(id: ReceivedId): void {
 }
 
 /** It is received, and has come again. `done` when the first try is durable or lost. */
-export function answerRepetition(context: ShardContext, id: ReceivedId, done: (isStored: boolean) => void): void {
-  const key = keyOf(id);
-  if (id.log.isSaved(RECEIVED_TABLE, key)) {
-    done(true);
-    return;
-  }
-  const repetition = { key, done };
-  const answer = (): void => {
-    if (context.repetitions.delete(repetition)) done(true);
-  };
-  context.repetitions.add(repetition);
-  whenDurable(context, answer, answer); // If the first try is lost, that is known by then.
-}
-
-/** The record was lost with its commit: it is new when it comes again. */
-export function forgetReceived({ repetitions }: ShardContext, id: ReceivedId): void {
-  const key = keyOf(id);
-  id.log.table(RECEIVED_TABLE).delete(key);
-  for (const repetition of repetitions) if (repetition.key === key && repetitions.delete(repetition)) repetition.done(false);
+export function answerRepetition({ leadership }: ShardContext, id: ReceivedId, done: (isStored: boolean) => void): void {
+  if (id.log.isSaved(RECEIVED_TABLE, keyOf(id))) done(true);
+  else
+    leadership.whenCommitted(
+      id.log,
+      () => done(true),
+      () => done(false),
+    );
 }
 
 function keyOf({ session, packetId }: Omit<ReceivedId, 'log'>): string {
@@ -58,51 +48,27 @@ function keyOf({ session, packetId }: Omit<ReceivedId, 'log'>): string {
 }
 
 /** PUBREL of a client. `done` when its packet id is free for good. */
-export function releaseReceived(context: ShardContext, durable: DurableSession, packetId: number, done: () => void): void {
-  const owner = durable.receivedGroups.get(packetId);
+export function releaseReceived({ peers, journal }: ShardContext, durable: DurableSession, packetId: number, done: () => void): void {
+  const known = durable.receivedGroups.get(packetId);
   durable.receivedGroups.delete(packetId);
-  const owners = owner === undefined ? context.shards : [owner];
-  let open = owners.length;
-  for (const to of owners) {
-    const ticket = context.takeTicket();
-    const question = { kind: 'release-received', ticket, session: durable.uid, packetIds: [packetId] } as const;
-    context.releases.set(ticket, {
-      owner: to,
-      question,
-      done: () => {
-        open -= 1;
-        if (open === 0) done();
-      },
-    });
-    context.broker.sendQueueMessage(to, question);
-  }
+  const groups = known === undefined ? journal.allGroups : [known];
+  let open = groups.length;
+  const onReleased = (): void => {
+    open -= 1;
+    if (open === 0) done();
+  };
+  for (const group of groups) peers.ask(RELEASE_RECEIVED, group, { session: durable.uid, packetId }, onReleased);
 }
 
-/** What it takes to forget packet ids. */
-export type Releaser = Committer & {
-  readonly journal: Pick<ShardContext['journal'], 'groups'>;
-  readonly broker: Pick<ShardContext['broker'], 'sendQueueMessage'>;
-};
-
-export function onReleaseReceived(
-  context: Releaser,
-  from: ShardId,
-  { ticket, session, packetIds }: Extract<QueueMessage, { kind: 'release-received' }>,
-): void {
-  for (const group of context.journal.groups)
-    for (const packetId of packetIds) {
-      const table = group.table(RECEIVED_TABLE);
-      const key = keyOf({ session, packetId });
-      if (table.get(key) !== undefined) table.delete(key);
-    }
-  // Also if it was gone: the client may have asked before, and that is not durable yet.
-  whenDurable(context, () => context.broker.sendQueueMessage(from, { kind: 'received-released', ticket }));
-}
-
-export function onReceivedReleased(context: ShardContext, ticket: number): void {
-  const release = context.releases.get(ticket);
-  context.releases.delete(ticket);
-  release?.done();
+export function serveReleases(peers: GroupRequests, leadership: Leads): void {
+  peers.serve(RELEASE_RECEIVED, (id, call) => {
+    const key = keyOf(id);
+    const answer = (): void => call.answer(true);
+    call.log.table(RECEIVED_TABLE).delete(key);
+    // The row may be gone without being saved, because the client has asked before. After a loss the request is served again.
+    if (call.log.isSaved(RECEIVED_TABLE, key)) answer();
+    else leadership.whenCommitted(call.log, answer, answer);
+  });
 }
 
 /** The session has ended, and with it what it owed. */

@@ -2,11 +2,14 @@ import type { GroupLog, RecordBatch, Sequence } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
 import { addPlainRecord, isPlainRecord, messageOf, orderOf } from '../messages/record.js';
 import type { ShardId } from '../model.js';
+import type { Call, RequestKind } from '../peers/ports.js';
 import type { QueueMessage } from '../ports.js';
-import type { PullAnswer } from './pull-answer.js';
+import type { PullAnswer, Pulled } from './pull-answer.js';
 
 type Pull = Extract<QueueMessage, { kind: 'pull' }>;
-type Fetch = Extract<QueueMessage, { kind: 'fetch' }>;
+
+/** Asks for the records with exactly these sequences, which must rise. */
+export const FETCH_RECORDS: RequestKind<readonly Sequence[], Pulled> = { name: 'fetch-records', whenLeadEnds: 'ask-again' };
 
 /** No session has this number. */
 const NOBODY = 0;
@@ -25,16 +28,14 @@ export function onPull(context: ShardContext, from: ShardId, message: Pull): voi
     const next = isCaughtUp ? Math.max(start, log.nextSequence) : taken === 0 ? start : wanted.sequences[taken - 1] + 1;
     answer.groups.push([id, answer.count - before, next, isCaughtUp]);
   }
-  answer.send(context.broker, from, message.ticket);
+  context.broker.sendQueueMessage(from, { kind: 'pulled', ticket: message.ticket, ...answer.take() });
 }
 
 /** Exactly these records, as far as they are there. */
-export function onFetch(context: ShardContext, from: ShardId, { ticket, group, sequences }: Fetch): void {
+export function onFetch(context: ShardContext, sequences: readonly Sequence[], call: Call<Pulled>): void {
   const answer = context.pullAnswer;
-  const log = context.journal.group(group);
-  log?.readRecords(Float64Array.from(sequences), 0, sequences.length, Number.POSITIVE_INFINITY, collect(context, answer, NOBODY));
-  answer.groups.push([group, answer.count, 0, false]);
-  answer.send(context.broker, from, ticket);
+  call.log.readRecords(Float64Array.from(sequences), 0, sequences.length, Number.POSITIVE_INFINITY, collect(context, answer, NOBODY));
+  call.answer(answer.take());
 }
 
 /** @param session for which they are. */

@@ -1,8 +1,9 @@
+import { assert } from '../../base/assert.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import type { DurableSession } from '../sessions/durable-session.js';
 import { writeProgress, writeSession } from '../sessions/rows.js';
 import { handOverHeld } from '../shared/hand-over.js';
-import type { HeldSends } from '../waiting.js';
 
 /** The session's row changed: it is written at the end of the turn. */
 export function noteRecord(context: ShardContext, session: Session): void {
@@ -37,20 +38,30 @@ export function holdRelease(context: ShardContext, session: Session, packetId: n
   context.dirtySessions.add(session);
 }
 
-/** What it takes to wait for the disk. */
-export type Committer = Pick<ShardContext, 'afterCommit'> & { readonly journal: Pick<ShardContext['journal'], 'openCommit'> };
+/** Calls `done` when the rows that this turn gives the session are durable. A lane group has no records, so it never loses rows. */
+export function whenSaved({ leadership }: ShardContext, { home }: DurableSession, done: () => void): void {
+  leadership.whenCommitted(home, done, () => assert(false, 'the lead of a lane group ends only with its shard'));
+}
 
-/**
- * Runs `done` when everything that was written up to now is durable. Rows of tables always will be; for records that a commit loses there is `lost`.
- */
-export function whenDurable(context: Committer, done: () => void, lost: (() => void) | null = null): void {
-  context.afterCommit.push({ commit: context.journal.openCommit, done, lost });
+/** Waits for every group of this shard. New code waits for one group, with `leadership.whenCommitted`. */
+export function whenDurable({ leadership, journal }: ShardContext, done: () => void, lost: (() => void) | null = null): void {
+  const logs = [...journal.groups, ...journal.sessionGroups];
+  let open = logs.length;
+  let isLost = false;
+  const onOutcome = (): void => {
+    open -= 1;
+    if (open === 0) (isLost ? (lost ?? done) : done)();
+  };
+  const onLost = (): void => {
+    isLost = true;
+    onOutcome();
+  };
+  for (const log of logs) leadership.whenCommitted(log, onOutcome, onLost);
 }
 
 /** End of a turn: rows of sessions that somebody waits for ride in the commit of the turn. */
 export function writeRows(context: ShardContext): void {
   if (context.dirtySessions.size === 0) return;
-  const commit = context.journal.openCommit;
   for (const session of context.dirtySessions) {
     const { durable } = session;
     if (durable === null || session.hasEnded) continue;
@@ -61,19 +72,13 @@ export function writeRows(context: ShardContext): void {
     context.lateProgress.delete(session);
     if (durable.heldPublishes.length === 0 && durable.heldReleases.length === 0) continue;
     const { heldPublishes: publishes, heldReleases: releases } = durable;
-    context.heldSends.push({ commit, session, connection: session.slot, publishes, releases });
+    const connection = session.slot;
+    whenSaved(context, durable, () => sendHeld(session, connection, publishes, releases));
     durable.heldCommits += 1;
     durable.heldPublishes = [];
     durable.heldReleases = [];
   }
   context.dirtySessions.clear();
-}
-
-/** End of a turn, behind `writeRows`. Who waits for what is durable already, such as the deletion of what was not there, waits for no commit. */
-export function settleDurable({ afterCommit, journal }: ShardContext): boolean {
-  if (afterCommit.length === 0 || !journal.isDurable) return false;
-  for (const { done } of afterCommit.splice(0)) done();
-  return true;
 }
 
 /** Progress that nobody waits for: written now and then, so that a thousand acknowledgements cost one row. */
@@ -87,35 +92,8 @@ export function writeLateProgress(context: ShardContext): void {
   writeRows(context);
 }
 
-/** A commit is over. If it was lost, its rows are in one that follows: what waits for them waits on. */
-export function onRowsCommitted(context: ShardContext, commit: number, isLost: boolean): void {
-  const { heldSends, afterCommit } = context;
-  if (isLost) {
-    onLost(context, commit);
-    return;
-  }
-  let count = 0;
-  while (count < heldSends.length && heldSends[count].commit <= commit) count += 1;
-  for (const held of heldSends.splice(0, count)) sendHeld(held);
-  count = 0;
-  while (count < afterCommit.length && afterCommit[count].commit <= commit) count += 1;
-  for (const { done } of afterCommit.splice(0, count)) done();
-}
-
-/** Several in a row may be lost: those who wait on stand before those of the next. */
-function onLost({ heldSends, afterCommit, journal }: ShardContext, commit: number): void {
-  const next = journal.openCommit;
-  for (const [i, held] of heldSends.entries()) if (held.commit <= commit) heldSends[i] = { ...held, commit: next };
-  const lost: (() => void)[] = [];
-  for (const waiting of afterCommit.splice(0)) {
-    if (waiting.commit > commit) afterCommit.push(waiting);
-    else if (waiting.commit === commit && waiting.lost !== null) lost.push(waiting.lost);
-    else afterCommit.push({ commit: next, done: waiting.done, lost: null });
-  }
-  for (const tell of lost) tell();
-}
-
-function sendHeld({ session, connection, publishes, releases }: HeldSends): void {
+/** @param connection the session's connection when the packets were held. */
+function sendHeld(session: Session, connection: number, publishes: readonly number[], releases: readonly number[]): void {
   if (session.durable !== null) session.durable.heldCommits -= 1;
   handOverHeld(session, publishes);
   // The client came back meanwhile: all of it was sent again.

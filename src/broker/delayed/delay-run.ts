@@ -1,3 +1,4 @@
+import type { GroupId } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { buildPublish, rewritePublish, rewrittenLength } from '../../wire/frame/build-frame.js';
 import { PUBLISH_DUPLICATE } from '../../wire/frame/constants.js';
@@ -68,7 +69,7 @@ function takeFrame(
   const frame = withTopic(bytes, offset, length, version, topic);
   const owner = ownerOf(context, session.tenant, topic);
   const pending = qos === 0 ? null : line(context, connection, session, offset, length);
-  if (qos === 2) durable?.noteReceived(packetId, owner, (bytes[offset] & PUBLISH_DUPLICATE) !== 0);
+  if (qos === 2) durable?.noteReceived(packetId, groupOf(context, session.tenant, topic), (bytes[offset] & PUBLISH_DUPLICATE) !== 0);
   const uid = qos === 2 ? (durable?.uid ?? 0) : 0;
   const question: Delay = {
     kind: 'delay',
@@ -107,6 +108,11 @@ export function delayWill(
 function ownerOf(context: ShardContext, tenant: string, topic: string): ShardId {
   const number = context.transport.internTopic(new TextEncoder().encode(topic));
   return routeOf(context, context.tenantOf(tenant), number).log?.owner ?? context.broker.shard;
+}
+
+function groupOf(context: ShardContext, tenant: string, topic: string): GroupId {
+  const { log } = routeOf(context, context.tenantOf(tenant), context.transport.internTopic(new TextEncoder().encode(topic)));
+  return log === null ? 0 : context.delayed.groupOf(log);
 }
 
 function withTopic(bytes: Uint8Array, offset: number, length: number, version: 4 | 5, topic: string): Uint8Array {

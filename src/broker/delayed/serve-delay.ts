@@ -2,7 +2,7 @@ import { COUNT } from '../../telemetry/metrics/slots.js';
 import { packetIdOf, topicBytesOf } from '../../wire/frame/frame.js';
 import { CAUSE, type Cause } from '../cause.js';
 import type { ShardContext } from '../context.js';
-import { answerRepetition, forgetReceived, isReceived, receive } from '../cursors/received-ids.js';
+import { answerRepetition, isReceived, receive } from '../cursors/received-ids.js';
 import { whenDurable } from '../cursors/turn.js';
 import { appendDelayed } from '../messages/append-record.js';
 import type { ShardId } from '../model.js';
@@ -40,9 +40,6 @@ export function onDelay(context: ShardContext, from: ShardId, question: Delay): 
   whenDurable(
     context,
     () => answer(CAUSE.none),
-    () => {
-      if (id !== null) forgetReceived(context, id);
-      answer(CAUSE.quotaExceeded);
-    },
+    () => answer(CAUSE.quotaExceeded),
   );
 }

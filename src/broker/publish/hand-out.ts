@@ -100,7 +100,6 @@ function deliverWhenDurable(
   stage(context, pending, context.run.offset, context.run.length, 1);
   pending.batch = batch;
   pending.recordIndex = view.index;
-  pending.commit = batch.commit;
   pending.topic = topic;
   pending.generation = context.transport.topicGenerations[topic];
   pending.tenant = tenant;
@@ -108,7 +107,7 @@ function deliverWhenDurable(
   pending.orderUs = orderOf(view);
   pending.waits = 1;
   pending.users = 1;
-  context.pending.push(pending);
+  context.pending.push(pending, batch);
 }
 
 /** Likewise a record that has been durable for some time, and may be seen from now on. */

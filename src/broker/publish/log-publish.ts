@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.js';
-import type { PartitionLog } from '../../journal/ports.js';
+import type { GroupLog, PartitionLog } from '../../journal/ports.js';
 import { HISTOGRAM } from '../../telemetry/metrics/histogram.js';
 import type { TopicId } from '../../transport/ports.js';
 import { PUBLISH_DUPLICATE } from '../../wire/frame/constants.js';
@@ -8,7 +8,7 @@ import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { answerRepetition, forgetReceived, isReceived, receive } from '../cursors/received-ids.js';
+import { answerRepetition, isReceived, receive } from '../cursors/received-ids.js';
 import { throttleByJournal, throttleByLink } from '../flow/throttle.js';
 import { type Arrival, appendFrame, appendPlainRun } from '../messages/append-record.js';
 import type { LogTarget, ShardId } from '../model.js';
@@ -126,7 +126,7 @@ function logDurableQos2(
     const length = frameLength(bytes, position);
     const packetId = packetIdOf(bytes, position);
     const isNew = session.openReceived().add(packetId);
-    session.durable?.noteReceived(packetId, target.owner, !isNew || (bytes[position] & PUBLISH_DUPLICATE) !== 0);
+    session.durable?.noteReceived(packetId, target.group, !isNew || (bytes[position] & PUBLISH_DUPLICATE) !== 0);
     logStretch(context, connection, topic, route, target, position, length, 1, hasProperties, isNew);
     position += length;
   }
@@ -209,7 +209,6 @@ function appendHere(context: ShardContext, pending: PendingRun, target: LogTarge
   const batch = partition.open(context.nowMs, durable.length > 0); // A session takes a lower sequence than its last for one that it had.
   pending.batch = batch;
   pending.recordIndex = batch.count;
-  pending.commit = batch.commit;
   context.commitTimes.note(batch.commit);
   arrival.orderUs = durable.length === 0 ? 0 : pending.orderUs;
   arrival.own = pending.own;
@@ -218,7 +217,7 @@ function appendHere(context: ShardContext, pending: PendingRun, target: LogTarge
   else appendPlainRun(batch, target, slab.bytes, offset, count, version, context.nowMs, arrival);
   // Filters of durable sessions that match get the records in their indexes.
   for (const filter of durable) partition.group.openIndex(filter).add(batch, pending.recordIndex, count);
-  context.pending.push(pending);
+  context.pending.push(pending, batch);
   if (target.settings.flush === 'interval' || context.limits.acknowledgesBeforeFlush) {
     // The stream's owner chose to lose the last milliseconds in a crash rather than to wait for the disk.
     pending.isEarly = true;
@@ -313,9 +312,12 @@ export function onAppended(context: ShardContext, ticket: number, outcome: Appen
   finish(context, pending, outcome);
 }
 
-/** A commit is durable: everything up to it is delivered and acknowledged, in order. */
+/** Some groups have made the commit durable: their runs are delivered and acknowledged, in order. */
 export function onCommitted(context: ShardContext, commit: number): void {
-  for (let pending = context.pending.shift(commit); pending !== null; pending = context.pending.shift(commit)) {
+  for (let next = context.pending.takeDurable(commit); next !== null; ) {
+    const pending: PendingRun = next;
+    next = pending.next;
+    pending.next = null;
     if (pending.batch !== null) deliverPending(context, pending);
     finish(context, pending, APPENDED.durable);
   }
@@ -323,14 +325,20 @@ export function onCommitted(context: ShardContext, commit: number): void {
   if (latencyMs >= 0) context.metrics.observe(HISTOGRAM.publishLatency, latencyMs);
 }
 
-/** A commit failed: what it held was never taken. */
-export function onCommitFailed(context: ShardContext, commit: number, why: 'full' | 'failed'): void {
-  for (let pending = context.pending.shift(commit); pending !== null; pending = context.pending.shift(commit)) {
-    const { sessionUid: session, batch, slab, offset } = pending;
-    if (session !== 0 && batch !== null && slab !== null)
-      forgetReceived(context, { log: batch.partition.group, session, packetId: packetIdOf(slab.bytes, offset) });
-    finish(context, pending, why === 'full' ? APPENDED.full : APPENDED.failed);
-  }
+/**
+ * The group has been reopened, so its runs that still wait were never stored.
+ * @returns a function that refuses them. They are taken out first, because the group's new roles may append more.
+ */
+export function takeLostRuns(context: ShardContext, log: GroupLog, why: 'full' | 'failed'): () => void {
+  let next = context.pending.takeAllOf(log);
+  return () => {
+    while (next !== null) {
+      const pending: PendingRun = next;
+      next = pending.next;
+      pending.next = null;
+      finish(context, pending, why === 'full' ? APPENDED.full : APPENDED.failed);
+    }
+  };
 }
 
 /**

@@ -8,7 +8,7 @@ import { APPENDED, type Appended } from './appended.js';
 import { handOutAppended, mayBeHeard, mayConcern } from './hand-out.js';
 import { BATCH_RECORDS_MAX, HandOutGate, handOutInPieces } from './hand-out-pace.js';
 import type { BatchRequest, StoredBatch } from './ports.js';
-import { forgetBatch, judgeProducer, noteProducer } from './producers.js';
+import { judgeProducer, noteProducer } from './producers.js';
 import { answerRepeated, noteFirstTry } from './repeated-batch.js';
 import { drop, settle } from './settle.js';
 
@@ -132,11 +132,9 @@ function append(
   if (isHandedOut) gate.enter(partition, recordCount);
   context.commitTimes.note(batch.commit);
   const receipt = context.pending.take();
-  receipt.commit = batch.commit;
   receipt.waits = 1;
   receipt.users = 2; // The line of the commit, and this call.
   const finish = (outcome: Appended): void => {
-    if (isNumbered && outcome !== APPENDED.durable) forgetBatch(partition, producerId, baseOffset);
     if (isHandedOut) gate.leave(partition, recordCount);
     done(outcome === APPENDED.durable ? { outcome, baseOffset, logStart: partition.logStart } : { ...NOT_STORED, outcome });
     endFirstTry?.();
@@ -154,7 +152,7 @@ function append(
     };
     handOutAppended(context, request, batch, view, awaitMore);
   }
-  context.pending.push(receipt); // Behind its messages: they are delivered before it is acknowledged.
+  context.pending.push(receipt, batch); // Behind its messages: they are delivered before it is acknowledged.
   drop(context, receipt);
 }
 

@@ -48,8 +48,8 @@ export class DurableSession {
   heldCommits = 0;
   /** Of an earlier process; their messages are fetched at the first reconnect. */
   restored: { readonly flights: readonly RestoredFlight[]; readonly nextPacketId: number } | null = null;
-  /** Owners of the logs of the client's QoS 2 publishes by packet id, until PUBREL. One that is not here may be anywhere. */
-  readonly receivedGroups: Map<number, ShardId> = new Map();
+  /** The groups that have the client's QoS 2 publishes by packet id, until PUBREL. One that is not here may be anywhere. */
+  readonly receivedGroups: Map<number, GroupId> = new Map();
   /** Messages that went by while nobody could keep them: retention, or the limits of the queue. */
   gap = 0;
   /** About how much the logs have for it while it is not live, and when the oldest of that came: as of the last survey (cursors/survey.ts). */
@@ -77,9 +77,9 @@ export class DurableSession {
   }
 
   /** @param isRepeated its topic may have had another log the first time. */
-  noteReceived(packetId: number, owner: ShardId, isRepeated: boolean): void {
+  noteReceived(packetId: number, group: GroupId, isRepeated: boolean): void {
     if (isRepeated) this.receivedGroups.delete(packetId);
-    else this.receivedGroups.set(packetId, owner);
+    else this.receivedGroups.set(packetId, group);
   }
 
   /** Sequences of the group begin anew. */

@@ -8,7 +8,7 @@ import { noteProgress, noteRecord, whenDurable } from '../cursors/turn.js';
 import { keptBytesMaxOf } from '../limits.js';
 import { MessageQueue, type QueueEntry } from '../messages/message-queue.js';
 import type { Delivery } from '../messages/stored-run.js';
-import type { ShardId, SubscribeRequest } from '../model.js';
+import type { SubscribeRequest } from '../model.js';
 import type { RetainedReplay } from '../retained/retained-rest.js';
 import { claimShared } from '../shared/claims.js';
 import { joinShared } from '../shared/membership.js';
@@ -47,7 +47,7 @@ interface DurableState {
   readonly cursors: readonly (readonly [GroupId, Sequence, readonly (readonly [Sequence, boolean])[], readonly SettledStretch[]])[];
   readonly since: readonly (readonly [string, readonly (readonly [GroupId, Sequence])[]])[];
   readonly restored: DurableSession['restored'];
-  readonly receivedGroups: readonly (readonly [number, ShardId])[];
+  readonly receivedGroups: readonly (readonly [number, GroupId])[];
 }
 
 export function encodeSessionState(context: ShardContext, session: Session): Uint8Array {
@@ -109,7 +109,7 @@ function decodeDurable(context: ShardContext, state: DurableState): DurableSessi
   }
   durable.coming = state.since;
   durable.restored = state.restored;
-  for (const [packetId, owner] of state.receivedGroups) durable.receivedGroups.set(packetId, owner);
+  for (const [packetId, group] of state.receivedGroups) durable.receivedGroups.set(packetId, group);
   return durable;
 }
 

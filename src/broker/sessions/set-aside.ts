@@ -1,11 +1,20 @@
 import { describeError } from '../../base/errors.js';
+import type { Logger } from '../../base/logger.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
-import type { ShardContext } from '../context.js';
 
 /** What the journal keeps for clients, as the log names it. */
-export type StoredKind = 'session' | 'will' | 'retained message' | 'delayed message' | 'claims of a shared subscription';
+export type StoredKind =
+  | 'session'
+  | 'will'
+  | 'retained message'
+  | 'delayed message'
+  | 'claims of a shared subscription'
+  | 'message between log groups';
 
-type Witness = Pick<ShardContext, 'counts' | 'log'>;
+interface Witness {
+  readonly counts: Float64Array;
+  readonly log: Logger;
+}
 
 /**
  * Takes up one thing that an earlier process stored. This is the one place where an assertion does not end the thread: each new shard would read the

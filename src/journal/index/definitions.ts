@@ -6,6 +6,8 @@ import type { IndexParts } from './index-parts.js';
 
 const VALUE_BYTES = 16;
 const NEXT_NUMBER = 'next';
+export const INDEX_TABLE = 'index';
+export const INDEX_NUMBERS_TABLE = 'index.numbers';
 
 /*
   Which indexes there are, in two tables of the same group, so that they ride in the same commits and checkpoints:
@@ -20,8 +22,8 @@ export class Definitions {
   readonly #numbers: StateTable;
 
   constructor(tables: StateTables) {
-    this.#rows = tables.table('index');
-    this.#numbers = tables.table('index.numbers');
+    this.#rows = tables.table(INDEX_TABLE);
+    this.#numbers = tables.table(INDEX_NUMBERS_TABLE);
   }
 
   takeNumber(): number {

@@ -106,6 +106,15 @@ export class SequenceIndexes implements BlockKeeper, PendingIndexes {
     this.#added.push(index);
   }
 
+  /** Drops what the open commit adds to the indexes. */
+  discardPending(): void {
+    for (const index of this.#added.splice(0)) {
+      index.head = NO_RUN;
+      index.tail = NO_RUN;
+    }
+    this.pending.clear();
+  }
+
   collect(sink: BlockSink, commit: CommitNumber): void {
     const flight = this.#spare.pop() ?? { commit: 0, segment: 0, bytes: new Uint8Array(BLOCK_BYTES_FIRST), length: 0 };
     this.#encode(flight);

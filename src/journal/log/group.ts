@@ -3,6 +3,7 @@ import type { SegmentId, StateTableStore } from '../../storage/ports.js';
 import { BatchView } from '../batch/batch-view.js';
 import type { BatchWriter } from '../batch/batch-writer.js';
 import { CODEC } from '../batch/layout.js';
+import { INDEX_NUMBERS_TABLE, INDEX_TABLE } from '../index/definitions.js';
 import { SequenceIndexes } from '../index/sequence-indexes.js';
 import type { BlockKeeper, EntryPlace } from '../keeper.js';
 import type {
@@ -24,8 +25,9 @@ import { Partition, type RowVisitor, WHOLE_TABLE } from './partition.js';
 import type { PendingBatch, PendingBytes, Writers } from './pending-batch.js';
 import { type Footers, readBatches } from './record-footers.js';
 import { BlockFinder, type EntryLocation, Records, type RecordsOwner } from './records.js';
+import { STARTS_TABLE } from './retention.js';
 import type { Segments } from './segments.js';
-import { SequenceMark } from './sequence-mark.js';
+import { SEQUENCE_TABLE, SequenceMark } from './sequence-mark.js';
 import { restoreTransactions } from './transactions.js';
 
 /** What a group needs of its lane. */
@@ -40,6 +42,12 @@ export interface GroupHost {
 
 /** Footers have room for times up to the year 37,000, and for their differences. */
 const TIME_MS_MAX = 2 ** 50;
+
+/**
+ * These tables describe what the journal has already done to its memory and its segments, so they keep their changes when a group is
+ * reopened. That is safe: none of them says that a record exists.
+ */
+const HOUSEKEEPING_TABLES: ReadonlySet<string> = new Set([SEQUENCE_TABLE, STARTS_TABLE, WHOLE_TABLE, INDEX_TABLE, INDEX_NUMBERS_TABLE]);
 
 /** Of a partition that was found on the disk and not opened yet. */
 const UNKNOWN_SETTINGS: PartitionSettings = {
@@ -61,6 +69,9 @@ export class Group implements GroupLog, RecordsOwner {
   nextIndex = 1;
   /** Of the entries that are written now. A group that has no copies on other nodes never has a second leader. */
   readonly term = 1;
+  durableCommit: CommitNumber = 0;
+  /** The commit of the last entry that went to the store. */
+  sentCommit: CommitNumber = 0;
   readonly #host: GroupHost;
   readonly #partitions = new Map<PartitionKey, Partition>();
   /** Offsets that a partition may have had in a segment that was set aside. */
@@ -84,6 +95,10 @@ export class Group implements GroupLog, RecordsOwner {
 
   get nextSequence(): Sequence {
     return this.records.committed;
+  }
+
+  get writtenCommit(): CommitNumber {
+    return this.isDirty ? this.openCommit : this.sentCommit;
   }
 
   get openCommit(): CommitNumber {
@@ -197,6 +212,17 @@ export class Group implements GroupLog, RecordsOwner {
   /** A commit failed. No entry has its sequences, and whoever comes now waits behind them. */
   onLost(): void {
     this.#sequenceMark.write(this.records.nextAssigned);
+  }
+
+  /** Drops all records and rows that are not durable, and rebuilds what follows from the rows. No entry may be under way. */
+  reopen(): void {
+    this.records.hasLost = false;
+    this.records.discardPending();
+    this.indexes.discardPending();
+    this.tables.reopen((name) => HOUSEKEEPING_TABLES.has(name));
+    this.sentCommit = this.durableCommit;
+    for (const partition of this.#partitions.values()) partition.clearTransactions();
+    restoreTransactions(this, (key) => this.partitionFor(key).transactions);
   }
 
   /** Where the entry with the sequence is. @returns false if there is none, or nobody can tell any more. @throws StoreError busy. */

@@ -48,6 +48,8 @@ export interface LaneOptions {
   readonly openCommit: () => CommitNumber;
   /** What `send` sent is durable, or lost. In order. */
   readonly onDone: (commit: CommitNumber, error: StoreError | null) => void;
+  /** These groups have to be reopened now. This comes before the `onDone` of the last lost commit. */
+  readonly onRecordsLost: (groups: readonly Group[], error: StoreError) => void;
   /** A segment could not be sealed. */
   readonly onFault: (error: StoreError) => void;
 }
@@ -72,7 +74,7 @@ interface OpenSegment {
   One store, one active segment, one flush for all its groups.
 
     turn:   append ... append | send: an entry per dirty group, one transaction | done: keepers hear of it, in order
-                                                                                | or lost, with those behind it: what must not be lost goes into the next
+                                                                                | or lost, with those behind it: see `#reopenLost`
     a full segment drains: what is under way lands, then its footers are written and it is sealed. The next one is in use meanwhile.
 */
 export class Lane implements GroupHost {
@@ -142,6 +144,11 @@ export class Lane implements GroupHost {
     return this.#flights.length === 0;
   }
 
+  /** Whether an entry of the group is under way, or is lost with others still to come back. */
+  isWriting(group: Group): boolean {
+    return this.#lost.length > 0 || this.#flights.some(({ groups }) => groups.includes(group));
+  }
+
   /**
    * Closes the commit here: everything dirty goes to the store. @returns false if there was nothing.
    * @param isRefused it is lost without a try, if the last one of this lane was. Nothing is under way.
@@ -156,6 +163,7 @@ export class Lane implements GroupHost {
       if (!group.isDirty) continue;
       const place: EntryPlace = { segment: active.segment.id, group: group.id, index: group.nextIndex };
       group.nextIndex += 1;
+      group.sentCommit = commit;
       const hasRecords = group.records.isDirty;
       const bytes = this.#build(group, place, commit);
       if (hasRecords) recordBytes += group.records.closedBytes;
@@ -233,7 +241,8 @@ export class Lane implements GroupHost {
         if (error === null) keeper.onDurable(commit, places[i]);
         else keeper.onLost(commit);
       }
-      if (error !== null) groups[i].onLost();
+      if (error === null) groups[i].durableCommit = commit;
+      else groups[i].onLost();
     }
     this.#wasLost = error !== null;
     if (error !== null) this.#takeBack(flight);
@@ -244,6 +253,7 @@ export class Lane implements GroupHost {
     this.pending.pendingBytes -= flight.recordBytes;
     this.pending.sentBytes -= flight.recordBytes;
     segment.flights -= 1;
+    if (error !== null && this.#flights.length === 0) this.#reopenLost(error);
     this.#options.onDone(commit, error);
     if (segment !== this.#active) this.#maybeSeal(segment);
   }
@@ -254,6 +264,12 @@ export class Lane implements GroupHost {
     if (this.#flights.length > 0) return;
     for (const { groups } of this.#lost.splice(0)) for (const group of groups) group.nextIndex -= 1;
     this.#tail.takeBack();
+  }
+
+  /** An entry is all or nothing. Rows alone are written again, but records are not, so the rows beside and behind them must go too. */
+  #reopenLost(error: StoreError): void {
+    const lost = this.groups.filter(({ records }) => records.hasLost);
+    if (lost.length > 0) this.#options.onRecordsLost(lost, error);
   }
 
   #create(): OpenSegment {

@@ -217,6 +217,11 @@ export class Partition implements PartitionLog {
     });
   }
 
+  /** The group is reopened, and reads its transactions from its tables again. */
+  clearTransactions(): void {
+    this.#transactions?.clear();
+  }
+
   /** Its stream was deleted, and nothing is under way to it. */
   forgetAll(): void {
     this.startAt(this.nextOffset);

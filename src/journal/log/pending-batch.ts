@@ -99,6 +99,14 @@ export class PendingBatch implements OpenBatch {
     return this.byteLength;
   }
 
+  /** The batch will never be written. */
+  discard(writers: Writers): void {
+    this.#pending.pendingBytes -= this.#counted;
+    this.partition.batch = null;
+    writers.give(this.writer);
+    this.#writer = null;
+  }
+
   /** Copies the closed batch; after that it has no bytes of its own. */
   moveTo(target: Uint8Array, at: number, writers: Writers): void {
     const { writer } = this;

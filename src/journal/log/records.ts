@@ -69,6 +69,8 @@ export class Records implements BlockKeeper {
   committed: Sequence = 1;
   /** Of the batches that `collect` closed last. */
   closedBytes = 0;
+  /** An entry with records was lost, and the group has not been reopened since. */
+  hasLost = false;
 
   constructor(owner: RecordsOwner) {
     this.#owner = owner;
@@ -89,6 +91,11 @@ export class Records implements BlockKeeper {
 
   add(batch: PendingBatch): void {
     this.#pending.push(batch);
+  }
+
+  /** Drops the batches of the open commit. */
+  discardPending(): void {
+    for (const batch of this.#pending.splice(0)) batch.discard(this.#owner.writers);
   }
 
   /** Bytes that the pending batches will take in an entry. */
@@ -142,7 +149,9 @@ export class Records implements BlockKeeper {
 
   onLost(commit: CommitNumber): void {
     const flight = this.#takeFlight(commit);
-    if (flight !== undefined) this.committed = Math.max(this.committed, flight.end);
+    if (flight === undefined) return;
+    this.committed = Math.max(this.committed, flight.end);
+    this.hasLost = true;
   }
 
   replay(place: EntryPlace, bytes: Uint8Array, from: number, to: number): void {

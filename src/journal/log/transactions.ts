@@ -113,6 +113,13 @@ export class Transactions implements PartitionTransactions {
     this.open.clear();
   }
 
+  /** Empties the memory and leaves the tables alone. */
+  clear(): void {
+    this.open.clear();
+    this.#aborted = [];
+    this.#abortedOf.clear();
+  }
+
   restoreOpen(producerId: number, value: Uint8Array): void {
     this.open.set(producerId, { epoch: (value[0] << 8) | value[1], first: readU48(value, 2) - 1, isNoted: value[8] === 1 });
   }

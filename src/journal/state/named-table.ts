@@ -4,6 +4,8 @@ import type { Rows } from './rows.js';
 /** Where a table tells that a row has another value, or none. */
 export interface RowObserver {
   touched(row: number): void;
+  /** The row still has its old value, or none if it is new. */
+  willChange(row: number): void;
 }
 
 /** One table of a group. Rows that were deleted and are still to be told stay in the Map without a value. */
@@ -47,6 +49,7 @@ export class NamedTable implements StateTable {
       row = rows.create(this.number, key);
       this.#rowOf.set(key, row);
     }
+    this.#observer.willChange(row);
     if (!rows.values.has(row)) this.#size += 1;
     rows.values.set(row, source, from, to);
     this.#observer.touched(row);
@@ -55,6 +58,7 @@ export class NamedTable implements StateTable {
   delete(key: string): void {
     const row = this.#rowOf.get(key);
     if (row === undefined || !this.#rows.values.has(row)) return;
+    this.#observer.willChange(row);
     this.#rows.values.delete(row);
     this.#size -= 1;
     this.#observer.touched(row);

@@ -16,6 +16,7 @@ import {
 } from './change-block.js';
 import { Checkpoint } from './checkpoint.js';
 import { readCheckpoint } from './checkpoint-rows.js';
+import { DurableValues } from './durable-values.js';
 import { NamedTable } from './named-table.js';
 import { RowList } from './row-list.js';
 import { ROW, Rows } from './rows.js';
@@ -36,6 +37,8 @@ interface Flight {
   /** Tables below this number are defined in the block, or were before. */
   tables: number;
   rows: RowList;
+  /** The mark of the durable values that its changes replace. */
+  replaced: number;
 }
 
 /**
@@ -51,6 +54,7 @@ export class StateTables implements BlockKeeper {
   readonly #byNumber: NamedTable[] = [];
   readonly #checkpoint: Checkpoint;
   readonly #writer = new ChangeWriter();
+  readonly #durableValues = new DurableValues();
   readonly #replayed: ChangeVisitor = {
     onDefine: (number, name) => {
       this.#define(number, name).isDefined = true;
@@ -213,6 +217,21 @@ export class StateTables implements BlockKeeper {
 
   onRemoved(): void {}
 
+  /**
+   * Gives every row its durable value again. No entry may be under way. The rows are written once more with the next entry.
+   * @param isKept names the tables that keep their changes.
+   */
+  reopen(isKept: (table: string) => boolean): void {
+    assert(this.#flights.length === 0, 'a group is reopened when none of its entries is under way');
+    this.#durableValues.restore(isKept);
+  }
+
+  willChange(row: number): void {
+    const { flags, tables, keys, values } = this.#rows;
+    if (this.#isReplaying || (flags[row] & ROW.isDirty) !== 0) return;
+    this.#durableValues.note(this.#byNumber[tables[row]], keys[row], values.has(row) ? values.get(row) : undefined);
+  }
+
   /** A table's row has another value, or none. */
   touched(row: number): void {
     this.#checkpoint.noteChanged(row);
@@ -280,7 +299,7 @@ export class StateTables implements BlockKeeper {
   }
 
   #takeOff(commit: CommitNumber, index: number): void {
-    const flight = this.#spare.pop() ?? { serial: 0, commit: 0, index: 0, tables: 0, rows: new RowList() };
+    const flight = this.#spare.pop() ?? { serial: 0, commit: 0, index: 0, tables: 0, rows: new RowList(), replaced: 0 };
     const rows = this.#dirty;
     this.#dirty = flight.rows;
     this.#dirty.clear();
@@ -291,6 +310,7 @@ export class StateTables implements BlockKeeper {
     flight.commit = commit;
     flight.index = index;
     flight.tables = this.#byNumber.length;
+    flight.replaced = this.#durableValues.mark;
     this.#flights.push(flight);
     // After a loss the rows may come in an earlier entry than they did.
     this.#firstNeeded = Math.min(this.#firstNeeded || index, index);
@@ -301,6 +321,7 @@ export class StateTables implements BlockKeeper {
   #land(): void {
     const flight = this.#flights.shift();
     assert(flight !== undefined, 'only what is under way lands');
+    this.#durableValues.forget(flight.replaced);
     const { rows, length } = flight.rows;
     for (let number = 0; number < flight.tables; number += 1) this.#byNumber[number].isDefined = true;
     for (let i = 0; i < length; i += 1) if (this.#rows.flights[rows[i]] === flight.serial) this.#maybeFree(rows[i]);

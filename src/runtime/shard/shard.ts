@@ -77,7 +77,8 @@ export class Shard {
     const { journal, engine, auth } = parts;
     auth.inTurn = (run) => turns.run(run);
     journal.onCommitted = (commit) => turns.run(() => engine.onCommitted(commit));
-    journal.onFailed = (commit, why) => turns.run(() => engine.onCommitFailed(commit, why));
+    journal.onFailed = (commit) => turns.run(() => engine.onCommitFailed(commit));
+    journal.onReopened = (groups, why) => turns.run(() => engine.onReopened(groups, why));
     journal.onStateChanged = (state) => {
       if (state === 'failed') post({ kind: 'journal-failed' });
     };

@@ -49,7 +49,7 @@ test('fault 7: with a full disk the journal is full, reads go on, and it writes 
   assert.equal(store.writes, writes, 'it does not write while it is full');
   store.freeDisk();
   tick();
-  assert.equal(rig.journal.state, 'writable');
+  await eventually('the rows that waited are stored', () => rig.journal.state === 'writable');
   assert.deepEqual(rig.states, ['full', 'writable']);
   for (let round = 0; round < 20; round += 1) {
     rig.put(round % 3, 2, 300);
@@ -133,7 +133,7 @@ test('fault 7: LMDB writes again after a full disk, in the same process and the 
     rmSync(ballast);
     rig.clock.advance(1100);
     rig.journal.onTick(rig.clock.nowMs());
-    assert.equal(rig.journal.state, 'writable');
+    await eventually('the rows that waited are stored', () => rig.journal.state === 'writable');
     for (let round = 0; round < 10; round += 1) {
       rig.put(round % 3, 2, 9000);
       await rig.settle();

@@ -29,6 +29,8 @@ export class JournalRig {
   readonly journal: ShardJournal;
   readonly committed: number[] = [];
   readonly failed: [number, string][] = [];
+  /** What a shard does before it flushes. */
+  endTurn: () => void = () => {};
 
   constructor({
     store,
@@ -79,9 +81,11 @@ export class JournalRig {
 
   /** Everything that was appended is durable or lost. */
   async settle(): Promise<void> {
+    this.endTurn();
     this.journal.flush();
     while (this.journal.closedCommit < this.journal.openCommit - 1) {
       await new Promise((resolve) => setImmediate(resolve));
+      this.endTurn();
       this.journal.flush();
     }
   }

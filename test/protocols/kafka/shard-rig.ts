@@ -1,6 +1,6 @@
 import { SeededRandom } from '../../../src/base/random.js';
 import type { ShardContext } from '../../../src/broker/context.js';
-import { onRowsCommitted } from '../../../src/broker/cursors/turn.js';
+import { Leadership } from '../../../src/broker/leadership/leadership.js';
 import type { KafkaTopics } from '../../../src/protocols/kafka/ports.js';
 import type { KafkaContext } from '../../../src/protocols/kafka/route.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
@@ -18,9 +18,12 @@ export class ShardRig {
     this.journal = new JournalRig({ store: openMemoryStore(disk) });
     const { clock, journal } = this.journal;
     if (nowMs !== null) clock.setEpoch(nowMs);
-    const context = { journal, clock, nowMs: clock.nowMs(), random: new SeededRandom(1), afterCommit: [], heldSends: [] };
+    const leadership = new Leadership(journal.groups);
+    const context = { journal, clock, nowMs: clock.nowMs(), random: new SeededRandom(1), leadership };
     this.context = context as unknown as ShardContext; // As far as it goes.
-    journal.onCommitted = (commit) => onRowsCommitted(this.context, commit, false);
+    journal.onCommitted = () => leadership.onCommitted();
+    journal.onReopened = (logs) => leadership.reopen(logs);
+    this.journal.endTurn = () => leadership.endTurn();
     const topics = { all: () => [], find: () => null, findById: () => null } as unknown as KafkaTopics;
     this.kafka = { broker: this.context, topics } as unknown as KafkaContext;
   }

@@ -1,0 +1,26 @@
+import type { GroupId, GroupLog } from '../../journal/ports.js';
+
+/**
+ * What one feature keeps in memory for one log group while this shard leads the group. It is built from the group's committed tables
+ * when the lead begins, and dropped when the lead ends. It never repairs itself after a lost commit: its successor starts afresh.
+ */
+export interface GroupRole {
+  /** The lead has ended. The role answers or drops what waits for it, and must not write to the group again. */
+  end(): void;
+}
+
+/** The log groups that this shard leads. */
+export interface Leads {
+  /**
+   * Gives each group a role now, and a new one whenever its lead begins again.
+   * @param logs the groups that get the role; by default all groups with records.
+   * @returns the current roles by group.
+   */
+  add<Role extends GroupRole>(begin: (log: GroupLog) => Role, logs?: readonly GroupLog[]): ReadonlyMap<GroupId, Role>;
+  /**
+   * Calls `done` when everything that is written to the group up to the end of this turn is committed, or `lost` if the lead ends first.
+   * Then the changes do not exist, and the group's new roles have begun. Callbacks of one group come in order, and never within this call.
+   * An entry without records is kept while the disk is full, so the wait may be long.
+   */
+  whenCommitted(log: GroupLog, done: () => void, lost: () => void): void;
+}

@@ -1,0 +1,48 @@
+import type { GroupId, GroupLog } from '../../journal/ports.js';
+
+/** A kind of message from one log group to another. Messages are stored with msgpackr, so the name and the shape are part of the data format. */
+export interface OutboxKind<Message> {
+  readonly name: string;
+  /** Never set. It ties the type to the kind. */
+  readonly signature?: (message: Message) => Message;
+}
+
+/**
+ * Applies a message to its target group, within a turn. What it writes to `log` commits together with the note that the message was taken.
+ * The message's bytes stay valid after the call.
+ * @returns true if it was applied. Otherwise nothing was written, it is offered again soon, and later messages of its source wait: false if
+ * that may last, as on a full disk, and `soon` if it is a matter of moments.
+ */
+export type OutboxReceiver<Message> = (message: Message, log: GroupLog, source: GroupId) => boolean | 'soon';
+
+/**
+ * `delivered`: the target has committed the effect. `stalled`: the source has committed the message, and the target will take it when it
+ * can. `lost`: the lead of the source ended first. The message is still delivered if it was committed.
+ */
+export type OutboxOutcome = 'delivered' | 'stalled' | 'lost';
+
+/** The only way in which a change of one log group causes a change of another: exactly once and in order, across any crash. */
+export interface Outbox {
+  /** Says how this shard applies a kind of message to the groups that it leads. Once for each kind, before the shard starts. */
+  handle<Message>(kind: OutboxKind<Message>, receive: OutboxReceiver<Message>): void;
+  /**
+   * Writes the message into the open entry of `source`, so that it commits together with its cause. It leaves after that commit.
+   * It is never refused: whoever can refuse the cause asks `hasRoom` first.
+   * @param onOutcome is kept in memory only, and called once.
+   */
+  send<Message>(
+    source: GroupLog,
+    target: GroupId,
+    kind: OutboxKind<Message>,
+    message: Message,
+    onOutcome?: (outcome: OutboxOutcome) => void,
+  ): void;
+  /** Calls back when every message that the source has now has an outcome, also those of an earlier process. That may be within this call. */
+  whenSettled(source: GroupLog, done: () => void): void;
+  /** Whether the target, or any target if none is named, cannot take the source's messages at present. */
+  isStalled(source: GroupLog, target?: GroupId): boolean;
+  /** Whether the group's outbox is below its limit. One cause may take it above the limit. */
+  hasRoom(source: GroupLog): boolean;
+  /** Calls back once, never within this call, when the group's outbox has room or its lead has ended. */
+  whenRoom(source: GroupLog, resume: () => void): void;
+}

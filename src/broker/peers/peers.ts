@@ -1,0 +1,132 @@
+import { assert } from '../../base/assert.js';
+import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
+import type { ShardId } from '../model.js';
+import type { Call, GroupRequests, PeerRequestMessage, RequestKind } from './ports.js';
+
+type RequestMessage = Extract<PeerRequestMessage, { kind: 'request' }>;
+type Policy = RequestKind<never, unknown>['whenLeadEnds'];
+
+export interface PeersParts {
+  readonly journal: Pick<Journal, 'group' | 'ownerOf'>;
+  /** A message to this shard itself is handled within the call. */
+  readonly send: (to: ShardId, message: PeerRequestMessage) => void;
+  readonly takeTicket: () => number;
+}
+
+interface Asked {
+  readonly leader: ShardId;
+  readonly policy: Policy;
+  readonly message: RequestMessage;
+  readonly done: (answer: unknown) => void;
+}
+
+interface Server {
+  readonly policy: Policy;
+  readonly take: (request: unknown, call: Call<unknown>) => void;
+}
+
+class OpenCall implements Call<unknown> {
+  readonly log: GroupLog;
+  readonly from: ShardId;
+  readonly message: RequestMessage;
+  readonly #open: Set<OpenCall>;
+  readonly #send: PeersParts['send'];
+
+  constructor(log: GroupLog, from: ShardId, message: RequestMessage, open: Set<OpenCall>, send: PeersParts['send']) {
+    this.log = log;
+    this.from = from;
+    this.message = message;
+    this.#open = open;
+    this.#send = send;
+    open.add(this);
+  }
+
+  get isOpen(): boolean {
+    return this.#open.has(this);
+  }
+
+  answer(body: unknown): void {
+    if (this.#open.delete(this)) this.#send(this.from, { kind: 'response', ticket: this.message.ticket, body });
+  }
+}
+
+/** Requests to the leaders of log groups: those that this shard has asked, and those that it has to answer. */
+export class Peers implements GroupRequests {
+  readonly #parts: PeersParts;
+  readonly #servers = new Map<string, Server>();
+  /** Unanswered requests of this shard by ticket, oldest first. */
+  readonly #asked = new Map<number, Asked>();
+  /** Unanswered requests to this shard, oldest first. */
+  readonly #open = new Set<OpenCall>();
+
+  constructor(parts: PeersParts) {
+    this.#parts = parts;
+  }
+
+  serve<Request, Answer>(kind: RequestKind<Request, Answer>, take: (request: Request, call: Call<Answer>) => void): void {
+    assert(!this.#servers.has(kind.name), 'a kind of request has one server');
+    // Both ends are of one build, so the name tells the types.
+    this.#servers.set(kind.name, { policy: kind.whenLeadEnds, take: take as Server['take'] });
+  }
+
+  ask<Request, Answer>(kind: RequestKind<Request, Answer>, group: GroupId, body: Request, done: (answer: Answer | null) => void): number {
+    const { journal, send, takeTicket } = this.#parts;
+    const ticket = takeTicket();
+    const leader = journal.ownerOf(group);
+    const message: RequestMessage = { kind: 'request', ticket, name: kind.name, group, body };
+    this.#asked.set(ticket, { leader, policy: kind.whenLeadEnds, message, done: done as Asked['done'] });
+    send(leader, message);
+    return ticket;
+  }
+
+  forget(ticket: number): void {
+    this.#asked.delete(ticket);
+  }
+
+  onMessage(from: ShardId, message: PeerRequestMessage): void {
+    if (message.kind === 'response') this.#settle(message.ticket, message.body);
+    else this.#take(from, message);
+  }
+
+  /**
+   * The leads of these groups end. Their open calls are closed, so that the old roles cannot answer them.
+   * @returns a function that deals with those requests, to be called when the groups have their new roles.
+   */
+  endLeads(logs: readonly GroupLog[]): () => void {
+    const calls = [...this.#open].filter(({ log }) => logs.includes(log));
+    for (const call of calls) this.#open.delete(call);
+    return () => {
+      for (const { from, message } of calls) {
+        if (this.#serverOf(message).policy === 'ask-again') this.#take(from, message);
+        else this.#parts.send(from, { kind: 'response', ticket: message.ticket, body: null });
+      }
+    };
+  }
+
+  /** A shard has died, and its successor leads its groups. */
+  onShardReplaced(shard: ShardId): void {
+    for (const call of this.#open) if (call.from === shard) this.#open.delete(call);
+    const unanswered = [...this.#asked.values()].filter(({ leader }) => leader === shard);
+    // Repetitions go first, so that what the callbacks ask cannot overtake them.
+    for (const { policy, message } of unanswered) if (policy === 'ask-again') this.#parts.send(shard, message);
+    for (const { policy, message } of unanswered) if (policy === 'unknown') this.#settle(message.ticket, null);
+  }
+
+  #take(from: ShardId, message: RequestMessage): void {
+    const log = this.#parts.journal.group(message.group);
+    assert(log !== undefined, 'a request goes to the leader of its group');
+    this.#serverOf(message).take(message.body, new OpenCall(log, from, message, this.#open, this.#parts.send));
+  }
+
+  #settle(ticket: number, answer: unknown): void {
+    const asked = this.#asked.get(ticket);
+    this.#asked.delete(ticket);
+    asked?.done(answer);
+  }
+
+  #serverOf({ name }: RequestMessage): Server {
+    const server = this.#servers.get(name);
+    assert(server !== undefined, 'every shard serves every kind of request');
+    return server;
+  }
+}

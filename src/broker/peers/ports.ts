@@ -1,0 +1,43 @@
+import type { GroupId, GroupLog } from '../../journal/ports.js';
+
+/** A kind of request to the leader of a log group. Requests and answers are plain data, because they may cross to another thread. */
+export interface RequestKind<Request, Answer> {
+  /** Unique among all kinds. */
+  readonly name: string;
+  /**
+   * What happens to an unanswered request when the lead ends. The old leader may have committed its effect or not.
+   * `ask-again`: the next leader gets it, in the original order. The request must be safe to repeat, and must own its bytes.
+   * `unknown`: the caller gets null.
+   */
+  readonly whenLeadEnds: 'ask-again' | 'unknown';
+  /** Never set. It ties the two types to the kind. */
+  readonly signature?: (request: Request) => Answer;
+}
+
+/** One request at the group's leader. */
+export interface Call<Answer> {
+  readonly log: GroupLog;
+  /** False once it is answered, its lead has ended, or its caller has died. */
+  readonly isOpen: boolean;
+  /** Does nothing unless the call is open. */
+  answer(answer: Answer): void;
+}
+
+export type PeerRequestMessage =
+  | { readonly kind: 'request'; readonly ticket: number; readonly name: string; readonly group: GroupId; readonly body: unknown }
+  /** A body of null means that the outcome is unknown. */
+  | { readonly kind: 'response'; readonly ticket: number; readonly body: unknown };
+
+/** The one way to ask the leader of a log group. Callers name the group, never a shard. */
+export interface GroupRequests {
+  /** Says how this shard serves a kind of request for the groups that it leads. Once for each kind, before the shard starts. */
+  serve<Request, Answer>(kind: RequestKind<Request, Answer>, take: (request: Request, call: Call<Answer>) => void): void;
+  /**
+   * Requests to one group arrive in order. If this shard leads the group, the request is served within this call, and `done` may be too.
+   * @param done gets null only for a kind whose policy is `unknown`.
+   * @returns a ticket for `forget`.
+   */
+  ask<Request, Answer>(kind: RequestKind<Request, Answer>, group: GroupId, request: Request, done: (answer: Answer | null) => void): number;
+  /** The answer is no longer wanted, and the request is not repeated. */
+  forget(ticket: number): void;
+}
