@@ -10,7 +10,7 @@ const ROOT = path.resolve(__dirname, '..');
 
 /** Modules that are loaded when their first function is called: not every run needs them, and to make the schema of settings takes longer than robust-ctl has. */
 const LATE = {
-  'src/ctl.ts': ['./runtime/data-directory/journal-check.js'],
+  'src/ctl.ts': ['./runtime/data-directory/journal-check.js', './runtime/operators/answers/all-answers.js'],
   'src/launcher/ctl/mqtt/subscribe.ts': ['./subscriber.js'],
   'src/launcher/run.ts': ['./background.js', './check.js', './serve.js', './status-page.js'],
   'src/runtime/main/start.ts': ['./metadata-only-node.js'],

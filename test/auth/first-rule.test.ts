@@ -77,7 +77,7 @@ test('first rule: the dialog says how many clients it restricts, and allows the 
   await dialog.getByLabel('Its name or address').fill('guest');
   await dialog.getByLabel('Topic filter').fill('cmd/#');
   await dialog.getByRole('button', { name: 'New rule' }).click();
-  await page.getByText(/^wrote rule "no-guest"$/).waitFor();
+  await page.getByText(/^saved rule "no-guest"$/).waitFor();
   assert.deepEqual((await operator.ask(ACL_RULES.list, {})).items.map(({ name }) => name).sort(), ['groups', 'no-guest', 'the-rest']);
   await device.publishAsync('site/1', 'x', { qos: 1 });
 });

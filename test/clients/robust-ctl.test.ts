@@ -88,7 +88,7 @@ test('robust-ctl: a stream is made, filled, looked at in both forms, exported an
   assert.equal(made, 'created stream "sites" with 4 partitions\n');
   const again = await run(broker, 'stream', 'create', 'sites');
   assert.deepEqual([again.code, again.out], [1, '']);
-  assert.match(await said(broker, 'stream', 'create', 'sites', '--if-not-exists'), /stays as it is/);
+  assert.match(await said(broker, 'stream', 'create', 'sites', '--if-not-exists'), /it was not changed/);
   assert.equal(await said(broker, 'stream', 'change', 'sites', '--retention-time', '90d', '--qos0', 'false'), 'changed stream "sites"\n');
   const { definition } = await read(broker, 'stream', 'describe', 'sites');
   assert.deepEqual([definition.settings.retention.timeMs, definition.takesQos0, definition.partitions], [90 * 86_400_000, false, 4]);
@@ -114,7 +114,7 @@ test('robust-ctl: a stream is made, filled, looked at in both forms, exported an
   for (const { start, end, records } of partitions) assert.deepEqual([start, end], [0, records]);
   assert.match(
     await said(broker, 'stream', 'describe', 'sites'),
-    /^Stream +sites [\s\S]*\nPARTITION +SHARD +GROUP +START +END +RECORDS +BYTES\n/,
+    /^Stream +sites [\s\S]*\nPARTITION +SHARD +LOG GROUP +START +END +RECORDS +BYTES\n/,
   );
 
   const last = await said(broker, 'stream', 'tail', 'sites', '-n', '2');
@@ -150,10 +150,10 @@ test('robust-ctl: a stream is made, filled, looked at in both forms, exported an
 
   const unasked = await run(broker, 'stream', 'delete', 'sites');
   assert.equal(unasked.code, 1);
-  assert.match(unasked.err, /^RMQ-1025 not confirmed .*no terminal.*--yes/);
+  assert.match(unasked.err, /^RMQ-1025 not confirmed .*without a terminal.*--yes/);
   assert.equal(await said(broker, 'stream', 'delete', 'sites', '--yes'), 'deleted stream "sites" and its 31 records\n');
   assert.match((await run(broker, 'stream', 'describe', 'sites')).err, /^RMQ-1023 not found \(stream "sites"\)/);
-  assert.equal(await said(broker, 'stream', 'delete', 'sites', '--yes', '--if-exists'), 'there is no stream "sites"\n');
+  assert.equal(await said(broker, 'stream', 'delete', 'sites', '--yes', '--if-exists'), 'stream "sites" does not exist\n');
   assert.match((await run(broker, 'stream', 'delete', 'mqtt', '--yes')).err, /^RMQ-1022 .*of the system/);
 });
 
@@ -228,10 +228,10 @@ test('robust-ctl: sessions are listed, shown and ended, on whichever shard', asy
   assert.equal(third.clientId, 'publisher');
   assert.match(
     await said(broker, 'session', 'list', '--match', '*-1'),
-    /^CLIENT ID +TENANT .*\naway-1 +default +away +\S+Z +\d +2 +31 +0 +ends \S+Z +0 +\d+ s\nhere-1 +default +connected .*with its connection +0 +-\n$/,
+    /^CLIENT ID +TENANT .*\naway-1 +default +offline +\S+Z +\d +2 +31 +0 +\S+Z +0 +\d+ s\nhere-1 +default +connected .*on disconnect +0 +-\n$/,
   );
   const cut = await run(broker, 'session', 'list', '--limit', '2');
-  assert.deepEqual([cut.out.split('\n').length, cut.err], [4, '2 of 3 sessions; --limit shows more\n']);
+  assert.deepEqual([cut.out.split('\n').length, cut.err], [4, 'showing 2 of 3 sessions; use --limit to see more\n']);
 
   const { session } = await read(broker, 'session', 'show', 'away-1');
   assert.deepEqual(session.filters.map((it: { filter: string }) => it.filter).sort(), ['+/1', 'site/#']);
@@ -243,16 +243,13 @@ test('robust-ctl: sessions are listed, shown and ended, on whichever shard', asy
     delaySeconds: 0,
     bytes: 3,
   });
-  assert.match(
-    await said(broker, 'session', 'show', 'away-1'),
-    /^Client +away-1\n[\s\S]*Waiting +31 [\s\S]*\nFILTER +QOS\n[\s\S]*\n *GROUP +SHARD /,
-  );
+  assert.match(await said(broker, 'session', 'show', 'away-1'), /^Client +away-1\n[\s\S]*Queued +31 [\s\S]*\nFILTER +QOS\n/);
   const nobody = await run(broker, 'session', 'show', 'nobody');
   assert.equal(nobody.code, 1);
   assert.match(nobody.err, /^RMQ-1023 not found \(session "nobody"\)/);
 
   const told = disconnectOf(here);
-  assert.equal(await said(broker, 'session', 'delete', 'here-1', '--yes'), 'ended the session of "here-1"\n');
+  assert.equal(await said(broker, 'session', 'delete', 'here-1', '--yes'), 'deleted the session of "here-1"\n');
   assert.equal(await told, 0x98, 'administrative action');
   assert.equal((await run(broker, 'session', 'delete', 'away-1')).code, 1, 'nobody can be asked');
   assert.deepEqual(await read(broker, 'session', 'delete', 'away-1', '--yes'), { clientId: 'away-1' });
@@ -299,7 +296,7 @@ test('robust-ctl: the journal is shown while the broker runs, and verified and r
     ],
   );
   for (const { lanes } of shards) assert.ok(lanes[0].segments >= 1 && lanes[0].freeBytes > 0 && lanes[0].bytes > 0);
-  assert.match(await said(broker, 'journal', 'status'), /^SHARD +STATE [\s\S]*\n +0 +writable [\s\S]*\nSHARD +LANE +GROUPS /);
+  assert.match(await said(broker, 'journal', 'status'), /^SHARD +STATE [\s\S]*\n +0 +writable [\s\S]*\nSHARD +LANE +LOG GROUPS /);
 
   for (const args of [['verify'], ['repair', '--yes']]) {
     const { code, out, err } = await run(broker, 'journal', ...args);
@@ -312,7 +309,7 @@ test('robust-ctl: the journal is shown while the broker runs, and verified and r
   const stopped = await run(broker, 'stream', 'list');
   assert.equal(stopped.code, 3);
   assert.match(stopped.err, /^RMQ-1009 /);
-  assert.match(await said(broker, 'journal', 'verify'), /^sound: \d lanes, \d+ segments, [\d,]+ entries, .*B\n$/);
+  assert.match(await said(broker, 'journal', 'verify'), /^OK: \d lanes, \d+ segments, [\d,]+ entries, .*B\n$/);
 
   const lane = join(broker.dataPath, 'journal', 'lane-1');
   const segment = readdirSync(lane).find((name) => /^segment-\d+\.mdb$/.test(name)) ?? assert.fail('the lane has a segment');
@@ -325,7 +322,7 @@ test('robust-ctl: the journal is shown while the broker runs, and verified and r
   assert.ok(found.some((it: { file: string; isDamage: boolean }) => it.file === segment && it.isDamage));
 
   assert.match((await run(broker, 'journal', 'repair')).err, /damaged {2}lane-1\/segment-\S+: [\s\S]*RMQ-1025 not confirmed/);
-  assert.match(await said(broker, 'journal', 'repair', '--yes'), new RegExp(`set aside {2}lane-1/${segment} as \\S+`));
+  assert.match(await said(broker, 'journal', 'repair', '--yes'), new RegExp(`quarantined {2}lane-1/${segment} as \\S+`));
   assert.equal((await run(broker, 'journal', 'verify')).code, 0);
   await broker.start();
   const after = await read(broker, 'journal', 'status');
@@ -357,7 +354,10 @@ test('robust-ctl: acl test says whether somebody may do something, and which rul
   assert.equal((await test('c1', 'publish', 'c1/x')).isOfSession, true);
   const text = await said(broker, 'mqtt', 'acl', 'test', '-', 'publish', 's/1');
   const unfit = "1 do not fit the client's name (own)";
-  assert.equal(text, `deny (no rule)\npublishing to site/1: denied, because no rule allows it; ${unfit}\nRules are asked about site/1.\n`);
+  assert.equal(
+    text,
+    `deny (no rule)\npublishing to site/1: denied, because no rule allows it; ${unfit}\nThe rules were checked against site/1.\n`,
+  );
   const wrong = await run(broker, 'mqtt', 'acl', 'test', 'c1', 'publish', 'a/#');
   assert.match(wrong.err, /RMQ-1036/);
 });

@@ -2,18 +2,25 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EXIT } from '../../src/launcher/command-line.js';
 import { type CtlLine, isCtlLine, parseCtlLine } from '../../src/launcher/ctl/command-line.js';
-import { MQTT } from '../../src/launcher/ctl/mqtt/group.js';
-import type { Verb, VerbGroup } from '../../src/launcher/ctl/verb.js';
-import { TOPICS } from '../../src/launcher/ctl/verbs.js';
+import { COMMANDS, verbsOf, withQuestions } from '../../src/launcher/ctl/command-tree.js';
+import { tailStart } from '../../src/launcher/ctl/tail.js';
+import { QUESTIONS } from '../../src/runtime/operators/answers/all-answers.js';
+import { runWithStub } from './stub-node.js';
 
 function parsed(...args: string[]): CtlLine {
-  const result = parseCtlLine(args, '9.9.9');
+  const result = parseCtlLine(args, '9.9.9', () => QUESTIONS);
   assert.ok(isCtlLine(result), `a command line: ${isCtlLine(result) ? '' : result.err}`);
   return result;
 }
 
+/** The first request that a command sends, and its warnings. */
+async function firstRequest(...args: string[]): Promise<{ request: ReturnType<typeof JSON.parse>; err: string }> {
+  const { asked, err } = await runWithStub(parsed(...args), () => undefined);
+  return { request: asked[0], err };
+}
+
 function refused(...args: string[]): { exitCode: number; out: string; err: string } {
-  const result = parseCtlLine(args, '9.9.9');
+  const result = parseCtlLine(args, '9.9.9', () => QUESTIONS);
   assert.ok(!isCtlLine(result), args.join(' '));
   return result;
 }
@@ -25,8 +32,8 @@ test('ctl command line: the broker is named by a file, settings and a data path,
   assert.deepEqual(parsed('journal', 'status').input, { configPath: null, assignments: [] });
 });
 
-test('ctl command line: a stream to create is checked and complete', () => {
-  const { action } = parsed(
+test('ctl command line: a stream to create is checked and complete', async () => {
+  const { request } = await firstRequest(
     ...['stream', 'create', 'orders', '--partitions', '8', '--filters', 'a/#,b/+', '--filters', 'c', '--key', '{level:2}'],
     ...[
       '--flush',
@@ -41,8 +48,8 @@ test('ctl command line: a stream to create is checked and complete', () => {
       '--qos0=false',
     ],
   );
-  assert.deepEqual(action, {
-    kind: 'stream-create',
+  assert.deepEqual(request, {
+    verb: 'stream-create',
     stream: {
       name: 'orders',
       partitions: 8,
@@ -58,14 +65,12 @@ test('ctl command line: a stream to create is checked and complete', () => {
       qos0: false,
     },
     tenant: 'default',
-    warnings: [],
-    mayExist: false,
   });
 });
 
-test('ctl command line: a stream in memory has nothing to flush unless it is said', () => {
-  const { action } = parsed('stream', 'create', 'ticks', '--storage', 'memory');
-  assert.equal(action.kind === 'stream-create' && action.stream.flush, 'none');
+test('ctl command line: a stream in memory has nothing to flush unless it is said', async () => {
+  const { request } = await firstRequest('stream', 'create', 'ticks', '--storage', 'memory');
+  assert.equal(request.stream.flush, 'none');
   assert.match(
     refused('stream', 'create', 'x', '--storage', 'memory', '--flush', 'commit').err,
     /^error: storage = "memory" has nothing to flush/,
@@ -91,44 +96,25 @@ test('ctl command line: what a stream cannot be is a usage error that names the 
   }
 });
 
-test('ctl command line: a number that was milliseconds all along is taken, and spelled out', () => {
-  const { action } = parsed('stream', 'create', 'x', '--retention-time', '3600000', '--tombstone-time', '1 day');
-  assert.ok(action.kind === 'stream-create');
-  assert.deepEqual([action.stream.retention_time, action.stream.tombstone_time], [3_600_000, 86_400_000]);
-  assert.deepEqual(action.warnings, ['--retention-time 3600000 is read as 1 h; write "1h"']);
-  assert.equal(parsed('mqtt', 'ban', 'add', 'client', 'x', '--for', '600000').action.kind, 'run');
+test('ctl command line: a number that was milliseconds all along is taken, and spelled out', async () => {
+  const { request, err } = await firstRequest('stream', 'create', 'x', '--retention-time', '3600000', '--tombstone-time', '1 day');
+  assert.deepEqual([request.stream.retention_time, request.stream.tombstone_time], [3_600_000, 86_400_000]);
+  assert.equal(err, '--retention-time 3600000 is read as 1 h; write "1h"\n');
+  assert.match((await firstRequest('ban', 'add', 'client', 'x', '--for', '600000')).err, /^--for 600000 is read as 10 m/);
 });
 
 test('ctl command line: tail begins at an offset, an end, a time or some time ago', () => {
-  const startOf = (from: string) => {
-    const { action } = parsed('stream', 'tail', 'orders', '--from', from);
-    return action.kind === 'stream-tail' ? action.from : null;
-  };
-  assert.deepEqual(startOf('1200'), { kind: 'offset', offset: 1200 });
-  assert.deepEqual(startOf('earliest'), { kind: 'earliest' });
-  assert.deepEqual(startOf('latest'), { kind: 'latest' });
-  assert.deepEqual(startOf('10m'), { kind: 'ago', ms: 600_000 });
-  assert.deepEqual(startOf('2026-05-01T12:00:00Z'), { kind: 'time', timestampMs: Date.UTC(2026, 4, 1, 12) });
-  assert.match(refused('stream', 'tail', 'orders', '--from', 'noon').err, /no offset, no time/);
-  assert.deepEqual(parsed('stream', 'tail', 'orders', '-p', '3', '-n', '5', '-f', '--search', '4711').action, {
-    kind: 'stream-tail',
-    name: 'orders',
-    tenant: 'default',
-    partition: 3,
-    from: null,
-    isFollowing: true,
-    count: 5,
-    wanted: { search: '4711' },
-  });
+  assert.deepEqual(tailStart('1200'), { kind: 'offset', offset: 1200 });
+  assert.deepEqual(tailStart('earliest'), { kind: 'earliest' });
+  assert.deepEqual(tailStart('latest'), { kind: 'latest' });
+  assert.deepEqual(tailStart('10m'), { kind: 'ago', ms: 600_000 });
+  assert.deepEqual(tailStart('2026-05-01T12:00:00Z'), { kind: 'time', timestampMs: Date.UTC(2026, 4, 1, 12) });
+  assert.match(refused('stream', 'tail', 'orders', '--from', 'noon').err, /Must be an offset, a time/);
 });
 
-test('ctl command line: export takes a file, and -o json like every other verb', () => {
-  assert.deepEqual(parsed('stream', 'export', 'orders', '-o', 'json', '--output', 'x.jsonl').action, {
-    kind: 'stream-export',
-    name: 'orders',
-    tenant: 'default',
-    path: 'x.jsonl',
-  });
+test('ctl command line: export takes a file, and -o json like every other verb', async () => {
+  const { request } = await firstRequest('stream', 'export', 'orders', '-o', 'json', '--output', 'x.jsonl');
+  assert.deepEqual(request, { verb: 'stream-describe', name: 'orders', tenant: 'default' });
 });
 
 test('ctl command line: what is not understood is a usage error', () => {
@@ -148,54 +134,54 @@ test('ctl command line: what is not understood is a usage error', () => {
   }
 });
 
-test('ctl command line: every verb has a help with three examples that are understood', () => {
-  for (const { topic, pages } of TOPICS)
-    for (const { verb, examples } of pages) {
-      const end = refused(topic, verb, '--help');
-      assert.equal(end.exitCode, EXIT.ok);
-      assert.match(end.out, /Examples:\n( {2}robust-ctl .*\n){3}$/, `${topic} ${verb}`);
-      for (const example of examples) parsed(...wordsOf(example));
+test('ctl command line: every verb has a help with three examples of its own that are understood', () => {
+  for (const { words, page } of verbsOf(withQuestions(COMMANDS, QUESTIONS))) {
+    const end = refused(...words, '--help');
+    assert.equal(end.exitCode, EXIT.ok, words.join(' '));
+    assert.match(end.out, /Examples:\n( {2}robust-ctl .*\n){3}$/, words.join(' '));
+    for (const example of page.form().examples) {
+      assert.match(example, new RegExp(`^${words.join(' ').replace(/^mqtt /, '(mqtt )?')}`));
+      parsed(...wordsOf(example));
     }
+  }
   assert.match(refused('--help').out, /Examples:\n( {2}robust-ctl .*\n){3}$/);
   assert.equal(refused('--version').out, '9.9.9\n');
 });
 
-/** Every verb of a group and of those below it, with the words that lead to it. */
-function verbsOf(group: VerbGroup, above: readonly string[] = []): { words: string[]; page: Verb }[] {
-  const here = [...above, group.topic];
-  return [
-    ...group.verbs.map((page) => ({ words: [...here, page.verb], page })),
-    ...(group.groups ?? []).flatMap((below) => verbsOf(below, here)),
-  ];
-}
+test('ctl command line: every question is served by a command, and no two commands have the same words', () => {
+  const verbs = verbsOf(withQuestions(COMMANDS, QUESTIONS));
+  const served = new Set(verbs.flatMap(({ page }) => page.covers.map(({ name }) => name)));
+  assert.deepEqual(
+    QUESTIONS.map(({ name }) => name).filter((name) => !served.has(name)),
+    [],
+  );
+  assert.equal(new Set(verbs.map(({ words }) => words.join(' '))).size, verbs.length);
+});
 
-test('ctl command line: every verb that is one piece has a help with three examples of its own that are understood', () => {
-  for (const { words, page } of verbsOf(MQTT)) {
-    const end = refused(...words, '--help');
-    assert.equal(end.exitCode, EXIT.ok, words.join(' '));
-    assert.match(end.out, /Examples:\n( {2}robust-ctl .*\n){3}$/, words.join(' '));
-    for (const example of page.examples) {
-      assert.ok(example.startsWith(words.join(' ')), `${words.join(' ')}: ${example}`);
-      assert.equal(parsed(...wordsOf(example)).action.kind, 'run');
-    }
+test('ctl command line: commands for all protocols are at the top, and their names below mqtt send the same request', async () => {
+  for (const line of ['user list', 'acl list', 'ban list', 'tenant list', 'alarm list', 'session list', 'ask overview']) {
+    const words = line.split(' ');
+    assert.deepEqual(await firstRequest('mqtt', ...words), await firstRequest(...words), line);
+    assert.match(refused('--help').out, new RegExp(`\\n  ${words[0]} `));
+    assert.match(refused('mqtt', '--help').out, new RegExp(`\\n  ${words[0]} .*Same as robust-ctl ${words[0]}\\n`));
   }
-  assert.match(refused('mqtt', '--help').out, /client .*\n.*session .*\n/);
+  assert.match(refused('help', 'stream').out, /describe \[options\] <stream>/);
 });
 
 test('ctl command line: what a verb that is one piece cannot do is a usage error', () => {
   const wrong: readonly (readonly [RegExp, ...string[]])[] = [
-    [/write \[client\] <action> <topic or name>; actions: .*read-stream/, 'acl', 'test', 'c', 'read', 'a'],
-    [/write allow or deny/, 'acl', 'add', 'a', 'maybe', '#'],
+    [/expected \[client\] <action> <topic or name>; actions: .*read-stream/, 'acl', 'test', 'c', 'read', 'a'],
+    [/must be allow or deny/, 'acl', 'add', 'a', 'maybe', '#'],
     [/one of --user, --client and --address/, 'acl', 'add', 'a', 'deny', '#', '--user', 'x', '--client', 'y'],
     [/one or more of publish, subscribe/, 'acl', 'add', 'a', 'deny', '#', '--action', 'read'],
-    [/the kind is one of/, 'ban', 'add', 'planet', 'x'],
+    [/the kind must be one of/, 'ban', 'add', 'planet', 'x'],
     [/a duration such as 10m/, 'ban', 'add', 'client', 'x', '--for', 'soon'],
     [/10 has no unit: write "10h", "10s" or "10ms"/, 'ban', 'add', 'client', 'x', '--for', '10'],
-    [/That time is over/, 'ban', 'add', 'client', 'x', '--until', '2020-01-01T00:00:00Z'],
+    [/That time is in the past/, 'ban', 'add', 'client', 'x', '--until', '2020-01-01T00:00:00Z'],
     [/Must be whole seconds/, 'publish', 'a', 'b', '--expiry', '1500ms'],
     [/10 has no unit: write "10MiB"/, 'tenant', 'set', 'acme', '--storage', '10'],
     [/Must be 0, 1 or 2/, 'subscription', 'add', 'c', 'a', '--qos', '3'],
-    [/write yes or no/, 'user', 'superuser', 'alice', 'perhaps'],
+    [/must be yes or no/, 'user', 'superuser', 'alice', 'perhaps'],
     [/a size such as 4MiB/, 'tenant', 'set', 'acme', '--storage', 'big'],
     [/missing required argument 'client-id'/, 'client', 'show'],
   ];

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { firstLine, newPasswordIn, noteOnBlanks } from '../../src/launcher/ctl/mqtt/password-file.js';
+import { firstLine, newPasswordIn, noteOnBlanks } from '../../src/launcher/ctl/password-file.js';
 
 test('ctl: the password in a file is what was typed, however the editor saved it; in unknown letters it is refused', () => {
   const directory = mkdtempSync(join(tmpdir(), 'robustmq-ctl-password-'));
@@ -21,17 +21,17 @@ test('ctl: the password in a file is what was typed, however the editor saved it
 });
 
 test('ctl: an empty file is no password for a new account', () => {
-  assert.throws(() => newPasswordIn('/dev/null'), /RMQ-1025 .*the first line is empty; nothing was done/);
+  assert.throws(() => newPasswordIn('/dev/null'), /RMQ-1025 .*the first line is empty; nothing was changed/);
 });
 
 test('ctl: blanks at the ends of a password are kept and told, for nobody sees them', () => {
   const rows: readonly (readonly [string, string])[] = [
     ['geheim1', ''],
     ['mein geheim', ''],
-    ['geheim1  ', 'the password ends in 2 blanks'],
-    ['\tgeheim1', 'the password begins with 1 blank'],
-    [' geheim1 ', 'the password begins with 1 blank and ends in 1 blank'],
-    ['   ', 'the password is 3 blanks and nothing else'],
+    ['geheim1  ', 'the password ends with 2 spaces'],
+    ['\tgeheim1', 'the password begins with 1 space'],
+    [' geheim1 ', 'the password begins with 1 space and ends with 1 space'],
+    ['   ', 'the password consists only of 3 spaces'],
   ];
   for (const [password, note] of rows) assert.equal(noteOnBlanks(password), note);
 });

@@ -84,7 +84,7 @@ test('ctl records: what has expired or cannot be read is told, and reading goes 
     { partition: 1, from: 5, to: 8, isCorrupt: false },
   ]);
   assert.match(holeText(holes[0]), /^RMQ-1021 journal is corrupt at partition 1, offsets 1 to 4\./);
-  assert.equal(holeText(holes[1]), 'partition 1: offsets 5 to 7 expired meanwhile\n');
+  assert.equal(holeText(holes[1]), 'partition 1: offsets 5 to 7 expired while reading\n');
   server.close();
 });
 

@@ -8,7 +8,7 @@ function row(name: string, value: unknown, usual: unknown): SettingRow {
 }
 
 test('setting rows: a plain setting is one row, as in the settings file', () => {
-  assert.deepEqual(settingRows(row('mqtt.tcp.port', 1884, 1883)), [['mqtt.tcp.port', '1884', '1883', 'a.toml:1:1', 'at once']]);
+  assert.deepEqual(settingRows(row('mqtt.tcp.port', 1884, 1883)), [['mqtt.tcp.port', '1884', '1883', 'a.toml:1:1', 'immediately']]);
   assert.deepEqual(settingRows(row('auth.chain', ['users'], []))[0].slice(1, 3), ['["users"]', '[]']);
 });
 
@@ -19,7 +19,7 @@ test('setting rows: a bridge has a row for each field that says something', () =
   ];
   const bridges = [{ name: 'north', url: 'mqtt://far:1883', user: '', verify: true, topics }];
   assert.deepEqual(settingRows(row('mqtt.bridges', bridges, [])), [
-    ['mqtt.bridges', '1 entry', '[]', 'a.toml:1:1', 'at once'],
+    ['mqtt.bridges', '1 entry', '[]', 'a.toml:1:1', 'immediately'],
     ['mqtt.bridges.0.name', '"north"'],
     ['mqtt.bridges.0.url', '"mqtt://far:1883"'],
     ['mqtt.bridges.0.verify', 'true'],

@@ -27,15 +27,11 @@ export interface AuditPage {
 
 export const AUDIT_LIST: Question<AuditListAsk, AuditPage> = {
   name: 'audit-list',
-  summary: 'Lists records of the audit log, the newest first',
+  summary: 'Lists records of the audit log, newest first',
   asks: z.strictObject({
     ...pageAsk,
-    match: z
-      .string()
-      .max(1000)
-      .default('')
-      .describe('Only records with this text, such as a user or an address; upper and lower case are alike'),
-    event: z.string().max(255).default('').describe('Events; * and ? stand for any'),
+    match: z.string().max(1000).default('').describe('Only records that contain this text, such as a user or an address; case-insensitive'),
+    event: z.string().max(255).default('').describe('Only events that match; * and ? are wildcards'),
   }),
   answers: z.looseObject({
     items: z.array(z.looseObject({ seq: z.int(), atMs: z.number(), event: z.string(), fields: z.record(z.string(), z.unknown()) })),

@@ -26,7 +26,7 @@ export interface AuthSourceRow {
 
 export const AUTH_SOURCE_LIST: Question<PageAsk, Page<AuthSourceRow>> = {
   name: 'auth-source-list',
-  summary: 'Lists authentication sources, with their state, backlog and last fault',
+  summary: 'Lists authentication sources, with their state, backlog and last error',
   asks: z.strictObject(pageAsk),
   answers: pageOf(
     z.looseObject({
@@ -66,13 +66,13 @@ export interface AuthSourceAnswer {
 
 export const AUTH_SOURCE_TEST: Question<AuthSourceTestAsk, AuthSourceAnswer> = {
   name: 'auth-source-test',
-  summary: 'Asks an authentication source about a user, and says what it answered and in what time',
+  summary: 'Looks up a user in an authentication source, and shows the result and the response time',
   asks: z.strictObject({
     name: z.string().min(1).max(255).describe('Name of the source'),
     user: z.string().min(1).max(65_535).describe('User name'),
     tenant: tenantAsk,
-    clientId: z.string().max(65_535).default('').describe('Client identifier, for sources that look at it'),
-    password: z.string().max(65_535).nullable().default(null).describe('Tested, too, if it is given'),
+    clientId: z.string().max(65_535).default('').describe('Client identifier, for sources that use it'),
+    password: z.string().max(65_535).nullable().default(null).describe('Password to verify; optional'),
   }),
   answers: z.looseObject({
     outcome: z.enum(['found', 'right', 'wrong', 'allowed', 'denied', 'unknown', 'failed']),

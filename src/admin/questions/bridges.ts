@@ -28,7 +28,7 @@ export interface BridgeRow {
 
 export const BRIDGE_LIST: Question<PageAsk, Page<BridgeRow>> = {
   name: 'bridge-list',
-  summary: 'Lists bridges to other brokers, with their state, backlog and last fault',
+  summary: 'Lists bridges to other brokers, with their state, backlog and last error',
   asks: z.strictObject(pageAsk),
   answers: pageOf(
     z.looseObject({

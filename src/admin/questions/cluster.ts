@@ -58,7 +58,7 @@ export interface ClusterPage extends ClusterStatus {
 
 export const CLUSTER_SHOW: Question<object, ClusterPage> = {
   name: 'cluster-show',
-  summary: 'Shows the cluster: its members, who leads, and how far each is behind',
+  summary: 'Shows the cluster: its members, the leader, and the lag of each member',
   asks: z.strictObject({}),
   answers: z.looseObject({ ...status, members }),
   http: { method: 'GET', path: '/cluster' },

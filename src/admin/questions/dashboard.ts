@@ -10,7 +10,7 @@ export interface DashboardLink {
 /** Not over HTTP: who can ask there has signed in. */
 export const DASHBOARD_LINK: Question<object, DashboardLink> = {
   name: 'dashboard-link',
-  summary: 'Makes a link to the dashboard that signs in once, as admin',
+  summary: 'Creates a single-use link that signs in to the dashboard as admin',
   asks: z.strictObject({}),
   answers: z.looseObject({ url: z.string(), endsAtMs: z.number() }),
   http: null,

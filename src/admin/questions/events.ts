@@ -50,19 +50,19 @@ const FILTER_LENGTH_MAX = 65_535;
 const TOPIC_LIST: z.ZodType<readonly EventTopic[] | null, string | undefined> = z
   .string()
   .default('')
-  .describe(`Some of ${EVENT_TOPICS.join(', ')}, with commas between them. Left out: all, or with a filter none`)
+  .describe(`Comma-separated list of ${EVENT_TOPICS.join(', ')}. Default: all, or none if a filter is given`)
   .transform((text) => (text === '' ? null : text.split(',')))
   .pipe(z.array(z.enum(EVENT_TOPICS)).nullable());
 
 export const EVENTS_READ: Question<EventsAsk, EventPage> = {
   name: 'events-read',
-  summary: 'Reads what happened since the last time; the first time tells where to begin',
+  summary: 'Reads the events since the previous call; the first call returns only the starting position',
   asks: z
     .strictObject({
       topics: TOPIC_LIST,
-      filter: z.string().max(FILTER_LENGTH_MAX).default('').describe('Messages that a subscriber with this filter would get'),
-      tenant: z.string().max(255).default('').describe('Of this tenant alone'),
-      after: z.string().max(AFTER_LENGTH_MAX).default('').describe('`after` of the answer before'),
+      filter: z.string().max(FILTER_LENGTH_MAX).default('').describe('Also return messages that match this topic filter'),
+      tenant: z.string().max(255).default('').describe('Only this tenant'),
+      after: z.string().max(AFTER_LENGTH_MAX).default('').describe('The `after` value of the previous response'),
     })
     .transform((ask) => ({ ...ask, topics: ask.topics ?? (ask.filter === '' ? EVENT_TOPICS : []) })),
   answers: z.looseObject({ items: z.array(z.looseObject({ event: z.string(), data: z.unknown() })), after: z.string() }),

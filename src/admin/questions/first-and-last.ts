@@ -39,32 +39,32 @@ const NAMED = {
 export function firstRuleText(rule: AclRule): string {
   const thing = thingOf(rule.actions);
   if (thing !== 'topic') {
-    const first = `It is the first rule of tenant "${rule.tenant}" about ${NAMED[thing]}: from now on, what no rule allows with them is denied`;
+    const first = `This is the first rule of tenant "${rule.tenant}" for ${NAMED[thing]}: from now on, access to them is denied unless a rule allows it`;
     return thing === 'stream' ? `${first}. MQTT clients need a rule too, for the topics of the streams that it names` : first;
   }
   if (allowsAll(rule)) return '';
   const tenant = rule.tenant === 'default' ? '' : ` --tenant ${rule.tenant}`;
   return (
-    `It is the first rule of tenant "${rule.tenant}": from now on, topics that no rule allows are denied. ` +
-    `To allow the rest: robust-ctl mqtt acl add the-rest allow '#' --order ${ORDER_OF_REST}${tenant} ` +
-    `(and '$SYS/#' for clients that watch the broker)`
+    `This is the first rule of tenant "${rule.tenant}": from now on, topics that no rule allows are denied. ` +
+    `To allow the rest: robust-ctl acl add the-rest allow '#' --order ${ORDER_OF_REST}${tenant} ` +
+    `(and '$SYS/#' for clients that monitor the broker)`
   );
 }
 
 export function lastRuleText(tenant: string, thing: AccessThing): string {
-  if (thing !== 'topic') return `It was the last rule of tenant "${tenant}" about ${NAMED[thing]}: they are open again`;
-  return `It was the last rule of tenant "${tenant}": all clients can now publish and subscribe to everything`;
+  if (thing !== 'topic') return `That was the last rule of tenant "${tenant}" for ${NAMED[thing]}: all clients can use them again`;
+  return `That was the last rule of tenant "${tenant}": all clients can now publish and subscribe to everything`;
 }
 
 /** @param takesAnonymous some listener accepts clients without a user name. */
 export function firstUserText(tenant: string, takesAnonymous: boolean): string {
-  const first = `It is the first user of tenant "${tenant}"`;
+  const first = `This is the first user of tenant "${tenant}"`;
   if (!takesAnonymous) return `${first}: clients can now log in with its password. Clients without credentials are refused, as before`;
   return `${first}: from now on, user names and passwords are checked. Clients without a user name can still connect`;
 }
 
 export function lastUserText(tenant: string, takesAnonymous: boolean): string {
-  const last = `It was the last user of tenant "${tenant}"`;
+  const last = `That was the last user of tenant "${tenant}"`;
   if (!takesAnonymous) return `${last}: only clients that another authentication source accepts can connect there now`;
   return `${last}: user names are no longer checked there, unless the settings have other authentication sources`;
 }

@@ -7,7 +7,7 @@ import { type Expecting, type Kept, type ResourceListAsk, type ResourceQuestions
 /* Who may do what: users, rules and bans. */
 
 const name = z.string().min(1).max(255).describe('Name');
-const comment = z.string().max(1024).default('').describe('For people');
+const comment = z.string().max(1024).default('').describe('Free-text comment');
 
 export interface UserRow {
   readonly tenant: string;
@@ -47,15 +47,15 @@ export const USER_LIST: Question<ResourceListAsk, Page<Kept<UserRow>>> = { ...us
 
 export const USER_PUT: Question<UserPutAsk, Done> = {
   name: 'mqtt-user-put',
-  summary: 'Makes a user or changes one; the password is kept as a hash only',
+  summary: 'Creates or changes a user; only a hash of the password is stored',
   asks: z.strictObject({
     tenant: tenantAsk,
     name,
-    password: z.string().max(4096).nullable().default(null).describe('Empty: no password lets the user in; null: as before'),
-    isSuperuser: z.boolean().nullable().default(null).describe('May everything; null: as before'),
-    comment: z.string().max(1024).nullable().default(null).describe('For people; null: as before'),
-    when: z.enum(['create', 'change', 'any']).default('any').describe('create: only if there is none; change: only if there is one'),
-    expected: z.int().min(0).nullable().default(null).describe('Only if it has this revision'),
+    password: z.string().max(4096).nullable().default(null).describe('Empty: password login is disabled; null: unchanged'),
+    isSuperuser: z.boolean().nullable().default(null).describe('Exempt from all access rules; null: unchanged'),
+    comment: z.string().max(1024).nullable().default(null).describe('Free-text comment; null: unchanged'),
+    when: z.enum(['create', 'change', 'any']).default('any').describe('create: fail if the user exists; change: fail if it does not'),
+    expected: z.int().min(0).nullable().default(null).describe('Fail unless the user has this revision'),
   }),
   answers: DONE,
   http: { method: 'PUT', path: '/mqtt/users/{name}' },
@@ -66,29 +66,32 @@ export const USER_DELETE: Question<UserKey & Expecting, Done> = users.delete;
 export type AclRule = StoredAclRule;
 
 export const ACL_RULES: ResourceQuestions<AclRule, UserKey> = resourceQuestions<AclRule, UserKey>({
-  ...{ noun: 'acl-rule', plural: 'rules of access', path: '/mqtt/acl-rules', keyPath: '/{name}' },
-  order: 'by tenant, in the order in which they decide',
+  ...{ noun: 'acl-rule', plural: 'access rules', path: '/mqtt/acl-rules', keyPath: '/{name}' },
+  order: 'by tenant, in evaluation order',
   value: {
     tenant: tenantAsk,
     name,
-    order: z.int().min(0).default(100).describe('Lower ones are looked at first; equal ones by name'),
+    order: z.int().min(0).default(100).describe('Rules are evaluated by ascending order, then by name'),
     permission: z.enum(['allow', 'deny']),
     principal: z
       .strictObject({ kind: z.enum(['user', 'client', 'address', 'any']), value: z.string().max(255).default('') })
       .default({ kind: 'any', value: '' })
-      .describe('Whom it is about; an address may be a network'),
+      .describe('Clients to which the rule applies; an address may be a network in CIDR notation'),
     actions: z
       .array(z.enum(ACCESS_ACTION_WORDS))
       .min(1)
       .default(['publish', 'subscribe'])
-      .describe('All about topics, streams, groups or transactional ids'),
+      .describe('Actions, all for the same kind of resource: topics, streams, consumer groups or transactional ids'),
     filter: z
       .string()
       .min(1)
       .max(65_535)
-      .describe('Topics; of others a name, or how names begin (`a-*`). ${clientid} and ${username} stand for those of the client'),
-    qos: z.array(z.int().min(0).max(2)).max(3).default([]).describe('Empty: all'),
-    retain: z.enum(['any', 'retained', 'plain']).default('any').describe('Publishes with the retain flag, without, or both'),
+      .describe('Topic filter; for other resources a name or a prefix (`a-*`). ${clientid} and ${username} are replaced for each client'),
+    qos: z.array(z.int().min(0).max(2)).max(3).default([]).describe('QoS levels to which the rule applies; empty: all'),
+    retain: z
+      .enum(['any', 'retained', 'plain'])
+      .default('any')
+      .describe('Whether the rule applies to publishes with the retain flag, without it, or both'),
   },
   key: { tenant: tenantAsk, name },
 });
@@ -110,9 +113,9 @@ export const BANS: ResourceQuestions<Ban, BanKey> = resourceQuestions<Ban, BanKe
     tenant: tenantAsk,
     kind,
     value,
-    untilMs: z.int().min(0).default(0).describe('Milliseconds since the epoch; 0: for ever'),
+    untilMs: z.int().min(0).default(0).describe('End of the ban, in milliseconds since the epoch; 0: permanent'),
     reason: z.string().max(1024).default(''),
-    by: z.string().max(255).default('').describe('Who wants it so'),
+    by: z.string().max(255).default('').describe('Author of the ban'),
   },
   key: { tenant: tenantAsk, kind, value },
 });

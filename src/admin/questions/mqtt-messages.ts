@@ -20,18 +20,21 @@ export interface PublishAsk {
 const shortText = z
   .string()
   .refine((text) => new TextEncoder().encode(text).length <= 65_535, 'is longer than 65,535 bytes')
-  .refine((text) => !hasDisallowedCodePoint(text), 'has a control character or a non-character, on which some subscribers disconnect');
+  .refine(
+    (text) => !hasDisallowedCodePoint(text),
+    'contains a control character or a non-character, which makes some subscribers disconnect',
+  );
 
 export const PUBLISH: Question<PublishAsk, Done> = {
   name: 'mqtt-publish',
-  summary: 'Publishes a message; answers when it is durable, where a log keeps it',
+  summary: 'Publishes a message; if a stream stores it, responds once it is on disk',
   asks: z.strictObject({
     tenant: tenantAsk,
     topic: z.string().min(1).max(65_535).describe('Topic name'),
-    payload: PAYLOAD.default('').describe('Text, or bytes as base64; empty and retained: the retained message is deleted'),
+    payload: PAYLOAD.default('').describe('Text, or bytes as base64; an empty retained message deletes the retained message of the topic'),
     qos: z.literal([0, 1, 2]).default(1),
-    retain: z.boolean().default(false).describe('Kept as the last message of its topic'),
-    expirySeconds: z.int().min(0).max(0xffff_ffff).default(0).describe('Not delivered later than that; 0: never too late'),
+    retain: z.boolean().default(false).describe('Retain the message'),
+    expirySeconds: z.int().min(0).max(0xffff_ffff).default(0).describe('Message expiry interval in seconds; 0: no expiry'),
     contentType: shortText.default(''),
     userProperties: z
       .array(z.tuple([shortText, shortText]))

@@ -20,15 +20,15 @@ export interface TopicRewrite extends NamedKey {
 }
 
 export const TOPIC_REWRITES: ResourceQuestions<TopicRewrite, NamedKey> = resourceQuestions<TopicRewrite, NamedKey>({
-  ...{ noun: 'topic-rewrite', plural: 'rules of topic rewrite', path: '/mqtt/topic-rewrites', keyPath: '/{name}' },
+  ...{ noun: 'topic-rewrite', plural: 'topic rewrite rules', path: '/mqtt/topic-rewrites', keyPath: '/{name}' },
   value: {
     tenant: tenantAsk,
     name,
-    order: z.int().min(0).default(100).describe('Lower ones are looked at first; equal ones by name'),
+    order: z.int().min(0).default(100).describe('Rules are evaluated by ascending order, then by name'),
     action: z.enum(['publish', 'subscribe', 'all']).default('all'),
-    filter: z.string().min(1).max(65_535).describe('Topics and filters that it is about'),
+    filter: z.string().min(1).max(65_535).describe('Topic filter that selects the topics and subscriptions to rewrite'),
     pattern: z.string().max(4096).describe('Regular expression'),
-    target: z.string().min(1).max(4096).describe('What the topic becomes; $1 is the first group of the expression'),
+    target: z.string().min(1).max(4096).describe('New topic; $1 is the first capture group of the expression'),
   },
   key: { tenant: tenantAsk, name },
 });
@@ -46,7 +46,7 @@ export const AUTO_SUBSCRIPTIONS: ResourceQuestions<AutoSubscription, NamedKey> =
   value: {
     tenant: tenantAsk,
     name,
-    filter: z.string().min(1).max(65_535).describe('Topic filter; ${clientid} and ${username} stand for those of the client'),
+    filter: z.string().min(1).max(65_535).describe('Topic filter; ${clientid} and ${username} are replaced for each client'),
     qos: z.int().min(0).max(2).default(1),
     noLocal: z.boolean().default(false),
     retainAsPublished: z.boolean().default(false),
@@ -88,15 +88,15 @@ export const TENANTS: ResourceQuestions<Tenant, Pick<Tenant, 'name'>> = resource
         streams: quota,
       })
       .prefault({}),
-    comment: z.string().max(1024).default('').describe('For people'),
+    comment: z.string().max(1024).default('').describe('Free-text comment'),
   },
   key: { name },
 });
 
 export const TENANT_CLEAR: Question<Pick<Tenant, 'name'> & Expecting, Done> = {
   name: 'mqtt-tenant-clear',
-  summary: 'Deletes a tenant with everything in it: its streams and their records, users, rules, sessions and retained messages',
-  asks: z.strictObject({ name, expected: z.int().min(0).nullable().default(null).describe('Only if it has this revision') }),
+  summary: 'Deletes a tenant and all its data: streams, consumer groups, users, rules, sessions and retained messages',
+  asks: z.strictObject({ name, expected: z.int().min(0).nullable().default(null).describe('Fail unless the tenant has this revision') }),
   answers: DONE,
   http: { method: 'DELETE', path: '/tenants/{name}/everything' },
 };

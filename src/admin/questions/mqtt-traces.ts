@@ -10,7 +10,7 @@ const MIB = 2 ** 20;
 /** It is a file's name too. */
 const name = z
   .string()
-  .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, 'must be letters, digits, . _ - (at most 64)')
+  .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, 'must consist of at most 64 letters, digits, dots, underscores and hyphens')
   .describe('Name of the trace');
 
 export interface TraceStartAsk {
@@ -25,7 +25,7 @@ export interface TraceStartAsk {
 
 export const TRACE_START: Question<TraceStartAsk, Done> = {
   name: 'mqtt-trace-start',
-  summary: 'Starts to write down the packets of a client, a topic or an address',
+  summary: 'Starts a trace that records the packets of a client, a topic or an address',
   asks: z.strictObject({
     name,
     kind: z.enum(['client', 'topic', 'address']),
@@ -36,14 +36,14 @@ export const TRACE_START: Question<TraceStartAsk, Done> = {
       .min(1)
       .max(DAY_SECONDS)
       .default(10 * MINUTE_SECONDS)
-      .describe('It ends by itself after so long'),
+      .describe('Duration of the trace in seconds'),
     bytesMax: z
       .int()
       .min(1024)
       .max(1024 * MIB)
       .default(10 * MIB)
-      .describe('It ends by itself when it is so long'),
-    payloadBytesMax: z.int().min(0).max(4096).default(0).describe('So many bytes of each payload are shown, in hexadecimal'),
+      .describe('Maximum trace size in bytes'),
+    payloadBytesMax: z.int().min(0).max(4096).default(0).describe('Number of bytes of each payload to record, in hexadecimal'),
   }),
   answers: DONE,
   http: { method: 'POST', path: '/mqtt/traces' },
@@ -64,7 +64,7 @@ export interface TraceListRow {
 
 export const TRACE_LIST: Question<PageAsk, Page<TraceListRow>> = {
   name: 'mqtt-trace-list',
-  summary: 'Lists traces, those that run and those that ended, by name',
+  summary: 'Lists running and ended traces, by name',
   asks: z.strictObject(pageAsk),
   answers: pageOf(
     z.looseObject({
@@ -81,7 +81,7 @@ export interface TraceAsk {
 
 export const TRACE_STOP: Question<TraceAsk, Done> = {
   name: 'mqtt-trace-stop',
-  summary: 'Ends a trace; what it has stays',
+  summary: 'Stops a trace; it can still be downloaded',
   asks: z.strictObject({ name }),
   answers: DONE,
   http: { method: 'POST', path: '/mqtt/traces/{name}/stop' },
@@ -89,7 +89,7 @@ export const TRACE_STOP: Question<TraceAsk, Done> = {
 
 export const TRACE_DELETE: Question<TraceAsk, Done> = {
   name: 'mqtt-trace-delete',
-  summary: 'Deletes a trace that ended',
+  summary: 'Deletes a trace that has ended',
   asks: z.strictObject({ name }),
   answers: DONE,
   http: { method: 'DELETE', path: '/mqtt/traces/{name}' },
@@ -104,7 +104,7 @@ export interface TracePage {
 export const TRACE_READ: Question<TraceAsk & { readonly offset: number }, TracePage> = {
   name: 'mqtt-trace-read',
   summary: 'Reads a trace, in pages of bytes',
-  asks: z.strictObject({ name, offset: z.coerce.number().int().min(0).default(0).describe('`next` of the page before') }),
+  asks: z.strictObject({ name, offset: z.coerce.number().int().min(0).default(0).describe('The `next` value of the previous page') }),
   answers: z.looseObject({ base64: z.string(), next: z.int().nullable() }),
   http: { method: 'GET', path: '/mqtt/traces/{name}' },
 };

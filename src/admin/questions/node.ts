@@ -128,8 +128,8 @@ export const SETTING_LIST: Question<SettingListAsk, Page<SettingRow>> = {
   summary: 'Lists the settings of this node, with their values, defaults and sources',
   asks: z.strictObject({
     ...pageAsk,
-    match: z.string().max(255).default('').describe('Names; * and ? stand for any'),
-    isChanged: z.boolean().default(false).describe('Only those that somebody has set'),
+    match: z.string().max(255).default('').describe('Only names that match; * and ? are wildcards'),
+    isChanged: z.boolean().default(false).describe('Only settings that were set explicitly'),
   }),
   answers: pageOf(
     z.looseObject({

@@ -11,10 +11,10 @@ const PASSWORD_LENGTH_MIN = 8;
 
 const role: z.ZodType<Role> = z
   .enum(['viewer', 'operator', 'admin'])
-  .describe('viewer: sees; operator: also acts on clients and messages; admin: everything');
+  .describe('viewer: read only; operator: also manages clients and messages; admin: everything');
 const name = z
   .string()
-  .regex(/^[^\s\p{Cc}]{1,255}$/u, 'must have 1 to 255 characters without blanks')
+  .regex(/^[^\s\p{Cc}]{1,255}$/u, 'must have 1 to 255 characters without spaces')
   .describe('Name');
 export const NEW_PASSWORD: z.ZodType<string> = z
   .string()
@@ -24,8 +24,8 @@ const tenant = z
   .string()
   .regex(/^[^*?]{1,255}$/, 'must have 1 to 255 characters, and neither * nor ?')
   .nullable()
-  .describe('Sees and changes this tenant alone; null: all');
-const comment = z.string().max(1024).default('').describe('For people');
+  .describe('Restricts access to this tenant; null: all tenants');
+const comment = z.string().max(1024).default('').describe('Free-text comment');
 
 export interface OperatorRow {
   readonly name: string;
@@ -39,7 +39,7 @@ const rowFields = { name: z.string(), role, tenant: z.string().nullable(), comme
 
 export const OPERATOR_LIST: Question<PageAsk, Page<OperatorRow>> = {
   name: 'operator-list',
-  summary: 'Lists who may sign in to the dashboard and the HTTP API',
+  summary: 'Lists the operator accounts for the dashboard and the HTTP API',
   asks: z.strictObject(pageAsk),
   answers: pageOf(z.looseObject(rowFields)),
   http: { method: 'GET', path: '/operators' },
@@ -55,7 +55,7 @@ export interface OperatorAddAsk {
 
 export const OPERATOR_ADD: Question<OperatorAddAsk, Done> = {
   name: 'operator-add',
-  summary: 'Makes an operator; the password is kept as a hash only',
+  summary: 'Creates an operator; only a hash of the password is stored',
   asks: z.strictObject({ name, password: NEW_PASSWORD, role: role.default('viewer'), tenant: tenant.default(null), comment }),
   answers: DONE,
   http: { method: 'POST', path: '/operators' },
@@ -72,13 +72,13 @@ export interface OperatorChangeAsk {
 
 export const OPERATOR_CHANGE: Question<OperatorChangeAsk, Done> = {
   name: 'operator-change',
-  summary: 'Changes an operator; with another password whoever is signed in by the old one is signed out',
+  summary: 'Changes an operator; a new password ends the sessions of the operator',
   asks: z.strictObject({
     name,
-    password: NEW_PASSWORD.optional().describe('Left out: as before'),
+    password: NEW_PASSWORD.optional().describe('Omit it to keep the current password'),
     role: role.optional(),
     tenant: tenant.optional(),
-    comment: z.string().max(1024).optional().describe('For people'),
+    comment: z.string().max(1024).optional().describe('Free-text comment'),
   }),
   answers: DONE,
   http: { method: 'PUT', path: '/operators/{name}' },
@@ -86,7 +86,7 @@ export const OPERATOR_CHANGE: Question<OperatorChangeAsk, Done> = {
 
 export const OPERATOR_DELETE: Question<{ readonly name: string }, Done> = {
   name: 'operator-delete',
-  summary: 'Deletes an operator, who is signed out',
+  summary: 'Deletes an operator and ends their sessions',
   asks: z.strictObject({ name: z.string().min(1).max(255).describe('Name') }),
   answers: DONE,
   http: { method: 'DELETE', path: '/operators/{name}' },
@@ -99,7 +99,7 @@ export interface TokenRow extends OperatorRow {
 
 export const TOKEN_LIST: Question<PageAsk, Page<TokenRow>> = {
   name: 'token-list',
-  summary: 'Lists the tokens of programs, without the tokens themselves',
+  summary: 'Lists API tokens with their role and expiry, but not their secrets',
   asks: z.strictObject(pageAsk),
   answers: pageOf(z.looseObject({ ...rowFields, endsAtMs: z.number() })),
   http: { method: 'GET', path: '/tokens' },
@@ -115,12 +115,12 @@ export interface TokenAddAsk {
 
 export const TOKEN_ADD: Question<TokenAddAsk, Done & { readonly token: string }> = {
   name: 'token-add',
-  summary: 'Makes a token for a program; it is shown this once',
+  summary: 'Creates an API token; its secret is shown only once',
   asks: z.strictObject({
     name,
     role: role.default('viewer'),
     tenant: tenant.default(null),
-    endsAtMs: z.int().min(0).default(0).describe('Milliseconds since the epoch; 0: never'),
+    endsAtMs: z.int().min(0).default(0).describe('Expiry, in milliseconds since the epoch; 0: never'),
     comment,
   }),
   answers: z.looseObject({ text: z.string(), token: z.string() }),
@@ -129,7 +129,7 @@ export const TOKEN_ADD: Question<TokenAddAsk, Done & { readonly token: string }>
 
 export const TOKEN_DELETE: Question<{ readonly name: string }, Done> = {
   name: 'token-delete',
-  summary: 'Deletes a token, which is refused from then on',
+  summary: 'Deletes an API token; it stops working immediately',
   asks: z.strictObject({ name: z.string().min(1).max(255).describe('Name') }),
   answers: DONE,
   http: { method: 'DELETE', path: '/tokens/{name}' },

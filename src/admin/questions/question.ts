@@ -7,7 +7,8 @@ import { z } from 'zod';
     programs   --HTTP /api/v1----+--> checked by `asks` --> main: its answer (runtime/operators/answers) --> shards, catalogue
     programs   --gRPC------------+
 
-  `runtime/operators/answers/all-answers.ts` lists them with their answers.
+  `runtime/operators/answers/all-answers.ts` lists them with their answers. The command of robust-ctl, with its flags and help, is derived
+  from the name, `summary` and the descriptions in `asks`: see launcher/ctl/question-verb.ts.
 */
 
 /** Where a question is asked over HTTP: below /api/v1, with fields of the question in braces. Other fields are the query of GET and DELETE, else the body. */
@@ -15,6 +16,8 @@ export interface HttpPlace {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   /** `/mqtt/clients/{clientId}` */
   readonly path: string;
+  /** The path under which the route was released, if it has moved since. It keeps working. */
+  readonly formerPath?: string;
 }
 
 /** A: what is asked, checked and with its defaults. R: what is answered, as JSON. */
@@ -54,8 +57,8 @@ export interface PageAsk {
 }
 
 export const pageAsk: { readonly after: z.ZodType<string>; readonly limit: z.ZodType<number> } = {
-  after: z.string().max(PLACE_LENGTH_MAX).default('').describe('`next` of the page before'),
-  limit: z.int().min(1).max(PAGE_MAX).default(PAGE_DEFAULT).describe('Rows of a page'),
+  after: z.string().max(PLACE_LENGTH_MAX).default('').describe('The `next` value of the previous page'),
+  limit: z.int().min(1).max(PAGE_MAX).default(PAGE_DEFAULT).describe('Maximum number of rows in the page'),
 };
 
 /** A page of a list. It may have fewer rows than were asked for, or none, and yet not be the last. */

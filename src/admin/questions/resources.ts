@@ -30,7 +30,7 @@ export interface ResourceQuestions<V extends object, K extends object> {
 export interface ResourcePlan<V extends object, K extends object> {
   /** `acl-rule`: questions are `mqtt-acl-rule-list`, ... */
   readonly noun: string;
-  /** For sentences: `rules of access`. */
+  /** For sentences: `access rules`. */
   readonly plural: string;
   /** Of the list; one resource is below it, by `keyPath`: `/{name}`. */
   readonly path: string;
@@ -41,10 +41,11 @@ export interface ResourcePlan<V extends object, K extends object> {
   readonly key: Readonly<Record<keyof K, z.ZodType>>;
 }
 
-const expected = z.int().min(0).nullable().default(null).describe('Only if it has this revision; 0: only if there is none');
+const expected = z.int().min(0).nullable().default(null).describe('Fail unless the object has this revision; 0: fail if it exists');
 
 /** What is asked about one kind. V and K are what the forms of the plan say. */
 export function resourceQuestions<V extends object, K extends object>(plan: ResourcePlan<V, K>): ResourceQuestions<V, K> {
+  const one = `${/^[aeiou]/.test(plan.plural) ? 'an' : 'a'} ${plan.plural.replace(/s$/, '')}`;
   const { noun, plural, path, keyPath, order = 'by tenant and name' } = plan;
   // The compiler does not follow a record of forms to the object they make; the test of the catalogue has an example of each kind.
   const asksPut: z.ZodType<unknown> = z.strictObject({ ...plan.value, expected });
@@ -56,22 +57,22 @@ export function resourceQuestions<V extends object, K extends object>(plan: Reso
       summary: `Lists ${plural}, ${order}`,
       asks: z.strictObject({
         ...pageAsk,
-        tenant: z.string().max(255).default('').describe('Only of this tenant'),
-        prefix: z.string().max(255).default('').describe('Names that begin so'),
+        tenant: z.string().max(255).default('').describe('Only this tenant'),
+        prefix: z.string().max(255).default('').describe('Only names with this prefix'),
       }),
       answers: pageOf(row as z.ZodType<Kept<V>>),
       http: { method: 'GET', path },
     },
     put: {
       name: `mqtt-${noun}-put`,
-      summary: `Writes one of the ${plural}, whether it is there or not`,
+      summary: `Creates or replaces ${one}`,
       asks: asksPut as z.ZodType<V & Expecting>,
       answers: DONE,
       http: { method: 'PUT', path: path + keyPath },
     },
     delete: {
       name: `mqtt-${noun}-delete`,
-      summary: `Deletes one of the ${plural}`,
+      summary: `Deletes ${one}`,
       asks: asksDelete as z.ZodType<K & Expecting>,
       answers: DONE,
       http: { method: 'DELETE', path: path + keyPath },

@@ -75,7 +75,7 @@ export function auditTable(entries: readonly AuditEntry[]): string {
     const height = Math.max(...cells.map((lines) => lines.length));
     return Array.from({ length: height }, (_, line) => cells.map((lines) => lines[line] ?? ''));
   });
-  return columns(['TIME', 'WHO', 'WHAT', 'ABOUT', 'OUTCOME'], rows);
+  return columns(['TIME', 'WHO', 'ACTION', 'OBJECT', 'OUTCOME'], rows);
 }
 
 /** Breaks at blanks where it can. A very long text loses its middle: its end may hold the user and the address. */

@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Option } from 'commander';
+import { AUDIT_LIST } from '../../admin/questions/audit.js';
 import { BrokerError } from '../../base/errors.js';
 import { latestAudit, verifyAudit } from '../../telemetry/audit/audit-log.js';
 import { EXIT } from '../command-line.js';
 import { auditEntries, auditTable } from './audit-rows.js';
-import { numberText } from './columns.js';
-import { json } from './stream-verbs.js';
+import { json, numberText } from './columns.js';
 import { type RunCall, type VerbGroup, verb, wholeNumber } from './verb.js';
 
 interface CountFlag {
@@ -24,11 +24,12 @@ export const AUDIT: VerbGroup = {
     verb<CountFlag>({
       verb: 'tail',
       summary: 'Show the latest events of the audit log: who did what, and the outcome',
-      description: 'Show the latest events of the audit log: who did what, and the outcome. With -o json the records as they were written',
+      description: 'Show the latest events of the audit log: who did what, and the outcome. With -o json the raw records are printed',
       args: [],
       options: [new Option('-n, --count <count>', 'number of events').argParser(wholeNumber).default(20)],
       examples: ['audit tail', 'audit tail --count 100', 'audit tail -o json'],
-      faultOf: (_args, { count }) => (count === 0 ? '--count is at least 1' : null),
+      covers: [AUDIT_LIST],
+      faultOf: (_args, { count }) => (count === 0 ? '--count must be at least 1' : null),
       async run(call, _args, { count }) {
         const directory = directoryOf(call);
         if (call.form === 'json') {
@@ -52,7 +53,7 @@ export const AUDIT: VerbGroup = {
         const check = verifyAudit(directoryOf(call));
         const { fault } = check;
         const size = `${numberText(check.lines)} lines in ${numberText(check.files)} files`;
-        const text = fault === null ? `${size}: as they were written` : `damaged: ${fault.file}, line ${fault.line}: ${fault.why}`;
+        const text = fault === null ? `OK: ${size}, unmodified` : `damaged: ${fault.file}, line ${fault.line}: ${fault.why}`;
         await call.terminal.out(call.form === 'json' ? json(check) : `${text}\n`);
         return fault === null ? EXIT.ok : EXIT.failure;
       },
@@ -64,6 +65,6 @@ function directoryOf({ node }: RunCall): string {
   const directory = join(node.dataPath, 'audit');
   if (existsSync(directory)) return directory;
   throw new BrokerError('RMQ-1005', `${directory}: there is no audit log`, {
-    cure: 'Name the data_path of the broker, and set audit.enabled',
+    cure: 'Pass the data_path of the broker with --data-path, and check that audit.enabled is true',
   });
 }

@@ -88,3 +88,22 @@ export function timeText(ms: number): string {
 export function secondText(ms: number | null): string {
   return ms === null ? '-' : timeText(ms).replace(/\.\d{3}Z$/, 'Z');
 }
+
+/** A length of time, rounded to its two largest units: `1.25 ms`, `12 s`, `3 min 20 s`, `2 d 4 h`. */
+export function durationText(ms: number): string {
+  if (ms < 1000) return `${ms < 10 && !Number.isInteger(ms) ? ms.toFixed(2) : Math.round(ms)} ms`;
+  const seconds = Math.round(ms / 1000);
+  if (seconds < 60) return `${seconds} s`;
+  if (seconds < 3600) return `${Math.floor(seconds / 60)} min ${seconds % 60} s`;
+  const hours = Math.floor(seconds / 3600);
+  return hours < 24 ? `${hours} h ${Math.floor(seconds / 60) % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
+}
+
+/** `1 record`, `1,200 records`. */
+export function counted(count: number, noun: string): string {
+  return `${numberText(count)} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+export function json(value: unknown): string {
+  return `${JSON.stringify(value, null, 2)}\n`;
+}

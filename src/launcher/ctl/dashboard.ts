@@ -1,20 +1,20 @@
 import { DASHBOARD_LINK } from '../../admin/questions/dashboard.js';
 import { EXIT } from '../command-line.js';
-import { secondText } from './columns.js';
-import { json } from './stream-verbs.js';
+import { json, secondText } from './columns.js';
 import { type Verb, verb } from './verb.js';
 
 export const DASHBOARD_VERB: Verb = verb<object>({
   verb: 'dashboard',
   summary: 'Print a link that signs in to the dashboard',
-  description: 'Print a link that signs in to the dashboard, as admin. It works once',
+  description: 'Print a link that signs in to the dashboard, as admin. The link can be used once',
   args: [],
   options: [],
   examples: ['dashboard', 'dashboard --data-path ./data', 'dashboard -o json'],
+  covers: [DASHBOARD_LINK],
   async run({ node, form, terminal }) {
     const link = await node.put(DASHBOARD_LINK, {});
     await terminal.out(form === 'json' ? json(link) : `${link.url}\n`);
-    if (form === 'table') terminal.err(`works once, until ${secondText(link.endsAtMs)}\n`);
+    if (form === 'table') terminal.err(`the link can be used once, until ${secondText(link.endsAtMs)}\n`);
     return EXIT.ok;
   },
 });

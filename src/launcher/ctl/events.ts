@@ -17,15 +17,17 @@ const LOOK_MS = 250;
 export const EVENTS_VERB: Verb = verb<EventFlags>({
   verb: 'events',
   summary: 'Show live events of the node, until Ctrl-C',
-  description: 'Show live events of the node, until Ctrl-C; with -o json a line for each event. GET /api/v1/events has the same',
+  description:
+    'Show live events of the node, until Ctrl-C; with -o json each event is one line. GET /api/v1/events streams the same events',
   args: [],
   options: [
-    new Option('--topics <list>', `some of ${EVENT_TOPICS.join(', ')}; without it all, or with a filter none`).default(''),
-    new Option('--filter <filter>', 'also messages that match this filter').default(''),
+    new Option('--topics <list>', `comma-separated list of ${EVENT_TOPICS.join(', ')}; default: all, or none with --filter`).default(''),
+    new Option('--filter <filter>', 'also show messages that match this filter').default(''),
     new Option('--tenant <name>', 'only this tenant').default(''),
-    new Option('-n, --count <events>', 'end after this number').argParser(wholeNumber),
+    new Option('-n, --count <events>', 'exit after this number of events').argParser(wholeNumber),
   ],
   examples: ['events', 'events --topics clients,alarms', "events --filter 'site/#' --count 10 -o json"],
+  covers: [EVENTS_READ],
   run: async ({ node, terminal, form }, _args, { topics, filter, tenant, count = Number.POSITIVE_INFINITY }) => {
     let left = count;
     let after = '';

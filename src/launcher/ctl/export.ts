@@ -3,28 +3,26 @@ import { renameDurably } from '../../base/durable-file.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import { EXIT } from '../command-line.js';
 import { STREAM_PAGE } from './answers.js';
-import { numberText } from './columns.js';
+import { counted, numberText } from './columns.js';
 import { holeText, jsonLine, readSpans } from './records.js';
-import { type Call, counted } from './stream-verbs.js';
+import type { NamedStream } from './stream-verbs.js';
 import type { Terminal } from './terminal.js';
+import type { RunCall } from './verb.js';
 
 const PROGRESS_MS = 500;
 /** Where a line cannot be written over. */
 const PROGRESS_PLAIN_MS = 10_000;
 
 /** Writes what the stream has now; what comes meanwhile is left out. */
-export async function exportStream({ action, node, terminal }: Call<'stream-export'>): Promise<number> {
-  const { definition, partitions, silent } = await node.ask(
-    { verb: 'stream-describe', name: action.name, tenant: action.tenant },
-    STREAM_PAGE,
-  );
+export async function exportStream({ node, terminal }: RunCall, stream: NamedStream, path: string | null): Promise<number> {
+  const { definition, partitions, silent } = await node.ask({ verb: 'stream-describe', ...stream }, STREAM_PAGE);
   if (silent.length > 0) throw new BrokerError('RMQ-1024', `(shard ${silent.join(', ')})`); // Half of a stream is not the stream.
   const spans = partitions.map(({ partition, start, end }) => ({ partition, next: start, end }));
   const progress = new Progress(
     terminal,
     partitions.reduce((sum, { records }) => sum + records, 0),
   );
-  const file = action.path === null ? null : await OutputFile.create(action.path);
+  const file = path === null ? null : await OutputFile.create(path);
   let isDamaged = false;
   const pages = readSpans(node, definition.id, spans, (hole) => {
     progress.clear();
@@ -52,9 +50,7 @@ export async function exportStream({ action, node, terminal }: Call<'stream-expo
     terminal.err(`interrupted after ${counted(progress.count, 'record')}\n`);
     return EXIT.failure;
   }
-  terminal.err(
-    `exported ${counted(progress.count, 'record')} of stream "${action.name}"${action.path === null ? '' : ` to ${action.path}`}\n`,
-  );
+  terminal.err(`exported ${counted(progress.count, 'record')} of stream "${stream.name}"${path === null ? '' : ` to ${path}`}\n`);
   return isDamaged ? EXIT.failure : EXIT.ok;
 }
 

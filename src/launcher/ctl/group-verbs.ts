@@ -14,26 +14,13 @@ import {
   type MemberRow,
 } from '../../admin/questions/groups.js';
 import { EXIT } from '../command-line.js';
-import { columns, facts, numberText } from './columns.js';
+import { columns, counted, facts, json, numberText } from './columns.js';
 import { warnOfSilence } from './node-client.js';
-import { readList, showList, tellDone } from './pages.js';
-import { tailStart } from './stream-pages.js';
-import { counted, json } from './stream-verbs.js';
+import { readList } from './pages.js';
+import { questionVerb } from './question-verb.js';
+import { type TailStart, tailStart } from './tail.js';
 import { confirm } from './terminal.js';
-import {
-  type LimitFlag,
-  limit,
-  pattern,
-  type RunCall,
-  type TenantFlag,
-  tenant,
-  type VerbGroup,
-  verb,
-  wholeNumber,
-  type YesFlag,
-  yes,
-} from './verb.js';
-import type { TailStart } from './verbs.js';
+import { type RunCall, type TenantFlag, tenant, type VerbGroup, verb, wholeNumber, type YesFlag, yes } from './verb.js';
 
 interface ResetFlags extends TenantFlag, YesFlag {
   readonly to?: TailStart;
@@ -51,39 +38,17 @@ export const GROUPS: VerbGroup = {
   topic: 'group',
   summary: 'Kafka consumer groups: members, offsets, lag',
   verbs: [
-    verb<LimitFlag & { readonly match: string; readonly tenant: string; readonly state: string }>({
-      verb: 'list',
-      summary: 'List consumer groups, with their members and lag',
-      args: [],
-      options: [
-        limit(),
-        pattern('--match <pattern>', 'names'),
-        pattern('--tenant <pattern>', 'tenants'),
-        new Option('--state <state>', 'only those in this state').choices([
-          'empty',
-          'stable',
-          'reconciling',
-          'preparingrebalance',
-          'completingrebalance',
-        ]),
-      ],
+    questionVerb('group list', GROUP_LIST, {
       examples: ['group list', "group list --match 'billing-*' --state stable", 'group list -o json'],
-      run: (call, _args, { limit: count, match, tenant: tenants, state = '' }) =>
-        showList(
-          call,
-          GROUP_LIST,
-          { after: '', limit: count, match, tenant: tenants, state },
-          ['GROUP', 'TENANT', 'TYPE', 'STATE', '>MEMBERS', '>PARTITIONS', '>LAG'],
-          (row) => [
-            row.group,
-            row.tenant,
-            row.type,
-            row.state,
-            numberText(row.members),
-            moreText(row, row.partitions),
-            moreText(row, row.lag),
-          ],
-        ),
+      columns: [
+        'group',
+        'tenant',
+        'type',
+        'state',
+        'members',
+        ['>PARTITIONS', (row) => moreText(row, row.partitions)],
+        ['>LAG', (row) => moreText(row, row.lag)],
+      ],
     }),
     verb<TenantFlag>({
       verb: 'show',
@@ -91,6 +56,7 @@ export const GROUPS: VerbGroup = {
       args: ['<group>'],
       options: [tenant()],
       examples: ['group show billing', 'group show billing --tenant acme', 'group show billing -o json'],
+      covers: [GROUP_SHOW, GROUP_PARTITIONS, GROUP_MEMBERS],
       run: showGroup,
     }),
     verb<ResetFlags>({
@@ -98,14 +64,18 @@ export const GROUPS: VerbGroup = {
       summary: 'Reset the offsets of a group without members',
       description:
         'Reset the offsets of a group without members. The new offsets are shown first, and set when you confirm. Without --topic this applies to all ' +
-        'topics for which the group has offsets. Instead of an offset that no longer exists, the nearest one is set',
+        'topics for which the group has offsets. An offset that is out of range is replaced by the nearest valid one',
       args: ['<group>'],
       options: [
-        new Option('--to <place>', 'offset, earliest, latest, a time (2026-05-01T12:00:00Z), or how long ago (10m)').argParser(tailStart),
-        new Option('--shift <records>', 'number of records to skip; negative: go back').argParser(shiftNumber).conflicts('to'),
-        new Option('--topic <pattern>', 'topics that match; * and ? are wildcards').default(''),
-        new Option('-p, --partition <number>', 'this partition only').argParser(wholeNumber),
-        new Option('--dry-run', 'show the new offsets, and change nothing'),
+        new Option('--to <position>', 'offset, earliest, latest, a time (2026-05-01T12:00:00Z), or how long ago (10m)').argParser(
+          tailStart,
+        ),
+        new Option('--shift <records>', 'move the offsets by this number of records; negative moves back')
+          .argParser(shiftNumber)
+          .conflicts('to'),
+        new Option('--topic <pattern>', 'only topics that match; * and ? are wildcards').default(''),
+        new Option('-p, --partition <number>', 'only this partition').argParser(wholeNumber),
+        new Option('--dry-run', 'show the new offsets without setting them'),
         tenant(),
         yes(),
       ],
@@ -115,18 +85,12 @@ export const GROUPS: VerbGroup = {
         'group reset billing --shift -100 --topic orders --partition 3',
       ],
       faultOf: (_args, { to, shift }) => (to === undefined && shift === undefined ? '--to or --shift is missing' : null),
+      covers: [GROUP_RESET, GROUP_RESET_TEST],
       run: resetGroup,
     }),
-    verb<TenantFlag & YesFlag>({
-      verb: 'delete',
-      summary: 'Delete a group without members, with its offsets',
-      args: ['<group>'],
-      options: [tenant(), yes()],
+    questionVerb('group delete', GROUP_DELETE, {
+      confirm: ({ group }) => `Delete the group "${group}" and its offsets?`,
       examples: ['group delete billing', 'group delete billing --yes', 'group delete billing --tenant acme --yes -o json'],
-      run: async (call, [group], flags) => {
-        await confirm(call.terminal, flags.yes === true, `Delete the group "${group}" and its offsets?`);
-        return await tellDone(call, GROUP_DELETE, { group, tenant: flags.tenant });
-      },
     }),
   ],
 };
@@ -150,7 +114,7 @@ function pageText(group: GroupRow, partitions: readonly GroupPartitionRow[], mem
     ['Tenant', group.tenant],
     ['Type', group.type],
     ['State', group.state],
-    ['Divided by', group.protocol === '' ? '-' : group.protocol],
+    ['Assignor', group.protocol === '' ? '-' : group.protocol],
     ['Members', numberText(group.members)],
     ['Lag', numberText(lag)],
   ]);
@@ -185,14 +149,14 @@ async function resetGroup(call: RunCall, [group]: readonly string[], flags: Rese
   }
   if (form === 'table') await terminal.out(resetText(planned.items));
   if (planned.items.length === 0) return EXIT.ok;
-  await confirm(terminal, flags.yes === true, `Let the group "${group}" go on there?`);
+  await confirm(terminal, flags.yes === true, `Reset the offsets of the group "${group}"?`);
   const { items } = await readList(call, GROUP_RESET, ask);
   await terminal.out(form === 'json' ? json(items) : `set ${counted(items.length, 'offset')} of the group "${group}"\n`);
   return EXIT.ok;
 }
 
 function resetText(rows: readonly GroupResetRow[]): string {
-  if (rows.length === 0) return 'the group has no such offsets\n';
+  if (rows.length === 0) return 'the group has no matching offsets\n';
   return columns(
     ['TOPIC', '>PARTITION', '>OFFSET', '>NEW OFFSET'],
     rows.map(({ topic, partition, before, offset }) => [topic, String(partition), maybe(before), String(offset)]),

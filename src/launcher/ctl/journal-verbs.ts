@@ -5,23 +5,57 @@ import { askControl } from '../control-client.js';
 import { inUse, lockDataDirectory } from '../data-lock.js';
 import type { CheckJournal, LaneCheck } from '../ports.js';
 import { JOURNAL_STATUS, type JournalStatus } from './answers.js';
-import { bytesText, columns, numberText, printable } from './columns.js';
+import { bytesText, columns, counted, json, numberText, printable } from './columns.js';
 import { warnOfSilence } from './node-client.js';
-import { type Call, counted, json } from './stream-verbs.js';
-import { confirm } from './terminal.js';
+import { confirm, type Terminal } from './terminal.js';
+import { type RunCall, type VerbGroup, verb, type YesFlag, yes } from './verb.js';
 
 const PROBE_MS = 1000;
 /** Here the broker that runs is the one that is meant. */
 const STOP_FIRST = 'Stop it with `robust-server stop` first; while it runs, `robust-ctl journal status` shows the state of its journal';
 
-export async function showJournal({ node, form, terminal }: Call<'journal-status'>): Promise<number> {
+export const JOURNAL: VerbGroup = {
+  topic: 'journal',
+  summary: 'Journal files: status, verification, repair',
+  verbs: [
+    verb({
+      verb: 'status',
+      summary: 'Show the state, size and free disk space of the journal',
+      args: [],
+      options: [],
+      examples: ['journal status', 'journal status -o json', 'journal status --data-path ./data'],
+      run: showJournal,
+    }),
+    verb({
+      verb: 'verify',
+      summary: 'Check every file of a stopped broker for damage',
+      description: 'Check every file of a stopped broker for damage, without changing it. Exits with 1 if data is damaged or missing',
+      args: [],
+      options: [],
+      examples: ['journal verify', 'journal verify --data-path ./data', 'journal verify -o json'],
+      run: verifyJournal,
+    }),
+    verb<YesFlag>({
+      verb: 'repair',
+      summary: 'Quarantine the damaged files of a stopped broker, so that it starts without them',
+      description:
+        'Quarantine the damaged files of a stopped broker, so that it starts without their records. The files are renamed, not deleted',
+      args: [],
+      options: [yes()],
+      examples: ['journal repair', 'journal repair --yes --data-path ./data', 'journal repair --yes -o json'],
+      run: (call, _args, flags) => repairJournal(call, flags.yes === true),
+    }),
+  ],
+};
+
+async function showJournal({ node, form, terminal }: RunCall): Promise<number> {
   const answer = await node.ask({ verb: 'journal-status' }, JOURNAL_STATUS);
   await terminal.out(form === 'json' ? json(answer) : statusText(answer));
   return warnOfSilence(terminal, answer) ? EXIT.failure : EXIT.ok;
 }
 
 /** Ends with 1 if something is damaged or missing. */
-export async function verifyJournal({ node, form, terminal }: Call<'journal-verify'>, journal: CheckJournal): Promise<number> {
+async function verifyJournal({ node, form, terminal, journal }: RunCall): Promise<number> {
   const checks = await withLock(node.dataPath, () => checkAll(node.dataPath, journal, false, terminal));
   const isCut = terminal.signal.aborted;
   // An interrupted check must not call the directory sound.
@@ -31,7 +65,7 @@ export async function verifyJournal({ node, form, terminal }: Call<'journal-veri
 }
 
 /** Looks first, and asks with what it found. */
-export async function repairJournal({ action, node, form, terminal }: Call<'journal-repair'>, journal: CheckJournal): Promise<number> {
+async function repairJournal({ node, form, terminal, journal }: RunCall, isConfirmed: boolean): Promise<number> {
   return await withLock(node.dataPath, async () => {
     const found = await checkAll(node.dataPath, journal, false, terminal);
     if (terminal.signal.aborted) return EXIT.failure;
@@ -42,16 +76,12 @@ export async function repairJournal({ action, node, form, terminal }: Call<'jour
     );
     if (damaged.size === 0) {
       const hasLosses = found.some(isDamaged);
-      const advice = hasLosses ? 'no file is damaged; only a backup can bring back what is missing' : 'nothing to repair';
+      const advice = hasLosses ? 'no file is damaged; the missing records can only be restored from a backup' : 'nothing to repair';
       await terminal.out(form === 'json' ? json({ lanes: found }) : `${checksText(found)}${advice}\n`);
       return hasLosses ? EXIT.failure : EXIT.ok;
     }
-    if (!action.isConfirmed) terminal.err(checksText(found));
-    await confirm(
-      terminal,
-      action.isConfirmed,
-      `Set ${counted(damaged.size, 'file')} aside? The broker starts without their records then.`,
-    );
+    if (!isConfirmed) terminal.err(checksText(found));
+    await confirm(terminal, isConfirmed, `Quarantine ${counted(damaged.size, 'file')}? The broker will start without their records.`);
     const repaired = await checkAll(node.dataPath, journal, true, terminal);
     await terminal.out(form === 'json' ? json({ lanes: repaired }) : `${checksText(repaired)}${renamedText(repaired)}`);
     return terminal.signal.aborted ? EXIT.failure : EXIT.ok;
@@ -61,7 +91,9 @@ export async function repairJournal({ action, node, form, terminal }: Call<'jour
 /** No broker may have the directory, nor take it meanwhile. */
 async function withLock<T>(dataPath: string, run: () => Promise<T>): Promise<T> {
   if (statSync(dataPath, { throwIfNoEntry: false }) === undefined)
-    throw new BrokerError('RMQ-1005', `${dataPath}: there is no such directory`, { cure: 'Name the data_path of the broker' });
+    throw new BrokerError('RMQ-1005', `${dataPath}: the directory does not exist`, {
+      cure: "Pass the broker's data_path with --data-path",
+    });
   const lock = await lockDataDirectory(dataPath, STOP_FIRST);
   try {
     // In another network namespace the lock does not show.
@@ -76,7 +108,7 @@ async function checkAll(
   dataPath: string,
   journal: CheckJournal,
   repairs: boolean,
-  { err, hasProgress, signal }: Call<'journal-verify'>['terminal'],
+  { err, hasProgress, signal }: Terminal,
 ): Promise<LaneCheck[]> {
   const checks: LaneCheck[] = [];
   const lanes = journal.lanesOnDisk(dataPath);
@@ -110,20 +142,20 @@ function findingText(lane: string, { kind, file, what, isDamage }: LaneCheck['fi
 function soundText(checks: readonly LaneCheck[]): string {
   const sum = (field: 'segments' | 'entries' | 'bytes'): number => checks.reduce((all, check) => all + check[field], 0);
   const entries = `${numberText(sum('entries'))} ${sum('entries') === 1 ? 'entry' : 'entries'}`;
-  return `sound: ${counted(checks.length, 'lane')}, ${counted(sum('segments'), 'segment')}, ${entries}, ${bytesText(sum('bytes'))}\n`;
+  return `OK: ${counted(checks.length, 'lane')}, ${counted(sum('segments'), 'segment')}, ${entries}, ${bytesText(sum('bytes'))}\n`;
 }
 
 function lanesText(checks: readonly LaneCheck[]): string {
   const rows = checks.map((check) => {
     const { lane, segments, sealed, entries, bytes, findings } = check;
     const damages = findings.filter((finding) => finding.isDamage).length;
-    return [lane, ...[segments, sealed, entries].map(numberText), bytesText(bytes), damages === 0 ? 'sound' : counted(damages, 'fault')];
+    return [lane, ...[segments, sealed, entries].map(numberText), bytesText(bytes), damages === 0 ? 'OK' : counted(damages, 'error')];
   });
   return columns(['LANE', '>SEGMENTS', '>SEALED', '>ENTRIES', '>BYTES', 'STATE'], rows);
 }
 
 function renamedText(checks: readonly LaneCheck[]): string {
-  return checks.flatMap(({ lane, renamed }) => renamed.map(([from, to]) => `set aside  ${lane}/${from} as ${to}\n`)).join('');
+  return checks.flatMap(({ lane, renamed }) => renamed.map(([from, to]) => `quarantined  ${lane}/${from} as ${to}\n`)).join('');
 }
 
 function statusText({ shards }: JournalStatus): string {
@@ -137,6 +169,6 @@ function statusText({ shards }: JournalStatus): string {
       ...[bytesText(bytes), freeBytes === null ? '-' : bytesText(freeBytes), numberText(segmentsRemoved)],
     ]),
   );
-  const lanes = columns(['>SHARD', 'LANE', '>GROUPS', '>SEGMENTS', '>SEALED', '>SET ASIDE', '>BYTES', '>FREE', '>REMOVED'], ofLanes);
+  const lanes = columns(['>SHARD', 'LANE', '>LOG GROUPS', '>SEGMENTS', '>SEALED', '>QUARANTINED', '>BYTES', '>FREE', '>REMOVED'], ofLanes);
   return `${columns(['>SHARD', 'STATE', '>COMMITS', '>PENDING', '>CORRUPT'], ofShards)}\n${lanes}`;
 }

@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import { BrokerError } from '../../base/errors.js';
-import { newPasswordIn, noteOnBlanks } from './mqtt/password-file.js';
+import { newPasswordIn, noteOnBlanks } from './password-file.js';
 import type { Terminal } from './terminal.js';
 
 /* A password that somebody is to have from now on. */
@@ -10,7 +10,7 @@ export interface PasswordFlag {
 }
 
 export function passwordFile(): Option {
-  return new Option('--password-file <file>', 'file with the password in its first line; - reads standard input; default: you are asked');
+  return new Option('--password-file <file>', 'file with the password in its first line; - reads standard input; default: prompt for it');
 }
 
 /** @throws BrokerError RMQ-1001, RMQ-1025. */
@@ -24,9 +24,10 @@ export async function passwordFor(terminal: Terminal, name: string, flag: Passwo
 async function askedPassword(terminal: Terminal, name: string, { passwordFile: path }: PasswordFlag): Promise<string> {
   if (path !== undefined) return newPasswordIn(path);
   if (!terminal.isInteractive)
-    throw new BrokerError('RMQ-1025', '(this is no terminal, so nobody can be asked)', { cure: 'Give --password-file' });
-  const password = await terminal.secret(`Password of ${name}`);
-  if (password === '') throw new BrokerError('RMQ-1025', '(nothing was done)');
-  if ((await terminal.secret('Once more')) !== password) throw new BrokerError('RMQ-1025', '(the two are not the same; nothing was done)');
+    throw new BrokerError('RMQ-1025', '(cannot prompt for a password without a terminal)', { cure: 'Pass --password-file' });
+  const password = await terminal.secret(`Password for ${name}`);
+  if (password === '') throw new BrokerError('RMQ-1025', '(the password is empty; nothing was changed)', { cure: 'Enter a password' });
+  if ((await terminal.secret('Repeat the password')) !== password)
+    throw new BrokerError('RMQ-1025', '(the passwords do not match; nothing was changed)', { cure: 'Try again' });
   return password;
 }

@@ -41,7 +41,10 @@ export class NodeClient {
   #checked<T>(body: unknown, schema: z.ZodType<T>): T {
     const checked = schema.safeParse(body);
     if (checked.success) return checked.data;
-    throw new BrokerError('RMQ-1015', '(the answer is not understood)', { cause: checked.error, cure: 'Use the robust-ctl of the server' });
+    throw new BrokerError('RMQ-1015', '(the response has an unexpected format)', {
+      cause: checked.error,
+      cure: 'Use the robust-ctl that has the same version as the server',
+    });
   }
 }
 

@@ -11,12 +11,11 @@ import {
 } from '../../admin/questions/operators.js';
 import type { AmountScale } from '../../settings/bare-numbers.js';
 import { EXIT } from '../command-line.js';
-import { secondText } from './columns.js';
+import { json, secondText } from './columns.js';
 import { type PasswordFlag, passwordFile, passwordFor } from './new-password.js';
-import { showList, tellDone } from './pages.js';
-import { json } from './stream-verbs.js';
-import { confirm } from './terminal.js';
-import { amountLike, type LimitFlag, limit, type TypedAmount, type VerbGroup, verb, type YesFlag, yes } from './verb.js';
+import { tellDone } from './pages.js';
+import { questionVerb } from './question-verb.js';
+import { amountLike, type TypedAmount, type VerbGroup, verb } from './verb.js';
 
 /* `robust-ctl operator` and `robust-ctl token`: who may use the dashboard and the HTTP API. */
 
@@ -32,26 +31,19 @@ interface RightsFlags {
 
 const role = (): Option => new Option('--role <role>', 'viewer: read only; operator: also manage clients and messages; admin: everything');
 const tenant = (): Option => new Option('--tenant <name>', 'restrict to this tenant');
-const comment = (): Option => new Option('--comment <text>', 'comment, for operators').default('');
+const comment = (): Option => new Option('--comment <text>', 'free-text comment').default('');
 
 export const OPERATORS: VerbGroup = {
   topic: 'operator',
   summary: 'Operators: accounts for the dashboard and the HTTP API',
   verbs: [
-    verb<LimitFlag>({
-      verb: 'list',
-      summary: 'List operators',
-      args: [],
-      options: [limit()],
+    questionVerb('operator list', OPERATOR_LIST, {
       examples: ['operator list', 'operator list --limit 1000', 'operator list -o json'],
-      run: (call, _args, { limit: count }) =>
-        showList(call, OPERATOR_LIST, { after: '', limit: count }, ['OPERATOR', 'ROLE', 'TENANT', 'COMMENT'], (row) => [
-          ...[row.name, row.role, row.tenant ?? 'all', row.comment === '' ? '-' : row.comment],
-        ]),
+      columns: [['OPERATOR', 'name'], 'role', ['TENANT', tenantText], 'comment'],
     }),
     verb<RightsFlags & PasswordFlag>({
       verb: 'add',
-      summary: 'Add an operator; you are asked for the password',
+      summary: 'Add an operator; prompts for the password',
       args: ['<name>'],
       options: [role().choices(ROLES).default('viewer'), tenant(), passwordFile(), comment()],
       examples: [
@@ -59,6 +51,7 @@ export const OPERATORS: VerbGroup = {
         'operator add bob --role operator --tenant acme --password-file bob.password',
         'operator add wall --comment "screen in the hall"',
       ],
+      covers: [OPERATOR_ADD],
       run: async (call, [name], flags) => {
         const password = await passwordFor(call.terminal, name, flags);
         return await tellDone(call, OPERATOR_ADD, { name, password, ...rightsOf(flags) });
@@ -66,10 +59,11 @@ export const OPERATORS: VerbGroup = {
     }),
     verb<PasswordFlag>({
       verb: 'passwd',
-      summary: 'Change the password of an operator, and sign it out everywhere',
+      summary: 'Change the password of an operator, and end their sessions',
       args: ['<name>'],
       options: [passwordFile()],
       examples: ['operator passwd ann', 'operator passwd ann --password-file ann.password', 'operator passwd ann --password-file -'],
+      covers: [OPERATOR_CHANGE],
       run: async (call, [name], flags) =>
         await tellDone(call, OPERATOR_CHANGE, { name, password: await passwordFor(call.terminal, name, flags) }),
     }),
@@ -80,20 +74,13 @@ export const OPERATORS: VerbGroup = {
       args: ['<name>', `<${ROLES.join('|')}>`],
       options: [tenant(), new Option('--all-tenants', 'remove the restriction to a tenant').conflicts('tenant')],
       examples: ['operator role ann operator', 'operator role ann viewer --tenant acme', 'operator role ann admin --all-tenants'],
-      faultOf: ([, wanted]) => (roleOf(wanted) === undefined ? `the role is one of ${ROLES.join(', ')}` : null),
+      faultOf: ([, wanted]) => (roleOf(wanted) === undefined ? `the role must be one of ${ROLES.join(', ')}` : null),
       run: (call, [name, wanted], flags) =>
         tellDone(call, OPERATOR_CHANGE, { name, role: roleOf(wanted), tenant: flags.allTenants === true ? null : flags.tenant }),
     }),
-    verb<YesFlag>({
-      verb: 'delete',
-      summary: 'Delete an operator, and sign it out',
-      args: ['<name>'],
-      options: [yes()],
+    questionVerb('operator delete', OPERATOR_DELETE, {
+      confirm: ({ name }) => `Delete operator "${name}"?`,
       examples: ['operator delete ann', 'operator delete ann --yes', 'operator delete ann --yes -o json'],
-      run: async (call, [name], flags) => {
-        await confirm(call.terminal, flags.yes === true, `Delete operator "${name}"?`);
-        return await tellDone(call, OPERATOR_DELETE, { name });
-      },
     }),
   ],
 };
@@ -102,17 +89,15 @@ export const TOKENS: VerbGroup = {
   topic: 'token',
   summary: 'Tokens for programs that use the HTTP API',
   verbs: [
-    verb<LimitFlag>({
-      verb: 'list',
-      summary: 'List the names of tokens, with role and expiry',
-      args: [],
-      options: [limit()],
+    questionVerb('token list', TOKEN_LIST, {
       examples: ['token list', 'token list --limit 1000', 'token list -o json'],
-      run: (call, _args, { limit: count }) =>
-        showList(call, TOKEN_LIST, { after: '', limit: count }, ['TOKEN', 'ROLE', 'TENANT', 'UNTIL', 'COMMENT'], (row) => [
-          ...[row.name, row.role, row.tenant ?? 'all', row.endsAtMs === 0 ? 'no end' : secondText(row.endsAtMs)],
-          row.comment === '' ? '-' : row.comment,
-        ]),
+      columns: [
+        ['TOKEN', 'name'],
+        'role',
+        ['TENANT', tenantText],
+        ['EXPIRES', ({ endsAtMs }) => (endsAtMs === 0 ? 'never' : secondText(endsAtMs))],
+        'comment',
+      ],
     }),
     verb<RightsFlags & { readonly for?: TypedAmount }>({
       verb: 'add',
@@ -121,7 +106,7 @@ export const TOKENS: VerbGroup = {
       options: [
         role().choices(ROLES).default('viewer'),
         tenant(),
-        new Option('--for <duration>', 'validity of the token (90d); default: no end').argParser(amountLike('90d', TOKEN_TIME)),
+        new Option('--for <duration>', 'lifetime of the token (90d); default: it does not expire').argParser(amountLike('90d', TOKEN_TIME)),
         comment(),
       ],
       examples: [
@@ -129,6 +114,7 @@ export const TOKENS: VerbGroup = {
         'token add deploy --role admin --for 90d',
         'token add acme-app --role operator --tenant acme -o json',
       ],
+      covers: [TOKEN_ADD],
       run: async ({ node, form, terminal }, [name], { for: time, ...flags }) => {
         const endsAtMs = time === undefined ? 0 : Date.now() + time.amount;
         const answer = await node.put(TOKEN_ADD, { name, endsAtMs, ...rightsOf(flags) });
@@ -137,19 +123,16 @@ export const TOKENS: VerbGroup = {
         return EXIT.ok;
       },
     }),
-    verb<YesFlag>({
-      verb: 'delete',
-      summary: 'Delete a token; it is refused from then on',
-      args: ['<name>'],
-      options: [yes()],
+    questionVerb('token delete', TOKEN_DELETE, {
+      confirm: ({ name }) => `Delete token "${name}"?`,
       examples: ['token delete grafana', 'token delete grafana --yes', 'token delete grafana --yes -o json'],
-      run: async (call, [name], flags) => {
-        await confirm(call.terminal, flags.yes === true, `Delete token "${name}"?`);
-        return await tellDone(call, TOKEN_DELETE, { name });
-      },
     }),
   ],
 };
+
+function tenantText(row: { readonly tenant: string | null }): string {
+  return row.tenant ?? 'all';
+}
 
 function rightsOf(flags: RightsFlags): { readonly role: Role; readonly tenant: string | null; readonly comment: string } {
   return { role: flags.role, tenant: flags.tenant ?? null, comment: flags.comment };

@@ -1,8 +1,7 @@
 import { PAGE_MAX, type Page, type PageAsk, type Question } from '../../admin/questions/question.js';
 import { EXIT } from '../command-line.js';
-import { columns, numberText } from './columns.js';
+import { json, numberText } from './columns.js';
 import { warnOfSilence } from './node-client.js';
-import { json } from './stream-verbs.js';
 import type { RunCall } from './verb.js';
 
 /** What there is of a list, as far as it was asked for. */
@@ -31,30 +30,18 @@ export async function readList<A extends PageAsk, Row>(
 }
 
 /** Shows a list. @returns the exit code. */
-export function showList<A extends PageAsk, Row>(
+export async function showRows<A extends PageAsk, Row>(
   call: RunCall,
   question: Question<A, Page<Row>>,
   ask: A,
-  head: readonly string[],
-  cellsOf: (row: Row) => readonly string[],
-): Promise<number> {
-  return showLongList(call, question, ask, head, (row) => [cellsOf(row)]);
-}
-
-/** Likewise, where one entry may have several lines. */
-export async function showLongList<A extends PageAsk, Row>(
-  call: RunCall,
-  question: Question<A, Page<Row>>,
-  ask: A,
-  head: readonly string[],
-  linesOf: (row: Row) => readonly (readonly string[])[],
+  textOf: (rows: readonly Row[]) => string,
 ): Promise<number> {
   const { form, terminal } = call;
   const rows = await readList(call, question, ask);
   if (form === 'json') await terminal.out(json(rows));
   else {
-    await terminal.out(columns(head, rows.items.flatMap(linesOf)));
-    if (rows.isCut) terminal.err(`the first ${numberText(rows.items.length)}; --limit shows more\n`);
+    await terminal.out(textOf(rows.items));
+    if (rows.isCut) terminal.err(`showing the first ${numberText(rows.items.length)}; use --limit to see more\n`);
   }
   return warnOfSilence(terminal, rows) ? EXIT.failure : EXIT.ok;
 }

@@ -3,9 +3,14 @@ import { PLACES_MAX } from '../control-wire.js';
 import { type Field, type PageRecord, type PartitionPage, RECORDS } from './answers.js';
 import { printable, timeText } from './columns.js';
 import type { NodeClient } from './node-client.js';
-import type { WantedRecords } from './verbs.js';
 
 /* Records of a stream: page after page from the broker, and as lines. */
+
+/** Selects records by their key, and by a text in key, headers or value. */
+export interface WantedRecords {
+  readonly key?: string;
+  readonly search?: string;
+}
 
 export interface StreamRecord extends PageRecord {
   readonly partition: number;
@@ -69,7 +74,7 @@ function take(span: Span, page: PartitionPage, into: StreamRecord[], onHole: (ho
 export function holeText({ partition, from, to, isCorrupt }: Hole): string {
   const what = from === to - 1 ? `offset ${from}` : `offsets ${from} to ${to - 1}`;
   const error = isCorrupt ? new BrokerError('RMQ-1021', `at partition ${partition}, ${what}`).line : null;
-  return `${error ?? `partition ${partition}: ${what} expired meanwhile`}\n`;
+  return `${error ?? `partition ${partition}: ${what} expired while reading`}\n`;
 }
 
 /** A line of JSON. */

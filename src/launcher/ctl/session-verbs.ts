@@ -1,20 +1,77 @@
-import { SESSION_END, SESSION_PAGE, SESSIONS, type SessionPage, type SessionRow } from '../../admin/questions/mqtt-sessions.js';
+import { Option } from 'commander';
+import {
+  SESSION_DELETE,
+  SESSION_END,
+  SESSIONS as SESSION_LIST,
+  SESSION_SHOW,
+  SESSION_SORTS,
+  type SessionPage,
+  type SessionRow,
+  type SessionsAsk,
+} from '../../admin/questions/mqtt-sessions.js';
 import { type CountedPage, PAGE_MAX } from '../../admin/questions/question.js';
+import { sessionKey } from '../../base/tenant-names.js';
 import { formatDuration } from '../../settings/units.js';
 import { EXIT } from '../command-line.js';
-import { bytesText, columns, facts, numberText, secondText } from './columns.js';
+import { bytesText, columns, counted, facts, json, numberText, secondText } from './columns.js';
 import { warnOfSilence } from './node-client.js';
-import { type Call, counted, json } from './stream-verbs.js';
+import { questionVerb } from './question-verb.js';
 import { confirm } from './terminal.js';
+import {
+  limit as limitOption,
+  pattern,
+  type RunCall,
+  type TenantFlag,
+  tenant as tenantOption,
+  type VerbGroup,
+  verb,
+  type YesFlag,
+  yes,
+} from './verb.js';
 
-export async function listSessions({ action, node, form, terminal }: Call<'session-list'>): Promise<number> {
-  const { limit, match, sort } = action;
+type ListFlags = Omit<SessionsAsk, 'after'>;
+
+export const SESSIONS: VerbGroup = {
+  topic: 'session',
+  summary: 'Sessions of connected and offline MQTT clients',
+  verbs: [
+    verb<ListFlags>({
+      verb: 'list',
+      summary: 'List sessions, with their state and backlog',
+      args: [],
+      options: [
+        limitOption(),
+        pattern('--match <pattern>', 'client identifiers'),
+        pattern('--tenant <pattern>', 'tenants'),
+        new Option('--sort <order>', 'sort by this number, largest first, or by name').choices(SESSION_SORTS).default('name'),
+      ],
+      examples: ['session list', "session list --match 'sensor-*' --limit 1000", 'session list --sort behindMs -o json'],
+      covers: [SESSION_LIST],
+      run: (call, _args, flags) => listSessions(call, flags),
+    }),
+    questionVerb('session show', SESSION_SHOW, {
+      examples: ['session show sensor-17', 'session show sensor-17 -o json', 'session show sensor-17 --tenant acme'],
+      text: ({ session }) => pageText(session),
+    }),
+    verb<TenantFlag & YesFlag>({
+      verb: 'delete',
+      summary: 'Delete a session and close its connection; its queued messages are lost',
+      args: ['<client-id>'],
+      options: [tenantOption(), yes()],
+      examples: ['session delete sensor-17', 'session delete sensor-17 --yes', 'session delete sensor-17 --yes -o json'],
+      covers: [SESSION_DELETE],
+      run: deleteSession,
+    }),
+  ],
+};
+
+async function listSessions({ node, form, terminal }: RunCall, { limit, match, tenant, sort }: ListFlags): Promise<number> {
   const sessions: SessionRow[] = [];
   const silent = new Set<number>();
   let total = 0;
   for (let after: string | null = ''; after !== null && sessions.length < limit && !terminal.signal.aborted; ) {
     const wanted = Math.min(limit - sessions.length, PAGE_MAX);
-    const page: CountedPage<SessionRow> = await node.put(SESSIONS, { after, limit: wanted, match, tenant: '', sort });
+    const page: CountedPage<SessionRow> = await node.put(SESSION_LIST, { after, limit: wanted, match, tenant, sort });
     sessions.push(...page.items);
     total = page.total;
     for (const shard of page.silent) silent.add(shard);
@@ -22,38 +79,27 @@ export async function listSessions({ action, node, form, terminal }: Call<'sessi
   }
   if (form === 'json') await terminal.out(json({ sessions, total, silent: [...silent] }));
   else {
-    const head = [
-      'CLIENT ID',
-      'TENANT',
-      'STATE',
-      'SINCE',
-      '>SHARD',
-      '>SUBSCRIPTIONS',
-      '>WAITING',
-      '>IN FLIGHT',
-      'EXPIRY',
-      '>DROPS',
-      '>BEHIND',
-    ];
+    const head = ['CLIENT ID', 'TENANT', 'STATE', 'SINCE', '>SHARD', '>SUBSCRIPTIONS', '>QUEUED', '>IN FLIGHT', 'EXPIRY', '>DROPS', '>LAG'];
     await terminal.out(columns(head, sessions.map(rowOf)));
-    if (sessions.length < total) terminal.err(`${numberText(sessions.length)} of ${counted(total, 'session')}; --limit shows more\n`);
+    if (sessions.length < total)
+      terminal.err(`showing ${numberText(sessions.length)} of ${counted(total, 'session')}; use --limit to see more\n`);
   }
   return warnOfSilence(terminal, { silent: [...silent] }) ? EXIT.failure : EXIT.ok;
 }
 
-export async function showSession({ action, node, form, terminal }: Call<'session-show'>): Promise<number> {
-  const answer = await node.ask({ verb: 'session-show', clientId: action.clientId }, SESSION_PAGE);
-  await terminal.out(form === 'json' ? json(answer) : pageText(answer.session));
-  return warnOfSilence(terminal, answer) ? EXIT.failure : EXIT.ok;
-}
-
-export async function deleteSession({ action, node, form, terminal }: Call<'session-delete'>): Promise<number> {
-  const { clientId, isConfirmed } = action;
-  const { session } = await node.ask({ verb: 'session-show', clientId }, SESSION_PAGE);
-  const what = session.state === 'away' ? 'the session' : 'the session, and the connection,';
-  await confirm(terminal, isConfirmed, `End ${what} of "${session.clientId}"? ${counted(session.waiting, 'message')} that wait are lost.`);
-  const answer = await node.ask({ verb: 'session-delete', clientId }, SESSION_END);
-  await terminal.out(form === 'json' ? json(answer) : `ended the session of "${session.clientId}"\n`);
+async function deleteSession(
+  { node, form, terminal }: RunCall,
+  [clientId]: readonly string[],
+  flags: TenantFlag & YesFlag,
+): Promise<number> {
+  const ask = { clientId, tenant: flags.tenant };
+  const { session } = await node.put(SESSION_SHOW, ask);
+  const also = session.state === 'away' ? '' : ' and close its connection';
+  const question = `Delete the session of "${clientId}"${also}? ${counted(session.waiting, 'queued message')} will be lost.`;
+  await confirm(terminal, flags.yes === true, question);
+  // The control socket's own request, whose answer is what `-o json` has always printed.
+  const answer = await node.ask({ verb: 'session-delete', clientId: sessionKey(flags.tenant, clientId) }, SESSION_END);
+  await terminal.out(form === 'json' ? json(answer) : `deleted the session of "${clientId}"\n`);
   return EXIT.ok;
 }
 
@@ -62,7 +108,7 @@ function rowOf(session: SessionRow): string[] {
   return [
     clientId === '' ? '""' : clientId,
     tenant,
-    state,
+    stateText(state),
     secondText(sinceMs),
     String(shard),
     String(subscriptions),
@@ -75,19 +121,19 @@ function rowOf(session: SessionRow): string[] {
 }
 
 function pageText(session: SessionPage): string {
-  const { clientId, tenant, state, sinceMs, shard, version, isDurable, inFlight, queuedBytes, filters, cursors, will, counters } = session;
+  const { clientId, tenant, state, sinceMs, shard, version, isDurable, inFlight, queuedBytes, filters, will, counters } = session;
   const page = facts([
     ['Client', clientId],
     ['Tenant', tenant],
-    ['State', `${state} since ${secondText(sinceMs)}`],
+    ['State', `${stateText(state)} since ${secondText(sinceMs)}`],
     ['Shard', String(shard)],
     ['Protocol', version === 5 ? 'MQTT 5.0' : 'MQTT 3.1.1 or older'],
     ['Expiry', expiryText(session)],
     ['Durable', isDurable ? 'yes' : 'no'],
-    ['Waiting', `${waitingText(session)} (${bytesText(queuedBytes)} of them in memory)`],
+    ['Queued', `${waitingText(session)} (${bytesText(queuedBytes)} in memory)`],
     ['In flight', numberText(inFlight)],
     ['Dropped', numberText(session.drops)],
-    ['Behind', behindText(session.behindMs)],
+    ['Lag', behindText(session.behindMs)],
     [
       'Will',
       will === null
@@ -100,14 +146,11 @@ function pageText(session: SessionPage): string {
     ['FILTER', '>QOS'],
     filters.map(({ filter, options }) => [filter, String(options.qos)]),
   );
-  const positions = columns(
-    ['>GROUP', '>SHARD', '>FLOOR', '>NEXT', '>TAKEN', 'MODE'],
-    cursors.map(({ group, owner, floor, next, taken, isLive }) => [
-      ...[group, owner, floor, next, taken].map(String),
-      isLive ? 'live' : 'pulls',
-    ]),
-  );
-  return `${page}${filters.length === 0 ? '' : `\n${subscriptions}`}${cursors.length === 0 ? '' : `\n${positions}`}`;
+  return `${page}${filters.length === 0 ? '' : `\n${subscriptions}`}`;
+}
+
+function stateText(state: string): string {
+  return state === 'away' ? 'offline' : state;
 }
 
 function behindText(behindMs: number | null): string {
@@ -119,7 +162,7 @@ function waitingText({ waiting, waitsMore }: SessionRow): string {
 }
 
 function expiryText({ expirySeconds, endsAtMs }: SessionRow): string {
-  if (endsAtMs !== null) return `ends ${secondText(endsAtMs)}`;
+  if (endsAtMs !== null) return `${secondText(endsAtMs)}`;
   if (expirySeconds === null) return 'never';
-  return expirySeconds === 0 ? 'with its connection' : `${formatDuration(expirySeconds * 1000)} after its connection`;
+  return expirySeconds === 0 ? 'on disconnect' : `${formatDuration(expirySeconds * 1000)} after disconnect`;
 }

@@ -3,7 +3,7 @@ import type { SettingRow } from '../../admin/questions/node.js';
 /*
   Settings as rows of a table. A list of tables, such as that of bridges, has a row for each field that says something:
 
-    mqtt.bridges             1 entry                                        []  server.toml:20:1  at once
+    mqtt.bridges             1 entry                                        []  server.toml:20:1  immediately
     mqtt.bridges.0.name      "north"
     mqtt.bridges.0.url       "mqtt://broker.example.com:1883"
     mqtt.bridges.0.topics.0  {"direction":"out","filter":"site/#","qos":1}
@@ -13,7 +13,7 @@ type Table = Readonly<Record<string, unknown>>;
 
 /** The first row has all columns: name, value, default, source, and when a change takes effect. */
 export function settingRows({ name, value, default: usual, where, source, needsRestart }: SettingRow): readonly (readonly string[])[] {
-  const first = [name, valueText(value), valueText(usual), where === '' ? source : where, needsRestart ? 'after a restart' : 'at once'];
+  const first = [name, valueText(value), valueText(usual), where === '' ? source : where, needsRestart ? 'after a restart' : 'immediately'];
   const fields = tablesOf(value).flatMap((table, at) =>
     Object.entries(table).map(([field, inside]) => [`${name}.${at}.${field}`, inside] as const),
   );

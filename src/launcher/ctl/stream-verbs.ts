@@ -1,25 +1,21 @@
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
+import type { StreamChanges, StreamSettings } from '../../settings/journal-schema.js';
 import { formatDuration, formatSize } from '../../settings/units.js';
 import { EXIT } from '../command-line.js';
 import { RemoteError } from '../control-client.js';
 import { STREAM_CHANGE, STREAM_LIST, STREAM_PAGE, type StreamDefinition, type StreamPage } from './answers.js';
-import { bytesText, columns, facts, numberText, printable } from './columns.js';
+import { bytesText, columns, counted, facts, json, numberText, printable } from './columns.js';
 import { type NodeClient, warnOfSilence } from './node-client.js';
-import { confirm, type Terminal } from './terminal.js';
-import type { CtlAction } from './verbs.js';
+import { confirm } from './terminal.js';
+import type { RunCall } from './verb.js';
 
-export interface Call<Kind extends CtlAction['kind']> {
-  readonly action: Extract<CtlAction, { kind: Kind }>;
-  readonly node: NodeClient;
-  readonly form: 'table' | 'json';
-  readonly terminal: Terminal;
+export interface NamedStream {
+  readonly name: string;
+  readonly tenant: string;
 }
 
-export function json(value: unknown): string {
-  return `${JSON.stringify(value, null, 2)}\n`;
-}
-
-export async function listStreams({ action: { tenant }, node, form, terminal }: Call<'stream-list'>): Promise<number> {
+/** @param tenant null lists the streams of all tenants. */
+export async function listStreams({ node, form, terminal }: RunCall, tenant: string | null): Promise<number> {
   const answer = await node.ask({ verb: 'stream-list', tenant }, STREAM_LIST);
   const head = [
     ...(tenant === null ? ['TENANT'] : []),
@@ -49,28 +45,34 @@ export async function listStreams({ action: { tenant }, node, form, terminal }: 
   return warnOfSilence(terminal, answer) ? EXIT.failure : EXIT.ok;
 }
 
-export async function describeStream({ action, node, form, terminal }: Call<'stream-describe'>): Promise<number> {
-  const answer = await node.ask({ verb: 'stream-describe', name: action.name, tenant: action.tenant }, STREAM_PAGE);
+export async function describeStream({ node, form, terminal }: RunCall, stream: NamedStream): Promise<number> {
+  const answer = await node.ask({ verb: 'stream-describe', ...stream }, STREAM_PAGE);
   await terminal.out(form === 'json' ? json(answer) : pageText(answer));
   return warnOfSilence(terminal, answer) ? EXIT.failure : EXIT.ok;
 }
 
-export async function createStream({ action, node, form, terminal }: Call<'stream-create'>): Promise<number> {
-  for (const warning of action.warnings) terminal.err(`${warning}\n`);
-  const known = action.mayExist ? await find(node, action.stream.name, action.tenant) : null;
+export async function createStream(
+  { node, form, terminal }: RunCall,
+  stream: StreamSettings,
+  tenant: string,
+  mayExist: boolean,
+): Promise<number> {
+  const known = mayExist ? await find(node, stream.name, tenant) : null;
   if (known !== null) {
-    await terminal.out(form === 'json' ? json(known.definition) : `stream "${known.definition.name}" exists, and stays as it is\n`);
+    await terminal.out(form === 'json' ? json(known.definition) : `stream "${known.definition.name}" already exists; it was not changed\n`);
     return EXIT.ok;
   }
-  const answer = await node.ask({ verb: 'stream-create', stream: action.stream, tenant: action.tenant }, STREAM_CHANGE);
+  const answer = await node.ask({ verb: 'stream-create', stream, tenant }, STREAM_CHANGE);
   const { name, partitions } = answer.definition;
   await terminal.out(form === 'json' ? json(answer.definition) : `created stream "${name}" with ${counted(partitions, 'partition')}\n`);
   return EXIT.ok; // A shard that is silent takes it over when it starts.
 }
 
-export async function changeStream({ action, node, form, terminal }: Call<'stream-change'>): Promise<number> {
-  const { name, tenant, changes, warnings } = action;
-  for (const warning of warnings) terminal.err(`${warning}\n`);
+export async function changeStream(
+  { node, form, terminal }: RunCall,
+  { name, tenant }: NamedStream,
+  changes: StreamChanges,
+): Promise<number> {
   const { definition } = await node.ask({ verb: 'stream-change', name, tenant, changes }, STREAM_CHANGE);
   await terminal.out(form === 'json' ? json(definition) : `changed stream "${name}"\n`);
   return EXIT.ok;
@@ -86,17 +88,21 @@ async function find(node: NodeClient, name: string, tenant: string): Promise<Str
   }
 }
 
-export async function deleteStream({ action, node, form, terminal }: Call<'stream-delete'>): Promise<number> {
-  const { name, tenant, isConfirmed, mayBeGone } = action;
+export async function deleteStream(
+  { node, form, terminal }: RunCall,
+  { name, tenant }: NamedStream,
+  isConfirmed: boolean,
+  mayBeGone: boolean,
+): Promise<number> {
   const known = mayBeGone ? await find(node, name, tenant) : await node.ask({ verb: 'stream-describe', name, tenant }, STREAM_PAGE);
   if (known === null) {
-    await terminal.out(form === 'json' ? json(null) : `there is no stream "${name}"\n`);
+    await terminal.out(form === 'json' ? json(null) : `stream "${name}" does not exist\n`);
     return EXIT.ok;
   }
   const { partitions } = known;
   const records = partitions.reduce((sum, partition) => sum + partition.records, 0);
   const ofTenant = tenant === DEFAULT_TENANT ? '' : ` of tenant "${tenant}"`;
-  await confirm(terminal, isConfirmed, `Delete stream "${name}"${ofTenant} and its ${counted(records, 'record')} for good?`);
+  await confirm(terminal, isConfirmed, `Permanently delete stream "${name}"${ofTenant} and its ${counted(records, 'record')}?`);
   const answer = await node.ask({ verb: 'stream-delete', name, tenant }, STREAM_CHANGE);
   await terminal.out(form === 'json' ? json(answer.definition) : `deleted stream "${name}" and its ${counted(records, 'record')}\n`);
   return EXIT.ok;
@@ -107,24 +113,24 @@ function pageText({ definition, partitions }: StreamPage): string {
   const records = partitions.reduce((sum, partition) => sum + partition.records, 0);
   const bytes = partitions.reduce((sum, partition) => sum + partition.bytes, 0);
   const page = facts([
-    ['Stream', `${name} (number ${id}, ${ORIGINS[origin] ?? origin})`],
+    ['Stream', `${name} (id ${id}, ${ORIGINS[origin] ?? origin})`],
     ['Storage', storage],
     ['Flush', settings.flush],
     ['Retention', retentionText(definition)],
     ...(settings.isCompacted ? ([['Tombstones', `kept ${formatDuration(settings.tombstoneMs)}`]] as const) : []),
     ['Filters', filters.length === 0 ? '-' : filters.join(', ')],
     ['Key', key],
-    ['QoS 0', takesQos0 ? 'taken' : 'not taken'],
+    ['QoS 0', takesQos0 ? 'stored' : 'not stored'],
     ['Records', numberText(records)],
     ['Bytes', bytesText(bytes)],
   ]);
   const rows = partitions.map(({ partition, shard, group, start, end, records: count, bytes: size }) => {
     return [...[partition, shard, group, start, end].map(String), numberText(count), bytesText(size)];
   });
-  return `${page}\n${columns(['>PARTITION', '>SHARD', '>GROUP', '>START', '>END', '>RECORDS', '>BYTES'], rows)}`;
+  return `${page}\n${columns(['>PARTITION', '>SHARD', '>LOG GROUP', '>START', '>END', '>RECORDS', '>BYTES'], rows)}`;
 }
 
-const ORIGINS: Readonly<Record<string, string>> = { system: 'of the system', settings: 'from the settings', command: 'made by a command' };
+const ORIGINS: Readonly<Record<string, string>> = { system: 'built in', settings: 'from the settings', command: 'created at run time' };
 
 function retentionText({ settings }: StreamDefinition): string {
   const { timeMs, bytes, records } = settings.retention;
@@ -134,10 +140,5 @@ function retentionText({ settings }: StreamDefinition): string {
     ...(records > 0 ? [`${records} records`] : []),
     ...(settings.isCompacted ? ['compacted'] : []),
   ];
-  return limits.length === 0 ? 'for ever' : limits.join(', ');
-}
-
-/** `1 record`, `1,200 records`. */
-export function counted(count: number, noun: string): string {
-  return `${numberText(count)} ${noun}${count === 1 ? '' : 's'}`;
+  return limits.length === 0 ? 'unlimited' : limits.join(', ');
 }

@@ -1,23 +1,47 @@
+import { InvalidArgumentError } from 'commander';
 import { BrokerError } from '../../base/errors.js';
+import { parseDuration } from '../../settings/units.js';
 import { EXIT } from '../command-line.js';
 import { type PartitionRow, PLACES, STREAM_PAGE, type StreamPage } from './answers.js';
 import { warnOfSilence } from './node-client.js';
-import { type Hole, holeText, jsonLine, readSpans, type Span, type StreamRecord, textLine } from './records.js';
-import type { Call } from './stream-verbs.js';
+import { type Hole, holeText, jsonLine, readSpans, type Span, type StreamRecord, textLine, type WantedRecords } from './records.js';
+import type { NamedStream } from './stream-verbs.js';
 import { pause } from './terminal.js';
-import type { TailAction, TailStart } from './verbs.js';
+import { type RunCall, refuseAmbiguousDuration } from './verb.js';
+
+export type TailStart =
+  | { readonly kind: 'offset'; readonly offset: number }
+  | { readonly kind: 'earliest' }
+  | { readonly kind: 'latest' }
+  | { readonly kind: 'time'; readonly timestampMs: number }
+  | { readonly kind: 'ago'; readonly ms: number };
+
+export interface TailAction extends NamedStream {
+  /** Null: all. */
+  readonly partition: number | null;
+  /** Null: so that `count` records come. */
+  readonly from: TailStart | null;
+  readonly wanted: WantedRecords;
+  /** Null: 20, or with `from` and `isFollowing` all. */
+  readonly count: number | null;
+  readonly isFollowing: boolean;
+}
+
+interface TailCall extends RunCall {
+  readonly action: TailAction;
+}
 
 const COUNT_DEFAULT = 20;
 /** How often who follows looks for more. */
 const FOLLOW_MS = 250;
 
 /** Ends with what there is, or with Ctrl-C. */
-export async function tailStream(call: Call<'stream-tail'>): Promise<number> {
+export async function tailStream(call: TailCall): Promise<number> {
   const { action, node, terminal } = call;
   const page = await node.ask({ verb: 'stream-describe', name: action.name, tenant: action.tenant }, STREAM_PAGE);
   const isSilent = warnOfSilence(terminal, page);
   if (action.from?.kind === 'offset' && action.partition === null && page.definition.partitions > 1) {
-    terminal.err('error: an offset is of one partition: add --partition\n');
+    terminal.err('error: an offset applies to one partition; add --partition\n');
     return EXIT.usage;
   }
   const tail = new Tail(call, page);
@@ -28,7 +52,7 @@ export async function tailStream(call: Call<'stream-tail'>): Promise<number> {
 class Tail {
   /** Something could not be read. */
   hasFailed = false;
-  readonly #call: Call<'stream-tail'>;
+  readonly #call: TailCall;
   readonly #page: StreamPage;
   readonly #rows: readonly PartitionRow[];
   /** Records that may still be shown. */
@@ -36,7 +60,7 @@ class Tail {
   /** Where to go on, by partition. */
   readonly #next = new Map<number, number>();
 
-  constructor(call: Call<'stream-tail'>, page: StreamPage) {
+  constructor(call: TailCall, page: StreamPage) {
     this.#call = call;
     this.#page = page;
     this.#rows = rowsOf(call.action, page);
@@ -109,7 +133,7 @@ class Tail {
     while (this.#room > 0 && !terminal.signal.aborted) {
       const page = await node.ask({ verb: 'stream-describe', name: action.name, tenant: action.tenant }, STREAM_PAGE);
       if (page.definition.id !== this.#page.definition.id)
-        throw new BrokerError('RMQ-1023', `(stream "${action.name}" was deleted; there is a new one of this name)`);
+        throw new BrokerError('RMQ-1023', `(stream "${action.name}" was deleted and created again)`);
       // A partition that is new begins to be followed where it begins.
       const spans = rowsOf(action, page).map(
         ({ partition, start, end }): Span => ({ partition, next: this.#next.get(partition) ?? start, end }),
@@ -139,4 +163,15 @@ function rowsOf({ partition, name }: TailAction, { partitions, definition }: Str
   if (partition >= definition.partitions)
     throw new BrokerError('RMQ-1023', `(partition ${partition} of stream "${name}", which has ${definition.partitions})`);
   return partitions.filter((row) => row.partition === partition);
+}
+
+export function tailStart(text: string): TailStart {
+  if (text === 'earliest' || text === 'latest') return { kind: text };
+  if (/^\d{1,15}$/.test(text)) return { kind: 'offset', offset: Number(text) };
+  refuseAmbiguousDuration(text);
+  const ms = parseDuration(text);
+  if (ms !== null) return { kind: 'ago', ms };
+  const timestampMs = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : Number.NaN;
+  if (Number.isNaN(timestampMs)) throw new InvalidArgumentError('Must be an offset, a time, a duration, earliest or latest.');
+  return { kind: 'time', timestampMs };
 }

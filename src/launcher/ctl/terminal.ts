@@ -91,26 +91,26 @@ function askOnTerminal(question: string, signal: AbortSignal, isShown: boolean, 
 /** Asks, unless `--yes` answered. @throws BrokerError RMQ-1025. */
 export async function confirm(terminal: Terminal, isConfirmed: boolean, question: string): Promise<void> {
   if (isConfirmed) return;
-  if (!terminal.isInteractive) throw new BrokerError('RMQ-1025', '(this is no terminal, so nobody can be asked)');
-  if (!(await terminal.confirm(question))) throw new BrokerError('RMQ-1025', '(nothing was done)');
+  if (!terminal.isInteractive) throw new BrokerError('RMQ-1025', '(cannot ask for confirmation without a terminal)');
+  if (!(await terminal.confirm(question))) throw new BrokerError('RMQ-1025', '(nothing was changed)');
 }
 
 const STOP_MS = 10_000;
 
 /** For what somebody at a terminal may not expect, and a script that has one must not hang at. @throws BrokerError RMQ-1025. */
 export async function giveTimeToStop(terminal: Terminal, text: string): Promise<void> {
-  terminal.err(`${text}\nCtrl-C within ${STOP_MS / 1000} s leaves everything as it is; --yes does not wait.\n`);
+  terminal.err(`${text}\nPress Ctrl-C within ${STOP_MS / 1000} s to cancel; --yes skips this wait.\n`);
   await pause(STOP_MS, terminal.signal);
-  if (terminal.signal.aborted) throw new BrokerError('RMQ-1025', '(nothing was done)');
+  if (terminal.signal.aborted) throw new BrokerError('RMQ-1025', '(nothing was changed)');
 }
 
 const OFFER_MS = 30_000;
 
 /** Like `giveTimeToStop`, with a question. No answer is no. @throws BrokerError RMQ-1025. */
 export async function offer(terminal: Terminal, text: string, question: string): Promise<boolean> {
-  terminal.err(`${text}\nCtrl-C leaves everything as it is. No answer within ${OFFER_MS / 1000} s means no; --yes does not ask.\n`);
+  terminal.err(`${text}\nPress Ctrl-C to cancel. No answer within ${OFFER_MS / 1000} s means no; --yes skips this question.\n`);
   const isAccepted = await terminal.confirm(question, OFFER_MS);
-  if (terminal.signal.aborted) throw new BrokerError('RMQ-1025', '(nothing was done)');
+  if (terminal.signal.aborted) throw new BrokerError('RMQ-1025', '(nothing was changed)');
   return isAccepted;
 }
 

@@ -1,14 +1,15 @@
 import { InvalidArgumentError, Option } from 'commander';
-import { SESSION_SORTS } from '../../admin/questions/mqtt-sessions.js';
+import type { AnyQuestion } from '../../admin/questions/question.js';
 import { type AmountScale, readAmount } from '../../settings/bare-numbers.js';
 import { faultOfHost, plainHost } from '../../settings/hosts.js';
 import { ambiguityOfDuration, parseDuration } from '../../settings/units.js';
+import type { CheckJournal } from '../ports.js';
 import type { NodeClient } from './node-client.js';
 import type { Terminal } from './terminal.js';
 
 /*
-  A verb of robust-ctl that is one piece: what it takes, what its help says, and what it does. A new one is a file in a folder beside this one and
-  a line in the folder's group.
+  A command of robust-ctl: its arguments, its help, and what it does. Most are derived from a question (question-verb.ts). `verb` is for those that
+  take several steps, read files or ask the user.
 */
 
 /** What a verb works with. */
@@ -16,6 +17,7 @@ export interface RunCall {
   readonly node: NodeClient;
   readonly form: 'table' | 'json';
   readonly terminal: Terminal;
+  readonly journal: CheckJournal;
 }
 
 /** F: its own flags, as commander names them. */
@@ -27,17 +29,28 @@ export interface VerbPlan<F extends object> {
   readonly args: readonly string[];
   readonly options: readonly Option[];
   /** Without `robust-ctl`. */
-  readonly examples: readonly [string, string, string];
+  readonly examples: readonly [string, ...string[]];
+  /** Questions that this command serves, so that they get no derived command. */
+  readonly covers?: readonly AnyQuestion[];
   /** What is wrong with the arguments and flags together, in words; null: nothing. */
   readonly faultOf?: (args: readonly string[], flags: F) => string | null;
   /** @returns the exit code. */
   readonly run: (call: RunCall, args: readonly string[], flags: F) => Promise<number>;
 }
 
-/** Any verb, whatever its flags are. */
-export interface Verb extends Omit<VerbPlan<never>, 'faultOf' | 'run'> {
-  /** @returns what is wrong with the arguments in words, or what does it. */
-  readonly prepare: (args: readonly string[], given: unknown) => string | ((call: RunCall) => Promise<number>);
+/** The arguments, flags and help of a command. */
+export interface VerbForm extends Pick<VerbPlan<never>, 'args' | 'options' | 'examples'> {
+  readonly description: string;
+  /** @returns a usage error, or the function that runs the command. */
+  readonly prepare: (args: readonly string[], flags: Readonly<Record<string, unknown>>) => string | ((call: RunCall) => Promise<number>);
+}
+
+export interface Verb {
+  readonly verb: string;
+  readonly summary: string;
+  readonly covers: readonly AnyQuestion[];
+  /** Called only when the command is run or its help is shown. */
+  readonly form: () => VerbForm;
 }
 
 /** Verbs about one thing. */
@@ -48,14 +61,12 @@ export interface VerbGroup {
   readonly groups?: readonly VerbGroup[];
 }
 
-export function verb<F extends object>({ faultOf, run, ...page }: VerbPlan<F>): Verb {
-  return {
-    ...page,
-    prepare: (args, given) => {
-      const flags = given as F; // Commander gives what `options` say.
-      return faultOf?.(args, flags) ?? ((call) => run(call, args, flags));
-    },
+export function verb<F extends object>({ verb: name, summary, covers = [], faultOf, run, ...plan }: VerbPlan<F>): Verb {
+  const prepare: VerbForm['prepare'] = (args, given) => {
+    const flags = given as F; // Commander gives what `options` say.
+    return faultOf?.(args, flags) ?? ((call) => run(call, args, flags));
   };
+  return { verb: name, summary, covers, form: () => ({ description: summary, ...plan, prepare }) };
 }
 
 /*
@@ -67,7 +78,7 @@ export interface YesFlag {
 }
 
 export function yes(): Option {
-  return new Option('-y, --yes', 'do not ask');
+  return new Option('-y, --yes', 'do not ask for confirmation');
 }
 
 export interface TenantFlag {
@@ -83,17 +94,11 @@ export interface LimitFlag {
 }
 
 export function limit(): Option {
-  return new Option('--limit <count>', 'most entries to show').argParser(wholeNumber).default(100);
+  return new Option('--limit <count>', 'maximum number of entries to show').argParser(wholeNumber).default(100);
 }
 
 export function pattern(flags: string, what: string): Option {
-  return new Option(flags, `${what} that match; * and ? are wildcards`).default('');
-}
-
-export function sessionOrder(): Option {
-  return new Option('--sort <order>', 'by this number, the largest first; name: by tenant and client identifier')
-    .choices(SESSION_SORTS)
-    .default('name');
+  return new Option(flags, `only ${what} that match; * and ? are wildcards`).default('');
 }
 
 export function wholeNumber(text: string): number {

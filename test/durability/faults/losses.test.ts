@@ -144,7 +144,7 @@ test('journal verify: a missing segment or lane exits with 1, and repair sets no
   assert.equal(await broker.stop(), 0);
   const sound = await run(broker, 'journal', 'verify');
   assert.equal(sound.code, 0);
-  assert.match(sound.out, /^sound: 3 lanes, .*\n$/);
+  assert.match(sound.out, /^OK: 3 lanes, .*\n$/);
 
   rmSync(segmentPath(lane, 1));
   const before = readdirSync(lane);

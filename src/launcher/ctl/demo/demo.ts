@@ -3,10 +3,10 @@ import { Option } from 'commander';
 import { PUBLISH } from '../../../admin/questions/mqtt-messages.js';
 import { BrokerError } from '../../../base/errors.js';
 import { EXIT } from '../../command-line.js';
-import { firstLine } from '../mqtt/password-file.js';
+import { json } from '../columns.js';
 import { placeOf } from '../mqtt/subscribe.js';
 import { subscribe } from '../mqtt/subscriber.js';
-import { json } from '../stream-verbs.js';
+import { firstLine } from '../password-file.js';
 import { pause } from '../terminal.js';
 import { type RunCall, type Verb, verb } from '../verb.js';
 import type { KafkaSide } from './kafka-side.js';
@@ -34,15 +34,15 @@ export const DEMO_VERB: Verb = verb<DemoFlags>({
   summary: 'Send a message from MQTT to Kafka and one back, and show each step',
   description:
     'Send a message from MQTT to Kafka and one back, and show each step. Without a Kafka port it goes from one MQTT client to another. The messages stay in the ' +
-    `stream ${STREAM}, under a topic of their own that begins with demo/`,
+    `stream ${STREAM}, under a unique topic that begins with demo/`,
   args: [],
   options: [
-    new Option('--user <name>', 'user name, where clients need one'),
+    new Option('--user <name>', 'user name, if clients must log in'),
     new Option('--password-file <file>', 'file with the password in its first line; - reads standard input'),
   ],
   examples: ['demo', 'demo --user alice --password-file alice.password', 'demo -o json'],
   faultOf: (_args, { user, passwordFile }) =>
-    (user === undefined) === (passwordFile === undefined) ? null : '--user and --password-file go together',
+    (user === undefined) === (passwordFile === undefined) ? null : '--user and --password-file must be used together',
   run: async (call, _args, { user, passwordFile }) => {
     const login = user === undefined || passwordFile === undefined ? null : { userName: user, password: firstLine(passwordFile) };
     const steps: Step[] = [];
@@ -72,7 +72,7 @@ async function show(
   const payloads: string[] = [];
   const next = async (): Promise<string> => {
     for (let waited = 0; payloads.length === 0; waited += LOOK_MS) {
-      if (waited >= ARRIVAL_MS_MAX || call.terminal.signal.aborted) throw new BrokerError('RMQ-1039', `(nothing came to ${topic})`);
+      if (waited >= ARRIVAL_MS_MAX || call.terminal.signal.aborted) throw new BrokerError('RMQ-1039', `(no message arrived on ${topic})`);
       await pause(LOOK_MS, call.terminal.signal);
     }
     return payloads.shift() ?? '';
@@ -99,7 +99,7 @@ async function show(
     await tell('MQTT', `a subscriber receives "${await next()}"`);
     if (kafka === null) return;
     const found = await kafka.find(topic);
-    if (found === null) throw new BrokerError('RMQ-1039', `(the record is not in the topic ${STREAM}: another stream takes demo/#)`);
+    if (found === null) throw new BrokerError('RMQ-1039', `(the record is not in the topic ${STREAM}: another stream stores demo/#)`);
     const { partition, offset, value } = found;
     await tell('Kafka', `a consumer of the topic ${STREAM} receives "${value}": key ${topic}, partition ${partition}, offset ${offset}`);
     await tell('Kafka', `a producer writes "hello back" with this key`);

@@ -1,120 +1,49 @@
-import { Option } from 'commander';
-import {
-  CLIENT_DISCONNECT,
-  CLIENT_LIST,
-  CLIENT_SHOW,
-  CLIENT_SORTS,
-  type ClientListAsk,
-  type ClientRow,
-} from '../../../admin/questions/mqtt-clients.js';
-import { EXIT } from '../../command-line.js';
+import { CLIENT_DISCONNECT, CLIENT_LIST, CLIENT_SHOW, type ClientRow } from '../../../admin/questions/mqtt-clients.js';
 import { bytesText, facts, numberText, rateText, secondText } from '../columns.js';
-import { showList, tellDone } from '../pages.js';
-import { json } from '../stream-verbs.js';
-import { confirm } from '../terminal.js';
-import { type LimitFlag, limit, pattern, type TenantFlag, tenant, type VerbGroup, verb, type YesFlag, yes } from '../verb.js';
-
-interface ListFlags extends LimitFlag {
-  readonly match: string;
-  readonly user: string;
-  readonly address: string;
-  readonly tenant: string;
-  readonly listener: string;
-  readonly sort: ClientListAsk['sort'];
-}
-
-const HEAD = [
-  'CLIENT ID',
-  'USER',
-  'ADDRESS',
-  'LISTENER',
-  'MQTT',
-  'SINCE',
-  '>SHARD',
-  '>SUBSCRIPTIONS',
-  '>QUEUED',
-  '>IN FLIGHT',
-  '>IN/S',
-  '>OUT/S',
-  '>DROPS',
-];
+import { questionVerb } from '../question-verb.js';
+import type { VerbGroup } from '../verb.js';
 
 export const CLIENTS: VerbGroup = {
   topic: 'client',
   summary: 'Connected clients',
   verbs: [
-    verb<ListFlags>({
-      verb: 'list',
-      summary: 'List connected clients with their message rates',
-      args: [],
-      options: [
-        limit(),
-        pattern('--match <pattern>', 'client identifiers'),
-        pattern('--user <pattern>', 'users'),
-        pattern('--address <pattern>', 'addresses'),
-        pattern('--tenant <pattern>', 'tenants'),
-        pattern('--listener <pattern>', 'listeners'),
-        new Option('--sort <order>', 'by this number, the largest first; name: by tenant and client identifier')
-          .choices(CLIENT_SORTS)
-          .default('name'),
-      ],
+    questionVerb('client list', CLIENT_LIST, {
       examples: [
-        'mqtt client list --sort messagesInRate --limit 10',
-        "mqtt client list --match 'sensor-*' --address '10.0.*'",
-        "mqtt client list --user alice --listener 'mqtt.*' -o json",
+        'client list --sort messagesInRate --limit 10',
+        "client list --match 'sensor-*' --address '10.0.*'",
+        "client list --user alice --listener 'mqtt.*' -o json",
       ],
-      run: (call, _args, { limit: count, match, user, address, tenant: tenants, listener, sort }) => {
-        const ask = { after: '', limit: count, match, user, address, tenant: tenants, listener, sort };
-        return showList(call, CLIENT_LIST, ask, HEAD, cellsOf);
-      },
+      columns: [
+        'clientId',
+        'user',
+        ['ADDRESS', addressText],
+        'listener',
+        ['MQTT', ({ version }) => versionText(version)],
+        ['SINCE', 'connectedAtMs'],
+        'shard',
+        'subscriptions',
+        'queued',
+        'inFlight',
+        ['>IN/S', 'messagesInRate'],
+        ['>OUT/S', 'messagesOutRate'],
+        'drops',
+      ],
     }),
-    verb<TenantFlag>({
-      verb: 'show',
-      summary: 'Show a connected client',
-      args: ['<client-id>'],
-      options: [tenant()],
-      examples: ['mqtt client show sensor-17', 'mqtt client show sensor-17 --tenant acme', 'mqtt client show sensor-17 -o json'],
-      run: async ({ node, form, terminal }, [clientId], flags) => {
-        const { client } = await node.put(CLIENT_SHOW, { clientId, tenant: flags.tenant });
-        await terminal.out(form === 'json' ? json(client) : pageText(client));
-        return EXIT.ok;
-      },
+    questionVerb('client show', CLIENT_SHOW, {
+      examples: ['client show sensor-17', 'client show sensor-17 --tenant acme', 'client show sensor-17 -o json'],
+      json: ({ client }) => client,
+      text: ({ client }) => pageText(client),
     }),
-    verb<TenantFlag & YesFlag>({
-      verb: 'disconnect',
-      summary: 'Disconnect a client; its session is kept until it expires',
-      args: ['<client-id>'],
-      options: [tenant(), yes()],
+    questionVerb('client disconnect', CLIENT_DISCONNECT, {
+      confirm: ({ clientId }) => `Disconnect "${clientId}"?`,
       examples: [
-        'mqtt client disconnect sensor-17',
-        'mqtt client disconnect sensor-17 --tenant acme --yes',
-        'mqtt client disconnect sensor-17 --yes -o json',
+        'client disconnect sensor-17',
+        'client disconnect sensor-17 --tenant acme --yes',
+        'client disconnect sensor-17 --yes -o json',
       ],
-      run: async (call, [clientId], flags) => {
-        await confirm(call.terminal, flags.yes === true, `Disconnect "${clientId}"?`);
-        return await tellDone(call, CLIENT_DISCONNECT, { clientId, tenant: flags.tenant });
-      },
     }),
   ],
 };
-
-function cellsOf(client: ClientRow): string[] {
-  return [
-    client.clientId,
-    client.user === '' ? '-' : client.user,
-    addressText(client),
-    client.listener,
-    versionText(client.version),
-    secondText(client.connectedAtMs),
-    String(client.shard),
-    numberText(client.subscriptions),
-    numberText(client.queued),
-    numberText(client.inFlight),
-    rateText(client.messagesInRate),
-    rateText(client.messagesOutRate),
-    numberText(client.drops),
-  ];
-}
 
 function pageText(client: ClientRow): string {
   const { keepAliveSeconds, expirySeconds } = client;
@@ -127,7 +56,14 @@ function pageText(client: ClientRow): string {
     ['Protocol', `MQTT ${versionText(client.version)}`],
     ['Connected', secondText(client.connectedAtMs)],
     ['Keep-alive', keepAliveSeconds === 0 ? 'none' : `${keepAliveSeconds} s`],
-    ['Session', expirySeconds === null ? 'never expires' : expirySeconds === 0 ? 'ends with the connection' : `stays ${expirySeconds} s`],
+    [
+      'Session',
+      expirySeconds === null
+        ? 'never expires'
+        : expirySeconds === 0
+          ? 'ends with the connection'
+          : `expires ${expirySeconds} s after disconnect`,
+    ],
     ['Subscriptions', numberText(client.subscriptions)],
     ['Queued', numberText(client.queued)],
     ['In flight', numberText(client.inFlight)],
@@ -135,7 +71,7 @@ function pageText(client: ClientRow): string {
     ['Received', trafficText(client.messagesIn, client.bytesIn, client.messagesInRate, client.bytesInRate)],
     ['Sent', trafficText(client.messagesOut, client.bytesOut, client.messagesOutRate, client.bytesOutRate)],
     ['Dropped', numberText(client.drops)],
-    ['Last heard', secondText(client.lastActivityAtMs)],
+    ['Last activity', secondText(client.lastActivityAtMs)],
     ['Shard', String(client.shard)],
   ]);
 }

@@ -1,14 +1,7 @@
-import { Option } from 'commander';
 import { EXPLAIN, type ExplainAnswer } from '../../../admin/questions/mqtt-explain.js';
-import { EXIT } from '../../command-line.js';
 import { printable, timeText } from '../columns.js';
-import { json } from '../stream-verbs.js';
-import { type TenantFlag, tenant, type Verb, verb } from '../verb.js';
-
-interface ExplainFlags extends TenantFlag {
-  readonly client: string;
-  readonly topic: string;
-}
+import { questionVerb } from '../question-verb.js';
+import type { Verb } from '../verb.js';
 
 /** The dashboard has the same words: dashboard/texts/en.ts. */
 export const VERDICTS: Readonly<Record<ExplainAnswer['verdict'], string>> = {
@@ -26,25 +19,16 @@ export const PUBLISHING: typeof VERDICTS = {
 /** What a client did last. */
 const EVENTS_SHOWN = 20;
 
-export const EXPLAIN_VERB: Verb = verb<ExplainFlags>({
-  verb: 'explain',
-  summary: 'Explain why a client gets no messages of a topic, or cannot publish to it',
+export const EXPLAIN_VERB: Verb = questionVerb('explain', EXPLAIN, {
   args: [],
-  options: [
-    new Option('--client <id>', 'client identifier').makeOptionMandatory(),
-    new Option('--topic <topic>', 'topic, without wildcards').makeOptionMandatory(),
-    tenant(),
-  ],
+  flags: { clientId: '--client <id>', topic: '--topic <topic>' },
   examples: [
-    'mqtt explain --client sensor-17 --topic commands/sensor-17',
-    'mqtt explain --client sensor-17 --topic commands/all --tenant acme',
-    'mqtt explain --client dashboard --topic state/1 -o json',
+    'explain --client sensor-17 --topic commands/sensor-17',
+    'explain --client sensor-17 --topic commands/all --tenant acme',
+    'explain --client dashboard --topic state/1 -o json',
   ],
-  run: async ({ node, form, terminal }, _args, { client, topic, tenant: ofTenant }) => {
-    const answer = await node.put(EXPLAIN, { tenant: ofTenant, clientId: client, topic });
-    await terminal.out(form === 'json' ? json(answer) : pageText(answer));
-    return EXIT.ok;
-  },
+  text: pageText,
+  hasFailed: () => false,
 });
 
 function pageText({ verdict, sentences, publishing, isRetained, events, shard }: ExplainAnswer): string {
@@ -52,7 +36,7 @@ function pageText({ verdict, sentences, publishing, isRetained, events, shard }:
   if (isRetained) lines.push('The topic has a retained message. Clients get it when they subscribe, depending on Retain Handling.');
   if (shard !== null) lines.push(`Its session is on shard ${shard}.`);
   const shown = events.slice(-EVENTS_SHOWN).map(({ atMs, kind, detail }) => `  ${timeText(atMs)}  ${kind}  ${printable(detail)}`);
-  const history = shown.length === 0 ? [] : ['', 'What it did last:', ...shown];
+  const history = shown.length === 0 ? [] : ['', 'Recent activity:', ...shown];
   const published = publishing === null ? [] : ['', PUBLISHING[publishing.verdict], ...publishing.sentences];
   return `${[...[...lines, ...published].map(printable), ...history].join('\n')}\n`;
 }

@@ -18,14 +18,14 @@ interface PublishFlags extends TenantFlag {
 
 export const PUBLISH_VERB: Verb = verb<PublishFlags>({
   verb: 'publish',
-  summary: 'Publish a message, and wait until it is on the disk if a stream stores it',
+  summary: 'Publish a message, and wait until it is on disk if a stream stores it',
   args: ['<topic>', '[message]'],
   options: [
     tenant(),
     new Option('-q, --qos <qos>', 'QoS').argParser(qosNumber).default(1),
     new Option('-r, --retain', 'retain the message; an empty one deletes the retained message'),
     new Option('--file <file>', 'file with the message; - reads standard input'),
-    new Option('--expiry <seconds>', 'time after which it is no longer delivered (60, 10m)').argParser(wholeSeconds).default(0),
+    new Option('--expiry <seconds>', 'message expiry interval (60, 10m); 0: no expiry').argParser(wholeSeconds).default(0),
     new Option('--content-type <text>', 'content type, such as text/plain').default(''),
     new Option('--property <name=value>', 'user property; may be repeated').argParser(property).default([]),
   ],
@@ -34,7 +34,8 @@ export const PUBLISH_VERB: Verb = verb<PublishFlags>({
     'mqtt publish site/1/state --retain --file state.json --content-type application/json',
     "mqtt publish alarms 'fire' --qos 2 --expiry 60 --property source=operator --tenant acme",
   ],
-  faultOf: ([, message], { file }) => (message !== undefined && file !== undefined ? 'give either a message or --file' : null),
+  covers: [PUBLISH],
+  faultOf: ([, message], { file }) => (message !== undefined && file !== undefined ? 'pass either a message or --file' : null),
   run: (call, [topic, message = ''], flags) =>
     tellDone(call, PUBLISH, {
       ...{ tenant: flags.tenant, topic, payload: flags.file === undefined ? message : payloadOf(flags.file) },
@@ -45,7 +46,7 @@ export const PUBLISH_VERB: Verb = verb<PublishFlags>({
 
 function property(text: string, previous: readonly (readonly [string, string])[]): readonly (readonly [string, string])[] {
   const equals = text.indexOf('=');
-  if (equals < 1) throw new InvalidArgumentError('It has the form name=value.');
+  if (equals < 1) throw new InvalidArgumentError('Must have the form name=value.');
   return [...previous, [text.slice(0, equals), text.slice(equals + 1)]];
 }
 

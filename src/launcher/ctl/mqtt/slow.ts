@@ -1,13 +1,12 @@
 import { SLOW_LIST } from '../../../admin/questions/mqtt-slow.js';
 import { EXIT } from '../../command-line.js';
-import { columns, numberText, secondText } from '../columns.js';
+import { columns, json, numberText, secondText } from '../columns.js';
 import { warnOfSilence } from '../node-client.js';
-import { json } from '../stream-verbs.js';
 import { type LimitFlag, limit, type VerbGroup, verb } from '../verb.js';
 
 export const SLOW: VerbGroup = {
   topic: 'slow',
-  summary: 'Clients that are slow to take their messages',
+  summary: 'Slow subscribers',
   verbs: [
     verb<LimitFlag>({
       verb: 'list',
@@ -15,6 +14,7 @@ export const SLOW: VerbGroup = {
       args: [],
       options: [limit()],
       examples: ['mqtt slow list', 'mqtt slow list --limit 10', 'mqtt slow list -o json'],
+      covers: [SLOW_LIST],
       run: async ({ node, form, terminal }, _args, flags) => {
         const answer = await node.put(SLOW_LIST, { limit: flags.limit });
         if (form === 'json') await terminal.out(json(answer));
@@ -22,8 +22,8 @@ export const SLOW: VerbGroup = {
           const rows = answer.items.map(({ clientId, topic, longestMs, lastMs, count, lastAtMs }) => [
             ...[clientId, topic, numberText(longestMs), numberText(lastMs), numberText(count), secondText(lastAtMs)],
           ]);
-          await terminal.out(columns(['CLIENT ID', 'TOPIC', '>LONGEST MS', '>LAST MS', '>TIMES', 'LAST'], rows));
-          if (!answer.isMeasured) terminal.err('nothing is measured: set mqtt.slow_subscriptions.enabled\n');
+          await terminal.out(columns(['CLIENT ID', 'TOPIC', '>LONGEST MS', '>LAST MS', '>COUNT', 'LAST'], rows));
+          if (!answer.isMeasured) terminal.err('slow subscriptions are not measured; set mqtt.slow_subscriptions.enabled = true\n');
         }
         return warnOfSilence(terminal, { silent: [...answer.silent] }) ? EXIT.failure : EXIT.ok;
       },

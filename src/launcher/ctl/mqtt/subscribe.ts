@@ -4,8 +4,8 @@ import { Option } from 'commander';
 import { BrokerError } from '../../../base/errors.js';
 import { EXIT } from '../../command-line.js';
 import { printable } from '../columns.js';
+import { firstLine } from '../password-file.js';
 import { hostName, qosNumber, type RunCall, type Verb, verb, wholeNumber } from '../verb.js';
-import { firstLine } from './password-file.js';
 import { type ReceivedMessage, subscribe } from './subscriber.js';
 
 interface SubscribeFlags {
@@ -22,12 +22,12 @@ export const SUBSCRIBE_VERB: Verb = verb<SubscribeFlags>({
   verb: 'subscribe',
   summary: 'Subscribe and show messages, until Ctrl-C',
   description:
-    'Subscribe and show messages, until Ctrl-C; with -o json a line for each. Access rules apply: if the broker needs a login, give --user and ' +
+    'Subscribe and show messages, until Ctrl-C; with -o json each is one line. Access rules apply: if the broker needs a login, pass --user and ' +
     '--password-file',
   args: ['<filter>'],
   options: [
-    new Option('-q, --qos <qos>', 'highest QoS').argParser(qosNumber).default(0),
-    new Option('-n, --count <messages>', 'end after this number').argParser(wholeNumber),
+    new Option('-q, --qos <qos>', 'maximum QoS').argParser(qosNumber).default(0),
+    new Option('-n, --count <messages>', 'exit after this number of messages').argParser(wholeNumber),
     new Option('--host <host>', 'host of another broker').argParser(hostName),
     new Option('--port <port>', 'port of another broker').argParser(wholeNumber).default(1883),
     new Option('--user <name>', 'user name'),
@@ -66,8 +66,7 @@ export async function placeOf(
   if (host !== undefined) return { host, port };
   const { listeners } = await node.status();
   const plain = listeners.find(({ url }) => url.startsWith('mqtt://'));
-  if (plain === undefined)
-    throw new BrokerError('RMQ-1039', '(the broker has no plain TCP listener)', { cure: 'Name another one: --host and --port' });
+  if (plain === undefined) throw new BrokerError('RMQ-1039', '(the broker has no plain TCP listener)', { cure: 'Pass --host and --port' });
   const anyHost = plain.host === '0.0.0.0' || plain.host === '::';
   return { host: anyHost ? '127.0.0.1' : plain.host, port: plain.port };
 }

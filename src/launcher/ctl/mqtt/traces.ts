@@ -1,21 +1,10 @@
 import { Option } from 'commander';
 import { TRACE_DELETE, TRACE_LIST, TRACE_READ, TRACE_START, TRACE_STOP, type TraceStartAsk } from '../../../admin/questions/mqtt-traces.js';
 import { EXIT } from '../../command-line.js';
-import { bytesText, secondText } from '../columns.js';
-import { showList, tellDone } from '../pages.js';
-import { confirm } from '../terminal.js';
-import {
-  type LimitFlag,
-  limit,
-  type TenantFlag,
-  tenant,
-  type VerbGroup,
-  verb,
-  wholeNumber,
-  wholeSeconds,
-  type YesFlag,
-  yes,
-} from '../verb.js';
+import { secondText } from '../columns.js';
+import { tellDone } from '../pages.js';
+import { questionVerb } from '../question-verb.js';
+import { type TenantFlag, tenant, type VerbGroup, verb, wholeNumber, wholeSeconds } from '../verb.js';
 
 interface StartFlags extends TenantFlag {
   readonly client?: string;
@@ -41,8 +30,8 @@ export const TRACES: VerbGroup = {
         new Option('--topic <filter>', 'messages of topics that match'),
         new Option('--address <pattern>', 'clients whose address matches; * and ? are wildcards'),
         tenant(),
-        new Option('--seconds <count>', 'length of the trace (60, 10m)').argParser(wholeSeconds).default(600),
-        new Option('--bytes-max <count>', 'size at which the trace ends').argParser(wholeNumber).default(10_485_760),
+        new Option('--seconds <count>', 'duration of the trace (60, 10m)').argParser(wholeSeconds).default(600),
+        new Option('--bytes-max <count>', 'maximum trace size in bytes').argParser(wholeNumber).default(10_485_760),
         new Option('--payload <bytes>', 'bytes of each payload to show').argParser(wholeNumber).default(0),
       ],
       examples: [
@@ -50,8 +39,9 @@ export const TRACES: VerbGroup = {
         "mqtt trace start commands --topic 'commands/#' --payload 64 --seconds 60",
         "mqtt trace start site-b --address '10.20.*' --bytes-max 1000000",
       ],
+      covers: [TRACE_START],
       faultOf: (_args, flags) =>
-        KINDS.filter((kind) => flags[kind] !== undefined).length === 1 ? null : 'give one of --client, --topic and --address',
+        KINDS.filter((kind) => flags[kind] !== undefined).length === 1 ? null : 'pass exactly one of --client, --topic and --address',
       run: (call, [name], flags) => {
         const kind = KINDS.find((one) => flags[one] !== undefined) ?? 'client';
         const { seconds, bytesMax, payload: payloadBytesMax } = flags;
@@ -59,29 +49,19 @@ export const TRACES: VerbGroup = {
         return tellDone(call, TRACE_START, ask);
       },
     }),
-    verb<LimitFlag>({
-      verb: 'list',
-      summary: 'List running and ended traces',
-      args: [],
-      options: [limit()],
+    questionVerb('mqtt trace list', TRACE_LIST, {
       examples: ['mqtt trace list', 'mqtt trace list --limit 10', 'mqtt trace list -o json'],
-      run: (call, _args, { limit: count }) =>
-        showList(call, TRACE_LIST, { after: '', limit: count }, ['NAME', 'OF', '>SIZE', 'CHANGED', 'ENDS', '>LOST'], (row) => [
-          row.name,
-          row.isRunning ? row.of : '-',
-          bytesText(row.bytes),
-          secondText(row.changedAtMs),
-          row.endsAtMs === null ? 'ended' : secondText(row.endsAtMs),
-          String(row.lost),
-        ]),
+      columns: [
+        'name',
+        ['TARGET', (row) => (row.isRunning ? row.of : '-')],
+        ['>SIZE', 'bytes'],
+        'changedAtMs',
+        ['ENDS', ({ endsAtMs }) => (endsAtMs === null ? 'ended' : secondText(endsAtMs))],
+        'lost',
+      ],
     }),
-    verb<object>({
-      verb: 'stop',
-      summary: 'End a trace; it can still be downloaded',
-      args: ['<name>'],
-      options: [],
+    questionVerb('mqtt trace stop', TRACE_STOP, {
       examples: ['mqtt trace stop why-silent', 'mqtt trace stop commands', 'mqtt trace stop site-b -o json'],
-      run: (call, [name]) => tellDone(call, TRACE_STOP, { name }),
     }),
     verb<object>({
       verb: 'download',
@@ -93,6 +73,7 @@ export const TRACES: VerbGroup = {
         'mqtt trace download why-silent > why-silent.log',
         'mqtt trace download commands | less',
       ],
+      covers: [TRACE_READ],
       run: async ({ node, terminal }, [name]) => {
         let offset: number | null = 0;
         while (offset !== null && !terminal.signal.aborted) {
@@ -103,16 +84,9 @@ export const TRACES: VerbGroup = {
         return EXIT.ok;
       },
     }),
-    verb<YesFlag>({
-      verb: 'delete',
-      summary: 'Delete an ended trace',
-      args: ['<name>'],
-      options: [yes()],
+    questionVerb('mqtt trace delete', TRACE_DELETE, {
+      confirm: ({ name }) => `Delete the trace "${name}"?`,
       examples: ['mqtt trace delete why-silent', 'mqtt trace delete why-silent --yes', 'mqtt trace delete commands --yes -o json'],
-      run: async (call, [name], flags) => {
-        await confirm(call.terminal, flags.yes === true, `Delete the trace "${name}"?`);
-        return await tellDone(call, TRACE_DELETE, { name });
-      },
     }),
   ],
 };

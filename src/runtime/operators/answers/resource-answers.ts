@@ -92,7 +92,7 @@ function resourceAnswers<K extends Simple>(
       const what = changes.name(written as KeyByKind[K]);
       const note = changes.noteOfPut?.(node, written) ?? '';
       await change(node, changes.put(written, expected), what);
-      return doneText(`wrote ${what}`, note);
+      return doneText(`saved ${what}`, note);
     }),
     answerer(questions.delete, async (node, { expected, ...key }: KeyByKind[K] & Expecting): Promise<Done> => {
       const gone = key as unknown as KeyByKind[K];
@@ -144,6 +144,6 @@ export const RESOURCE_ANSWERS: readonly Answerer[] = [
   }),
   answerer(TENANT_CLEAR, async (node, { name, expected }): Promise<Done> => {
     await change(node, { kind: 'clear-tenant', key: { name }, expected }, `tenant "${name}"`);
-    return { text: `deleted tenant "${name}" with everything in it` };
+    return { text: `deleted tenant "${name}" and all its data` };
   }),
 ];

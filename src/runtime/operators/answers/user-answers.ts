@@ -14,9 +14,9 @@ async function putUser(node: AskedNode, ask: UserPutAsk): Promise<Done> {
   const { tenant, name, password, when } = ask;
   const known = node.catalogue.get('user', { tenant, name });
   if (known !== null && when === 'create')
-    throw new BrokerError('RMQ-1031', `(user "${name}" already exists)`, { cure: 'Change it with `robust-ctl mqtt user passwd`' });
+    throw new BrokerError('RMQ-1031', `(user "${name}" already exists)`, { cure: 'Change it with `robust-ctl user passwd`' });
   if (known === null && when === 'change')
-    throw new BrokerError('RMQ-1023', `(user "${name}")`, { cure: 'Look for it with `robust-ctl mqtt user list`' });
+    throw new BrokerError('RMQ-1023', `(user "${name}" does not exist)`, { cure: 'List the users with `robust-ctl user list`' });
   const value = {
     tenant,
     name,
@@ -27,7 +27,7 @@ async function putUser(node: AskedNode, ask: UserPutAsk): Promise<Done> {
   const note = countOfUsers(node, tenant) === 0 ? firstUserText(tenant, isOpenToAnonymous(node)) : '';
   // What was left as it was must not have changed meanwhile.
   await change(node, { kind: 'put-user', value, expected: ask.expected ?? known?.revision ?? 0 }, `user "${name}"`);
-  return doneText(`${known === null ? 'made' : 'changed'} user "${name}"`, note, await noteOfPassword(password));
+  return doneText(`${known === null ? 'created' : 'changed'} user "${name}"`, note, await noteOfPassword(password));
 }
 
 function isOpenToAnonymous(node: AskedNode): boolean {
@@ -50,7 +50,7 @@ export async function credentialsOf(password: string): Promise<Credentials> {
   try {
     return await makeCredentials(password);
   } catch (error) {
-    throw new BrokerError('RMQ-1036', '(password: it has characters that no mechanism can carry)', { cause: error });
+    throw new BrokerError('RMQ-1036', '(password: contains characters that SASL does not allow)', { cause: error });
   }
 }
 

@@ -337,15 +337,15 @@ test('operator questions: the first rule or user of a tenant, and the last, say 
     const say = async <A extends object>(question: Question<A, Done>, given: Partial<A>): Promise<string> =>
       (await ask(node, question, given)).text;
     const ofGroups = { ...rule('groups', 'billing-*'), actions: ['use-group'] } as const;
-    assert.match(await say(ACL_RULES.put, ofGroups), /^wrote rule "groups"\. It is the first rule .* about consumer groups/);
-    assert.match(await say(ACL_RULES.put, rule('one')), /^wrote rule "one"\. It is the first rule .*acl add the-rest allow '#'/);
-    assert.equal(await say(ACL_RULES.put, rule('two')), 'wrote rule "two"');
+    assert.match(await say(ACL_RULES.put, ofGroups), /^saved rule "groups"\. This is the first rule .* for consumer groups/);
+    assert.match(await say(ACL_RULES.put, rule('one')), /^saved rule "one"\. This is the first rule .*acl add the-rest allow '#'/);
+    assert.equal(await say(ACL_RULES.put, rule('two')), 'saved rule "two"');
     assert.equal(await say(ACL_RULES.delete, { name: 'one' }), 'deleted rule "one"');
     assert.match(await say(ACL_RULES.delete, { name: 'two' }), /last rule .*all clients can now publish/);
-    assert.match(await say(ACL_RULES.delete, { name: 'groups' }), /last rule .* about consumer groups: they are open again/);
-    assert.equal(await say(ACL_RULES.put, rule('all', '#')), 'wrote rule "all"', 'it locks nobody out');
-    assert.match(await say(USER_PUT, { name: 'ann', password: '' }), /^made user "ann"\. It is the first user .*passwords are checked/);
-    assert.equal(await say(USER_PUT, { name: 'bob', password: '' }), 'made user "bob"');
+    assert.match(await say(ACL_RULES.delete, { name: 'groups' }), /last rule .* consumer groups: .* use them again/);
+    assert.equal(await say(ACL_RULES.put, rule('all', '#')), 'saved rule "all"', 'it locks nobody out');
+    assert.match(await say(USER_PUT, { name: 'ann', password: '' }), /^created user "ann"\. .* first user .*passwords are checked/);
+    assert.equal(await say(USER_PUT, { name: 'bob', password: '' }), 'created user "bob"');
     assert.equal(await say(USER_DELETE, { name: 'bob' }), 'deleted user "bob"');
     assert.match(await say(USER_DELETE, { name: 'ann' }), /last user/);
   });

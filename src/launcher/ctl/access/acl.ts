@@ -3,20 +3,10 @@ import { firstRuleText, ruleForTheRest } from '../../../admin/questions/first-an
 import { ACL_RULES, type AclRule } from '../../../admin/questions/mqtt-access.js';
 import { FIRST_RULE_TEST } from '../../../admin/questions/mqtt-access-test.js';
 import { ACCESS_ACTION_WORDS, isAccessAction, thingOf } from '../../../base/access-actions.js';
-import { showList, tellDone } from '../pages.js';
-import { confirm, giveTimeToStop, offer } from '../terminal.js';
-import {
-  type LimitFlag,
-  limit,
-  type RunCall,
-  type TenantFlag,
-  tenant,
-  type VerbGroup,
-  verb,
-  wholeNumber,
-  type YesFlag,
-  yes,
-} from '../verb.js';
+import { tellDone } from '../pages.js';
+import { questionVerb } from '../question-verb.js';
+import { giveTimeToStop, offer } from '../terminal.js';
+import { type RunCall, type TenantFlag, tenant, type VerbGroup, verb, wholeNumber, type YesFlag } from '../verb.js';
 import { ACL_TEST } from './acl-test.js';
 
 interface AddFlags extends TenantFlag, YesFlag {
@@ -30,32 +20,31 @@ interface AddFlags extends TenantFlag, YesFlag {
   readonly allowRest?: boolean;
 }
 
-const HEAD = ['>ORDER', 'NAME', 'TENANT', 'PERMISSION', 'WHO', 'ACTIONS', 'FILTER', 'QOS', 'RETAIN'];
-
 export const ACL: VerbGroup = {
   topic: 'acl',
   summary: 'Access rules for topics, streams, consumer groups and transactional ids',
   verbs: [
-    verb<LimitFlag & { readonly tenant: string; readonly prefix: string }>({
-      verb: 'list',
-      summary: 'List access rules in the order in which they decide',
-      args: [],
-      options: [
-        limit(),
-        new Option('--tenant <name>', 'only this tenant').default(''),
-        new Option('--prefix <text>', 'only names with this beginning').default(''),
+    questionVerb('acl list', ACL_RULES.list, {
+      examples: ['acl list', 'acl list --tenant acme', 'acl list --prefix sensors- -o json'],
+      columns: [
+        'order',
+        'name',
+        'tenant',
+        'permission',
+        ['PRINCIPAL', ({ principal }) => (principal.kind === 'any' ? 'any' : `${principal.kind} ${principal.value}`)],
+        'actions',
+        'filter',
+        ['QOS', ({ qos }) => qos.join(',') || 'any'],
+        'retain',
       ],
-      examples: ['mqtt acl list', 'mqtt acl list --tenant acme', 'mqtt acl list --prefix sensors- -o json'],
-      run: (call, _args, { limit: count, tenant: ofTenant, prefix }) =>
-        showList(call, ACL_RULES.list, { after: '', limit: count, tenant: ofTenant, prefix }, HEAD, cellsOf),
     }),
     verb<AddFlags>({
       verb: 'add',
-      summary: 'Add or replace a rule for a user, a client, an address or everybody',
+      summary: 'Add or replace a rule for a user, a client, an address or all clients',
       description:
-        'Add or replace a rule for a user, a client, an address or everybody. The matching rule with the lowest order decides. Once there is a rule about ' +
+        'Add or replace a rule for a user, a client, an address or all clients. The matching rule with the lowest order decides. Once there is a rule about ' +
         'topics, everything that no rule allows is denied; the same goes for streams, consumer groups and transactional ids. For these three the filter ' +
-        `is a name, or the beginning of names: 'billing-*'. Actions: ${ACCESS_ACTION_WORDS.join(', ')}`,
+        `is a name, or a prefix such as 'billing-*'. Actions: ${ACCESS_ACTION_WORDS.join(', ')}`,
       args: ['<name>', '<allow|deny>', '<filter>'],
       options: [
         tenant(),
@@ -63,22 +52,23 @@ export const ACL: VerbGroup = {
         new Option('--client <id>', 'applies to this client identifier only'),
         new Option('--address <address>', 'applies to this address or network only (10.0.0.0/8)'),
         new Option('--action <words>', 'actions, separated by commas').argParser(actions).default(['publish', 'subscribe']),
-        new Option('--qos <0,1,2>', 'applies to these QoS only').argParser(qosList).default([]),
+        new Option('--qos <0,1,2>', 'applies to these QoS levels only').argParser(qosList).default([]),
         new Option('--retain <which>', 'applies to publishes with the retain flag, without it, or any')
           .choices(['any', 'retained', 'plain'])
           .default('any'),
-        new Option('--order <number>', 'the lowest matching one decides').argParser(wholeNumber).default(100),
-        new Option('--allow-rest', 'also add the rule "the-rest", which allows everybody all other topics'),
+        new Option('--order <number>', 'priority: the matching rule with the lowest order decides').argParser(wholeNumber).default(100),
+        new Option('--allow-rest', 'also add the rule "the-rest", which allows all other topics to all clients'),
         new Option('-y, --yes', 'do not ask or pause before the first rule of a tenant'),
       ],
       examples: [
-        "mqtt acl add own-topics allow 'devices/${clientid}/#'",
-        "mqtt acl add no-guests deny '#' --address 192.168.7.0/24 --order 1",
-        "mqtt acl add billing-groups allow 'billing-*' --user billing --action use-group,delete-group",
+        "acl add own-topics allow 'devices/${clientid}/#'",
+        "acl add no-guests deny '#' --address 192.168.7.0/24 --order 1",
+        "acl add billing-groups allow 'billing-*' --user billing --action use-group,delete-group",
       ],
+      covers: [ACL_RULES.put, FIRST_RULE_TEST],
       faultOf: ([, permission], { user, client, address, action, allowRest }) => {
-        if (allowRest === true && thingOf(action) !== 'topic') return '--allow-rest goes with rules about MQTT topics';
-        if (!isPermission(permission)) return 'after the name, write allow or deny';
+        if (allowRest === true && thingOf(action) !== 'topic') return '--allow-rest applies only to rules for MQTT topics';
+        if (!isPermission(permission)) return 'the second argument must be allow or deny';
         return [user, client, address].filter((given) => given !== undefined).length > 1
           ? 'a rule can have only one of --user, --client and --address'
           : null;
@@ -93,16 +83,9 @@ export const ACL: VerbGroup = {
       },
     }),
     ACL_TEST,
-    verb<TenantFlag & YesFlag>({
-      verb: 'delete',
-      summary: 'Delete an access rule',
-      args: ['<name>'],
-      options: [tenant(), yes()],
-      examples: ['mqtt acl delete no-guests', 'mqtt acl delete no-guests --yes', 'mqtt acl delete no-guests --tenant acme --yes -o json'],
-      run: async (call, [name], flags) => {
-        await confirm(call.terminal, flags.yes === true, `Delete the rule "${name}"?`);
-        return await tellDone(call, ACL_RULES.delete, { tenant: flags.tenant, name, expected: null });
-      },
+    questionVerb('acl delete', ACL_RULES.delete, {
+      confirm: ({ name }) => `Delete the rule "${name}"?`,
+      examples: ['acl delete no-guests', 'acl delete no-guests --yes', 'acl delete no-guests --tenant acme --yes -o json'],
     }),
   ],
 };
@@ -154,19 +137,4 @@ function qosList(text: string): readonly number[] {
     if (!/^[012]$/.test(part)) throw new InvalidArgumentError('Must be 0, 1 or 2.');
     return Number(part);
   });
-}
-
-function cellsOf(rule: AclRule): string[] {
-  const { principal, qos } = rule;
-  return [
-    String(rule.order),
-    rule.name,
-    rule.tenant,
-    rule.permission,
-    principal.kind === 'any' ? 'everybody' : `${principal.kind} ${principal.value}`,
-    rule.actions.join(','),
-    rule.filter,
-    qos.length === 0 ? 'any' : qos.join(','),
-    rule.retain,
-  ];
 }

@@ -2,8 +2,7 @@ import { Option } from 'commander';
 import { ACCESS_TEST, type AccessTestAnswer } from '../../../admin/questions/mqtt-access-test.js';
 import { ACCESS_ACTION_WORDS, isAccessAction } from '../../../base/access-actions.js';
 import { EXIT } from '../../command-line.js';
-import { printable } from '../columns.js';
-import { json } from '../stream-verbs.js';
+import { json, printable } from '../columns.js';
 import { qosNumber, type TenantFlag, tenant, type Verb, verb } from '../verb.js';
 
 interface TestFlags extends TenantFlag {
@@ -32,14 +31,15 @@ export const ACL_TEST: Verb = verb<TestFlags>({
     tenant(),
   ],
   examples: [
-    'mqtt acl test sensor-17 publish devices/sensor-17/state',
-    "mqtt acl test subscribe 'site/#' --user alice --address 10.1.2.3",
-    'mqtt acl test read-stream orders --user billing',
+    'acl test sensor-17 publish devices/sensor-17/state',
+    "acl test subscribe 'site/#' --user alice --address 10.1.2.3",
+    'acl test read-stream orders --user billing',
   ],
+  covers: [ACCESS_TEST],
   faultOf: (args) => {
     const [, action, topic] = withClient(args);
     if (isAccessAction(action) && topic !== undefined) return null;
-    return `write [client] <action> <topic or name>; actions: ${ACCESS_ACTION_WORDS.join(', ')}`;
+    return `expected [client] <action> <topic or name>; actions: ${ACCESS_ACTION_WORDS.join(', ')}`;
   },
   run: async ({ node, form, terminal }, args, flags) => {
     const [client, action, topic] = withClient(args);
@@ -59,7 +59,7 @@ function withClient(args: readonly string[]): readonly string[] {
 
 function pageText({ verdict, rules, sentence, topic, isOfSession }: AccessTestAnswer, asked: string): string {
   const lines = [`${verdict} (${rules.length === 0 ? 'no rule' : rules.map((name) => `rule "${name}"`).join(', ')})`, sentence];
-  if (topic !== asked && topic !== '') lines.push(`Rules are asked about ${topic}.`);
+  if (topic !== asked && topic !== '') lines.push(`The rules were checked against ${topic}.`);
   if (isOfSession) lines.push('The client is connected: its user, address and rules were used.');
   return `${lines.map(printable).join('\n')}\n`;
 }

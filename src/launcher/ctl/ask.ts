@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { EXIT } from '../../command-line.js';
-import { json } from '../stream-verbs.js';
-import { type Verb, verb } from '../verb.js';
+import { EXIT } from '../command-line.js';
+import { json } from './columns.js';
+import { type Verb, verb } from './verb.js';
 
 const ANY_ANSWER = z.looseObject({});
 
@@ -11,10 +11,11 @@ export const ASK_VERB: Verb = verb<object>({
   summary: 'Call any operation of the HTTP API, and print the answer as JSON',
   description:
     'Call any operation of the HTTP API and print the answer as JSON. GET /api/openapi.json lists them (operationId) with their fields.',
-  args: ['<question>', '[fields]'],
+  args: ['<operation>', '[fields]'],
   options: [],
-  examples: ['mqtt ask mqtt-client-list', `mqtt ask mqtt-client-list '{"match": "sensor-*"}'`, `mqtt ask mqtt-slow-list '{"limit": 3}'`],
-  faultOf: ([, fields]) => (fields === undefined || fieldsOf(fields) !== null ? null : 'fields are a JSON object: {"limit": 3}'),
+  examples: ['ask stream-list', `ask stream-list '{"match": "orders-*"}'`, `ask mqtt-slow-list '{"limit": 3}'`],
+  faultOf: ([, fields]) =>
+    fields === undefined || fieldsOf(fields) !== null ? null : 'the fields must be a JSON object, such as {"limit": 3}',
   run: async ({ node, terminal }, [question, fields]) => {
     const ask = fields === undefined ? {} : fieldsOf(fields);
     await terminal.out(json(await node.ask({ verb: 'ask', question, ask }, ANY_ANSWER)));

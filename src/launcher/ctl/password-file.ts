@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { BrokerError, systemCodeOf } from '../../../base/errors.js';
-import { isReadable, textOf } from '../../../base/file-text.js';
+import { BrokerError, systemCodeOf } from '../../base/errors.js';
+import { isReadable, textOf } from '../../base/file-text.js';
 
 /** @param path - is standard input. @throws BrokerError RMQ-1001. */
 export function firstLine(path: string): string {
@@ -13,7 +13,7 @@ export function firstLine(path: string): string {
     throw new BrokerError('RMQ-1001', `from ${shownPath}: ${systemCodeOf(error)}`, { cause: error });
   }
   // A password with other letters than were typed would let nobody in.
-  if (!isReadable(line)) throw new BrokerError('RMQ-1001', `from ${shownPath}: it is not UTF-8`, { cure: 'Save the file as UTF-8' });
+  if (!isReadable(line)) throw new BrokerError('RMQ-1001', `from ${shownPath}: the file is not UTF-8`, { cure: 'Save the file as UTF-8' });
   return line;
 }
 
@@ -21,7 +21,9 @@ export function firstLine(path: string): string {
 export function newPasswordIn(path: string): string {
   const password = firstLine(path);
   if (password === '')
-    throw new BrokerError('RMQ-1025', '(the first line is empty; nothing was done)', { cure: 'Write the password there' });
+    throw new BrokerError('RMQ-1025', '(the first line is empty; nothing was changed)', {
+      cure: 'Put the password in the first line of the file',
+    });
   return password;
 }
 
@@ -29,11 +31,11 @@ export function newPasswordIn(path: string): string {
 export function noteOnBlanks(password: string): string {
   const before = password.length - password.trimStart().length;
   const after = password.length - password.trimEnd().length;
-  if (before === password.length) return `the password is ${blanks(before)} and nothing else`;
-  const ends = [...(before > 0 ? [`begins with ${blanks(before)}`] : []), ...(after > 0 ? [`ends in ${blanks(after)}`] : [])];
+  if (before === password.length) return `the password consists only of ${blanks(before)}`;
+  const ends = [...(before > 0 ? [`begins with ${blanks(before)}`] : []), ...(after > 0 ? [`ends with ${blanks(after)}`] : [])];
   return ends.length === 0 ? '' : `the password ${ends.join(' and ')}`;
 }
 
 function blanks(count: number): string {
-  return count === 1 ? '1 blank' : `${count} blanks`;
+  return count === 1 ? '1 space' : `${count} spaces`;
 }

@@ -2,9 +2,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Option } from 'commander';
 import { TENANT_CLEAR, TENANTS, type Tenant } from '../../../admin/questions/mqtt-rules.js';
 import { RemoteError } from '../../control-client.js';
-import { showList, tellDone } from '../pages.js';
+import { valueText } from '../answer-text.js';
+import { tellDone } from '../pages.js';
+import { questionVerb } from '../question-verb.js';
 import { confirm } from '../terminal.js';
-import { amountLike, type LimitFlag, limit, type RunCall, type VerbGroup, verb, wholeNumber, type YesFlag, yes } from '../verb.js';
+import { amountLike, type RunCall, type VerbGroup, verb, wholeNumber, type YesFlag, yes } from '../verb.js';
 
 interface SetFlags {
   readonly connections?: number;
@@ -22,29 +24,32 @@ interface DeleteFlags extends YesFlag {
   readonly withEverything?: boolean;
 }
 
-const quota = (flags: string, what: string): Option => new Option(flags, `${what}; 0 or none removes the limit`);
+const quota = (flags: string, what: string): Option => new Option(flags, `maximum ${what}; 0 or none removes the limit`);
 
 /** Attempts of `tenant set` while others change the same tenant, or this node's copy of the catalogue is behind. */
 const ATTEMPTS_MAX = 10;
 const RETRY_MS = 100;
 
+/** Quotas whose flags have other names than their fields. */
+const QUOTA_NAMES: Readonly<Record<string, string>> = {
+  messagesPerSecond: 'message-rate',
+  bytesPerSecond: 'byte-rate',
+  storageBytes: 'storage',
+};
+
 export const TENANT_VERBS: VerbGroup = {
   topic: 'tenant',
   summary: 'Tenants and their quotas',
   verbs: [
-    verb<LimitFlag>({
-      verb: 'list',
-      summary: 'List tenants and their quotas',
-      args: [],
-      options: [limit()],
-      examples: ['mqtt tenant list', 'mqtt tenant list --limit 1000', 'mqtt tenant list -o json'],
-      run: (call, _args, { limit: count }) =>
-        showList(call, TENANTS.list, { after: '', limit: count, tenant: '', prefix: '' }, ['TENANT', 'QUOTAS', 'COMMENT'], cellsOf),
+    questionVerb('tenant list', TENANTS.list, {
+      flags: { tenant: null },
+      examples: ['tenant list', 'tenant list --limit 1000', 'tenant list -o json'],
+      columns: [['TENANT', 'name'], ['QUOTAS', quotasText], 'comment'],
     }),
     verb<SetFlags>({
       verb: 'set',
       summary: 'Create a tenant, or change its quotas',
-      description: 'Create a tenant, or change its quotas. Those that are not given stay as they are; a new tenant has no limits',
+      description: 'Create a tenant, or change its quotas. Quotas that are not given keep their values; a new tenant has no limits',
       args: ['<name>'],
       options: [
         quota('--connections <count>', 'connections').argParser(orNone(wholeNumber)),
@@ -55,24 +60,29 @@ export const TENANT_VERBS: VerbGroup = {
         quota('--retained <count>', 'retained messages').argParser(orNone(wholeNumber)),
         quota('--storage <size>', 'bytes in streams and retained messages, on each node').argParser(orNone(bytes)),
         quota('--streams <count>', 'streams').argParser(orNone(wholeNumber)),
-        new Option('--comment <text>', 'comment, for operators'),
+        new Option('--comment <text>', 'free-text comment'),
       ],
       examples: [
-        'mqtt tenant set acme',
-        'mqtt tenant set acme --connections 1000 --message-rate 5000 --byte-rate 4MiB',
-        'mqtt tenant set acme --storage 10GiB --connections none --comment "on trial"',
+        'tenant set acme',
+        'tenant set acme --connections 1000 --message-rate 5000 --byte-rate 4MiB',
+        'tenant set acme --storage 10GiB --connections none --comment "on trial"',
       ],
+      covers: [TENANTS.put],
       run: (call, [name], flags) => setTenant(call, name, flags),
     }),
     verb<DeleteFlags>({
       verb: 'delete',
-      summary: 'Delete a tenant that is empty, or --with-everything',
+      summary: 'Delete an empty tenant, or with --with-everything a tenant and all its data',
       args: ['<name>'],
-      options: [new Option('--with-everything', 'also its streams and their records, users, rules, sessions and retained messages'), yes()],
-      examples: ['mqtt tenant delete acme', 'mqtt tenant delete acme --with-everything', 'mqtt tenant delete acme --yes -o json'],
+      options: [
+        new Option('--with-everything', 'also delete its streams, consumer groups, users, rules, sessions and retained messages'),
+        yes(),
+      ],
+      examples: ['tenant delete acme', 'tenant delete acme --with-everything', 'tenant delete acme --yes -o json'],
+      covers: [TENANTS.delete, TENANT_CLEAR],
       run: async (call, [name], { yes: isConfirmed, withEverything }) => {
         const question =
-          withEverything === true ? `Delete the tenant "${name}" with everything in it, for good?` : `Delete the tenant "${name}"?`;
+          withEverything === true ? `Permanently delete the tenant "${name}" and all its data?` : `Delete the tenant "${name}"?`;
         await confirm(call.terminal, isConfirmed === true, question);
         return await tellDone(call, withEverything === true ? TENANT_CLEAR : TENANTS.delete, { name, expected: null });
       },
@@ -120,11 +130,7 @@ function bytes(text: string): number {
   return amountLike('4MiB', { kind: 'size', usual: 0, min: 0, max: 2 ** 50 })(text).amount;
 }
 
-function cellsOf({ name, quotas, comment }: Tenant): string[] {
+function quotasText({ quotas }: Tenant): string {
   const limits = Object.entries(quotas).filter(([, value]) => value > 0);
-  return [
-    name,
-    limits.length === 0 ? 'none' : limits.map(([what, value]) => `${what} ${value}`).join(', '),
-    comment === '' ? '-' : comment,
-  ];
+  return limits.map(([name, value]) => `${QUOTA_NAMES[name] ?? name} ${valueText(name, value)}`).join(', ') || 'none';
 }

@@ -1,0 +1,92 @@
+import { Option } from 'commander';
+import { USER_DELETE, USER_LIST, USER_PUT } from '../../../admin/questions/mqtt-access.js';
+import { type PasswordFlag, passwordFile, passwordFor } from '../new-password.js';
+import { tellDone } from '../pages.js';
+import { questionVerb } from '../question-verb.js';
+import { type RunCall, type TenantFlag, tenant, type VerbGroup, verb } from '../verb.js';
+
+interface AddFlags extends TenantFlag, PasswordFlag {
+  readonly superuser?: boolean;
+  readonly comment: string;
+}
+
+export const USERS: VerbGroup = {
+  topic: 'user',
+  summary: 'Users of MQTT and Kafka clients, and their passwords',
+  verbs: [
+    questionVerb('user list', USER_LIST, {
+      examples: ['user list', 'user list --tenant acme', 'user list --prefix sensor- -o json'],
+      columns: [['USER', 'name'], 'tenant', ['PASSWORD', ({ hasPassword }) => (hasPassword ? 'yes' : 'none')], 'isSuperuser', 'comment'],
+    }),
+    verb<AddFlags>({
+      verb: 'add',
+      summary: 'Add a user; prompts for the password',
+      args: ['<name>'],
+      options: [
+        tenant(),
+        passwordFile(),
+        new Option('--superuser', 'exempt the user from all access rules'),
+        new Option('--comment <text>', 'free-text comment').default(''),
+      ],
+      examples: [
+        'user add alice',
+        'user add alice --tenant acme --password-file alice.password',
+        'user add root --superuser --comment "on call"',
+      ],
+      covers: [USER_PUT],
+      run: async (call, [name], flags) => {
+        if (call.terminal.isInteractive && flags.passwordFile === undefined) await noteFirst(call, flags.tenant);
+        const password = await passwordFor(call.terminal, name, flags);
+        return await putUser(call, {
+          ...{ name, tenant: flags.tenant, password, when: 'create' },
+          ...{ isSuperuser: flags.superuser === true, comment: flags.comment },
+        });
+      },
+    }),
+    verb<TenantFlag & PasswordFlag>({
+      verb: 'passwd',
+      summary: 'Change the password of a user; prompts for the new one',
+      args: ['<name>'],
+      options: [tenant(), passwordFile()],
+      examples: ['user passwd alice', 'user passwd alice --password-file -', 'user passwd alice --tenant acme'],
+      run: async (call, [name], flags) => {
+        const password = await passwordFor(call.terminal, name, flags);
+        return await putUser(call, { name, tenant: flags.tenant, password, when: 'change', isSuperuser: null, comment: null });
+      },
+    }),
+    verb<TenantFlag>({
+      verb: 'superuser',
+      summary: 'Grant or revoke superuser status, which exempts a user from all access rules',
+      args: ['<name>', '<yes|no>'],
+      options: [tenant()],
+      examples: ['user superuser alice yes', 'user superuser alice no', 'user superuser alice no --tenant acme'],
+      faultOf: ([, answer]) => (['yes', 'no'].includes(answer) ? null : 'the second argument must be yes or no'),
+      run: (call, [name, answer], flags) =>
+        putUser(call, { name, tenant: flags.tenant, password: null, when: 'change', isSuperuser: answer === 'yes', comment: null }),
+    }),
+    questionVerb('user delete', USER_DELETE, {
+      confirm: ({ name }) => `Delete user "${name}"?`,
+      examples: ['user delete alice', 'user delete alice --yes', 'user delete alice --tenant acme --yes -o json'],
+    }),
+  ],
+};
+
+/** Before the password is asked for: who does not want it stops there. */
+async function noteFirst({ node, terminal }: RunCall, ofTenant: string): Promise<void> {
+  const { items } = await node.put(USER_LIST, { after: '', limit: 1, tenant: ofTenant, prefix: '' });
+  if (items.length === 0)
+    terminal.err(`This will be the first user of tenant "${ofTenant}": once it exists, user names and passwords are checked\n`);
+}
+
+interface UserWish {
+  readonly name: string;
+  readonly tenant: string;
+  readonly password: string | null;
+  readonly isSuperuser: boolean | null;
+  readonly comment: string | null;
+  readonly when: 'create' | 'change';
+}
+
+function putUser(call: RunCall, wish: UserWish): Promise<number> {
+  return tellDone(call, USER_PUT, { ...wish, expected: null });
+}

@@ -1,0 +1,239 @@
+import { Option } from 'commander';
+import type { z } from 'zod';
+import { STREAM_RECORDS } from '../../admin/questions/stream-records.js';
+import { STREAM_CHANGE, STREAM_CREATE, STREAM_DELETE, STREAM_LIST, STREAM_SHOW } from '../../admin/questions/streams.js';
+import { assert } from '../../base/assert.js';
+import { tableAsMeant } from '../../settings/as-meant.js';
+import {
+  faultsOfStream,
+  STREAM_CHANGES_SCHEMA,
+  STREAM_SCHEMA,
+  type StreamChanges,
+  type StreamSettings,
+} from '../../settings/journal-schema.js';
+import { exportStream } from './export.js';
+import type { WantedRecords } from './records.js';
+import { changeStream, createStream, deleteStream, describeStream, listStreams } from './stream-verbs.js';
+import { type TailStart, tailStart, tailStream } from './tail.js';
+import {
+  appendList,
+  type RunCall,
+  type TenantFlag,
+  tenant as tenantOption,
+  type VerbGroup,
+  verb,
+  wholeNumber,
+  type YesFlag,
+  yes,
+} from './verb.js';
+
+/* The arguments, flags and help of `robust-ctl stream`. */
+
+interface SettingFlags extends TenantFlag {
+  readonly partitions?: number;
+  readonly filters?: readonly string[];
+  readonly key?: string;
+  readonly flush?: string;
+  readonly storage?: string;
+  readonly retentionTime?: string;
+  readonly retentionBytes?: string;
+  readonly retentionRecords?: number;
+  readonly tombstoneTime?: string;
+  readonly compact?: boolean;
+  readonly qos0?: string;
+}
+
+interface TailFlags extends TenantFlag, WantedRecords {
+  readonly partition?: number;
+  readonly from?: TailStart;
+  readonly follow?: boolean;
+  readonly count?: number;
+}
+
+/** Valid settings, with warnings about values that may have been read differently than intended. */
+interface Checked<T> {
+  readonly data: T;
+  readonly warnings: readonly string[];
+}
+
+export const STREAMS: VerbGroup = {
+  topic: 'stream',
+  summary: 'Streams (Kafka topics) and their records',
+  verbs: [
+    verb<TenantFlag & { readonly allTenants?: boolean }>({
+      verb: 'list',
+      summary: 'List the streams, with their size and retention',
+      args: [],
+      options: [tenantOption(), new Option('--all-tenants', 'list the streams of all tenants').conflicts('tenant')],
+      examples: ['stream list', 'stream list --all-tenants -o json', 'stream list --tenant acme --data-path ./data'],
+      covers: [STREAM_LIST],
+      run: (call, _args, { allTenants, tenant }) => listStreams(call, allTenants === true ? null : tenant),
+    }),
+    verb<TenantFlag>({
+      verb: 'describe',
+      summary: 'Show the settings of a stream, and its partitions with their offsets',
+      args: ['<stream>'],
+      options: [tenantOption()],
+      examples: ['stream describe mqtt', 'stream describe orders -o json', 'stream describe orders --config config/server.toml'],
+      covers: [STREAM_SHOW],
+      run: (call, [name], { tenant }) => describeStream(call, { name, tenant }),
+    }),
+    verb<SettingFlags & { readonly ifNotExists?: boolean }>({
+      verb: 'create',
+      summary: 'Create a stream, and choose the MQTT topics that it stores',
+      args: ['<stream>'],
+      options: [
+        tenantOption(),
+        ...settingOptions(true),
+        new Option('--storage <where>', 'memory is lost when the broker stops, and needs --flush none (default: lmdb)').choices([
+          'lmdb',
+          'memory',
+        ]),
+        new Option('--compact', 'compaction: keep only the last record of each key'),
+        new Option('--if-not-exists', 'do nothing if the stream exists'),
+      ],
+      examples: [
+        'stream create orders --partitions 8 --filters "shop/+/orders,orders/#"',
+        "stream create states --compact --key '{level:2}' --retention-time 0 --filters 'state/#'",
+        'stream create ticks --storage memory --retention-bytes 64MiB --qos0=false',
+      ],
+      covers: [STREAM_CREATE],
+      faultOf: ([name], flags) => faultOf(newStream(name, flags)),
+      run: (call, [name], flags) => createStream(call, accepted(call, newStream(name, flags)), flags.tenant, flags.ifNotExists === true),
+    }),
+    verb<SettingFlags>({
+      verb: 'change',
+      summary: 'Change the given settings of a stream',
+      args: ['<stream>'],
+      options: [
+        tenantOption(),
+        ...settingOptions(false),
+        new Option('--compact', 'compaction: keep only the last record of each key'),
+        new Option('--no-compact', 'keep all records until retention deletes them'),
+      ],
+      examples: [
+        'stream change orders --partitions 16',
+        'stream change orders --retention-time 90d --retention-bytes 0',
+        "stream change states --no-compact --filters 'state/#,status/#'",
+      ],
+      covers: [STREAM_CHANGE],
+      faultOf: ([name], flags) => faultOf(changesOf(name, flags)),
+      run: (call, [name], flags) => changeStream(call, { name, tenant: flags.tenant }, accepted(call, changesOf(name, flags))),
+    }),
+    verb<TenantFlag & YesFlag & { readonly ifExists?: boolean }>({
+      verb: 'delete',
+      summary: 'Delete a stream with all its records',
+      args: ['<stream>'],
+      options: [tenantOption(), yes(), new Option('--if-exists', 'do nothing if the stream does not exist')],
+      examples: ['stream delete orders', 'stream delete orders --yes', 'stream delete orders --yes --if-exists'],
+      covers: [STREAM_DELETE],
+      run: (call, [name], flags) => deleteStream(call, { name, tenant: flags.tenant }, flags.yes === true, flags.ifExists === true),
+    }),
+    verb<TailFlags>({
+      verb: 'tail',
+      summary: 'Show the last records of a stream, or those since an offset or time',
+      description: 'Show the last records of a stream, or those since an offset or time. With -o json each record is one line',
+      args: ['<stream>'],
+      options: [
+        tenantOption(),
+        new Option('-p, --partition <number>', 'only this partition').argParser(wholeNumber),
+        new Option('--from <position>', 'offset, earliest, latest, a time (2026-05-01T12:00:00Z), or how long ago (10m)').argParser(
+          tailStart,
+        ),
+        new Option('-f, --follow', 'also show new records, until Ctrl-C'),
+        new Option('--key <key>', 'only records with this key'),
+        new Option('--search <text>', 'only records with this text in key, headers or value'),
+        new Option('-n, --count <records>', 'number of records (default: 20; all with both --from and --follow)').argParser(wholeNumber),
+      ],
+      examples: ['stream tail mqtt -n 5', 'stream tail orders --from 10m --follow', 'stream tail orders --search 4711 -o json'],
+      covers: [STREAM_RECORDS],
+      run: (call, [name], { tenant, partition = null, from = null, follow = false, count = null, key, search }) => {
+        const wanted = { ...(key === undefined ? {} : { key }), ...(search === undefined ? {} : { search }) };
+        return tailStream({ ...call, action: { name, tenant, partition, from, isFollowing: follow, count, wanted } });
+      },
+    }),
+    verb<TenantFlag & { readonly output?: string }>({
+      verb: 'export',
+      summary: 'Write all records of a stream as JSON lines',
+      description: 'Write the current records of a stream as JSON lines, partition by partition. Binary data is written as {"base64": ...}',
+      args: ['<stream>'],
+      options: [tenantOption(), new Option('--output <file>', 'file to write; default: standard output')],
+      examples: [
+        'stream export orders --output orders.jsonl',
+        'stream export orders | gzip > orders.jsonl.gz',
+        'stream export mqtt.retained',
+      ],
+      run: (call, [name], { tenant, output = null }) => exportStream(call, { name, tenant }, output),
+    }),
+  ],
+};
+
+/** Options of streams that can change. @param isNew the usual value of each is told. */
+function settingOptions(isNew: boolean): Option[] {
+  const usual = (value: string): string => (isNew ? ` (default: ${value})` : '');
+  return [
+    new Option('--partitions <count>', `number of partitions; can grow, not shrink${usual('16')}`).argParser(wholeNumber),
+    new Option('--filters <a/#,b/+>', 'MQTT topic filters whose messages the stream stores; may be repeated').argParser(appendList),
+    new Option('--key <template>', `record key, made of text, {topic} and {level:N}${usual('{topic}')}`),
+    new Option('--flush <when>', `when a publish is acknowledged${usual('commit')}`).choices(['commit', 'interval', 'none']),
+    new Option('--retention-time <duration>', `age at which records are deleted; 0: never${usual('7d')}`),
+    new Option('--retention-bytes <size>', `retention size per partition; 0: no limit${usual('1GiB')}`),
+    new Option('--retention-records <count>', `maximum number of records per partition; 0: no limit${usual('0')}`).argParser(wholeNumber),
+    new Option('--tombstone-time <duration>', `how long a compacted stream keeps tombstones${usual('1d')}`),
+    new Option('--qos0 <boolean>', `store QoS 0 publishes too${usual('true')}`).choices(['true', 'false']),
+  ];
+}
+
+/** What the flags say, by the names of the settings. */
+function tableOf(name: string, flags: SettingFlags): Record<string, unknown> {
+  const { partitions, filters, key, flush, storage, compact, qos0 } = flags;
+  const given = {
+    ...{ name, partitions, filters, key, storage, flush, compact },
+    retention_time: flags.retentionTime,
+    retention_bytes: flags.retentionBytes,
+    retention_records: flags.retentionRecords,
+    tombstone_time: flags.tombstoneTime,
+    qos0: qos0 === undefined ? undefined : qos0 === 'true',
+  };
+  return Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
+}
+
+/** @returns why it cannot be, in words, or the values and what may surprise in them. */
+function checked<T>(schema: z.ZodType<T>, table: object): string | Checked<T> {
+  const { value, remarks } = tableAsMeant(STREAM_SCHEMA, table);
+  const remarked = remarks.map(({ what }) => `--${what.replace(' = ', ' ').replace('_', '-')}`);
+  const unmeant = remarks.findIndex(({ isFault }) => isFault);
+  if (unmeant !== -1) return remarked[unmeant];
+  const { data, error } = schema.safeParse(value);
+  if (error === undefined) return { data, warnings: remarked };
+  const [issue] = error.issues;
+  const flag = String(issue.path[0] ?? 'name').replaceAll('_', '-');
+  return `${flag === 'name' ? 'the name of the stream' : `--${flag}`} ${lowered(issue.message.replace(/^Invalid (input|option): /, ''))}`;
+}
+
+function newStream(name: string, flags: SettingFlags): string | Checked<StreamSettings> {
+  const flush = flags.flush ?? (flags.storage === 'memory' ? 'none' : undefined);
+  const stream = checked(STREAM_SCHEMA, tableOf(name, flush === undefined ? flags : { ...flags, flush }));
+  return typeof stream === 'string' ? stream : (faultsOfStream(stream.data)[0] ?? stream);
+}
+
+function changesOf(name: string, flags: SettingFlags): string | Checked<StreamChanges> {
+  const { name: _, ...table } = tableOf(name, flags);
+  if (Object.keys(table).length === 0) return 'pass at least one setting to change, such as --partitions or --retention-time';
+  return checked(STREAM_CHANGES_SCHEMA, table);
+}
+
+function faultOf(settings: string | object): string | null {
+  return typeof settings === 'string' ? settings : null;
+}
+
+/** Prints the warnings about settings that `faultOf` has accepted. */
+function accepted<T>({ terminal }: RunCall, settings: string | Checked<T>): T {
+  assert(typeof settings !== 'string', 'invalid settings end as a usage error');
+  for (const warning of settings.warnings) terminal.err(`${warning}\n`);
+  return settings.data;
+}
+
+function lowered(sentence: string): string {
+  return `${sentence[0]?.toLowerCase() ?? ''}${sentence.slice(1)}`;
+}

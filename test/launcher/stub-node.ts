@@ -1,0 +1,47 @@
+import type { z } from 'zod';
+import type { ControlQuestion } from '../../src/launcher/control-wire.js';
+import type { CtlLine } from '../../src/launcher/ctl/command-line.js';
+import { NodeClient } from '../../src/launcher/ctl/node-client.js';
+import { checkLane, lanesOnDisk } from '../../src/runtime/data-directory/journal-check.js';
+
+export interface StubRun {
+  /** Null: the command was stopped at a request without a response. */
+  readonly code: number | null;
+  readonly out: string;
+  readonly err: string;
+  /** The requests, as they would cross the control socket. */
+  readonly asked: readonly ControlQuestion[];
+}
+
+/** Runs a command without a broker. @param respond returns the response to a request, or undefined to stop the command there. */
+export async function runWithStub({ run, form }: CtlLine, respond: (request: ControlQuestion) => unknown): Promise<StubRun> {
+  const asked: ControlQuestion[] = [];
+  const stop = new Error('no response');
+  class StubNode extends NodeClient {
+    override async ask<T>(request: ControlQuestion, schema: z.ZodType<T>): Promise<T> {
+      asked.push(JSON.parse(JSON.stringify(request)));
+      const response = respond(request);
+      if (response === undefined) throw stop;
+      return schema.parse(response);
+    }
+  }
+  let [out, err] = ['', ''];
+  const terminal = {
+    out: async (text: string) => {
+      out += text;
+    },
+    err: (text: string) => {
+      err += text;
+    },
+    isInteractive: false,
+    hasProgress: false,
+    signal: new AbortController().signal,
+    confirm: async () => false,
+    secret: async () => '',
+  };
+  const code = await run({ node: new StubNode(''), form, terminal, journal: { lanesOnDisk, checkLane } }).catch((error: unknown) => {
+    if (error === stop) return null;
+    throw error;
+  });
+  return { code, out, err, asked };
+}
