@@ -1,8 +1,9 @@
 import { z } from 'zod';
 import type { MemberFacts } from '../../broker/groups/ports.js';
 import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantAsk } from './question.js';
+import { TRANSACTION_ROW, type TransactionRow } from './transactions.js';
 
-/* Consumer groups of Kafka's clients: who is in them, how far they are, and where they go on. */
+/* Kafka consumer groups: their members, their lag, and resets of their offsets. */
 
 export interface GroupRow {
   readonly group: string;
@@ -18,20 +19,24 @@ export interface GroupRow {
   readonly partitions: number;
   /** Records that they have not read. */
   readonly lag: number;
-  /** Partitions and lag are more than that: not all were counted. */
+  /** The age of the oldest of them; null if there are none or it is unknown. */
+  readonly lagMs: number | null;
+  /** Not all partitions were counted, so `partitions` and `lag` are lower bounds. */
   readonly hasMore: boolean;
 }
 
 const ROW: z.ZodType<GroupRow> = z.looseObject({
-  ...{
-    group: z.string(),
-    tenant: z.string(),
-    type: z.enum(['classic', 'consumer']),
-    state: z.string(),
-    protocolType: z.string(),
-    protocol: z.string(),
-  },
-  ...{ members: z.int(), partitions: z.int(), lag: z.int(), hasMore: z.boolean() },
+  group: z.string(),
+  tenant: z.string(),
+  type: z.enum(['classic', 'consumer']),
+  state: z.string(),
+  protocolType: z.string(),
+  protocol: z.string(),
+  members: z.int(),
+  partitions: z.int(),
+  lag: z.int(),
+  lagMs: z.number().nullable(),
+  hasMore: z.boolean(),
 });
 
 /** Empty: anything. */
@@ -39,19 +44,21 @@ export interface GroupListAsk extends PageAsk {
   readonly match: string;
   readonly tenant: string;
   readonly state: string;
+  readonly sort?: 'name' | 'lag';
 }
 
 const text = z.string().max(65_535).default('');
-const group = z.string().min(1).max(400).describe('Name of the group');
+const group = z.string().min(1).max(400).describe('Name of the consumer group');
 
 export const GROUP_LIST: Question<GroupListAsk, Page<GroupRow>> = {
   name: 'group-list',
-  summary: 'Lists consumer groups, with their members and their lag',
+  summary: 'Lists consumer groups with their state and lag',
   asks: z.strictObject({
     ...pageAsk,
-    match: text.describe('Names of groups; * and ? stand for any'),
-    tenant: text.describe('Tenants; * and ? stand for any'),
-    state: text.describe('Only in this state, such as Stable or Empty'),
+    match: text.describe('Filter by name; * and ? are wildcards'),
+    tenant: text.describe('Filter by tenant; * and ? are wildcards'),
+    state: text.describe('Only groups in this state, such as Stable or Empty'),
+    sort: z.enum(['name', 'lag']).default('name').describe('name: by tenant and name; lag: highest lag first'),
   }),
   answers: pageOf(ROW),
   http: { method: 'GET', path: '/groups' },
@@ -79,13 +86,17 @@ export const GROUP_MEMBERS: Question<GroupAsk & PageAsk, Page<MemberRow>> = {
 export interface GroupPartitionRow {
   readonly topic: string;
   readonly partition: number;
-  /** Where the group goes on; null: nothing was committed. */
+  /** The committed offset; null if there is none. */
   readonly offset: number | null;
   /** What the partition has: from `start` to before `end`. Null: its shard did not answer. */
   readonly start: number | null;
   readonly end: number | null;
   readonly lag: number | null;
-  /** Who has it; empty: nobody. */
+  /** The age of the first unread record; null if there is none or it is unknown. */
+  readonly lagMs: number | null;
+  /** An open transaction holds back records that the group has not read. */
+  readonly isBlocked: boolean;
+  /** The member to which the partition is assigned; empty if there is none. */
   readonly memberId: string;
   readonly clientId: string;
   readonly address: string;
@@ -93,22 +104,37 @@ export interface GroupPartitionRow {
 
 export const GROUP_PARTITIONS: Question<GroupAsk & PageAsk & { readonly topic: string }, Page<GroupPartitionRow>> = {
   name: 'group-partition-list',
-  summary: 'Lists how far a consumer group is in each partition, and which member has it',
-  asks: z.strictObject({ ...pageAsk, group, tenant: tenantAsk, topic: text.describe('Topics; * and ? stand for any') }),
+  summary: 'Lists the committed offset, lag and assigned member for each partition of a consumer group',
+  asks: z.strictObject({ ...pageAsk, group, tenant: tenantAsk, topic: text.describe('Filter by topic; * and ? are wildcards') }),
   answers: pageOf(
     z.looseObject({
-      ...{ topic: z.string(), partition: z.int(), offset: z.int().nullable(), start: z.int().nullable(), end: z.int().nullable() },
-      ...{ lag: z.int().nullable(), memberId: z.string(), clientId: z.string(), address: z.string() },
+      topic: z.string(),
+      partition: z.int(),
+      offset: z.int().nullable(),
+      start: z.int().nullable(),
+      end: z.int().nullable(),
+      lag: z.int().nullable(),
+      lagMs: z.number().nullable(),
+      isBlocked: z.boolean(),
+      memberId: z.string(),
+      clientId: z.string(),
+      address: z.string(),
     }),
   ),
   http: { method: 'GET', path: '/groups/{group}/partitions' },
 };
 
-export const GROUP_SHOW: Question<GroupAsk, { readonly group: GroupRow }> = {
+export interface GroupPage {
+  readonly group: GroupRow;
+  /** The ten oldest open transactions that block the group. */
+  readonly transactions: readonly TransactionRow[];
+}
+
+export const GROUP_SHOW: Question<GroupAsk, GroupPage> = {
   name: 'group-show',
-  summary: 'Shows a consumer group',
+  summary: 'Shows a consumer group, and the open transactions that block it',
   asks: z.strictObject({ group, tenant: tenantAsk }),
-  answers: z.looseObject({ group: ROW }),
+  answers: z.looseObject({ group: ROW, transactions: z.array(TRANSACTION_ROW) }),
   http: { method: 'GET', path: '/groups/{group}' },
 };
 
@@ -128,24 +154,26 @@ export interface GroupResetRow {
   /** Null: there was none. */
   readonly before: number | null;
   readonly offset: number;
+  /** The lag at the new offset. */
+  readonly lag: number;
 }
 
 const resetAsk = {
   ...pageAsk,
   group,
   tenant: tenantAsk,
-  topic: text.describe('Topics; * and ? stand for any. Empty: those that the group has offsets of'),
+  topic: text.describe('Topics to reset; * and ? are wildcards. By default, all for which the group has offsets'),
   partition: z.int().min(0).nullable().default(null).describe('Only this partition'),
-  to: z.enum(['earliest', 'latest', 'offset', 'time', 'shift']).describe('Where the group goes on; the last three need `value`'),
-  value: z.int().default(0).describe('An offset, milliseconds since the epoch, or by how many records to go on (or back: below 0)'),
+  to: z.enum(['earliest', 'latest', 'offset', 'time', 'shift']).describe('Where to move the offsets; offset, time and shift need `value`'),
+  value: z.int().default(0).describe('An offset, a time in milliseconds since the epoch, or the number of records to shift by'),
 };
 const RESET_ROWS = pageOf<GroupResetRow>(
-  z.looseObject({ topic: z.string(), partition: z.int(), before: z.int().nullable(), offset: z.int() }),
+  z.looseObject({ topic: z.string(), partition: z.int(), before: z.int().nullable(), offset: z.int(), lag: z.int() }),
 );
 
 export const GROUP_RESET_TEST: Question<GroupResetAsk, Page<GroupResetRow>> = {
   name: 'group-reset-test',
-  summary: 'Says which offsets a reset would give a consumer group, and changes nothing',
+  summary: 'Previews a reset of the offsets of a consumer group, without changing them',
   asks: z.strictObject(resetAsk),
   answers: RESET_ROWS,
   http: { method: 'GET', path: '/groups/{group}/offsets' },
@@ -153,7 +181,7 @@ export const GROUP_RESET_TEST: Question<GroupResetAsk, Page<GroupResetRow>> = {
 
 export const GROUP_RESET: Question<GroupResetAsk, Page<GroupResetRow>> = {
   name: 'group-reset',
-  summary: 'Sets the offsets of a consumer group that has no members; as many partitions as a page has',
+  summary: 'Resets the offsets of a consumer group that has no members, one page of partitions at a time',
   asks: z.strictObject(resetAsk),
   answers: RESET_ROWS,
   http: { method: 'PUT', path: '/groups/{group}/offsets' },

@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { PAGE_DEFAULT, PAGE_MAX, type Question, tenantAsk } from './question.js';
+import { PAYLOAD, type Payload } from './mqtt-retained.js';
+import { type Done, PAGE_DEFAULT, PAGE_MAX, type Question, tenantAsk } from './question.js';
 
 /*
   Records of a stream. Every answer says where to go on in both directions:
@@ -65,7 +66,7 @@ const recordText: z.ZodType<RecordText> = z.union([z.string(), z.strictObject({ 
 
 export const STREAM_RECORDS: Question<RecordsAsk, RecordPage> = {
   name: 'stream-record-list',
-  summary: 'Reads records of a stream: by time, offset and key, or with a text in them',
+  summary: 'Reads the records of a stream by time, offset or key, or searches them for a text',
   asks: z.strictObject({
     name: z.string().min(1).max(249).describe('Name of the stream'),
     tenant: tenantAsk,
@@ -74,14 +75,12 @@ export const STREAM_RECORDS: Question<RecordsAsk, RecordPage> = {
       .string()
       .max(100)
       .default('latest')
-      .describe(
-        'latest: the last records; earliest, an offset, a time (ISO 8601, or milliseconds since the epoch) or how long ago ("10m")',
-      ),
+      .describe('Where to start: latest, earliest, an offset, a time (ISO 8601 or milliseconds since the epoch), or an age such as 10m'),
     key: z.string().max(65_536).default('').describe('Only records with this key'),
-    search: z.string().max(1000).default('').describe('Only records with this text in key, headers or payload'),
-    limit: z.int().min(1).max(PAGE_MAX).default(PAGE_DEFAULT).describe('Records of an answer'),
-    after: place.describe('`next` of an answer: what came since'),
-    before: place.describe('`previous` of an answer: what is older'),
+    search: z.string().max(1000).default('').describe('Only records whose key, headers or value contain this text'),
+    limit: z.int().min(1).max(PAGE_MAX).default(PAGE_DEFAULT).describe('Maximum number of records'),
+    after: place.describe('The `next` of an earlier response, to read newer records'),
+    before: place.describe('The `previous` of an earlier response, to read older records'),
   }),
   answers: z.looseObject({
     items: z.array(
@@ -96,4 +95,37 @@ export const STREAM_RECORDS: Question<RecordsAsk, RecordPage> = {
     ...{ damaged: z.array(z.int()), silent: z.array(z.int()) },
   }),
   http: { method: 'GET', path: '/streams/{name}/records' },
+};
+
+export interface ProduceAsk {
+  readonly name: string;
+  readonly tenant: string;
+  readonly key: Payload | null;
+  readonly payload: Payload | null;
+  readonly headers: readonly (readonly [name: string, value: Payload | null])[];
+  readonly partition: number | null;
+}
+
+export interface Produced extends Done {
+  readonly partition: number;
+  readonly offset: number;
+}
+
+export const STREAM_PRODUCE: Question<ProduceAsk, Produced> = {
+  name: 'stream-produce',
+  summary: 'Produces one record to a stream, and responds when it is durable',
+  asks: z.strictObject({
+    name: z.string().min(1).max(249).describe('Name of the stream'),
+    tenant: tenantAsk,
+    key: PAYLOAD.nullable().default(null).describe('Key of the record, as text or base64; none by default'),
+    payload: PAYLOAD.nullable().default('').describe('Value of the record, as text or base64; null produces a tombstone'),
+    headers: z
+      .array(z.tuple([z.string().max(65_535), PAYLOAD.nullable()]))
+      .max(1000)
+      .default([])
+      .describe('Headers, as pairs of name and value'),
+    partition: z.int().min(0).nullable().default(null).describe('Partition; by default the key chooses it, as in Kafka (murmur2)'),
+  }),
+  answers: z.looseObject({ text: z.string(), partition: z.int(), offset: z.int() }),
+  http: { method: 'POST', path: '/streams/{name}/records' },
 };

@@ -2,7 +2,8 @@ import { z } from 'zod';
 import { isScale } from '../../settings/as-meant.js';
 import { bareNumberIn, judgeBareNumber } from '../../settings/bare-numbers.js';
 import { STREAM_FIELDS, type StreamChanges, type StreamSettings, withoutDefault } from '../../settings/journal-schema.js';
-import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantAsk } from './question.js';
+import { type CountedPage, countedPageOf, DONE, type Done, type PageAsk, pageAsk, type Question, tenantAsk } from './question.js';
+import { TRANSACTION_ROW, type TransactionRow } from './transactions.js';
 
 /* Streams: what they are like, and how much is in them. What is in their records is asked in stream-records.ts. */
 
@@ -40,17 +41,42 @@ export interface StreamListAsk extends PageAsk {
   /** Empty: anything. */
   readonly match: string;
   readonly tenant: string;
+  readonly sort: StreamSort;
+  readonly activity: boolean;
 }
 
-export const STREAM_LIST: Question<StreamListAsk, Page<StreamRow>> = {
+export type StreamSort = 'name' | 'bytes' | 'records' | 'rate';
+
+export interface StreamActivity {
+  /** Records appended per second, over the last few seconds; null if a shard did not answer. */
+  readonly recordsRate: number | null;
+  /** The three consumer groups with the highest lag in this stream. */
+  readonly groups: readonly { readonly group: string; readonly lag: number }[];
+  readonly groupCount: number;
+}
+
+export interface StreamListRow extends StreamRow {
+  /** Null unless it was asked for. */
+  readonly activity: StreamActivity | null;
+}
+
+const activity: z.ZodType<StreamActivity> = z.looseObject({
+  recordsRate: z.number().nullable(),
+  groups: z.array(z.looseObject({ group: z.string(), lag: z.int() })),
+  groupCount: z.int(),
+});
+
+export const STREAM_LIST: Question<StreamListAsk, CountedPage<StreamListRow>> = {
   name: 'stream-list',
-  summary: 'Lists streams by tenant and name, with what is in them',
+  summary: 'Lists streams with their size and settings',
   asks: z.strictObject({
     ...pageAsk,
-    match: z.string().max(255).default('').describe('Names; * and ? stand for any'),
-    tenant: z.string().max(255).default('').describe('Only of this tenant'),
+    match: z.string().max(255).default('').describe('Filter by name; * and ? are wildcards'),
+    tenant: z.string().max(255).default('').describe('Only this tenant; all tenants by default'),
+    sort: z.enum(['name', 'bytes', 'records', 'rate']).default('name').describe('name: by tenant and name; the others: highest first'),
+    activity: z.boolean().default(false).describe('Also measure the rate of each stream and list its consumer groups'),
   }),
-  answers: pageOf(z.looseObject(row)),
+  answers: countedPageOf(z.looseObject({ ...row, activity: activity.nullable() })),
   http: { method: 'GET', path: '/streams' },
 };
 
@@ -74,18 +100,21 @@ export interface StreamPartitionRow {
 export interface StreamPage extends StreamRow {
   /** The first 1,000. */
   readonly partitionRows: readonly StreamPartitionRow[];
+  /** The ten oldest open transactions with records in the stream. */
+  readonly transactions: readonly TransactionRow[];
   readonly silent: readonly number[];
 }
 
 export const STREAM_SHOW: Question<StreamAsk, StreamPage> = {
   name: 'stream-show',
-  summary: 'Shows a stream, and where its partitions begin and end',
+  summary: 'Shows a stream with the offsets of its partitions and its open transactions',
   asks: z.strictObject(streamAsk),
   answers: z.looseObject({
     ...row,
     partitionRows: z.array(
       z.looseObject({ partition: z.int(), start: z.int(), end: z.int(), records: z.int(), bytes: z.int(), shard: z.int() }),
     ),
+    transactions: z.array(TRANSACTION_ROW),
     silent: z.array(z.int()),
   }),
   http: { method: 'GET', path: '/streams/{name}' },
@@ -99,7 +128,7 @@ const createAsk: z.ZodType<unknown> = z.strictObject({
 
 export const STREAM_CREATE: Question<StreamSettings & StreamAsk, Done> = {
   name: 'stream-create',
-  summary: 'Makes a stream, and binds topics to it',
+  summary: 'Creates a stream and binds MQTT topic filters to it',
   asks: createAsk as z.ZodType<StreamSettings & StreamAsk>,
   answers: DONE,
   http: { method: 'POST', path: '/streams' },
@@ -112,7 +141,7 @@ const changeAsk: z.ZodType<unknown> = z.strictObject({
 
 export const STREAM_CHANGE: Question<StreamChanges & StreamAsk, Done> = {
   name: 'stream-change',
-  summary: 'Changes a stream; what is not said stays',
+  summary: 'Changes the given settings of a stream and keeps the others',
   asks: changeAsk as z.ZodType<StreamChanges & StreamAsk>,
   answers: DONE,
   http: { method: 'PUT', path: '/streams/{name}' },

@@ -1,9 +1,13 @@
 import { deleteConsumerGroup, setGroupOffsets } from '../operator/change-consumer-group.js';
 import { countConsumerGroups, listConsumerGroups } from '../operator/list-consumer-groups.js';
 import { listGroupMembers, listGroupPartitions } from '../operator/show-consumer-group.js';
+import { listConsumers } from './list-consumers.js';
+import { produceBatch } from './produce-record.js';
 
 /** The part of operator/questions.ts that is about streams and their consumers. */
 export class ConsumerQuestions {
+  readonly consumers: typeof listConsumers = listConsumers;
+  readonly produce: typeof produceBatch = produceBatch;
   readonly 'consumer-groups': typeof listConsumerGroups = listConsumerGroups;
   readonly 'count-groups': typeof countConsumerGroups = countConsumerGroups;
   readonly 'group-members': typeof listGroupMembers = listGroupMembers;

@@ -7,8 +7,8 @@ import { FirstKeys } from './first-keys.js';
 
 /** Empty: anything. */
 export interface GroupsAsk {
-  /** The key of the only one that is wanted. */
-  readonly only: string;
+  /** The keys of the groups that are wanted; null for all. */
+  readonly only: readonly string[] | null;
   /** The key of the last that was seen: only what is behind it. */
   readonly after: string;
   readonly limit: number;
@@ -35,8 +35,7 @@ export function listConsumerGroups(context: ShardContext, { after, limit, ...wan
   const groups = groupsOf(context);
   const first = new FirstKeys(after, limit);
   const keys = groups.ids();
-  for (const key of wanted.only === '' ? keys : [wanted.only].filter((only) => keys.has(only)))
-    if (isWanted(groups, key, wanted)) first.offer(key);
+  for (const key of wanted.only?.filter((only) => keys.has(only)) ?? keys) if (isWanted(groups, key, wanted)) first.offer(key);
   const found: GroupFacts[] = [];
   let looks = 0;
   for (const key of first.keys) {
@@ -56,7 +55,7 @@ function isWanted(groups: ConsumerGroups, key: string, { match, tenant, state }:
 }
 
 /** Topics of which a group has an offset, by name. Those that were deleted are left out. */
-export function topicsOf({ offsets, topics: known }: ConsumerGroups, key: string): readonly GroupTopic[] {
+export function topicsOf({ offsets, topics: known }: Pick<ConsumerGroups, 'offsets' | 'topics'>, key: string): readonly GroupTopic[] {
   const { tenant } = splitSessionKey(key);
   const topics = offsets.topicsOf(key).map((topicId) => known.findById(tenant, topicId));
   return topics.filter((topic) => topic !== null).sort((left, right) => (left.name < right.name ? -1 : 1));

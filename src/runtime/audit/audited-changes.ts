@@ -43,6 +43,8 @@ const SECRET_FIELDS: ReadonlySet<string> = new Set([
   'scram',
   'password',
   'payload',
+  'key:stream-produce',
+  'headers:stream-produce',
   'token',
   'tokenHash',
   'hash:api-token',
@@ -88,7 +90,7 @@ export function changedBy(question: AuditedQuestion): object | null {
     if (LOOKS.test(question.question)) return null;
     return {
       question: question.question,
-      ask: typeof question.ask === 'object' && question.ask !== null ? withoutSecrets('', question.ask) : {},
+      ask: typeof question.ask === 'object' && question.ask !== null ? withoutSecrets(question.question, question.ask) : {},
     };
   }
   if (!OLDER_CHANGES.has(question.verb)) return null;

@@ -5,6 +5,7 @@ import { partitionKeyOf, partitionOf, streamOf } from '../../journal/partition-k
 import { lanesOf } from '../../journal/placement.js';
 import type { StreamId } from '../../journal/ports.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
+import { openTransactions } from './open-transactions.js';
 import type {
   JournalReport,
   LaneReport,
@@ -14,10 +15,11 @@ import type {
   PartitionSpan,
   ShardAnswers,
   ShardQuestion,
+  StreamCounts,
   StreamSize,
-  StreamTotals,
 } from './questions.js';
 import { isOfTheDisk, readPages } from './record-page.js';
+import { recordTimes } from './record-times.js';
 
 /** What a shard needs to answer. */
 export interface AskedShard {
@@ -57,6 +59,10 @@ export async function answerOf(asked: AskedShard, question: ShardQuestion): Prom
       });
     case 'journal':
       return reportOf(asked);
+    case 'record-times':
+      return recordTimes(journal, question.places);
+    case 'transactions':
+      return openTransactions(journal, engine.context.openTransactions?.() ?? []);
     case 'mqtt':
       return await new Promise<unknown>((resolve) => {
         asked.inTurn(() => resolve(engine.answerOperator(question.name, question.ask)));
@@ -72,32 +78,37 @@ export function faultOf(error: unknown): string {
   throw error;
 }
 
-function totalsOf(journal: ShardJournal): StreamTotals[] {
-  const totals = new Map<StreamId, { stream: StreamId; records: number; bytes: number }>();
+function totalsOf(journal: ShardJournal): StreamCounts[] {
+  const totals = new Map<StreamId, { -readonly [Field in keyof StreamCounts]: StreamCounts[Field] }>();
   for (const group of journal.groups)
-    for (const { key, records, bytes } of group.partitions()) {
-      if (isOfCopies(partitionOf(key))) continue;
+    for (const { key, records, bytes, highWatermark } of group.partitions()) {
       const stream = streamOf(key);
       let total = totals.get(stream);
       if (total === undefined) {
-        total = { stream, records: 0, bytes: 0 };
+        total = { stream, records: 0, bytes: 0, appended: 0, copyBytes: 0 };
         totals.set(stream, total);
+      }
+      if (isOfCopies(partitionOf(key))) {
+        total.copyBytes += bytes;
+        continue;
       }
       total.records += records;
       total.bytes += bytes;
+      total.appended += highWatermark;
     }
   return [...totals.values()];
 }
 
-function totalOf(journal: ShardJournal, [stream, partitions]: StreamSize): StreamTotals {
-  let [records, bytes] = [0, 0];
+function totalOf(journal: ShardJournal, [stream, partitions]: StreamSize): StreamCounts {
+  let [records, bytes, appended] = [0, 0, 0];
   for (let number = 0; number < partitions; number += 1) {
     const partition = journal.find(partitionKeyOf(stream, number));
     if (partition === undefined) continue;
     records += partition.records;
     bytes += partition.bytes;
+    appended += partition.highWatermark;
   }
-  return { stream, records, bytes };
+  return { stream, records, bytes, appended, copyBytes: 0 };
 }
 
 function extentsOf(journal: ShardJournal, stream: StreamId): PartitionExtent[] {
@@ -119,9 +130,10 @@ function placesAt(journal: ShardJournal, stream: StreamId, timestampMs: number):
 
 function spanOf(journal: ShardJournal, [stream, partition]: PartitionName, timestampMs: number | null): PartitionSpan {
   const log = journal.find(partitionKeyOf(stream, partition));
-  if (log === undefined) return [0, 0, 0]; // Nothing was ever written to it.
-  const { logStart, highWatermark } = log;
-  return [logStart, highWatermark, (timestampMs === null ? null : log.offsetForTimestamp(timestampMs))?.offset ?? highWatermark];
+  if (log === undefined) return [0, 0, 0, 0]; // Nothing was ever written to it.
+  const { logStart, highWatermark, stableEnd } = log;
+  const found = timestampMs === null ? null : log.offsetForTimestamp(timestampMs);
+  return [logStart, highWatermark, found?.offset ?? highWatermark, stableEnd];
 }
 
 function reportOf({ journal, shard, shardCount }: AskedShard): JournalReport {

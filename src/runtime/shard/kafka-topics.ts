@@ -125,7 +125,7 @@ export class StreamTopics implements KafkaTopics {
 }
 
 /** The MQTT topics of a stream are costly to derive from its name, and a list of all topics is made in one turn, so they are lazy. */
-class StreamTopic implements KafkaTopic {
+export class StreamTopic implements KafkaTopic {
   readonly name: string;
   readonly topicId: string;
   readonly partitionCount: number;

@@ -1,3 +1,4 @@
+import type { CoordinatedTransaction } from '../../broker/groups/ports.js';
 import type { Backlog, SessionDetails, SessionPosition, SessionsAsk, SessionsFound } from '../../broker/operator/inspection.js';
 import type { OperatorQuestionName } from '../../broker/operator/questions.js';
 import type { GroupId, JournalState, Offset, StreamId } from '../../journal/ports.js';
@@ -31,6 +32,9 @@ export type ShardQuestion =
   | { readonly kind: 'backlogs'; readonly positions: readonly SessionPosition[]; readonly countMax: number }
   | { readonly kind: 'end-session'; readonly clientId: string }
   | { readonly kind: 'journal' }
+  /** `places` has three numbers for each record: stream, partition and offset. */
+  | { readonly kind: 'record-times'; readonly places: Float64Array }
+  | { readonly kind: 'transactions' }
   /** To the broker engine: broker/operator/questions.ts. */
   | { readonly kind: 'mqtt'; readonly name: OperatorQuestionName; readonly ask: unknown }
   /** Where partitions begin and end, in the order in which they are asked for. `timestampMs`: and where that time is; null: nowhere. */
@@ -51,8 +55,8 @@ export interface RecordLook {
 }
 
 export type PartitionName = readonly [stream: StreamId, partition: number];
-/** `at`: the first record of the time or later; the end, if there is none. */
-export type PartitionSpan = readonly [start: Offset, end: Offset, at: Offset];
+/** `at`: the first record of the time or later; the end, if there is none. `stableEnd`: where open transactions begin; else the end. */
+export type PartitionSpan = readonly [start: Offset, end: Offset, at: Offset, stableEnd: Offset];
 
 /** `until`: reading ends before that offset; left out: it goes on. */
 export type PartitionPlace = readonly [partition: number, offset: Offset, until?: Offset];
@@ -60,7 +64,7 @@ export type PartitionPlace = readonly [partition: number, offset: Offset, until?
 /** Answers, by kind of the question. */
 export interface ShardAnswers {
   readonly 'orders-done': null;
-  readonly totals: readonly StreamTotals[];
+  readonly totals: readonly StreamCounts[];
   readonly partitions: readonly PartitionExtent[];
   readonly read: readonly PartitionPage[];
   readonly seek: readonly PartitionPlace[];
@@ -70,6 +74,9 @@ export interface ShardAnswers {
   /** False: the session is not there any more. */
   readonly 'end-session': boolean;
   readonly journal: JournalReport;
+  /** Milliseconds since the epoch, for each place; NaN if the record is not on this shard. */
+  readonly 'record-times': Float64Array;
+  readonly transactions: ShardTransactions;
   /** In the form of the name. */
   readonly mqtt: unknown;
   readonly spans: readonly PartitionSpan[];
@@ -79,6 +86,33 @@ export interface StreamTotals {
   readonly stream: StreamId;
   readonly records: number;
   readonly bytes: number;
+}
+
+export interface StreamCounts extends StreamTotals {
+  /** Records that were ever appended: the sum of the end offsets. */
+  readonly appended: number;
+  /** Bytes of the copies that are kept for MQTT sessions (broker/publish/copies.ts). Counted only when all streams are asked for. */
+  readonly copyBytes: number;
+}
+
+/** The records that an open transaction has in one partition. */
+export interface TransactionPart {
+  readonly stream: StreamId;
+  readonly partition: number;
+  readonly producerId: number;
+  readonly epoch: number;
+  readonly first: Offset;
+  /** The end of the partition. */
+  readonly end: Offset;
+  /** The timestamp of the first record; null if it cannot be read. */
+  readonly firstAtMs: number | null;
+}
+
+export interface ShardTransactions {
+  readonly parts: readonly TransactionPart[];
+  readonly coordinated: readonly CoordinatedTransaction[];
+  /** One of the lists reached its limit. */
+  readonly isPartial: boolean;
 }
 
 /** Offsets from `start` to before `end` can be read. */

@@ -99,7 +99,7 @@ test('roles: a viewer changes nothing, an operator acts on clients alone, and th
   const done: string[] = [];
   for (const { method, url, name } of changes) if ((await ask({ method, url, headers: { cookie: operator, ...OURS } }))[1]) done.push(name);
   assert.ok(done.includes('mqtt-client-disconnect') && done.includes('mqtt-ban-put'));
-  assert.ok(!done.some((name) => /user|acl|tenant|operator|token|stream|cluster/.test(name)), done.join());
+  assert.ok(!done.some((name) => /user|acl|tenant|operator|token|stream-(?!produce$)|cluster/.test(name)), done.join());
   for (const { url, name } of operations.filter(({ method }) => method === 'GET')) {
     const isForAdmins = ['operator-list', 'token-list'].includes(name);
     assert.deepEqual(await ask({ url, headers: { cookie: viewer } }), isForAdmins ? [403, false] : [200, true], name);

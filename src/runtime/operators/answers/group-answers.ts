@@ -8,6 +8,7 @@ import {
   GROUP_SHOW,
   type GroupAsk,
   type GroupListAsk,
+  type GroupPage,
   type GroupPartitionRow,
   type GroupResetAsk,
   type GroupResetRow,
@@ -21,19 +22,23 @@ import type { GroupFacts, GroupPartitionFacts } from '../../../broker/groups/por
 import type { GroupChanged } from '../../../broker/operator/change-consumer-group.js';
 import type { Heard } from '../shard-poll.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
+import { CONSUMER_ANSWERS } from './consumer-answers.js';
+import { ageOf, lagAt, RecordTimes, readGroupPositions, spansOf } from './consumer-lag.js';
 import { cursorOf, mergePages, partsOf } from './pages.js';
 import { PartitionSpans } from './partition-spans.js';
+import { rankedPage } from './ranked-page.js';
+import { TRANSACTION_ANSWERS, transactionsAbout } from './transaction-answers.js';
 
 /* Groups are on the shards that coordinate them, the partitions that they read on others. */
 
-/** The first groups behind a place, with what they have committed, and where the page ends. @param only the key of the only one that is wanted. */
+/** The first groups behind a place, with what they have committed, and where the page ends. @param only the keys of the groups that are wanted. */
 export async function readGroups(
   node: AskedNode,
-  { after, limit, ...wanted }: GroupListAsk,
-  only: string = '',
+  { after, limit, match, tenant, state }: GroupListAsk,
+  only: readonly string[] | null = null,
 ): Promise<{ readonly groups: readonly GroupFacts[]; readonly next: string | null; readonly silent: readonly number[] }> {
   const [afterKey] = partsOf(after, 1);
-  const { bodies, silent } = await node.askAll('consumer-groups', { after: afterKey, limit, only, ...wanted });
+  const { bodies, silent } = await node.askAll('consumer-groups', { after: afterKey, limit, only, match, tenant, state });
   // Up to the least of the keys at which shards stopped, all is known.
   const ends = bodies.flatMap(([, { groups, isCut }]) => (isCut ? [groups[groups.length - 1].key] : [])).sort();
   const known = bodies.flatMap(([, { groups }]) => groups).filter(({ key }) => ends.length === 0 || key <= ends[0]);
@@ -44,16 +49,33 @@ export async function readGroups(
   return { groups, next: isCut && last !== undefined ? cursorOf(last.key) : null, silent };
 }
 
-async function listGroups(node: AskedNode, ask: GroupListAsk, only: string = ''): Promise<Page<GroupRow>> {
+async function listGroups(node: AskedNode, ask: GroupListAsk, only: readonly string[] | null = null): Promise<Page<GroupRow>> {
   const { groups, next, silent } = await readGroups(node, ask, only);
   const places = groups.flatMap(({ committed }) => committed);
   const spans = await PartitionSpans.ask(node, places);
-  return { items: groups.map((facts) => rowOf(facts, spans)), next, silent: [...new Set([...silent, ...spans.silent])] };
+  const times = await RecordTimes.ask(node, lagAt(places, spans).unread);
+  const items = groups.map(({ key: _, committed, isCut: hasMore, ...facts }): GroupRow => {
+    const { records, unread } = lagAt(committed, spans);
+    return { ...facts, partitions: committed.length, lag: records, lagMs: ageOf(node, times.oldestOf(unread)), hasMore };
+  });
+  return { items, next, silent: [...new Set([...silent, ...spans.silent])] };
 }
 
-function rowOf({ key: _, committed, isCut: hasMore, ...facts }: GroupFacts, spans: PartitionSpans): GroupRow {
-  const lag = committed.reduce((sum, place) => sum + (lagOf(place.offset, spans.of(place)?.[1]) ?? 0), 0);
-  return { ...facts, partitions: committed.length, lag, hasMore };
+/** Ranks all groups by their positions, then reads the rows of one page. */
+async function listGroupsByLag(node: AskedNode, ask: GroupListAsk): Promise<Page<GroupRow>> {
+  const { groups, silent } = await readGroupPositions(node, { match: ask.match, tenant: ask.tenant });
+  const wanted = groups.filter(({ state }) => ask.state === '' || ask.state.toLowerCase() === state.toLowerCase());
+  const spans = await spansOf(node, wanted);
+  const ranked = wanted.map(({ tenant, name, positions }) => ({ key: sessionKey(tenant, name), rank: lagAt(positions, spans).records }));
+  const { items, next } = rankedPage(ranked, ask);
+  const keys = items.map(({ key }) => key);
+  const rows = new Map<string, GroupRow>();
+  for (let after: string | null = ''; after !== null; ) {
+    const page: Page<GroupRow> = await listGroups(node, { after, limit: ask.limit, match: '', tenant: '', state: '' }, keys);
+    for (const row of page.items) rows.set(sessionKey(row.tenant, row.group), row);
+    after = page.next;
+  }
+  return { items: keys.flatMap((key) => rows.get(key) ?? []), next, silent: [...new Set([...silent, ...spans.silent])] };
 }
 
 /** Null: not known. */
@@ -61,9 +83,9 @@ export function lagOf(offset: number | null, end: number | undefined): number | 
   return offset === null || end === undefined ? null : Math.max(0, end - offset);
 }
 
-async function showGroup(node: AskedNode, { tenant, group }: GroupAsk): Promise<{ readonly group: GroupRow }> {
-  const { items, silent } = await listGroups(node, { after: '', limit: 1, match: '', tenant: '', state: '' }, sessionKey(tenant, group));
-  if (items.length > 0) return { group: items[0] };
+async function showGroup(node: AskedNode, { tenant, group }: GroupAsk): Promise<GroupPage> {
+  const { items, silent } = await listGroups(node, { after: '', limit: 1, match: '', tenant: '', state: '' }, [sessionKey(tenant, group)]);
+  if (items.length > 0) return { group: items[0], transactions: await transactionsAbout(node, { tenant, stream: '', group }) };
   if (silent.length > 0) throw notAnswered(group, silent);
   throw notFound(group);
 }
@@ -100,12 +122,15 @@ async function readPartitions(
 async function listPartitions(node: AskedNode, ask: GroupAsk & PageAsk & { readonly topic: string }): Promise<Page<GroupPartitionRow>> {
   const { partitions, next } = await readPartitions(node, { ...ask, partition: null, areAllWanted: false });
   const spans = await PartitionSpans.ask(node, partitions);
+  const times = await RecordTimes.ask(node, lagAt(partitions, spans).unread);
   const items = partitions.map((facts): GroupPartitionRow => {
     const { topic, partition, offset, member } = facts;
     const [start, end] = spans.of(facts) ?? [];
     const { memberId = '', clientId = '', address = '' } = member ?? {};
     const extent = { start: start ?? null, end: end ?? null, lag: lagOf(offset, end) };
-    return { topic, partition, offset, ...extent, memberId, clientId, address };
+    const { unread, blocked } = lagAt([facts], spans);
+    const lagMs = ageOf(node, times.oldestOf(unread));
+    return { topic, partition, offset, ...extent, lagMs, isBlocked: blocked.length > 0, memberId, clientId, address };
   });
   return { items, next, silent: [...spans.silent] };
 }
@@ -120,7 +145,8 @@ async function planReset(node: AskedNode, { to, value, ...ask }: GroupResetAsk):
     const { topic, partition, offset: before } = facts;
     if (to === 'shift' && before === null) return []; // From nowhere it goes nowhere.
     const wanted = { earliest: start, latest: end, offset: value, time: at, shift: (before ?? 0) + value }[to];
-    return [{ topic, partition, before, offset: Math.min(end, Math.max(start, wanted)) }];
+    const offset = Math.min(end, Math.max(start, wanted));
+    return [{ topic, partition, before, offset, lag: end - offset }];
   });
   return { items, next, silent: [] };
 }
@@ -144,7 +170,7 @@ function checkChanged(group: string, { bodies, silent }: Heard<GroupChanged>): v
   if (outcome === undefined) throw notAnswered(group, silent);
   if (outcome === 'has-members') throw hasMembers(group);
   if (outcome === 'unknown') throw notFound(group);
-  if (outcome === 'bad-name') throw new BrokerError('RMQ-1036', '(group: at most 400 bytes, without the character 0)');
+  if (outcome === 'bad-name') throw new BrokerError('RMQ-1036', '(group: must have at most 400 bytes and must not contain U+0000)');
 }
 
 function hasMembers(group: string): BrokerError {
@@ -152,16 +178,18 @@ function hasMembers(group: string): BrokerError {
 }
 
 function notFound(group: string, topic: string = ''): BrokerError {
-  const what = topic === '' ? `group "${group}"` : `group "${group}", and no topic "${topic}" that it could read`;
+  const what = topic === '' ? `group "${group}"` : `group "${group}" or topic "${topic}"`;
   return new BrokerError('RMQ-1023', `(${what})`, { cure: 'Look for it with `robust-ctl group list`' });
 }
 
 function notAnswered(group: string, silent: readonly number[]): BrokerError {
-  return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}, of the group "${group}" or of what it reads)`);
+  return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}, which has the group "${group}" or one of its partitions)`);
 }
 
 export const GROUP_ANSWERS: readonly Answerer[] = [
-  answerer(GROUP_LIST, (node, ask) => listGroups(node, ask)),
+  ...CONSUMER_ANSWERS,
+  ...TRANSACTION_ANSWERS,
+  answerer(GROUP_LIST, (node, ask) => (ask.sort === 'lag' ? listGroupsByLag(node, ask) : listGroups(node, ask))),
   answerer(GROUP_SHOW, showGroup),
   answerer(GROUP_MEMBERS, listMembers),
   answerer(GROUP_PARTITIONS, listPartitions),

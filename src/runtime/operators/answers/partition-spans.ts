@@ -18,7 +18,11 @@ export class PartitionSpans {
   static async ask(node: AskedNode, places: readonly PartitionPlace[], timestampMs: number | null = null): Promise<PartitionSpans> {
     const found = new PartitionSpans();
     const byShard = new Map<ShardId, PartitionName[]>();
+    const asked = new Set<PartitionKey>();
     for (const { owner, stream, partition } of places) {
+      const key = partitionKeyOf(stream, partition);
+      if (asked.has(key)) continue;
+      asked.add(key);
       const names = byShard.get(owner);
       if (names === undefined) byShard.set(owner, [[stream, partition]]);
       else names.push([stream, partition]);

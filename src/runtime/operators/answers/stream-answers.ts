@@ -1,4 +1,4 @@
-import type { Done, Page } from '../../../admin/questions/question.js';
+import type { CountedPage, Done } from '../../../admin/questions/question.js';
 import {
   STREAM_CHANGE,
   STREAM_CREATE,
@@ -7,54 +7,48 @@ import {
   STREAM_SHOW,
   type StreamAsk,
   type StreamListAsk,
+  type StreamListRow,
   type StreamPage,
   type StreamRow,
 } from '../../../admin/questions/streams.js';
 import { matchesGlob } from '../../../base/glob.js';
 import type { StreamDefinition } from '../../../broker/streams/definition.js';
-import { keyText } from '../../../metadata/catalogue/keys.js';
-import type { ResourceRecord } from '../../../metadata/catalogue/resources.js';
 import type { StreamTotals } from '../../shard/questions.js';
-import { definitionOf } from '../../threads/thread-catalogue.js';
 import { settingsOf } from '../stream-catalogue.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
-import { cursorOf, partsOf } from './pages.js';
+import { rankedPage } from './ranked-page.js';
+import { PRODUCE_ANSWERS } from './record-produce.js';
+import { readStreamRates, readStreamReaders, readStreamSizes } from './stream-activity.js';
+import { STORAGE_ANSWERS } from './stream-storage.js';
+import { transactionsAbout } from './transaction-answers.js';
 
-/** Streams that are read of the catalogue at once, while some are looked for by name. */
-const STEP = 1000;
 const PARTITION_ROWS_MAX = 1000;
 
-async function listStreams(node: AskedNode, { after, limit, match, tenant }: StreamListAsk): Promise<Page<StreamRow>> {
-  const found: ResourceRecord<'stream'>[] = [];
-  let [seen] = partsOf(after, 1);
-  let hasMore = true;
-  while (hasMore && found.length <= limit) {
-    const some = node.catalogue.list('stream', {
-      ...(tenant === '' ? {} : { tenant }),
-      ...(seen === '' ? {} : { after: seen }),
-      limit: STEP,
+async function listStreams(node: AskedNode, ask: StreamListAsk): Promise<CountedPage<StreamListRow>> {
+  const { match, tenant, sort } = ask;
+  const sizes = await readStreamSizes(node);
+  const rates = ask.activity || sort === 'rate' ? await readStreamRates(node, sizes) : null;
+  const ranked = node.streams.all
+    .filter((stream) => (tenant === '' || stream.tenant === tenant) && (match === '' || matchesGlob(match, stream.name)))
+    .map((stream) => {
+      const size = sizes.of(stream.id);
+      const rank = sort === 'name' ? 0 : sort === 'rate' ? (rates?.(stream.id) ?? 0) : size[sort];
+      return { stream, size, key: `${stream.tenant}\0${stream.name}`, rank };
     });
-    found.push(...some.filter(({ name }) => match === '' || matchesGlob(match, name)));
-    hasMore = some.length === STEP;
-    if (hasMore) seen = keyText('stream', some[some.length - 1]);
-  }
-  const shown = found.slice(0, limit);
-  const last = shown.at(-1);
-  const { bodies, silent } = await node.askShards({ kind: 'totals', streams: shown.map(({ id, partitions }) => [id, partitions]) });
-  const items = shown.map((stream, at) => {
-    return rowOf(
-      node,
-      definitionOf(stream),
-      bodies.map(([, totals]) => totals[at]),
-    );
+  const { items, next, total } = rankedPage(ranked, ask);
+  const readers = rates === null ? null : await readStreamReaders(node, tenant, new Set(items.map(({ stream }) => stream.id)));
+  const rows = items.map(({ stream, size }): StreamListRow => {
+    const activity = rates === null || readers === null ? null : { recordsRate: rates(stream.id), ...readers(stream.id) };
+    return { ...rowOf(node, stream, [size]), activity };
   });
-  return { items, next: found.length > limit && last !== undefined ? cursorOf(keyText('stream', last)) : null, silent };
+  return { items: rows, next, total, silent: sizes.silent };
 }
 
 async function showStream(node: AskedNode, { name, tenant }: StreamAsk): Promise<StreamPage> {
   const { definition, partitions, silent } = await node.streams.describe(name, tenant);
   const partitionRows = partitions.slice(0, PARTITION_ROWS_MAX).map(({ group: _, ...row }) => row);
-  return { ...rowOf(node, definition, partitions), partitionRows, silent };
+  const transactions = await transactionsAbout(node, { tenant, stream: name, group: '' });
+  return { ...rowOf(node, definition, partitions), partitionRows, transactions, silent };
 }
 
 function rowOf(node: AskedNode, stream: StreamDefinition, parts: readonly Pick<StreamTotals, 'records' | 'bytes'>[]): StreamRow {
@@ -68,6 +62,8 @@ function rowOf(node: AskedNode, stream: StreamDefinition, parts: readonly Pick<S
 const named = ({ name, tenant }: StreamAsk): string => `stream "${name}"${tenant === 'default' ? '' : ` of tenant "${tenant}"`}`;
 
 export const STREAM_ANSWERS: readonly Answerer[] = [
+  ...PRODUCE_ANSWERS,
+  ...STORAGE_ANSWERS,
   answerer(STREAM_LIST, listStreams),
   answerer(STREAM_SHOW, showStream),
   answerer(STREAM_CREATE, async (node, { tenant, ...stream }): Promise<Done> => {

@@ -86,7 +86,7 @@ test('groups for operators: a reset is shown first, stays within the log, and ho
     (await allOf(GROUP_PARTITIONS, { group: 'moved', limit: 2 })).map(({ partition, offset }) => `${partition}:${offset}`).join(' ');
   const reset = (given: Partial<GroupResetAsk>) => allOf(GROUP_RESET, { group: 'moved', limit: 2, ...given });
   const shown = await allOf(GROUP_RESET_TEST, { group: 'moved', to: 'shift', value: -2, limit: 2 });
-  assert.deepEqual(shown[0], { topic: 'orders', partition: 1, before: 5, offset: 3 });
+  assert.deepEqual(shown[0], { topic: 'orders', partition: 1, before: 5, offset: 3, lag: 7 });
   assert.equal(await offsets(), '1:5 2:5 9:5');
   await reset({ to: 'shift', value: -2 });
   assert.equal(await offsets(), '1:3 2:3 9:3');

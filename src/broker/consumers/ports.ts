@@ -1,0 +1,55 @@
+import type { Offset } from '../../journal/ports.js';
+import type { PartitionPlace } from '../groups/ports.js';
+
+/*
+  Consumers of all protocols, as operators see them: everything that reads messages and can fall behind. Each kind of consumer has a
+  ConsumerSource (list-consumers.ts). A protocol that uses sessions, shared subscriptions or consumer groups is listed by that alone; one
+  with another kind of consumer, such as a queue, adds a source.
+*/
+
+export type ConsumerKind = 'consumer-group' | 'session' | 'shared-subscription';
+
+/** Patterns with * and ?; an empty one matches everything. */
+export interface ConsumerPatterns {
+  readonly match: string;
+  readonly tenant: string;
+}
+
+/** A partition that a consumer reads by offset. */
+export interface ReadPosition extends PartitionPlace {
+  /** The committed offset; null if the partition is assigned but nothing was committed yet. */
+  readonly offset: Offset | null;
+}
+
+/** What one shard knows of a consumer. If several shards report the same consumer, their backlogs are added up. */
+export interface ConsumerFacts {
+  readonly kind: ConsumerKind;
+  readonly protocol: string;
+  readonly tenant: string;
+  readonly name: string;
+  /** The topic filter of a shared subscription; empty for other kinds. */
+  readonly filter: string;
+  readonly state: string;
+  /** Clients that are connected and take messages. */
+  readonly members: number;
+  /** Messages that wait or are unacknowledged, not counting `positions`. */
+  readonly backlog: number;
+  /** When the oldest of them arrived, in milliseconds since the epoch; null if there are none. */
+  readonly oldestAtMs: number | null;
+  /** The true lag may be higher than what is reported. */
+  readonly isLowerBound: boolean;
+  /** Main compares these with the ends of the partitions, which other shards have. */
+  readonly positions: readonly ReadPosition[];
+}
+
+/** `lag`: the most messages first. `lagMs`: the oldest unread message first. */
+export type ConsumerSort = 'lag' | 'lagMs' | 'name';
+
+/** Lists the consumers of one kind on one shard. */
+export interface ConsumerSource<Shard> {
+  readonly kind: ConsumerKind;
+  /** True if this shard alone knows a consumer's whole lag, so that it can sort them and send only one page. */
+  readonly knowsWholeLag: boolean;
+  /** Visits each matching consumer, in several turns if there are many. @returns false if it stopped at a limit. */
+  visit(shard: Shard, patterns: ConsumerPatterns, visit: (facts: ConsumerFacts) => void): Promise<boolean>;
+}

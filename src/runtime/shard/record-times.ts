@@ -1,0 +1,39 @@
+import type { Partition } from '../../journal/log/partition.js';
+import { partitionKeyOf } from '../../journal/partition-key.js';
+import type { Offset } from '../../journal/ports.js';
+import type { ShardJournal } from '../../journal/shard-journal.js';
+import { isOfTheDisk } from './record-page.js';
+
+/** @param places three numbers for each record: stream, partition and offset. @returns their times; NaN for those of other shards. */
+export function recordTimes(journal: ShardJournal, places: Float64Array): Float64Array {
+  return Float64Array.from({ length: places.length / 3 }, (_, at) => {
+    const partition = journal.find(partitionKeyOf(places[3 * at], places[3 * at + 1]));
+    return (partition === undefined ? null : batchTimeAt(partition, places[3 * at + 2])) ?? Number.NaN;
+  });
+}
+
+/**
+ * The newest timestamp in the first batch at or after the offset. It comes from the index, so no record is read or decompressed.
+ * @returns null if there is no such batch, or its index cannot be read.
+ */
+export function batchTimeAt(partition: Partition, wanted: Offset): number | null {
+  const offset = Math.max(wanted, partition.logStart);
+  let timeMs: number | null = null;
+  for (const { segment, first, end } of partition.sealed) {
+    if (end <= offset) continue;
+    try {
+      partition.group.sealedRows(segment, partition.key, Math.max(offset, first), (_base, _end, _entry, maxTimestamp) => {
+        timeMs = maxTimestamp;
+        return false;
+      });
+    } catch (error) {
+      if (!isOfTheDisk(error)) throw error;
+    }
+    return timeMs;
+  }
+  for (const rows of partition.unsealed) {
+    const row = rows.rowAfter(offset);
+    if (row < rows.length) return rows.maxTimestamps[row];
+  }
+  return null;
+}
