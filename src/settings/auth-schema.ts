@@ -57,11 +57,11 @@ const listener: z.ZodType<AuthListenerSettings, Readonly<Record<string, unknown>
 
 export const AUTH_SCHEMA: z.ZodType<AuthSettings, Partial<Record<keyof AuthSettings, unknown>>> = z.strictObject({
   anonymous: anonymous.describe('Allow anonymous clients; auto: unless security.profile is hardened'),
-  chain: chain.default([...BUILT_IN_SOURCES]).describe('Authentication sources, in the order in which they are asked'),
+  chain: chain.default([...BUILT_IN_SOURCES]).describe('Authentication sources, in the order in which they are tried'),
   methods: z
     .array(z.enum(['SCRAM-SHA-256', 'SCRAM-SHA-512']))
     .default(['SCRAM-SHA-256', 'SCRAM-SHA-512'])
-    .describe('SCRAM methods that MQTT 5 clients may use with users of the catalogue'),
+    .describe('SCRAM methods that MQTT 5 clients may use with built-in users'),
   refresh: duration(4 * SECOND, 0, 3600 * SECOND, 'Interval at which accounts of connected clients are checked again; 0: never'),
   requests_max: count(10_000, 1, 1_000_000, 'Clients of one shard that may wait for authentication'),
   answer_within: duration(
@@ -79,7 +79,7 @@ export const AUTH_SCHEMA: z.ZodType<AuthSettings, Partial<Record<keyof AuthSetti
     .array(z.lazy(() => authSourceSchema()))
     .max(SOURCES_MAX)
     .default([])
-    .describe('Authentication sources beside the built-in ones (certificate, psk, users)'),
+    .describe('Authentication sources in addition to the built-in ones (certificate, psk, users)'),
   listeners: z.array(listener).max(LISTENERS_MAX).default([]).describe('Listeners with authentication settings of their own'),
 });
 
@@ -89,7 +89,10 @@ export function faultsOfAuth(auth: AuthSettings, listeners: readonly string[]): 
   const names = auth.sources.map(({ name }) => name);
   const known = [...BUILT_IN_SOURCES, ...names];
   for (const name of new Set(known.filter((one, at) => known.indexOf(one) !== at)))
-    faults.push(['auth.sources', BUILT_IN_SOURCES.includes(name) ? `"${name}" is always there` : `"${name}" is there twice`]);
+    faults.push([
+      'auth.sources',
+      BUILT_IN_SOURCES.includes(name) ? `"${name}" is the name of a built-in source` : `"${name}" is defined twice`,
+    ]);
   const lookAt = (path: string, chainHere: readonly string[]): void => {
     for (const name of chainHere) if (!known.includes(name)) faults.push([path, `there is no source "${name}"`]);
     if (new Set(chainHere).size < chainHere.length) faults.push([path, 'names a source twice']);

@@ -146,7 +146,7 @@ function basics(connections: number) {
       .string()
       .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, 'must be letters, digits, . _ - (at most 63)')
       .describe('Name of the source in auth.chain'),
-    listeners: z.array(z.string().max(64)).max(64).default([]).describe('Listeners whose clients the source knows; empty: all'),
+    listeners: z.array(z.string().max(64)).max(64).default([]).describe('Listeners that use this source; empty: all'),
     tenants: z
       .array(z.string().max(255))
       .max(1000)
@@ -158,7 +158,7 @@ function basics(connections: number) {
       .enum(['deny', 'ignore'])
       .default('deny')
       .describe('What happens if the source does not answer; deny: the client is refused, ignore: the next source is asked'),
-    connections: count(connections, 1, 1000, 'Requests that are sent to the source at a time').meta({ usually: '8 to 64, by type' }),
+    connections: count(connections, 1, 1000, 'Concurrent requests to the source').meta({ usually: '8 to 64, by type' }),
   };
 }
 
@@ -175,8 +175,8 @@ const hash = z
     algorithm: z
       .enum(['phc', 'sha256', 'sha512', 'pbkdf2-sha256', 'pbkdf2-sha512'])
       .default('phc')
-      .describe('Hash algorithm; phc: hashes such as $argon2id$... and $2y$..., which name theirs'),
-    salt: z.enum(['none', 'prefix', 'suffix']).default('none').describe('Where the salt stands when the password is hashed'),
+      .describe('Hash algorithm; phc: hashes such as $argon2id$... and $2y$..., which name their algorithm'),
+    salt: z.enum(['none', 'prefix', 'suffix']).default('none').describe('Whether the salt comes before or after the password'),
     iterations: count(100_000, 1, 10_000_000, 'Iterations of PBKDF2'),
   })
   .prefault({});
@@ -190,7 +190,7 @@ function fixedUrl(protocols: readonly string[]) {
       (url) => url === '' || (URL.canParse(url) && protocols.includes(new URL(url).protocol)),
       `must begin with ${protocols.join('// or ')}//`,
     )
-    .refine((url) => !url.includes('${'), 'has no placeholders: what clients say never becomes part of an address');
+    .refine((url) => !url.includes('${'), 'must not contain placeholders: client input never becomes part of an address');
 }
 
 const templates = z.record(z.string().max(255), z.string().max(1024));
@@ -333,7 +333,7 @@ const redis = z.strictObject({
 
 /** Fields and the texts that they must be. An operator ($where, $expr) would read what clients say instead of comparing it. */
 const fields = templates
-  .refine((filter) => !Object.keys(filter).some((field) => field.startsWith('$')), 'names fields; operators ($...) are not taken')
+  .refine((filter) => !Object.keys(filter).some((field) => field.startsWith('$')), 'must name fields; operators ($...) are not allowed')
   .default({ username: '${username}' });
 
 const mongodb = z.strictObject({
@@ -363,7 +363,7 @@ export const AUTH_SOURCE_SCHEMA: z.ZodType<AuthSourceSettings, Readonly<Record<s
   ldap,
   sql('postgresql', 5432),
   sql('mysql', 3306).refine(({ host, tls: { enabled, verify } }) => !enabled || !verify || isIP(host) === 0, {
-    message: 'host: must be a name with tls.verify, as its library verifies a certificate by name alone',
+    message: 'host: must be a host name with tls.verify, because the client library verifies certificates by name only',
   }),
   redis,
   mongodb,

@@ -34,7 +34,10 @@ export interface BridgeSettings {
 }
 
 const topic = z.strictObject({
-  direction: z.enum(['out', 'in', 'both']).default('out').describe('out: from this broker to the remote one, in: the other way'),
+  direction: z
+    .enum(['out', 'in', 'both'])
+    .default('out')
+    .describe('Direction of messages; out: from this broker to the remote one, in: the other way'),
   filter: z.string().min(1).max(65_535).describe('Topic filter, without the prefixes'),
   qos: count(1, 0, 1, 'Highest QoS of bridged messages; QoS 2 becomes 1'),
   local_prefix: z
@@ -92,11 +95,11 @@ export const BRIDGES_SCHEMA: z.ZodDefault<z.ZodArray<z.ZodType<BridgeSettings, R
 export function faultsOfBridges(bridges: readonly BridgeSettings[]): readonly (readonly [path: string, what: string])[] {
   const faults: (readonly [string, string])[] = [];
   const names = bridges.map(({ name }) => name);
-  if (new Set(names).size < names.length) faults.push(['mqtt.bridges', 'has a name twice']);
+  if (new Set(names).size < names.length) faults.push(['mqtt.bridges', 'contains the same name twice']);
   for (const { name, cert, key, password, user, version } of bridges) {
-    if ((cert === '') !== (key === '')) faults.push(['mqtt.bridges', `"${name}": cert and key are given together or not at all`]);
+    if ((cert === '') !== (key === '')) faults.push(['mqtt.bridges', `"${name}": cert and key must be set together`]);
     if (version === 4 && password !== '' && user === '')
-      faults.push(['mqtt.bridges', `"${name}": MQTT 3.1.1 has no password without a user`]);
+      faults.push(['mqtt.bridges', `"${name}": MQTT 3.1.1 does not allow a password without a user`]);
   }
   return faults;
 }

@@ -21,18 +21,18 @@ export function contradictionsIn(settings: Settings): (readonly [path: string, w
   const names = new Set<string>();
   for (const [index, stream] of settings.streams.entries()) {
     const { name } = stream;
-    if (names.has(name)) report(`streams.${index}`, `"${name}" is there twice`);
+    if (names.has(name)) report(`streams.${index}`, `"${name}" is defined twice`);
     names.add(name);
     for (const fault of faultsOfStream(stream)) report(`streams.${index}`, `"${name}": ${fault}`);
   }
   const roleFault = faultOfRoles(settings.roles);
   if (roleFault !== null) report('roles', roleFault);
-  if (metadata.peers.length > 0 && !settings.roles.includes('meta')) report('metadata.peers', 'first voters have the role meta');
+  if (metadata.peers.length > 0 && !settings.roles.includes('meta')) report('metadata.peers', 'needs "meta" in roles');
   faults.push(...faultsOfMetadata(node.id, metadata, grpc, isLoopback(grpc.host)));
   faults.push(...faultsOfAuth(settings.auth, listenerNamesOf(settings)));
   faults.push(...faultsOfBridges(mqtt.bridges));
   faults.push(...faultsOfFilters(settings));
-  if ((http.tls.cert === '') !== (http.tls.key === '')) report('http.tls.cert', 'and key are given together or not at all');
+  if ((http.tls.cert === '') !== (http.tls.key === '')) report('http.tls.cert', 'and key must be set together');
   return faults;
 }
 
@@ -43,7 +43,7 @@ export function doubtsIn(settings: Settings): (readonly [path: string, what: str
 
 function doubtsOfHttp({ http }: Settings): (readonly [path: string, what: string])[] {
   if (!http.enabled || isLoopback(http.host) || http.tls.enabled || http.behind_proxy) return [];
-  const what = 'is reached by other machines without TLS, so nobody can sign in to the dashboard from there';
+  const what = 'is reachable from other machines without TLS, so signing in to the dashboard from there is refused';
   return [['http.host', `${what}: set http.tls.enabled, or http.behind_proxy if a proxy in front does TLS`]];
 }
 

@@ -31,12 +31,12 @@ const HTTP_TLS_SCHEMA: TableSchema<HttpTlsSettings> = z.strictObject({
 });
 
 export const HTTP_SCHEMA: z.ZodType<HttpSettings, Partial<Record<keyof HttpSettings, unknown>>> = z.strictObject({
-  enabled: z.boolean().default(true).describe('Serve metrics, health checks and the API over HTTP'),
+  enabled: z.boolean().default(true).describe('Serve the dashboard, the API, metrics and health checks over HTTP'),
   host: host('listen', 'Address to listen on'),
   port: count(58_080, 0, 65_535, 'Port to listen on; 0 picks a free one'),
   token: z
     .string()
-    .regex(/^$|^[\x21-\x7e]{16,256}$/, 'must be 16 to 256 printable characters without blanks')
+    .regex(/^$|^[\x21-\x7e]{16,256}$/, 'must be 16 to 256 printable characters without spaces')
     .default('')
     .describe('Token that API requests need; empty: one is generated in data_path/secrets/http-token'),
   token_file: secretFile('token'),
@@ -47,6 +47,6 @@ export const HTTP_SCHEMA: z.ZodType<HttpSettings, Partial<Record<keyof HttpSetti
   behind_proxy: z
     .boolean()
     .default(false)
-    .describe('A reverse proxy in front does TLS: people may sign in through it, and its X-Forwarded headers are believed'),
+    .describe('A reverse proxy in front terminates TLS: operators may sign in through it, and its X-Forwarded headers are trusted'),
   tls: HTTP_TLS_SCHEMA.prefault({}),
 });

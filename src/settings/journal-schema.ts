@@ -46,18 +46,23 @@ export const RETENTION_BYTES_DEFAULT: number = 1024 * MIB;
 const YEARS_100 = 36_500 * DAY;
 
 export const JOURNAL_SCHEMA: z.ZodType<JournalSettings, Partial<Record<keyof JournalSettings, unknown>>> = z.strictObject({
-  groups: count(16, 1, 1024, 'Groups that partitions are spread over; as many shards can share the log. Fixed when data_path is created'),
+  groups: count(
+    16,
+    1,
+    1024,
+    'Log groups that partitions are spread over, which is the most shards that can write the log; fixed when data_path is created',
+  ),
   streams_max: count(
     STREAM_LIMITS_DEFAULT.streams_max,
     1,
     100_000,
-    'Streams of all tenants beyond which clients and commands cannot add more',
+    'Maximum number of streams, of all tenants together, that clients and commands can create',
   ),
   partitions_max: count(
     STREAM_LIMITS_DEFAULT.partitions_max,
     1,
     1_000_000,
-    'Partitions of all streams beyond which clients and commands cannot add more',
+    'Maximum number of partitions, of all streams together, that clients and commands can create',
   ),
   segment_bytes: size(128 * MIB, MIB, 1024 * MIB, 'Size at which a segment file is closed'),
   segment_age: duration(DAY, SECOND, YEARS_100, 'Age at which a segment file is closed'),
@@ -66,11 +71,11 @@ export const JOURNAL_SCHEMA: z.ZodType<JournalSettings, Partial<Record<keyof Jou
     10 * SECOND,
     100,
     3600 * SECOND,
-    'Longest wait for the disk; after it the disk counts as failed and the broker ends',
+    'Longest wait for the disk; after it the disk counts as failed and the broker exits',
   ),
   pending_bytes_max: size(64 * MIB, MIB, 2 ** 31 - 1, 'Bytes per shard that may wait for the disk before publishers are paused'),
-  tail_bytes: size(32 * MIB, MIB, 2 ** 31 - 1, 'Memory of each shard for the latest records'),
-  cache_bytes: size(8 * MIB, MIB, 2 ** 31 - 1, 'Memory of each shard for older records that were read'),
+  tail_bytes: size(32 * MIB, MIB, 2 ** 31 - 1, 'Cache of each shard for the latest records'),
+  cache_bytes: size(8 * MIB, MIB, 2 ** 31 - 1, 'Cache of each shard for older records'),
   free_space_min: size(64 * MIB, 0, TIB, 'Free disk space below which publishes are refused'),
   unsafe_ack_before_flush: z
     .boolean()
@@ -137,7 +142,8 @@ export function faultsOfStream({ flush, storage, compact, key }: StreamSettings)
   const faults: string[] = [];
   if (storage === 'memory' && flush === 'commit') faults.push('storage = "memory" has nothing to flush: write flush = "none"');
   if (storage === 'lmdb' && flush === 'none') faults.push('flush = "none" needs storage = "memory"');
-  if (compact && !/\{/.test(key)) faults.push('compact = true with the same key for all keeps one record');
+  if (compact && !/\{/.test(key))
+    faults.push('compact = true with a constant key would keep only one record: put {topic} or {level:N} in key');
   return faults;
 }
 
@@ -145,4 +151,4 @@ export const STREAMS_SCHEMA: z.ZodDefault<z.ZodArray<typeof STREAM_SCHEMA>> = z
   .array(STREAM_SCHEMA)
   .max(10_000)
   .default([])
-  .describe('Streams that exist from the start, and their topics');
+  .describe('Streams that are created at startup, and their topic filters');

@@ -35,7 +35,7 @@ function listenerFields(what: string, port: number) {
     enabled: z.boolean().default(false).describe(`Open this listener${what}`),
     advertised_host: host(
       'advertise',
-      'Host name or address by which clients reach this listener; empty: host, or an address of this machine where that is any',
+      'Host name or address by which clients reach this listener; empty: host, or an address of this machine if host is 0.0.0.0 or ::',
     ),
     advertised_port: count(0, 0, U16_MAX, 'Port by which clients reach this listener; 0: port'),
   };

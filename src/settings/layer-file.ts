@@ -30,7 +30,7 @@ export function readLayerFile(path: string, kind: 'file' | 'override', workingDi
   }
   if (!isReadable(text)) {
     const line = text.split('\n').findIndex((candidate) => !isReadable(candidate)) + 1;
-    const what = 'has letters that are not UTF-8: save the file as UTF-8';
+    const what = 'is not valid UTF-8: save the file as UTF-8';
     return { entries: [], warnings: [], problems: [{ where: `${shownPath}:${line}`, what }], shownPath };
   }
   const syntax: Problem[] = [];
@@ -70,5 +70,5 @@ function foreignCharacterIn(line: string): string | null {
   const found = /[\u00a0\u00ab\u00bb\u2000-\u201f\u202f\u3000]/.exec(line.split('#', 1)[0])?.[0];
   if (found === undefined) return null;
   const code = found.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
-  return `U+${code} looks like a quotation mark or a blank and is none: type it anew`;
+  return `U+${code} only looks like a quotation mark or a space: retype it`;
 }

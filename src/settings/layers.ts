@@ -138,7 +138,7 @@ export function fromAssignment(assignment: string): Layer {
   const path = assignment.slice(0, equals === -1 ? undefined : equals).trim();
   const value = equals === -1 ? '' : typedValue(path, assignment.slice(equals + 1).trim());
   const where = `--set ${shownAssignment(assignment, path, value)}`;
-  if (equals === -1) layer.problems.push({ where, what: 'has the form section.key=value' });
+  if (equals === -1) layer.problems.push({ where, what: 'must have the form section.key=value' });
   else if (LEAF_KINDS.has(path)) {
     layer.entries.push({ path, value, source: { kind: 'set', where } });
   } else layer.problems.push({ where, what: TABLES.has(path) ? `${path} is a table: set one of its keys` : unknownKey(path) });

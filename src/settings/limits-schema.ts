@@ -64,7 +64,7 @@ export const LIMITS_SCHEMA: z.ZodType<LimitSettings, Partial<Record<keyof LimitS
     .enum(['pause', 'reject', 'disconnect'])
     .default('pause')
     .describe(
-      'What happens to a publisher above a rate; pause: it is read later, reject: its messages are refused, disconnect: its connection is closed',
+      'What happens to a publisher above a rate; pause: it is slowed down, reject: its messages are refused, disconnect: its connection is closed',
     ),
   client: z.strictObject(rates('one client')).prefault({}),
   address: sharedLimits('one address'),

@@ -114,7 +114,7 @@ export function baseFields(what: string, port: number): FieldsOf<BaseListenerSet
       .default('off')
       .describe('Version of the PROXY protocol header that a load balancer such as HAProxy sends first'),
     proxy_trusted: z
-      .array(z.string().refine(isNetwork, 'must be an address, or a network as 10.0.0.0/8'))
+      .array(z.string().refine(isNetwork, 'must be an IP address, or a network such as 10.0.0.0/8'))
       .max(256)
       .default(['127.0.0.0/8', '::1'])
       .describe('Addresses and networks that may send a PROXY header; with proxy_protocol, others are refused'),
@@ -122,14 +122,14 @@ export function baseFields(what: string, port: number): FieldsOf<BaseListenerSet
       .string()
       .regex(/^$|^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, 'must be the name of a tenant')
       .default('')
-      .describe('Tenant of clients that name no other'),
+      .describe('Tenant of clients that do not name one'),
   };
 }
 
 const WEB_FIELDS = {
   path: z
     .string()
-    .regex(/^\/[\x21-\x7e]*$/, 'must begin with / and have no blanks')
+    .regex(/^\/[\x21-\x7e]*$/, 'must begin with / and have no spaces')
     .default('/mqtt')
     .describe('URL path of the WebSocket'),
   engine: z.enum(['auto', 'uws', 'ws']).default('auto').describe('WebSocket library; auto: uWebSockets.js (uws) where it runs, else ws'),
@@ -160,7 +160,7 @@ export const TLS_FIELDS: FieldsOf<TlsListenerSettings> = {
       z.strictObject({
         host: z
           .string()
-          .regex(HOST_NAME, 'must be a host name, or *. and one')
+          .regex(HOST_NAME, 'must be a host name such as mqtt.example, or a wildcard such as *.example')
           .describe('Host name that the client asks for, such as mqtt.example or *.example'),
         cert: z.string().min(1).describe('Certificate and its chain for this name (PEM file)').meta(FILE),
         key: z.string().min(1).describe('Private key of this certificate (PEM file)').meta(FILE),
@@ -170,7 +170,7 @@ export const TLS_FIELDS: FieldsOf<TlsListenerSettings> = {
     .default([])
     .describe('Certificates by host name (SNI)'),
   psk_file: file('File of pre-shared keys, a line identity:hexadecimal-key for each client'),
-  handshakes_max: count(128, 1, 65_536, 'TLS handshakes that one shard does at a time; others wait'),
+  handshakes_max: count(128, 1, 65_536, 'Concurrent TLS handshakes per shard; others wait'),
   handshake_timeout: duration(10 * SECOND, 100, DAY, 'Longest duration of a TLS handshake'),
 };
 
@@ -197,7 +197,7 @@ export const LISTENER_SCHEMAS: {
           .describe('Name of the listener; unique'),
         kind: z
           .enum(['tcp', 'tls', 'ws', 'wss', 'unix'])
-          .describe('What the listener speaks: MQTT over TCP, TLS, WebSocket, both, or a unix socket'),
+          .describe('Transport of the listener: TCP, TLS, WebSocket, WebSocket over TLS, or a unix socket'),
         ...baseFields('', 0),
         socket: z.string().max(107).default('').describe('Path of the socket, for kind = "unix"').meta({ place: 'socket' }),
         socket_mode: z
@@ -211,7 +211,7 @@ export const LISTENER_SCHEMAS: {
     )
     .max(LISTENERS_MAX)
     .default([])
-    .describe('Further listeners, of any kind'),
+    .describe('Additional listeners, of any kind'),
 };
 
 /** What is wrong with a listener's settings together, and with listeners beside each other. */
@@ -222,7 +222,7 @@ export function faultsOfListeners(settings: ListenedSettings): readonly (readonl
   const places = new Map<string, string>();
   const names = new Set<string>(DEFAULT_NAMES);
   for (const { name } of settings.mqtt.listeners) {
-    if (names.has(name)) faults.push(['mqtt.listeners', `"${name}" is there twice`]);
+    if (names.has(name)) faults.push(['mqtt.listeners', `"${name}" is defined twice`]);
     names.add(name);
   }
   for (const listener of listeners.filter(({ isOptional }) => !isOptional)) {
@@ -233,7 +233,7 @@ export function faultsOfListeners(settings: ListenedSettings): readonly (readonl
     const place = listener.kind === 'unix' ? listener.socket : listener.port === 0 ? '' : `${listener.host}:${listener.port}`;
     const other = places.get(place);
     if (place !== '' && other !== undefined) {
-      faults.push([pathOfListener(listener, 'port'), `is that of ${other}.port; give each listener its own`]);
+      faults.push([pathOfListener(listener, 'port'), `is the same as ${other}.port; give each listener its own port`]);
     }
     if (place !== '') places.set(place, listener.name);
   }
@@ -243,22 +243,22 @@ export function faultsOfListeners(settings: ListenedSettings): readonly (readonl
 function faultsOf(listener: ListenerDefinition): readonly (readonly [key: string, what: string])[] {
   const faults: (readonly [string, string])[] = [];
   const { kind } = listener;
-  if (kind === 'unix' && listener.socket === '') faults.push(['socket', 'is the path of the unix socket, and is needed']);
-  if (kind !== 'unix' && listener.socket !== '') faults.push(['socket', 'is for the kind unix']);
+  if (kind === 'unix' && listener.socket === '') faults.push(['socket', 'is required: the path of the unix socket']);
+  if (kind !== 'unix' && listener.socket !== '') faults.push(['socket', 'applies only to kind = "unix"']);
   if (!isTlsKind(kind)) {
     const given = (['cert', 'key', 'ca', 'crl', 'psk_file'] as const).filter((key) => listener[key] !== '');
-    for (const key of given) faults.push([key, 'is for the kinds tls and wss']);
-    if (listener.sni.length > 0) faults.push(['sni', 'is for the kinds tls and wss']);
-    if (listener.verify !== 'none') faults.push(['verify', 'is for the kinds tls and wss']);
+    for (const key of given) faults.push([key, 'applies only to the kinds tls and wss']);
+    if (listener.sni.length > 0) faults.push(['sni', 'applies only to the kinds tls and wss']);
+    if (listener.verify !== 'none') faults.push(['verify', 'applies only to the kinds tls and wss']);
   }
-  if ((listener.cert === '') !== (listener.key === '')) faults.push(['cert', 'and key are given together or not at all']);
-  if (listener.verify !== 'none' && listener.ca === '') faults.push(['ca', 'is needed to verify certificates of clients']);
-  if (listener.crl !== '' && listener.verify === 'none') faults.push(['crl', 'needs verify']);
+  if ((listener.cert === '') !== (listener.key === '')) faults.push(['cert', 'and key must be set together']);
+  if (listener.verify !== 'none' && listener.ca === '') faults.push(['ca', 'is required to verify client certificates']);
+  if (listener.crl !== '' && listener.verify === 'none') faults.push(['crl', 'requires verify = "optional" or "required"']);
   if ((listener.tenant_from === 'o' || listener.tenant_from === 'ou') && listener.verify === 'none')
-    faults.push(['tenant_from', 'needs verify']);
+    faults.push(['tenant_from', 'requires verify = "optional" or "required"']);
   if (listener.version_min > listener.version_max) faults.push(['version_min', 'is higher than version_max']);
   if (kind === 'ws' && listener.engine === 'uws' && listener.proxy_protocol !== 'off')
-    faults.push(['engine', 'ws is needed for proxy_protocol']);
-  if (kind === 'wss' && listener.engine === 'uws') faults.push(['engine', 'ws is needed for TLS']);
+    faults.push(['engine', 'must be "ws" with proxy_protocol']);
+  if (kind === 'wss' && listener.engine === 'uws') faults.push(['engine', 'must be "ws" with TLS']);
   return faults;
 }

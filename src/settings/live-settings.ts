@@ -25,8 +25,8 @@ export const LIVE_RULES: ReadonlyMap<string, LiveRule> = new Map([
   ['alarms', taken('main')],
   ['audit', taken('main')],
   ['auth', taken('authentication', 'shards')],
-  ['auth.hashing_threads', waits('is the number of threads that stand ready')],
-  ['auth.hashes_waiting_max', waits('is the length of the line before those threads')],
+  ['auth.hashing_threads', waits('sizes a thread pool that is created at startup')],
+  ['auth.hashes_waiting_max', waits('sizes the queue of a thread pool that is created at startup')],
   ['streams', taken('main')],
   ['http', taken('main')],
   ['security', taken('authentication', 'shards')],
@@ -39,13 +39,13 @@ export const LIVE_RULES: ReadonlyMap<string, LiveRule> = new Map([
   ['journal.pending_bytes_max', taken('shards')],
   ['mqtt', taken('main', 'shards')],
   ['kafka', taken('main', 'shards')],
-  ['mqtt.connections_max', upTo(CONNECTIONS_ROOM, 'needs larger tables of connections', 'main', 'shards')],
-  ['mqtt.packet_bytes_max', upTo(PACKET_BYTES_ROOM, 'needs more memory for what is read', 'shards')],
-  ['mqtt.topics_max', waits('is the size of a table that every topic in use is in')],
+  ['mqtt.connections_max', upTo(CONNECTIONS_ROOM, 'needs larger connection tables', 'main', 'shards')],
+  ['mqtt.packet_bytes_max', upTo(PACKET_BYTES_ROOM, 'needs larger read buffers', 'shards')],
+  ['mqtt.topics_max', waits('sizes the topic table, which is created at startup')],
 ]);
 
 /** Of a setting that no line speaks of. */
-export const NOT_LIVE: LiveRule = waits('is read at the start alone');
+export const NOT_LIVE: LiveRule = waits('is read only at startup');
 
 function taken(...threads: readonly SettingsThread[]): LiveRule {
   return { threads, why: '', upTo: Number.POSITIVE_INFINITY };

@@ -47,7 +47,7 @@ export const METADATA_SCHEMA: z.ZodType<MetadataSettings, Partial<Record<keyof M
     .describe('Initial members of a new cluster as name=host:port, this node included; empty: the node starts alone'),
   token: z
     .string()
-    .regex(/^$|^[\x21-\x7e]{16,256}$/, 'must be 16 to 256 printable characters without blanks')
+    .regex(/^$|^[\x21-\x7e]{16,256}$/, 'must be 16 to 256 printable characters without spaces')
     .default('')
     .describe('Shared secret of the cluster, for joining nodes and for gRPC clients'),
   token_file: secretFile('token'),
@@ -75,8 +75,8 @@ export const GRPC_SCHEMA: z.ZodType<GrpcSettings, Partial<Record<keyof GrpcSetti
 
 /** Records and the broker that takes them are on one node, until groups of the journal have copies on several. */
 export function faultOfRoles(roles: readonly string[]): string | null {
-  if (roles.includes('broker') !== roles.includes('journal')) return 'broker and journal go together in this version';
-  return new Set(roles).size < roles.length ? 'has a role twice' : null;
+  if (roles.includes('broker') !== roles.includes('journal')) return 'must contain both broker and journal, or neither';
+  return new Set(roles).size < roles.length ? 'contains the same role twice' : null;
 }
 
 /** What is wrong with the two together. */
@@ -88,15 +88,15 @@ export function faultsOfMetadata(
 ): readonly (readonly [path: string, what: string])[] {
   const faults: (readonly [string, string])[] = [];
   const names = peersOf(metadata).map(({ name }) => name);
-  if (new Set(names).size < names.length) faults.push(['metadata.peers', 'has a name twice']);
-  if (names.length > 0 && !names.includes(nodeName)) faults.push(['metadata.peers', `does not name this node, node.id = "${nodeName}"`]);
-  if (names.length > 1 && !grpc.enabled) faults.push(['grpc.enabled', 'nodes of a cluster need it']);
+  if (new Set(names).size < names.length) faults.push(['metadata.peers', 'contains the same name twice']);
+  if (names.length > 0 && !names.includes(nodeName)) faults.push(['metadata.peers', `must include this node, node.id = "${nodeName}"`]);
+  if (names.length > 1 && !grpc.enabled) faults.push(['grpc.enabled', 'must be true on the nodes of a cluster']);
   const { cert, key, ca } = grpc.tls;
   const given = [cert, key, ca].filter((path) => path !== '').length;
-  if (given !== 0 && given !== 3) faults.push(['grpc.tls.cert', 'cert, key and ca are given together or not at all']);
+  if (given !== 0 && given !== 3) faults.push(['grpc.tls.cert', 'must be set together with key and ca']);
   if (grpc.enabled && !isLoopback && given === 0)
-    faults.push(['grpc.host', 'is reached by other machines: that needs grpc.tls.cert, key and ca']);
+    faults.push(['grpc.host', 'is reachable from other machines, which requires grpc.tls.cert, key and ca']);
   if (grpc.enabled && !isLoopback && metadata.token === '')
-    faults.push(['metadata.token', 'is needed when other machines reach grpc.host']);
+    faults.push(['metadata.token', 'is required when grpc.host is reachable from other machines']);
   return faults;
 }

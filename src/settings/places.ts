@@ -39,9 +39,12 @@ export function findPlace(text: string, kind: PlaceKind, { own, standing }: Plac
   if (path === before) return { path: kind === 'socket' ? text : path, remark: null }; // Sockets have short paths: it stays as it is.
   const shown = JSON.stringify(text);
   if (isThere(before, kind) && !isThere(path, kind)) {
-    const missing = kind === 'data' ? "no broker's data are in" : 'there is nothing at';
-    const why = `= ${shown} is taken as ${before}, relative to where you stand, as ${missing} ${path}`;
-    return { path: before, remark: `${why}: paths in a file are relative to it. Write "${before}", or "${path}" if that is meant` };
+    const missing = kind === 'data' ? 'there is no broker data in' : 'there is nothing at';
+    const why = `= ${shown} is taken as ${before}, relative to the working directory, because ${missing} ${path}`;
+    return {
+      path: before,
+      remark: `${why}: paths in a settings file are relative to that file. Write "${before}", or "${path}" if that is meant`,
+    };
   }
   if (kind === 'data' && isThere(before, kind))
     return { path, remark: `= ${shown} is ${path}, relative to the file; there is another broker's data in ${before}` };

@@ -115,14 +115,14 @@ function secretInFile(path: string, at: string, reading: Reading): string {
     text = textOf(readFileSync(path));
   } catch (error) {
     const code = systemCodeOf(error);
-    return refused(code === 'ENOENT' ? 'there is no such file' : code === 'EACCES' ? 'this user may not read it' : code);
+    return refused(code === 'ENOENT' ? 'there is no such file' : code === 'EACCES' ? 'permission denied' : code);
   }
   if (!isReadable(text) || text.includes('\0')) return refused('the file is not UTF-8 text: save it as UTF-8');
   const lines = text.split(/\r\n|\r|\n/).filter((line) => line.trim() !== '');
   if (lines.length === 0) return refused('the file is empty');
   if (lines.length > 1) return refused(`the file has ${lines.length} lines; it must contain only the secret`);
   const [secret] = lines;
-  if (secret !== secret.trim()) warn(at, `= "${path}": the secret begins or ends with a blank, which is kept`, reading);
+  if (secret !== secret.trim()) warn(at, `= "${path}": the secret begins or ends with a space, which is kept`, reading);
   return secret;
 }
 

@@ -23,6 +23,6 @@ export const SLOW_SCHEMA: z.ZodType<
     .enum(['whole', 'internal', 'response'])
     .default('whole')
     .describe('What is measured; whole: publish to acknowledgement, internal: publish to sending, response: sending to acknowledgement'),
-  entries_max: count(1000, 1, 100_000, 'Slow pairs of session and topic that the node remembers'),
-  stays: duration(300 * SECOND, SECOND, 30 * DAY, 'Time after which a pair that was not slow again is forgotten'),
+  entries_max: count(1000, 1, 100_000, 'Slow subscriptions (pairs of session and topic) that the node lists'),
+  stays: duration(300 * SECOND, SECOND, 30 * DAY, 'Time after which an entry is removed, unless it was slow again'),
 });

@@ -29,7 +29,7 @@ export function doubtsOfFilters(settings: Settings): Finding[] {
     if (!isTopicFilter(filter)) return [];
     const shown = JSON.stringify(filter);
     if (!isListed && filter.includes(',')) return [[path, `${shown} is one filter with a comma in it; write one table for each filter`]];
-    if (filter !== filter.trim()) return [[path, `${shown} begins or ends with a blank, which topics must then have too`]];
+    if (filter !== filter.trim()) return [[path, `${shown} begins or ends with a space, so it only matches topics with that space`]];
     return filter.split('/').includes('*')
       ? [[path, `${shown} matches a literal *; the wildcards are + (one level) and # (the rest)`]]
       : [];

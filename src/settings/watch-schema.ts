@@ -44,7 +44,7 @@ export const ALARMS_SCHEMA: z.ZodType<AlarmSettings, Record<string, unknown> | u
     certificate_expires_within: duration(30 * DAY, 0, 3650 * DAY, 'Remaining validity of a certificate below which an alarm is raised'),
     hold: duration(10 * SECOND, 0, DAY, 'Time that a condition must last before its alarm is raised or cleared'),
     event_stays: duration(10 * MINUTE, SECOND, 30 * DAY, 'Time that the alarm of an event, such as the restart of a shard, stays active'),
-    history_max: count(1000, 0, 100_000, 'Cleared alarms that are remembered'),
+    history_max: count(1000, 0, 100_000, 'Resolved alarms that are kept in the history'),
   })
   .prefault({});
 

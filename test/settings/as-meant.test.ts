@@ -100,7 +100,7 @@ test('filters: a comma, a star or an outer blank is kept, with a warning', () =>
   assert.match(warnings, /^a.toml:3:1: .*write \["site\/\+\/pump", "site\/\+\/valve"\]$/);
   assert.match(read(`${BRIDGE}filter = "a,b"`).warnings, /one filter with a comma/);
   assert.match(read(`${BRIDGE}filter = "a/*"`).warnings, /literal \*/);
-  assert.match(read(`${BRIDGE}filter = " a"`).warnings, /blank/);
+  assert.match(read(`${BRIDGE}filter = " a"`).warnings, /ends with a space/);
   assert.equal(read('[[streams]]\nname = "a"\nfilters = ["$SYS/#", "+/a b/+", "/"]').warnings, '');
 });
 

@@ -33,8 +33,8 @@ test('auth settings: a source has the defaults of its type', () => {
 test('auth settings: a chain names sources that there are, once', () => {
   assert.match(faultOf('auth.chain=users,pg'), /auth\.chain: there is no source "pg"/);
   assert.match(faultOf('auth.chain=users,users'), /auth\.chain: names a source twice/);
-  assert.match(faultOf(sources(FILE, FILE)), /"file" is there twice/);
-  assert.match(faultOf(sources({ ...FILE, name: 'users' })), /"users" is always there/);
+  assert.match(faultOf(sources(FILE, FILE)), /"file" is defined twice/);
+  assert.match(faultOf(sources({ ...FILE, name: 'users' })), /"users" is the name of a built-in source/);
   assert.match(faultOf('auth.listeners=[{"name":"mqtt.tcpp","chain":["users"]}]'), /there is no listener "mqtt\.tcpp"/);
   assert.match(faultOf(sources({ ...FILE, listeners: ['nowhere'] })), /"file": there is no listener "nowhere"/);
 });
@@ -61,7 +61,7 @@ test('auth settings: a token needs one kind of key, and algorithms that go with 
 
 test('auth settings: no part of an address is what a client says', () => {
   const http = { name: 'http', type: 'http', url: 'http://127.0.0.1/${username}' };
-  assert.match(faultOf(sources(http)), /url: has no placeholders/);
+  assert.match(faultOf(sources(http)), /url: must not contain placeholders/);
   assert.match(faultOf(sources({ ...http, url: 'file:///etc/passwd' })), /url: must begin with/);
   assert.match(faultOf(sources({ name: 'ldap', type: 'ldap', url: 'ldap://h', base_dn: 'dc=x' })), /either user_dn, or base_dn and filter/);
 });

@@ -121,7 +121,7 @@ peers = ["n1=10.0.0.1:1228"]
   for (const part of [/server\.toml:1:13: /, /server\.toml:6:1: streams\.1\.partitions: Too small/, /:8:1: mqtt\.qos_max: expected one of/])
     assert.match(message, part);
   assert.match(message, /:11:1: unknown key mqtt\.listener; did you mean mqtt\.listeners\?/);
-  assert.match(message, /:13:1: metadata\.peers: does not name this node/);
+  assert.match(message, /:13:1: metadata\.peers: must include this node/);
 });
 
 test('settings: numbers, shares and truths may be written as people do, and what may stand there is named', () => {
@@ -159,7 +159,7 @@ test('settings: a file that sets nothing is said to', () => {
   assert.match(load({ toml: '' }).warnings[0].what, /^server\.toml sets nothing/);
   assert.deepEqual(load({ toml: 'log.level = "info"' }).warnings, []);
   const far = 'http.host = "0.0.0.0"\n';
-  assert.match(load({ toml: far }).warnings[0].what, /^http\.host .*nobody can sign in to the dashboard from there/);
+  assert.match(load({ toml: far }).warnings[0].what, /^http\.host .*signing in to the dashboard from there is refused/);
   for (const cure of ['http.tls.enabled = true', 'http.behind_proxy = true']) assert.deepEqual(load({ toml: far + cure }).warnings, []);
 });
 
@@ -183,10 +183,10 @@ test('settings: a file is read as editors of Windows save it', () => {
 });
 
 test('settings: letters of another encoding, and quotation marks of a word processor, are named', () => {
-  assert.match(failure({ toml: Buffer.from('# one\nnode.id = "gr\xfcn"\n', 'latin1') }).message, /server\.toml:2: .* not UTF-8/);
-  assert.match(failure({ toml: 'log.level = \u201cinfo\u201d\n' }).message, /server\.toml:1:13: U\+201C looks like a quotation mark/);
-  assert.match(failure({ toml: 'log.level\u00a0= "info"\n' }).message, /server\.toml:1:10: U\+00A0 looks like/);
-  assert.match(failure({ toml: 'log.level = "info\u201d\n' }).message, /U\+201D looks like/);
+  assert.match(failure({ toml: Buffer.from('# one\nnode.id = "gr\xfcn"\n', 'latin1') }).message, /server\.toml:2: is not valid UTF-8/);
+  assert.match(failure({ toml: 'log.level = \u201cinfo\u201d\n' }).message, /server\.toml:1:13: U\+201C only looks like a quotation mark/);
+  assert.match(failure({ toml: 'log.level\u00a0= "info"\n' }).message, /server\.toml:1:10: U\+00A0 only looks like/);
+  assert.match(failure({ toml: 'log.level = "info\u201d\n' }).message, /U\+201D only looks like/);
 });
 
 test('settings: a misspelt variable or assignment is refused with a suggestion', () => {
@@ -213,7 +213,7 @@ test('settings: a table where a value belongs, and the reverse, are refused', ()
 
 test('settings: values that contradict each other are refused', () => {
   assert.match(failure({ assignments: ['mqtt.output_low_mark=2MiB'] }).message, /output_low_mark: must be below/);
-  assert.match(failure({ assignments: ['mqtt.ws.port=1883'] }).message, /mqtt\.ws\.port: is that of mqtt\.tcp\.port/);
+  assert.match(failure({ assignments: ['mqtt.ws.port=1883'] }).message, /mqtt\.ws\.port: is the same as mqtt\.tcp\.port/);
   assert.match(failure({ assignments: ['tcp', 'ws', 'tls', 'wss'].map((kind) => `mqtt.${kind}.enabled=false`) }).message, /no listener/);
 });
 

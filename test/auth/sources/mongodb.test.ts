@@ -59,7 +59,7 @@ test('mongodb: a filter names fields, never operators that would run what a clie
   for (const name of ['filter', 'rules_filter'])
     assert.throws(
       () => AUTH_SOURCE_SCHEMA.parse({ ...at, [name]: { $where: "this.name == '${username}'" } }),
-      /operators \(\$\.\.\.\) are not taken/,
+      /operators \(\$\.\.\.\) are not allowed/,
     );
 });
 

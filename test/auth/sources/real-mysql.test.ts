@@ -65,7 +65,7 @@ test('a real MariaDB lets in, refuses and gives rules', { skip: mariadbd === '' 
 
   assert.equal(await outcomeOf(source, 'alice', 'secret'), 'allowed');
   assert.equal(await outcomeOf(source, 'alice', 'wrong'), 'denied');
-  assert.throws(() => AUTH_SOURCE_SCHEMA.parse({ name: 'x', ...at, query, tls: { enabled: true } }), /must be a name with tls.verify/);
+  assert.throws(() => AUTH_SOURCE_SCHEMA.parse({ name: 'x', ...at, query, tls: { enabled: true } }), /must be a host name with tls.verify/);
   assert.deepEqual(await loginsByTls(context, ca, (host, tls) => ({ ...at, query, host, tls })), VERIFIED);
   assert.equal(await outcomeOf(source, 'bob', 'secret'), 'ignored');
   assert.equal(await outcomeOf(source, "' OR '1' = '1", 'secret'), 'ignored', 'a name is a value');
