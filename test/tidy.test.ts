@@ -13,7 +13,7 @@ import { listFiles, ROOT, readSource, type Source } from './source-files.js';
 const FILE_LINES_MAX = 400;
 
 /** Files longer than that, and why each is one piece. */
-const LONG_FILES: Readonly<Record<string, string>> = { 'dashboard/texts/en.ts': 'a language is one file' };
+const LONG_FILES: Readonly<Record<string, string>> = {};
 
 /** Files and folders that no entry reaches yet, and who will. */
 const WAITING_FILES: Readonly<Record<string, string>> = {

@@ -39,7 +39,7 @@ export function holdRelease(context: ShardContext, session: Session, packetId: n
 }
 
 /** Calls `done` when the rows that this turn gives the session are durable. A lane group has no records, so it never loses rows. */
-export function whenSaved({ leadership }: ShardContext, { home }: DurableSession, done: () => void): void {
+export function whenSaved({ leadership }: ShardContext, { home }: Pick<DurableSession, 'home'>, done: () => void): void {
   leadership.whenCommitted(home, done, () => assert(false, 'the lead of a lane group ends only with its shard'));
 }
 

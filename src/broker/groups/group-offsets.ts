@@ -1,6 +1,5 @@
 import { pack, unpack } from 'msgpackr';
-import { assert } from '../../base/assert.js';
-import type { GroupId, Journal, StateTable } from '../../journal/ports.js';
+import type { GroupId, GroupLog, Journal, StateTable } from '../../journal/ports.js';
 import { murmur2 } from '../streams/murmur2.js';
 
 /*
@@ -37,33 +36,25 @@ export function homeOfGroup(journal: Journal, group: string): GroupId {
   return journal.groupOf(NO_STREAM, murmur2(new TextEncoder().encode(group)) & 0x7fff_ffff);
 }
 
-/** The table `name` in the home of a group, which has to be on this shard. */
-export function tableOfGroup(journal: Journal, group: string, name: string): StateTable {
-  const home = journal.group(homeOfGroup(journal, group));
-  assert(home !== undefined, 'a group is asked about where it is');
-  return home.table(name);
-}
-
-/** Of the groups of this shard. */
+/** The offsets of the consumer groups whose home is one log group. */
 export class GroupOffsets {
-  readonly #journal: Journal;
-  /** Built from the tables when it is first needed. */
+  readonly #table: StateTable;
+  /** Built from the table when it is first needed. */
   #index: OffsetIndex | null = null;
 
-  constructor(journal: Journal) {
-    this.#journal = journal;
+  constructor(home: GroupLog) {
+    this.#table = home.table(OFFSET_TABLE);
   }
 
   commit(group: string, topicId: string, partition: number, { offset, leaderEpoch, metadata }: GroupOffset, nowMs: number): void {
-    const table = tableOfGroup(this.#journal, group, OFFSET_TABLE);
     const key = keyOf(group, topicId, partition);
     if (this.#index !== null) addTo(this.#index, group, topicId, partition);
-    table.put(key, pack([offset, leaderEpoch, metadata, nowMs] satisfies Row));
+    this.#table.put(key, pack([offset, leaderEpoch, metadata, nowMs] satisfies Row));
   }
 
   find(group: string, topicId: string, partition: number): GroupOffset | null {
     if (this.#indexed().get(group)?.get(topicId)?.has(partition) !== true) return null;
-    const stored = tableOfGroup(this.#journal, group, OFFSET_TABLE).get(keyOf(group, topicId, partition));
+    const stored = this.#table.get(keyOf(group, topicId, partition));
     if (stored === undefined) return null;
     const [offset, leaderEpoch, metadata] = unpack(stored) as Row;
     return { offset, leaderEpoch, metadata };
@@ -90,12 +81,7 @@ export class GroupOffsets {
 
   /** Of all groups. */
   get size(): number {
-    return this.#tables().reduce((sum, { size }) => sum + size, 0);
-  }
-
-  /** Whether the group is one of this shard's, if there is one. */
-  isHere(group: string): boolean {
-    return this.#journal.group(homeOfGroup(this.#journal, group)) !== undefined;
+    return this.#table.size;
   }
 
   forget(group: string): void {
@@ -110,31 +96,26 @@ export class GroupOffsets {
     if (topics === undefined || partitions === undefined || !partitions.delete(partition)) return;
     if (partitions.size === 0) topics.delete(topicId);
     if (topics.size === 0) index.delete(group);
-    tableOfGroup(this.#journal, group, OFFSET_TABLE).delete(keyOf(group, topicId, partition));
+    this.#table.delete(keyOf(group, topicId, partition));
   }
 
   /** Offsets of groups that had no members for so long. Who has some need not commit again what did not change: it is kept fresh here. */
   expire(nowMs: number, unusedMsMax: number, isInUse: (group: string) => boolean): void {
-    for (const table of this.#tables())
-      for (const [key, stored] of [...table.entries()]) {
-        const [offset, leaderEpoch, metadata, usedMs] = unpack(stored) as Row;
-        if (usedMs >= nowMs - FRESH_MS) continue;
-        const [group, topicId, partition] = partsOf(key);
-        if (isInUse(group)) table.put(key, pack([offset, leaderEpoch, metadata, nowMs] satisfies Row));
-        else if (usedMs < nowMs - unusedMsMax) this.forgetPartition(group, topicId, partition);
-      }
+    for (const [key, stored] of [...this.#table.entries()]) {
+      const [offset, leaderEpoch, metadata, usedMs] = unpack(stored) as Row;
+      if (usedMs >= nowMs - FRESH_MS) continue;
+      const [group, topicId, partition] = partsOf(key);
+      if (isInUse(group)) this.#table.put(key, pack([offset, leaderEpoch, metadata, nowMs] satisfies Row));
+      else if (usedMs < nowMs - unusedMsMax) this.forgetPartition(group, topicId, partition);
+    }
   }
 
   #indexed(): OffsetIndex {
     if (this.#index !== null) return this.#index;
     const index: OffsetIndex = new Map();
-    for (const table of this.#tables()) for (const [key] of table.entries()) addTo(index, ...partsOf(key));
+    for (const [key] of this.#table.entries()) addTo(index, ...partsOf(key));
     this.#index = index;
     return index;
-  }
-
-  #tables(): StateTable[] {
-    return this.#journal.groups.map((home) => home.table(OFFSET_TABLE));
   }
 }
 

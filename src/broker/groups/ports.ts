@@ -32,9 +32,15 @@ export interface GroupView extends Pick<GroupFacts, 'type' | 'state' | 'protocol
   readonly members: () => readonly GroupMember[];
 }
 
+/** The offsets of the consumer groups whose homes this shard leads. */
+export interface OffsetsOfShard extends Pick<GroupOffsets, 'commit' | 'find' | 'topicsOf' | 'partitionsOf' | 'size'> {
+  /** Whether this shard leads the group's home. The other functions take only such groups. */
+  isHere(group: string): boolean;
+}
+
 /** The groups of this shard, by sessionKey of tenant-names.ts. */
 export interface ConsumerGroups {
-  readonly offsets: GroupOffsets;
+  readonly offsets: OffsetsOfShard;
   readonly topics: GroupTopics;
   /** All that there are: of some, only offsets are known. */
   ids(): ReadonlySet<string>;
@@ -43,6 +49,8 @@ export interface ConsumerGroups {
   view(id: string): GroupView;
   /** It has no members. @returns whether there was such a group. */
   forget(id: string): boolean;
+  /** Calls back when the changes to these groups are committed, or with false if some were lost. */
+  whenCommitted(ids: readonly string[], done: (isCommitted: boolean) => void): void;
   /** Removes the groups of deleted tenants, with their members and offsets, and their transactional ids. */
   forgetTenants(isGone: (tenant: string) => boolean): void;
 }

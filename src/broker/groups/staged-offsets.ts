@@ -1,7 +1,6 @@
 import { pack, unpack } from 'msgpackr';
-import { assert } from '../../base/assert.js';
-import type { Journal, StateTable } from '../../journal/ports.js';
-import { type GroupOffset, type GroupOffsets, homeOfGroup } from './group-offsets.js';
+import type { GroupLog, StateTable } from '../../journal/ports.js';
+import type { GroupOffset, GroupOffsets } from './group-offsets.js';
 
 /*
   Offsets that a producer commits with its transaction (KIP-447): they count when it does.
@@ -20,17 +19,17 @@ export interface StagedOffset {
 type Staged = readonly [topicId: string, partition: number, offset: number, leaderEpoch: number, metadata: string];
 type Row = readonly [epoch: number, usedMs: number, offsets: readonly Staged[]];
 
-/** Of the groups of this shard. */
+/** The staged offsets of the consumer groups whose home is one log group. */
 export class StagedOffsets {
-  readonly #journal: Journal;
+  readonly #table: StateTable;
   readonly #offsets: GroupOffsets;
   /** The producers that have offsets staged, by group. Built from the tables when it is first needed. */
   #producers: Map<string, Set<number>> | null = null;
   /** For each partition of a group, the producers that have staged an offset, the latest last. After a start, the times of their rows decide. */
   readonly #lines = new Map<string, Set<number>>();
 
-  constructor(journal: Journal, offsets: GroupOffsets) {
-    this.#journal = journal;
+  constructor(home: GroupLog, offsets: GroupOffsets) {
+    this.#table = home.table(TABLE);
     this.#offsets = offsets;
   }
 
@@ -93,12 +92,9 @@ export class StagedOffsets {
 
   /** Producers that were silent for so long. */
   expire(beforeMs: number): void {
-    for (const home of this.#journal.groups) {
-      const table = home.table(TABLE);
-      for (const [key, stored] of [...table.entries()]) {
-        const [, usedMs, staged] = unpack(stored) as Row;
-        if (staged.length === 0 && usedMs < beforeMs) table.delete(key);
-      }
+    for (const [key, stored] of [...this.#table.entries()]) {
+      const [, usedMs, staged] = unpack(stored) as Row;
+      if (staged.length === 0 && usedMs < beforeMs) this.#table.delete(key);
     }
   }
 
@@ -128,7 +124,7 @@ export class StagedOffsets {
   }
 
   #find(group: string, producerId: number): Row {
-    const stored = this.#tableOf(group).get(group + SEPARATOR + producerId);
+    const stored = this.#table.get(group + SEPARATOR + producerId);
     return stored === undefined ? [-1, 0, []] : (unpack(stored) as Row);
   }
 
@@ -140,15 +136,13 @@ export class StagedOffsets {
       const line = kept.has(key) ? undefined : this.#lines.get(key);
       if (line?.delete(producerId) && line.size === 0) this.#lines.delete(key);
     }
-    this.#tableOf(group).put(group + SEPARATOR + producerId, pack(row));
+    this.#table.put(group + SEPARATOR + producerId, pack(row));
   }
 
   #indexed(): Map<string, Set<number>> {
     if (this.#producers !== null) return this.#producers;
     const index = new Map<string, Set<number>>();
-    const rows = this.#journal.groups.flatMap((home) =>
-      [...home.table(TABLE).entries()].map(([key, stored]) => ({ key, row: unpack(stored) as Row })),
-    );
+    const rows = [...this.#table.entries()].map(([key, stored]) => ({ key, row: unpack(stored) as Row }));
     for (const { key, row } of rows.sort((a, b) => a.row[1] - b.row[1])) {
       const at = key.lastIndexOf(SEPARATOR);
       const [group, producerId] = [key.slice(0, at), Number(key.slice(at + 1))];
@@ -157,12 +151,6 @@ export class StagedOffsets {
     }
     this.#producers = index;
     return index;
-  }
-
-  #tableOf(group: string): StateTable {
-    const home = this.#journal.group(homeOfGroup(this.#journal, group));
-    assert(home !== undefined, 'a group is asked about where it is');
-    return home.table(TABLE);
   }
 }
 

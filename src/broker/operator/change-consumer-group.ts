@@ -1,6 +1,5 @@
 import { sessionKey } from '../../base/tenant-names.js';
 import type { ShardContext } from '../context.js';
-import { whenDurable } from '../cursors/turn.js';
 import { isGroupId } from '../groups/group-offsets.js';
 import type { ConsumerGroups } from '../groups/ports.js';
 import { groupsOf } from './list-consumer-groups.js';
@@ -10,7 +9,7 @@ import type { GroupAsk } from './show-consumer-group.js';
 const NO_EPOCH = -1;
 
 /** `elsewhere`: this shard does not have it. */
-export type GroupChanged = 'done' | 'elsewhere' | 'unknown' | 'has-members' | 'bad-name';
+export type GroupChanged = 'done' | 'elsewhere' | 'unknown' | 'has-members' | 'bad-name' | 'not-stored';
 
 export interface OffsetsAsk extends GroupAsk {
   readonly offsets: readonly (readonly [topic: string, partition: number, offset: number])[];
@@ -27,14 +26,14 @@ export function setGroupOffsets(context: ShardContext, { tenant, group, offsets 
     const place = { offset, leaderEpoch: NO_EPOCH, metadata: '' };
     groups.offsets.commit(sessionKey(tenant, group), topic.topicId, partition, place, context.nowMs);
   }
-  return durably(context);
+  return durably(groups, { tenant, group });
 }
 
 export function deleteConsumerGroup(context: ShardContext, ask: GroupAsk): GroupChanged | Promise<GroupChanged> {
   const groups = groupsOf(context);
   const fault = faultOf(groups, ask);
   if (fault !== null) return fault;
-  return groups.forget(sessionKey(ask.tenant, ask.group)) ? durably(context) : 'unknown';
+  return groups.forget(sessionKey(ask.tenant, ask.group)) ? durably(groups, ask) : 'unknown';
 }
 
 /** Members would go on from where they are, and say so later. */
@@ -45,6 +44,8 @@ function faultOf(groups: ConsumerGroups, { tenant, group }: GroupAsk): GroupChan
   return groups.view(key).memberCount > 0 ? 'has-members' : null;
 }
 
-function durably(context: ShardContext): Promise<GroupChanged> {
-  return new Promise((resolve) => whenDurable(context, () => resolve('done')));
+function durably(groups: ConsumerGroups, { tenant, group }: GroupAsk): Promise<GroupChanged> {
+  return new Promise((resolve) =>
+    groups.whenCommitted([sessionKey(tenant, group)], (isCommitted) => resolve(isCommitted ? 'done' : 'not-stored')),
+  );
 }

@@ -4,7 +4,7 @@ import { CAUSE } from '../cause.js';
 import { EXPIRY_NEVER, type Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { wantedOf } from '../cursors/serve-pull.js';
-import { whenDurable } from '../cursors/turn.js';
+import { whenSaved } from '../cursors/turn.js';
 import type { ShardId, SubscribeRequest } from '../model.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import { endSession } from '../sessions/session-end.js';
@@ -179,11 +179,11 @@ export function countBacklogs(context: ShardContext, positions: readonly Session
 export function endSessionByOperator(context: ShardContext, key: string, done: () => void): boolean {
   const session = context.sessions.get(key);
   if (session === undefined) return false;
-  const isKept = session.durable !== null;
+  const { durable } = session;
   if (session.connection !== null) session.connection.end(CAUSE.administrative, 'an operator ended the session');
   endSession(context, session);
   // In this turn, whose commit has what was deleted.
-  if (isKept) whenDurable(context, done);
+  if (durable !== null) whenSaved(context, durable, done);
   else done();
   return true;
 }

@@ -4,7 +4,7 @@ import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { fetchFlights } from '../cursors/flights.js';
-import { noteProgress, whenDurable } from '../cursors/turn.js';
+import { noteProgress, whenSaved } from '../cursors/turn.js';
 import { awaitRows } from '../flow/patience.js';
 import { releaseWaiters } from '../flow/throttle.js';
 import { type ClaimOutcome, REFUSED } from '../ports.js';
@@ -95,7 +95,7 @@ export function whenReady(
       };
       noteProgress(context, session); // All this may have taken turns: there must be a commit to wait for.
       if ((session.durable === null && connection.will === null) || context.journal.state === 'full') enterInTime();
-      else whenDurable(context, enterInTime);
+      else whenSaved(context, session.durable ?? { home: context.journal.sessionGroups[0] }, enterInTime);
     });
   });
 }

@@ -25,7 +25,7 @@ import { checkGroupRoute, settleOffsetsRoute, transactionRoutes } from './answer
 import { versionsRoute } from './answers/versions.js';
 import type { Client } from './client.js';
 import type { KafkaConnection } from './connection.js';
-import { Coordinator } from './groups/coordinator.js';
+import { Coordinators } from './groups/coordinators.js';
 import { Peers } from './peers.js';
 import type { Exchange, KafkaContext, Route } from './route.js';
 import { TransactionCoordinator } from './transactions/coordinator.js';
@@ -37,7 +37,7 @@ export class Routes {
   readonly #context: KafkaContext;
   readonly #fetches = new WaitingFetches();
   readonly #sessions = new FetchSessions();
-  readonly #coordinator: Coordinator;
+  readonly #coordinator: Coordinators;
   readonly #transactions: TransactionCoordinator;
   readonly #offered: ReadonlyMap<number, Route>;
   readonly #peers: Peers;
@@ -48,7 +48,7 @@ export class Routes {
   constructor(context: KafkaContext, welcome: (connection: KafkaConnection) => void, onExcess: (client: Client, reason: string) => void) {
     const { broker, topics } = context;
     this.#context = context;
-    this.#coordinator = new Coordinator(broker, topics);
+    this.#coordinator = new Coordinators(broker, topics);
     broker.consumerGroups = this.#coordinator;
     const settleRoute = settleOffsetsRoute(this.#coordinator);
     const ask: Ask = (...asked) => this.dispatch(...asked);

@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import { sessionKey } from '../../../base/tenant-names.js';
-import { whenDurable } from '../../../broker/cursors/turn.js';
 import { isGroupId } from '../../../broker/groups/group-offsets.js';
 import { ExpressionFault } from '../../../broker/rewrite/expression-syntax.js';
 import { mayDescribe, mayDescribeGroup, mayRead, mayUseGroup } from '../../../broker/streams/rights.js';
@@ -9,7 +8,7 @@ import { ERROR, type ErrorCode } from '../error-codes.js';
 import { ASSIGNORS, isAssignor } from '../groups/assignors.js';
 import { type ConsumerGroup, HEARTBEAT_MS, MEMBERS_MAX } from '../groups/consumer-group.js';
 import { type ConsumerMember, type Heartbeat, IS_AWAY, JOINS, LEAVES } from '../groups/consumer-member.js';
-import type { Coordinator } from '../groups/coordinator.js';
+import type { Coordinators } from '../groups/coordinators.js';
 import { GROUP_PARTITIONS_MAX } from '../groups/subscriptions.js';
 import { byTopic, partitionsIn, type TopicPartition } from '../groups/topic-partitions.js';
 import { CONSUMER_GROUP_DESCRIBE, CONSUMER_GROUP_HEARTBEAT } from '../messages/consumer-groups.js';
@@ -24,6 +23,7 @@ const BRINGS_ID = 1;
 /** As for names of topics. */
 const TEXT_BYTES_MAX = 249;
 const NAMES_MAX = 10_000;
+const IS_CLASSIC = 0;
 const IS_CONSUMER = 1;
 
 type Request = RequestOf<typeof CONSUMER_GROUP_HEARTBEAT>;
@@ -39,6 +39,8 @@ class Refusal {
     this.errorMessage = errorMessage;
   }
 }
+
+const LEAD_ENDED = new Refusal(ERROR.coordinatorNotAvailable, 'the change could not be stored: try again');
 
 /** Of what the group itself says no to. */
 const MESSAGES: Partial<Record<ErrorCode, string>> = {
@@ -73,20 +75,30 @@ function faultOfForm(request: Request, version: number): Refusal | null {
 }
 
 /** The group that a heartbeat is for, if there is one of this kind, or may be. */
-function groupFor(coordinator: Coordinator, key: string, { memberEpoch }: Request): ConsumerGroup | Refusal {
+function groupFor(coordinators: Coordinators, key: string, { memberEpoch }: Request): ConsumerGroup | Refusal {
+  const coordinator = coordinators.of(key);
   const { groups, consumers } = coordinator;
   const group = consumers.get(key);
   if (group !== undefined) return group;
-  if ((groups.get(key)?.members.size ?? 0) > 0) return new Refusal(ERROR.groupIdNotFound, 'the group has members of the classic protocol');
   if (memberEpoch !== JOINS) return new Refusal(ERROR.groupIdNotFound, 'there is no such group');
+  const classic = groups.get(key);
+  if (classic !== undefined && classic.members.size > 0) {
+    const upgraded = coordinator.upgrade(classic);
+    return typeof upgraded === 'string' ? new Refusal(ERROR.groupIdNotFound, `the classic group cannot be upgraded: ${upgraded}`) : upgraded;
+  }
   if (!coordinator.hasRoomFor(key))
-    return new Refusal(ERROR.groupMaxSizeReached, `the broker has reached its limit of ${coordinator.groupsMax} groups for each shard`);
+    return new Refusal(ERROR.groupMaxSizeReached, `the broker has reached its limit of ${coordinators.groupsMax} groups for each shard`);
   groups.forget(key);
   return consumers.open(key);
 }
 
 /** Names of topics that a pattern stands for, as far as the client may read them; null: they are not known yet. */
-function matchOf({ patterns }: Coordinator, { broker }: KafkaContext, client: Client, pattern: string): readonly string[] | Refusal | null {
+function matchOf(
+  { patterns }: Coordinators,
+  { broker }: KafkaContext,
+  client: Client,
+  pattern: string,
+): readonly string[] | Refusal | null {
   if (pattern === '') return [];
   try {
     const found = patterns.match(client.tenantName, pattern, broker.clock.monotonicMs());
@@ -99,7 +111,7 @@ function matchOf({ patterns }: Coordinator, { broker }: KafkaContext, client: Cl
 
 /** @param known the member, if there is one. */
 function readHeartbeat(
-  coordinator: Coordinator,
+  coordinators: Coordinators,
   request: Request,
   { kafka, client, clientId }: Exchange<ResponseOf<typeof CONSUMER_GROUP_HEARTBEAT>>,
   known: ConsumerMember | undefined,
@@ -111,7 +123,7 @@ function readHeartbeat(
   const pattern = request.subscribedTopicRegex ?? silence.pattern;
   const isHidden = (name: string): boolean => !mayByName(kafka, client, name, mayRead);
   if (topicNames?.some(isHidden)) return new Refusal(ERROR.topicAuthorizationFailed, 'not authorized to read all these topics');
-  const matched = matchOf(coordinator, kafka, client, pattern ?? known?.pattern ?? '');
+  const matched = matchOf(coordinators, kafka, client, pattern ?? known?.pattern ?? '');
   if (matched instanceof Refusal) return matched;
   return {
     ...{ memberId: request.memberId || randomUUID(), memberEpoch, instanceId, rackId, clientId, clientHost: client.address },
@@ -126,7 +138,7 @@ const DESCRIBED: Spread<RequestOf<typeof CONSUMER_GROUP_DESCRIBE>, ResponseOf<ty
   join: (answers) => ({ ...answers[0], groups: answers.flatMap(({ groups }) => groups) }),
 };
 
-export function consumerGroupRoutes(coordinator: Coordinator): readonly Route[] {
+export function consumerGroupRoutes(coordinators: Coordinators): readonly Route[] {
   return [
     route(
       CONSUMER_GROUP_HEARTBEAT,
@@ -140,9 +152,10 @@ export function consumerGroupRoutes(coordinator: Coordinator): readonly Route[] 
         if (!mayUseGroup(kafka.broker, client, request.groupId))
           return refuse(new Refusal(ERROR.groupAuthorizationFailed, 'not authorized to use this group'));
         const key = sessionKey(client.tenantName, request.groupId);
-        const said = readHeartbeat(coordinator, request, exchange, coordinator.consumers.get(key)?.members.get(memberId));
+        const coordinator = coordinators.of(key);
+        const said = readHeartbeat(coordinators, request, exchange, coordinator.consumers.get(key)?.members.get(memberId));
         if (said instanceof Refusal) return refuse(said);
-        const group = groupFor(coordinator, key, request);
+        const group = groupFor(coordinators, key, request);
         if (group instanceof Refusal) return refuse(group);
         const { errorCode, assignment, ...member } = group.heartbeat(said, kafka.broker.clock.monotonicMs());
         const isStored = coordinator.consumers.save(group);
@@ -153,7 +166,7 @@ export function consumerGroupRoutes(coordinator: Coordinator): readonly Route[] 
           assignment: assignment === null ? null : { topicPartitions: byTopic(assignment) },
         };
         // An epoch that a client has heard of never comes again.
-        if (isStored) whenDurable(kafka.broker, () => answer(response));
+        if (isStored) coordinator.whenCommitted((isCommitted) => (isCommitted ? answer(response) : refuse(LEAD_ENDED)));
         else answer(response);
       },
       toGroup(),
@@ -164,10 +177,10 @@ export function consumerGroupRoutes(coordinator: Coordinator): readonly Route[] 
         const nameOf = (topicId: string): string | undefined => kafka.topics.findById(client.tenantName, topicId)?.name;
         const groups = [...new Set(groupIds)].map((groupId) => {
           const key = sessionKey(client.tenantName, groupId);
-          const group = coordinator.consumers.get(key);
+          const group = coordinators.of(key).consumers.get(key);
           if (!mayDescribeGroup(kafka.broker, client, groupId))
             return { ...NOTHING, errorCode: ERROR.groupAuthorizationFailed, errorMessage: 'not authorized to see this group', groupId };
-          if (group === undefined) return missing(groupId, coordinator.has(key));
+          if (group === undefined) return missing(groupId, coordinators.has(key));
           const shown = described(groupId, group, nameOf);
           if ([...topicsIn(shown)].every((name) => mayByName(kafka, client, name, mayDescribe)))
             return { ...shown, authorizedOperations: operationsOnGroup(kafka, client, groupId, includeAuthorizedOperations) };
@@ -216,7 +229,7 @@ function described(groupId: string, group: ConsumerGroup, nameOf: (topicId: stri
     ...member
   }: ConsumerMember): Described['members'][number] => ({
     ...{ memberId, instanceId, rackId, memberEpoch: member.epoch, clientId, clientHost: hostOf(clientHost) },
-    ...{ subscribedTopicNames: member.topicNames, subscribedTopicRegex: member.pattern, memberType: IS_CONSUMER },
+    ...{ subscribedTopicNames: member.topicNames, subscribedTopicRegex: member.pattern, memberType: member.classic === null ? IS_CONSUMER : IS_CLASSIC },
     assignment: named([...member.assigned, ...member.revoking]),
     targetAssignment: named(member.target),
   });

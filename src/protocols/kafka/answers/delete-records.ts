@@ -1,6 +1,6 @@
-import { whenDurable } from '../../../broker/cursors/turn.js';
 import { mayManage } from '../../../broker/streams/rights.js';
 import { storedPartition } from '../../../broker/streams/stored-partition.js';
+import type { GroupLog } from '../../../journal/ports.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { DELETE_RECORDS } from '../messages/records.js';
 import type { KafkaTopic } from '../ports.js';
@@ -33,7 +33,7 @@ export const deleteRecordsRoute: Route = route(
 function* deleteRecords(request: Request, exchange: Exchange<Response>): Sliced<Response> {
   const { kafka, client } = exchange;
   const topics: Response['topics'][number][] = [];
-  let hasDeleted = false;
+  const changed = new Set<GroupLog>();
   for (const { name, partitions: wanted } of request.topics) {
     const topic = visibleTopic(kafka, client, name);
     const isAllowed = !('errorCode' in topic) && mayManage(kafka.broker, client, 'delete-stream', name);
@@ -41,24 +41,28 @@ function* deleteRecords(request: Request, exchange: Exchange<Response>): Sliced<
     const partitions: Answer[] = [];
     for (const { partitionIndex, offset } of wanted) {
       const refused = refusedAnswer(partitionIndex, 'errorCode' in topic ? topic.errorCode : ERROR.topicAuthorizationFailed);
-      const answer = isAllowed ? deleteBelow(exchange, topic, partitionIndex, offset, policyError) : refused;
-      hasDeleted ||= answer.errorCode === ERROR.none;
+      const answer = isAllowed ? deleteBelow(exchange, topic, partitionIndex, offset, policyError, changed) : refused;
       partitions.push(answer);
       yield;
     }
     topics.push({ name, partitions });
     yield;
   }
-  if (hasDeleted) yield (resume) => whenDurable(kafka.broker, resume);
+  // The start of a log is kept when its group is reopened, so after a lost commit the wait goes on.
+  const whenSaved = (log: GroupLog, resume: () => void): void =>
+    kafka.broker.leadership.whenCommitted(log, resume, () => whenSaved(log, resume));
+  for (const log of changed) yield (resume) => whenSaved(log, resume);
   return { throttleTimeMs: 0, topics };
 }
 
+/** @param changed gets the group of the partition. */
 function deleteBelow(
   { kafka: { broker, topics }, client }: Exchange<Response>,
   topic: KafkaTopic,
   partitionIndex: number,
   offset: number,
   policyError: ErrorCode,
+  changed: Set<GroupLog>,
 ): Answer {
   // The topic may have been replaced since an earlier slice.
   const isThere =
@@ -71,7 +75,10 @@ function deleteBelow(
   const end = log?.highWatermark ?? 0;
   const below = offset === TO_THE_END ? end : offset;
   if (below < 0 || below > end) return refusedAnswer(partitionIndex, ERROR.offsetOutOfRange);
-  if (log !== undefined) broker.journal.truncate(log.key, below);
+  if (log !== undefined) {
+    broker.journal.truncate(log.key, below);
+    changed.add(log.group);
+  }
   return { partitionIndex, lowWatermark: log?.logStart ?? 0, errorCode: ERROR.none };
 }
 

@@ -1,10 +1,9 @@
 import { sessionKey, splitSessionKey } from '../../../base/tenant-names.js';
-import { whenDurable } from '../../../broker/cursors/turn.js';
 import { mayDescribeGroup, mayManage, mayUseGroup } from '../../../broker/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { ClassicGroup } from '../groups/classic-group.js';
-import type { Coordinator } from '../groups/coordinator.js';
+import type { Coordinators } from '../groups/coordinators.js';
 import { NOTHING } from '../groups/member.js';
 import { DELETE_GROUPS, DESCRIBE_GROUPS, LIST_GROUPS } from '../messages/groups.js';
 import { type KafkaContext, type Route, route, type Spread } from '../route.js';
@@ -76,7 +75,7 @@ function describe({ state, protocolType, protocol, members }: ClassicGroup): Omi
   };
 }
 
-export function describeGroupsRoute(coordinator: Coordinator): Route {
+export function describeGroupsRoute(coordinators: Coordinators): Route {
   return route(
     DESCRIBE_GROUPS,
     ({ groups: ids, includeAuthorizedOperations }, { kafka, client, version, answer }) => {
@@ -84,6 +83,7 @@ export function describeGroupsRoute(coordinator: Coordinator): Route {
         const key = sessionKey(client.tenantName, groupId);
         const blank = { groupId, groupState: '', protocolType: '', protocolData: '', members: [] };
         if (!mayDescribeGroup(kafka.broker, client, groupId)) return { ...blank, errorCode: ERROR.groupAuthorizationFailed };
+        const coordinator = coordinators.of(key);
         const isClassic = coordinator.has(key) && coordinator.consumers.get(key) === undefined;
         if (!isClassic && version >= SAYS_UNKNOWN) return { ...blank, errorCode: ERROR.groupIdNotFound, groupState: 'Dead' };
         const group = coordinator.groups.get(key);
@@ -100,18 +100,18 @@ export function describeGroupsRoute(coordinator: Coordinator): Route {
   );
 }
 
-export function listGroupsRoute(coordinator: Coordinator): Route {
+export function listGroupsRoute(coordinators: Coordinators): Route {
   return route(
     LIST_GROUPS,
     ({ statesFilter, typesFilter }, { kafka: { broker }, client, answer }) => {
       const [isWantedState, isWantedType] = [statesFilter, typesFilter].map(filterOf);
       const groups: ResponseOf<typeof LIST_GROUPS>['groups'][number][] = [];
-      const keys = [...coordinator.ids()];
+      const keys = [...coordinators.ids()];
       const goOn = (): void => {
         for (const key of keys.splice(-LISTED_AT_ONCE)) {
           const { tenant, clientId: groupId } = splitSessionKey(key);
           if (tenant !== client.tenantName || !mayDescribeGroup(broker, client, groupId)) continue;
-          const { type, state, protocolType } = coordinator.view(key);
+          const { type, state, protocolType } = coordinators.view(key);
           if (isWantedState(state) && isWantedType(type)) groups.push({ groupId, protocolType, groupState: state, groupType: type });
         }
         if (keys.length === 0) answer({ throttleTimeMs: 0, errorCode: ERROR.none, groups });
@@ -123,18 +123,25 @@ export function listGroupsRoute(coordinator: Coordinator): Route {
   );
 }
 
-export function deleteGroupsRoute(coordinator: Coordinator): Route {
+export function deleteGroupsRoute(coordinators: Coordinators): Route {
   return route(
     DELETE_GROUPS,
     ({ groupsNames }, { kafka, client, answer }) => {
       const errorOf = (groupId: string): ErrorCode => {
         const key = sessionKey(client.tenantName, groupId);
         if (!mayManage(kafka.broker, client, 'delete-group', groupId)) return ERROR.groupAuthorizationFailed;
-        if ((coordinator.find(key)?.members.size ?? 0) > 0) return ERROR.nonEmptyGroup;
-        return coordinator.forget(key) ? ERROR.none : ERROR.groupIdNotFound;
+        if ((coordinators.of(key).find(key)?.members.size ?? 0) > 0) return ERROR.nonEmptyGroup;
+        return coordinators.forget(key) ? ERROR.none : ERROR.groupIdNotFound;
       };
       const results = [...new Set(groupsNames)].map((groupId) => ({ groupId, errorCode: errorOf(groupId) }));
-      whenDurable(kafka.broker, () => answer({ throttleTimeMs: 0, results }));
+      const deleted = results.filter(({ errorCode }) => errorCode === ERROR.none);
+      coordinators.whenCommitted(
+        deleted.map(({ groupId }) => sessionKey(client.tenantName, groupId)),
+        (isCommitted) => {
+          if (!isCommitted) for (const result of deleted) result.errorCode = ERROR.coordinatorNotAvailable;
+          answer({ throttleTimeMs: 0, results });
+        },
+      );
     },
     DELETED,
   );

@@ -1,11 +1,11 @@
 import { sessionKey } from '../../../base/tenant-names.js';
-import { whenDurable } from '../../../broker/cursors/turn.js';
 import { isGroupId } from '../../../broker/groups/group-offsets.js';
 import type { StagedOffset } from '../../../broker/groups/staged-offsets.js';
 import { mayRead, mayUseGroup } from '../../../broker/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { Coordinator } from '../groups/coordinator.js';
+import type { Coordinators } from '../groups/coordinators.js';
 import { topicPartition } from '../groups/topic-partitions.js';
 import { OFFSET_COMMIT } from '../messages/offsets.js';
 import { NO_TOPIC_ID } from '../ports.js';
@@ -39,7 +39,7 @@ export function faultOfCommit(
   if (generation < 0 && memberId === '' && instanceId === null) return kind === 'transactional' ? ERROR.none : ERROR.unknownMemberId;
   const consumers = coordinator.consumers.get(groupKey);
   if (consumers !== undefined) {
-    if (kind === 'classic' && consumers.members.has(memberId)) return ERROR.unsupportedVersion;
+    if (kind === 'classic' && consumers.members.get(memberId)?.classic === null) return ERROR.unsupportedVersion;
     const partitions = offsets.map(({ topicId, partition }) => topicPartition(topicId, partition));
     const fault = consumers.faultOf(memberId, generation, partitions);
     return fault === ERROR.staleMemberEpoch && kind === 'transactional' ? ERROR.illegalGeneration : fault;
@@ -106,13 +106,14 @@ export function takeOffsets(
   return { answers, taken: [] };
 }
 
-export function offsetRoutes(coordinator: Coordinator): readonly Route[] {
+export function offsetRoutes(coordinators: Coordinators): readonly Route[] {
   const commitRoute = route(
     OFFSET_COMMIT,
     (request, { kafka, client, version, answer }) => {
       const group = sessionKey(client.tenantName, request.groupId);
       const reply = (topics: Committed): void => answer({ throttleTimeMs: 0, topics });
       if (!mayUseGroup(kafka.broker, client, request.groupId)) return reply(refuseOffsets(request.topics, ERROR.groupAuthorizationFailed));
+      const coordinator = coordinators.of(group);
       const kind = version >= SAYS_EPOCH ? 'with-epoch' : 'classic';
       const { answers, taken } = takeOffsets(kafka, client, request.topics, (offsets) =>
         faultOfCommit(coordinator, group, request, kind, offsets),
@@ -120,9 +121,11 @@ export function offsetRoutes(coordinator: Coordinator): readonly Route[] {
       if (taken.length === 0) return reply(answers);
       for (const { topicId, partition, place } of taken) coordinator.offsets.commit(group, topicId, partition, place, kafka.broker.nowMs);
       coordinator.transactions.overtake(group, taken);
-      whenDurable(kafka.broker, () => reply(answers));
+      coordinator.whenCommitted((isCommitted) =>
+        reply(isCommitted ? answers : refuseOffsets(request.topics, ERROR.coordinatorNotAvailable)),
+      );
     },
     toGroup(),
   );
-  return [commitRoute, offsetFetchRoute(coordinator)];
+  return [commitRoute, offsetFetchRoute(coordinators)];
 }

@@ -1,14 +1,15 @@
 import { sessionKey } from '../../../base/tenant-names.js';
 import { isGroupId } from '../../../broker/groups/group-offsets.js';
-import { mayDescribeGroup, mayDescribeTransaction, mayUseGroup } from '../../../broker/streams/rights.js';
+import { mayDescribeGroup, mayDescribeTransaction, mayRead, mayUseGroup } from '../../../broker/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { refused, unsynced } from '../groups/classic-group.js';
-import type { Coordinator } from '../groups/coordinator.js';
+import type { Coordinators } from '../groups/coordinators.js';
 import type { JoinAnswer } from '../groups/member.js';
 import { FIND_COORDINATOR, HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from '../messages/groups.js';
 import { type Route, route } from '../route.js';
 import { toGroup } from '../spreads.js';
 import { deleteGroupsRoute, describeGroupsRoute, listGroupsRoute } from './group-descriptions.js';
+import { mayByName } from './named-topics.js';
 import { NODE_ID } from './metadata.js';
 
 const SESSION_MS_MIN = 6_000;
@@ -36,19 +37,14 @@ export const coordinatorRoute: Route = route(FIND_COORDINATOR, ({ key, keyType, 
   answer({ ...placeOf(keys[0]), throttleTimeMs: 0, coordinators: keys.map(placeOf) });
 });
 
-/** The response to a member whose group does not exist. */
-function faultOfMissing(groupId: string): ErrorCode {
-  return isGroupId(groupId) ? ERROR.unknownMemberId : ERROR.invalidGroupId;
-}
-
-export function groupRoutes(coordinator: Coordinator): readonly Route[] {
-  const { groups } = coordinator;
+export function groupRoutes(coordinators: Coordinators): readonly Route[] {
   return [
     route(
       JOIN_GROUP,
       (request, { kafka, client, version, clientId, answer }) => {
         const { groupId, sessionTimeoutMs, rebalanceTimeoutMs, memberId, groupInstanceId: instanceId, protocolType } = request;
         const key = sessionKey(client.tenantName, groupId);
+        const coordinator = coordinators.of(key);
         const reply = ({ errorCode, generation, protocol, leader, skipsAssignment, members, ...rest }: JoinAnswer): void =>
           answer({
             ...{ throttleTimeMs: 0, errorCode, generationId: generation, leader, skipAssignment: skipsAssignment, memberId: rest.memberId },
@@ -62,17 +58,16 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
         else if (memberId !== '' && !coordinator.has(key)) reply(refused(ERROR.unknownMemberId, memberId));
         else if (!coordinator.hasRoomFor(key)) reply(refused(ERROR.groupMaxSizeReached, memberId));
         else {
-          const group = coordinator.open(key);
-          if (group === null) reply(refused(ERROR.inconsistentGroupProtocol, ''));
-          group?.join(
+          coordinator.join(
+ key,
             {
               ...{ clientId, clientHost: client.address, sessionTimeoutMs, memberId, instanceId, protocolType },
               rebalanceTimeoutMs: rebalanceTimeoutMs < 0 ? sessionTimeoutMs : rebalanceTimeoutMs,
               protocols: request.protocols.map(({ name, metadata }) => ({ name, metadata: Uint8Array.from(metadata) })),
               ...{ takesIdFirst: version >= TAKES_ID_FIRST, knowsSkipping: version >= KNOWS_SKIPPING },
             },
-            kafka.broker.clock.monotonicMs(),
-            (joined) => groups.whenStored(key, () => reply(joined)),
+            (topic) => mayByName(kafka, client, topic, mayRead),
+ reply,
           );
         }
       },
@@ -85,31 +80,26 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
         { kafka, client, version, answer },
       ) => {
         const key = sessionKey(client.tenantName, groupId);
-        const group = groups.get(key);
         const reply = ({ errorCode, protocolType: type, protocol, assignment }: ReturnType<typeof unsynced>): void =>
           answer({ throttleTimeMs: 0, errorCode, protocolType: type, protocolName: protocol, assignment });
         if (version >= NAMES_PROTOCOL && (protocolType === null || protocolName === null)) reply(unsynced(ERROR.inconsistentGroupProtocol));
         else if (!mayUseGroup(kafka.broker, client, groupId)) reply(unsynced(ERROR.groupAuthorizationFailed));
-        else if (group === undefined) reply(unsynced(faultOfMissing(groupId)));
-        else
-          group.sync(
-            { memberId, instanceId: groupInstanceId, generation: generationId, protocolType, protocol: protocolName },
-            assignments,
-            kafka.broker.clock.monotonicMs(),
-            (synced) => groups.whenStored(key, () => reply(synced)),
-          );
+        else if (!isGroupId(groupId)) reply(unsynced(ERROR.invalidGroupId));
+        else {
+          const place = { memberId, instanceId: groupInstanceId, generation: generationId, protocolType, protocol: protocolName };
+          coordinators.of(key).sync(key, place, assignments, reply);
+        }
       },
       toGroup(),
     ),
     route(
       HEARTBEAT,
       ({ groupId, generationId, memberId, groupInstanceId }, { kafka, client, answer }) => {
-        const group = groups.get(sessionKey(client.tenantName, groupId));
-        const place = { memberId, instanceId: groupInstanceId, generation: generationId };
-        const errorCode = mayUseGroup(kafka.broker, client, groupId)
-          ? (group?.heartbeat(place, kafka.broker.clock.monotonicMs()) ?? faultOfMissing(groupId))
-          : ERROR.groupAuthorizationFailed;
-        answer({ throttleTimeMs: 0, errorCode });
+        const key = sessionKey(client.tenantName, groupId);
+        const reply = (errorCode: ErrorCode): void => answer({ throttleTimeMs: 0, errorCode });
+        if (!mayUseGroup(kafka.broker, client, groupId)) reply(ERROR.groupAuthorizationFailed);
+        else if (!isGroupId(groupId)) reply(ERROR.invalidGroupId);
+        else reply(coordinators.of(key).heartbeat(key, { memberId, instanceId: groupInstanceId, generation: generationId }));
       },
       toGroup(),
     ),
@@ -123,20 +113,23 @@ export function groupRoutes(coordinator: Coordinator): readonly Route[] {
           return;
         }
         const leaving = version < LEAVES_TOGETHER ? [{ memberId, groupInstanceId: null }] : members;
+        const { groups, consumers } = coordinators.of(key);
         const classic = groups.get(key);
         const nowMs = kafka.broker.clock.monotonicMs();
         const codes =
           classic === undefined
-            ? coordinator.consumers.leave(key, leaving)
+            ? consumers.leave(key, leaving)
             : leaving.map((member) => classic.leave(member.memberId, member.groupInstanceId, nowMs));
         const errorCode = version < LEAVES_TOGETHER ? codes[0] : ERROR.none;
         const left = members.map((member, at) => ({ ...member, errorCode: codes[at] }));
-        groups.whenStored(key, () => answer({ throttleTimeMs: 0, errorCode, members: left }));
+        groups.whenStored(key, (isStored) =>
+          answer({ throttleTimeMs: 0, errorCode: isStored ? errorCode : ERROR.coordinatorNotAvailable, members: left }),
+        );
       },
       toGroup(),
     ),
-    describeGroupsRoute(coordinator),
-    listGroupsRoute(coordinator),
-    deleteGroupsRoute(coordinator),
+    describeGroupsRoute(coordinators),
+    listGroupsRoute(coordinators),
+    deleteGroupsRoute(coordinators),
   ];
 }

@@ -1,41 +1,44 @@
 import { sessionKey } from '../../../base/tenant-names.js';
-import { whenDurable } from '../../../broker/cursors/turn.js';
 import { isGroupId } from '../../../broker/groups/group-offsets.js';
 import { mayManage, mayRead } from '../../../broker/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { OF_CONSUMERS, subscribedTopics } from '../groups/classic-forms.js';
 import type { Coordinator } from '../groups/coordinator.js';
+import type { Coordinators } from '../groups/coordinators.js';
 import { OFFSET_DELETE } from '../messages/offsets.js';
 import { type Route, route } from '../route.js';
 import { toGroup } from '../spreads.js';
 import { mayByName } from './named-topics.js';
 
+function faultOf(coordinator: Coordinator, groupId: string, key: string): ErrorCode {
+  if (!isGroupId(groupId)) return ERROR.invalidGroupId;
+  const group = coordinator.groups.get(key);
+  const hasMembers = (group?.members.size ?? 0) > 0;
+  if (hasMembers && group?.protocolType !== OF_CONSUMERS) return ERROR.nonEmptyGroup; // Nobody knows what they read.
+  return coordinator.has(key) ? ERROR.none : ERROR.groupIdNotFound;
+}
+
+/** Null: the members may read any topic. */
+function topicsRead({ groups, consumers }: Coordinator, key: string): ReadonlySet<string> | null {
+  const group = groups.get(key);
+  if (group !== undefined) return subscribedTopics(group.members.values(), group.protocol);
+  // Members with equal subscriptions share one list.
+  const lists = new Set([...(consumers.get(key)?.members.values() ?? [])].map(({ subscribed }) => subscribed));
+  return new Set([...lists].flat());
+}
+
 /** A group forgets how far it is with partitions, unless its members read them. */
-export function offsetDeleteRoute(coordinator: Coordinator): Route {
-  const { groups, offsets } = coordinator;
-  const faultOf = (groupId: string, key: string): ErrorCode => {
-    if (!isGroupId(groupId)) return ERROR.invalidGroupId;
-    const group = groups.get(key);
-    const hasMembers = (group?.members.size ?? 0) > 0;
-    if (hasMembers && group?.protocolType !== OF_CONSUMERS) return ERROR.nonEmptyGroup; // Nobody knows what they read.
-    return coordinator.has(key) ? ERROR.none : ERROR.groupIdNotFound;
-  };
-  /** Null: the members may read any topic. */
-  const topicsRead = (key: string): ReadonlySet<string> | null => {
-    const group = groups.get(key);
-    if (group !== undefined) return subscribedTopics(group.members.values(), group.protocol);
-    // Members with equal subscriptions share one list.
-    const lists = new Set([...(coordinator.consumers.get(key)?.members.values() ?? [])].map(({ subscribed }) => subscribed));
-    return new Set([...lists].flat());
-  };
+export function offsetDeleteRoute(coordinators: Coordinators): Route {
   return route(
     OFFSET_DELETE,
     ({ groupId, topics }, { kafka, client, answer }) => {
       const key = sessionKey(client.tenantName, groupId);
+      const coordinator = coordinators.of(key);
+      const refuse = (errorCode: ErrorCode): void => answer({ errorCode, throttleTimeMs: 0, topics: [] });
       const isAllowed = mayManage(kafka.broker, client, 'delete-group', groupId);
-      const fault = isAllowed ? faultOf(groupId, key) : ERROR.groupAuthorizationFailed;
-      if (fault !== ERROR.none) return answer({ errorCode: fault, throttleTimeMs: 0, topics: [] });
-      const read = topicsRead(key);
+      const fault = isAllowed ? faultOf(coordinator, groupId, key) : ERROR.groupAuthorizationFailed;
+      if (fault !== ERROR.none) return refuse(fault);
+      const read = topicsRead(coordinator, key);
       const deleted: { readonly topicId: string; readonly partition: number }[] = [];
       const answers = topics.map(({ name, partitions }) => {
         const topic = kafka.topics.find(client.tenantName, name);
@@ -44,7 +47,7 @@ export function offsetDeleteRoute(coordinator: Coordinator): Route {
           if (!mayReadTopic) return ERROR.topicAuthorizationFailed;
           if (topic === null || partition < 0 || partition >= topic.partitionCount) return ERROR.unknownTopicOrPartition;
           if (read === null || read.has(name)) return ERROR.groupSubscribedToTopic;
-          offsets.forgetPartition(key, topic.topicId, partition);
+          coordinator.offsets.forgetPartition(key, topic.topicId, partition);
           deleted.push({ topicId: topic.topicId, partition });
           return ERROR.none;
         };
@@ -52,7 +55,9 @@ export function offsetDeleteRoute(coordinator: Coordinator): Route {
       });
       coordinator.transactions.overtake(key, deleted);
       coordinator.keep(key);
-      whenDurable(kafka.broker, () => answer({ errorCode: ERROR.none, throttleTimeMs: 0, topics: answers }));
+      coordinator.whenCommitted((isCommitted) =>
+        isCommitted ? answer({ errorCode: ERROR.none, throttleTimeMs: 0, topics: answers }) : refuse(ERROR.coordinatorNotAvailable),
+      );
     },
     toGroup(),
   );

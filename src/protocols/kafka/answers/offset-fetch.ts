@@ -3,9 +3,10 @@ import { mayDescribe, mayDescribeGroup } from '../../../broker/streams/rights.js
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { Coordinator } from '../groups/coordinator.js';
+import type { Coordinators } from '../groups/coordinators.js';
 import { OFFSET_FETCH } from '../messages/offsets.js';
 import { NO_TOPIC_ID } from '../ports.js';
-import { type KafkaContext, type Route, route, type Spread } from '../route.js';
+import { type Exchange, type KafkaContext, type Route, route, type Spread } from '../route.js';
 import { byShard, mapValues } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { distinctPartitions, mayByName } from './named-topics.js';
@@ -32,32 +33,50 @@ const SPREAD: Spread<Request, Response> = {
   join: (answers) => ({ ...answers[0], groups: answers.flatMap(({ groups }) => groups) }),
 };
 
-export function offsetFetchRoute(coordinator: Coordinator): Route {
+export function offsetFetchRoute(coordinators: Coordinators): Route {
   return route(
     OFFSET_FETCH,
-    ({ groupId, topics, groups, requireStable }, { kafka, client, version, answer }) => {
-      const offsetsOf = (id: string, wanted: Wanted | null): Fetched => {
-        const group = sessionKey(client.tenantName, id);
-        return fetchOffsets(coordinator, kafka, client, group, wanted ?? committedTopics(coordinator, kafka, client, group), requireStable);
-      };
-      if (version < ASKS_GROUPS) {
-        const errorCode = ERROR.groupAuthorizationFailed;
-        if (mayDescribeGroup(kafka.broker, client, groupId)) answer({ throttleTimeMs: 0, topics: offsetsOf(groupId, topics), groups: [] });
-        else
-          answer({ throttleTimeMs: 0, errorCode, topics: version < HAS_GROUP_ERROR ? refused(topics ?? [], errorCode) : [], groups: [] });
-        return;
-      }
-      const answers = distinctGroups(groups).map(({ groupId: id, memberId, memberEpoch, topics: wanted }) => {
-        if (!mayDescribeGroup(kafka.broker, client, id)) return { groupId: id, topics: [], errorCode: ERROR.groupAuthorizationFailed };
-        const isMember = memberEpoch >= 0 || memberId !== null;
-        const group = isMember ? coordinator.consumers.get(sessionKey(client.tenantName, id)) : undefined;
-        const errorCode = group?.faultOf(memberId ?? '', memberEpoch) ?? ERROR.none;
-        return { groupId: id, topics: errorCode === ERROR.none ? offsetsOf(id, wanted) : [], errorCode };
-      });
-      answer({ throttleTimeMs: 0, topics: [], groups: answers });
+    (request, exchange) => {
+      const { kafka, client, version, answer } = exchange;
+      const response = respond(request, exchange, coordinators, ERROR.none);
+      // An offset that is not committed could be taken back, and the consumer would skip records. On a full disk, reading must go on.
+      if (!kafka.broker.journal.hasReserve) return answer(response);
+      const ids = version < ASKS_GROUPS ? [request.groupId] : request.groups.map(({ groupId }) => groupId);
+      coordinators.whenCommitted(
+        ids.map((id) => sessionKey(client.tenantName, id)),
+        (isCommitted) => answer(isCommitted ? response : respond(request, exchange, coordinators, ERROR.coordinatorNotAvailable)),
+      );
     },
     SPREAD,
   );
+}
+
+/** @param fault the error of every group that the client may see. */
+function respond(
+  { groupId, topics, groups, requireStable }: Request,
+  { kafka, client, version }: Exchange<Response>,
+  coordinators: Coordinators,
+  fault: ErrorCode,
+): Response {
+  const faultOf = (id: string): ErrorCode => (mayDescribeGroup(kafka.broker, client, id) ? fault : ERROR.groupAuthorizationFailed);
+  const offsetsOf = (id: string, wanted: Wanted | null): Fetched => {
+    const group = sessionKey(client.tenantName, id);
+    const coordinator = coordinators.of(group);
+    return fetchOffsets(coordinator, kafka, client, group, wanted ?? committedTopics(coordinator, kafka, client, group), requireStable);
+  };
+  if (version < ASKS_GROUPS) {
+    const errorCode = faultOf(groupId);
+    if (errorCode === ERROR.none) return { throttleTimeMs: 0, errorCode, topics: offsetsOf(groupId, topics), groups: [] };
+    return { throttleTimeMs: 0, errorCode, topics: version < HAS_GROUP_ERROR ? refused(topics ?? [], errorCode) : [], groups: [] };
+  }
+  const answers = distinctGroups(groups).map(({ groupId: id, memberId, memberEpoch, topics: wanted }) => {
+    const key = sessionKey(client.tenantName, id);
+    const isMember = memberEpoch >= 0 || memberId !== null;
+    const group = isMember ? coordinators.of(key).consumers.get(key) : undefined;
+    const errorCode = faultOf(id) || (group?.faultOf(memberId ?? '', memberEpoch) ?? ERROR.none);
+    return { groupId: id, topics: errorCode === ERROR.none ? offsetsOf(id, wanted) : [], errorCode };
+  });
+  return { throttleTimeMs: 0, errorCode: ERROR.none, topics: [], groups: answers };
 }
 
 /** A group that is named twice is answered once, with the topics of both entries. */

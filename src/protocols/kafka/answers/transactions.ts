@@ -1,10 +1,9 @@
 import { sessionKey } from '../../../base/tenant-names.js';
-import { whenDurable } from '../../../broker/cursors/turn.js';
 import { isGroupId } from '../../../broker/groups/group-offsets.js';
 import { mayUseGroup, mayUseTransaction, mayWrite } from '../../../broker/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
-import type { Coordinator } from '../groups/coordinator.js';
+import type { Coordinators } from '../groups/coordinators.js';
 import { CHECK_GROUP, SETTLE_OFFSETS } from '../messages/marks.js';
 import { ADD_OFFSETS_TO_TXN, ADD_PARTITIONS_TO_TXN, END_TXN, INIT_PRODUCER_ID, TXN_OFFSET_COMMIT } from '../messages/transactions.js';
 import { type KafkaContext, type Route, route, type Spread } from '../route.js';
@@ -76,7 +75,7 @@ function faultsOfAdded(kafka: KafkaContext, client: Client, topics: TopicPartiti
 }
 
 /** @param check of `checkGroupRoute`. */
-export function transactionRoutes(transactions: TransactionCoordinator, groups: Coordinator, ask: Ask, check: Route): readonly Route[] {
+export function transactionRoutes(transactions: TransactionCoordinator, groups: Coordinators, ask: Ask, check: Route): readonly Route[] {
   return [
     initRoute(transactions),
     route(
@@ -155,7 +154,7 @@ function faultOfStaged(errorCode: number | null, version: number): ErrorCode {
  * Offsets of a group, for the transaction of a producer: on the shard of the group. The coordinator is asked first: a request that comes when its
  * transaction is over would leave them to the next one. It tells of the end behind its answer.
  */
-function stageRoute(groups: Coordinator, ask: Ask, check: Route): Route {
+function stageRoute(groups: Coordinators, ask: Ask, check: Route): Route {
   return route(
     TXN_OFFSET_COMMIT,
     (request, { kafka, client, version, answer }) => {
@@ -167,11 +166,12 @@ function stageRoute(groups: Coordinator, ask: Ask, check: Route): Route {
           kafka,
           client,
           topics,
-          (valid) => faultOfTransaction || faultOfCommit(groups, group, request, 'transactional', valid),
+          (valid) => faultOfTransaction || faultOfCommit(groups.of(group), group, request, 'transactional', valid),
         );
         const reply = (): void => answer({ throttleTimeMs: 0, topics: answers });
         if (offsets.length === 0) reply();
-        else if (groups.transactions.stage(group, producerId, producerEpoch, offsets, kafka.broker.nowMs)) whenDurable(kafka.broker, reply);
+        else if (groups.of(group).transactions.stage(group, producerId, producerEpoch, offsets, kafka.broker.nowMs))
+          groups.of(group).whenCommitted((isCommitted) => (isCommitted ? reply() : refuse(ERROR.coordinatorNotAvailable)));
         else refuse(ERROR.invalidProducerEpoch);
       };
       if (!mayUseTransaction(kafka.broker, client, transactionalId)) refuse(ERROR.transactionalIdAuthorizationFailed);
@@ -186,15 +186,15 @@ function stageRoute(groups: Coordinator, ask: Ask, check: Route): Route {
 }
 
 /** Between shards: how the transaction of a producer ended, for the offsets of a group. */
-export function settleOffsetsRoute(groups: Coordinator): Route {
+export function settleOffsetsRoute(groups: Coordinators): Route {
   return route(
     SETTLE_OFFSETS,
     ({ groupId, producerId, producerEpoch, committed }, { kafka, client, answer }) => {
       const group = sessionKey(client.tenantName, groupId);
       const isKnown = groups.has(group);
-      groups.transactions.settle(group, producerId, producerEpoch, committed, kafka.broker.nowMs);
-      if (isKnown) groups.keep(group);
-      whenDurable(kafka.broker, () => answer({ errorCode: ERROR.none }));
+      groups.of(group).transactions.settle(group, producerId, producerEpoch, committed, kafka.broker.nowMs);
+      if (isKnown) groups.of(group).keep(group);
+      groups.of(group).whenCommitted((isCommitted) => answer({ errorCode: isCommitted ? ERROR.none : ERROR.coordinatorNotAvailable }));
     },
     toGroup(),
   );

@@ -1,11 +1,12 @@
 import { WireViolation } from '../../../wire/violation.js';
 import { KafkaReader } from '../wire/kafka-reader.js';
+import { KafkaWriter } from '../wire/kafka-writer.js';
 import type { Member } from './member.js';
 
 /*
   What members of classic groups say to each other. Consumers agree on forms that the broker need not know; who else divides something has others:
 
-    subscription    version:i16 [topic:text] user_data:bytes ...
+    subscription    version:i16 [topic:text] user_data:bytes, and from version 1 on the owned partitions as in an assignment
     assignment      version:i16 [topic:text [partition:i32]] user_data:bytes
 */
 
@@ -38,15 +39,77 @@ export function assignedTo(assignment: Uint8Array, visit: (topic: string, partit
   });
 }
 
+export interface NamedPartitions {
+  readonly topic: string;
+  readonly partitions: readonly number[];
+}
+
+export interface Subscription {
+  readonly topics: readonly string[];
+  /** What the member still has. An eager member gives up everything before it joins. */
+  readonly owned: readonly NamedPartitions[];
+}
+
+/** Null if the bytes are not a subscription. */
+export function subscriptionOf(metadata: Uint8Array): Subscription | null {
+  return readOrNull(metadata, (reader) => {
+    const version = reader.readI16();
+    const topics = readList(reader, () => reader.readText(reader.readU16()));
+    if (version < 1) return { topics, owned: [] };
+    reader.skip(Math.max(0, reader.readI32()));
+    return { topics, owned: readPartitions(reader) };
+  });
+}
+
+/** Null if the bytes are not an assignment. */
+export function readAssignment(bytes: Uint8Array): { readonly partitions: readonly NamedPartitions[]; readonly hasUserData: boolean } | null {
+  return readOrNull(bytes, (reader) => {
+    reader.readI16();
+    return { partitions: readPartitions(reader), hasUserData: reader.remaining >= 4 && reader.readI32() > 0 };
+  });
+}
+
+/** Writes version 0, which every client reads. Later versions have the same fields. */
+export function encodeAssignment(topics: readonly NamedPartitions[]): Uint8Array {
+  const writer = new KafkaWriter();
+  writer.writeI16(0);
+  writer.writeI32(topics.length);
+  for (const { topic, partitions } of topics) {
+    const length = Buffer.byteLength(topic);
+    writer.writeI16(length);
+    writer.writeText(topic, length);
+    writer.writeI32(partitions.length);
+    for (const partition of partitions) writer.writeI32(partition);
+  }
+  writer.writeI32(0);
+  return Uint8Array.from(writer.written());
+}
+
+function readPartitions(reader: KafkaReader): NamedPartitions[] {
+  return readList(reader, () => ({ topic: reader.readText(reader.readU16()), partitions: readList(reader, () => reader.readI32()) }));
+}
+
+function readList<Item>(reader: KafkaReader, readItem: () => Item): Item[] {
+  const items: Item[] = [];
+  for (let count = reader.readI32(); count > 0; count -= 1) items.push(readItem());
+  return items;
+}
+
+function readOrNull<Form>(bytes: Uint8Array, readForm: (reader: KafkaReader) => Form): Form | null {
+  try {
+    return readForm(new KafkaReader(bytes, 0, bytes.length));
+  } catch (error) {
+    if (!(error instanceof WireViolation)) throw error;
+    return null;
+  }
+}
+
 /** @returns whether it has the form, up to its last topic. */
 function read(bytes: Uint8Array, readTopic: (reader: KafkaReader) => void): boolean {
-  const reader = new KafkaReader(bytes, 0, bytes.length);
-  try {
+  const isRead = readOrNull(bytes, (reader) => {
     reader.readI16();
     for (let topics = reader.readI32(); topics > 0; topics -= 1) readTopic(reader);
     return true;
-  } catch (error) {
-    if (!(error instanceof WireViolation)) throw error;
-    return false;
-  }
+  });
+  return isRead === true;
 }

@@ -1,14 +1,11 @@
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { hasOtherTopics } from './classic-forms.js';
-import { type GroupProtocol, type JoinAnswer, type JoinRequest, Member, type MemberRow, NOTHING, type SyncAnswer } from './member.js';
+import { type GroupProtocol, isOverLimits, type JoinAnswer, type JoinRequest, Member, type MemberRow, NOTHING, type SyncAnswer } from './member.js';
 
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable';
 
 /** With those who have an id and are to join with it. */
 const MEMBERS_MAX = 4096;
-/** Of one member. */
-const PROTOCOLS_MAX = 32;
-const METADATA_BYTES_MAX = 2 ** 20;
 
 export interface GroupOptions {
   /** Between the first member and the first generation: others may come (group.initial.rebalance.delay.ms). */
@@ -80,6 +77,12 @@ export class ClassicGroup {
     }
   }
 
+  /** Takes over the members of a group of KIP-848, who keep their partitions until they have agreed on new ones. */
+  adopt(generation: Generation, nowMs: number): void {
+    this.restore(generation, nowMs);
+    this.#prepare(nowMs);
+  }
+
   join(request: JoinRequest, nowMs: number, answer: (answer: JoinAnswer) => void): void {
     const { memberId, instanceId } = request;
     const fault = this.#faultOfJoin(request);
@@ -141,6 +144,11 @@ export class ClassicGroup {
     return ERROR.none;
   }
 
+  /** Answers every member that waits with this error. The group is not used afterwards. */
+  dismiss(errorCode: ErrorCode): void {
+    for (const member of this.members.values()) this.#letGo(member, errorCode);
+  }
+
   /** Whether a member may speak for this generation. */
   faultOf({ memberId, instanceId, generation }: MemberPlace): ErrorCode {
     const member = instanceId === null ? this.members.get(memberId) : this.#statics.get(instanceId);
@@ -164,8 +172,7 @@ export class ClassicGroup {
     if (memberId !== '' && known !== undefined && known.id !== memberId) return faultOfOther(known);
     if (memberId !== '' && !this.members.has(memberId) && !this.#promised.has(memberId)) return ERROR.unknownMemberId;
     if (protocolType === '' || protocols.length === 0) return ERROR.inconsistentGroupProtocol;
-    if (protocols.length > PROTOCOLS_MAX || protocols.some(({ metadata }) => metadata.length > METADATA_BYTES_MAX))
-      return ERROR.invalidRequest;
+    if (isOverLimits(protocols)) return ERROR.invalidRequest;
     if (memberId === '' && known === undefined && this.members.size + this.#promised.size >= MEMBERS_MAX) return ERROR.groupMaxSizeReached;
     const others = [...this.members.values()].filter((member) => member.id !== memberId && member !== known);
     if (others.length === 0) return ERROR.none;
@@ -367,7 +374,7 @@ export interface MemberPlace {
 }
 
 /** Since version 5 of SyncGroup, a member also says which protocol it believes was chosen. */
-interface SyncPlace extends MemberPlace {
+export interface SyncPlace extends MemberPlace {
   readonly protocolType?: string | null;
   readonly protocol?: string | null;
 }

@@ -1,7 +1,7 @@
 import { pack, unpack } from 'msgpackr';
 import type { ShardContext } from '../../../broker/context.js';
-import { whenDurable } from '../../../broker/cursors/turn.js';
-import { tableOfGroup } from '../../../broker/groups/group-offsets.js';
+import type { GroupLog } from '../../../journal/ports.js';
+import { ERROR } from '../error-codes.js';
 import { ClassicGroup, type Generation } from './classic-group.js';
 
 /*
@@ -17,21 +17,24 @@ const FIRST_DELAY_MS = 3000;
 /** In the id of a member. */
 const CLIENT_ID_LENGTH_MAX = 256;
 
-/** The classic groups of this shard, by sessionKey. A group stays when its last member leaves, so that its generations go on counting. */
+type Answer = (isCommitted: boolean) => void;
+
+/** The classic groups of one log group, by sessionKey. A group stays when its last member leaves, so that its generations go on counting. */
 export class ClassicGroups {
   readonly #context: ShardContext;
+  readonly #home: GroupLog;
   readonly #groups = new Map<string, ClassicGroup>();
   /** Those that may have members, and so need the tick. */
   readonly #active = new Set<ClassicGroup>();
   /** Answers that wait for the last row of their group. */
-  readonly #held = new Map<string, (() => void)[]>();
+  readonly #held = new Map<string, Answer[]>();
 
   /** Reads what is stored. Sessions of the members begin now. */
-  constructor(context: ShardContext) {
+  constructor(context: ShardContext, home: GroupLog) {
+    this.#home = home;
     this.#context = context;
     const nowMs = context.clock.monotonicMs();
-    for (const home of context.journal.groups)
-      for (const [id, stored] of home.table(TABLE).entries()) this.open(id).restore(generationOf(stored), nowMs);
+    for (const [id, stored] of home.table(TABLE).entries()) this.open(id).restore(generationOf(stored), nowMs);
   }
 
   get size(): number {
@@ -53,11 +56,9 @@ export class ClassicGroups {
       this.#active.add(known);
       return known;
     }
-    const { random } = this.#context;
-    const digits = (): string => random.nextU32().toString(16).padStart(8, '0');
     const group = new ClassicGroup(id, {
       firstDelayMs: FIRST_DELAY_MS,
-      newMemberId: (clientId) => `${clientId.slice(0, CLIENT_ID_LENGTH_MAX)}-${digits()}${digits()}${digits()}${digits()}`,
+      newMemberId: (clientId) => this.newMemberId(clientId),
       onSettled: (generation) => this.#store(id, generation),
     });
     this.#groups.set(id, group);
@@ -65,24 +66,34 @@ export class ClassicGroups {
     return group;
   }
 
-  /** It has no members. */
+  newMemberId(clientId: string): string {
+    const digits = (): string => this.#context.random.nextU32().toString(16).padStart(8, '0');
+    return `${clientId.slice(0, CLIENT_ID_LENGTH_MAX)}-${digits()}${digits()}${digits()}${digits()}`;
+  }
+
+  /** It has no members, or they have moved to a group of KIP-848. */
   forget(id: string): void {
     const group = this.#groups.get(id);
     if (group === undefined) return;
     this.#groups.delete(id);
     this.#active.delete(group);
-    tableOfGroup(this.#context.journal, id, TABLE).delete(id);
+    this.#home.table(TABLE).delete(id);
   }
 
   /** Members hear of what a crash cannot take back. On a full disk they hear at once: reading goes on. */
-  whenStored(id: string, answer: () => void): void {
+  whenStored(id: string, answer: Answer): void {
     const held = this.#held.get(id);
-    if (held === undefined) answer();
+    if (held === undefined) answer(true);
     else held.push(answer);
   }
 
+  /** The lead has ended. Members that wait for each other are sent to the next coordinator. */
+  end(): void {
+    for (const group of this.#active) group.dismiss(ERROR.coordinatorNotAvailable);
+  }
+
   onTick(nowMs: number): void {
-    if (this.#context.journal.state !== 'writable') for (const [id, held] of this.#held) this.#release(id, held);
+    if (this.#context.journal.state !== 'writable') for (const [id, held] of this.#held) this.#release(id, held, true);
     for (const group of this.#active) {
       group.onTick(nowMs);
       if (group.isIdle) this.#active.delete(group);
@@ -90,19 +101,22 @@ export class ClassicGroups {
   }
 
   #store(id: string, generation: Generation): void {
-    const table = tableOfGroup(this.#context.journal, id, TABLE);
+    const table = this.#home.table(TABLE);
     if (bytesOf(generation) <= GENERATION_BYTES_MAX) table.put(id, pack(generation));
     else if (table.get(id) !== undefined) table.delete(id);
     else return;
     const held = this.#held.get(id)?.splice(0) ?? [];
     this.#held.set(id, held);
-    const release = (): void => this.#release(id, held);
-    whenDurable(this.#context, release, release);
+    this.#context.leadership.whenCommitted(
+      this.#home,
+      () => this.#release(id, held, true),
+      () => this.#release(id, held, false),
+    );
   }
 
-  #release(id: string, held: (() => void)[]): void {
+  #release(id: string, held: Answer[], isCommitted: boolean): void {
     if (this.#held.get(id) === held) this.#held.delete(id);
-    for (const answer of held.splice(0)) answer();
+    for (const answer of held.splice(0)) answer(isCommitted);
   }
 }
 

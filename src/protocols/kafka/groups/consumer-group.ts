@@ -5,8 +5,7 @@ import { Ownership } from './ownership.js';
 import { type GroupTopics, Subscriptions } from './subscriptions.js';
 import type { TopicPartition } from './topic-partitions.js';
 
-/** As Kafka's `group.consumer.session.timeout.ms` and `group.consumer.heartbeat.interval.ms`. */
-export const SESSION_MS = 45_000;
+/** As Kafka's `group.consumer.heartbeat.interval.ms`. */
 export const HEARTBEAT_MS = 5_000;
 /** Whoever comes or goes has everything divided anew. */
 export const MEMBERS_MAX = 1000;
@@ -70,9 +69,9 @@ export class ConsumerGroup {
     }
     const isNew = !this.members.has(member.id);
     this.members.set(member.id, member);
-    member.aliveUntilMs = nowMs + SESSION_MS;
     if (member.update(said) || isNew) this.#divide();
     else this.#lookAtTopics();
+    member.keepAlive(nowMs);
     if (this.#subscriptions.isInExcess(member)) {
       this.#remove([member]);
       return { errorCode: ERROR.groupMaxSizeReached, memberId, memberEpoch: 0, assignment: null };
@@ -112,8 +111,21 @@ export class ConsumerGroup {
     const member = this.members.get(memberId);
     if (member === undefined) return ERROR.unknownMemberId;
     if (epoch === member.epoch) return ERROR.none;
+    if (member.classic !== null) return ERROR.illegalGeneration;
     const isStillOwner = epoch < member.epoch && committed?.every((partition) => this.#ownership.hasOwnedSince(member, partition, epoch));
     return isStillOwner ? ERROR.none : ERROR.staleMemberEpoch;
+  }
+
+  staticMember(instanceId: string): ConsumerMember | undefined {
+    for (const member of this.members.values()) if (member.instanceId === instanceId) return member;
+    return undefined;
+  }
+
+  /** Whether the member's next step would bring it nearer to its target. */
+  canAdvance({ epoch, revoking, assigned, target }: ConsumerMember): boolean {
+    if (epoch !== this.epoch || revoking.size > 0) return true;
+    if (assigned.size < target.size) for (const partition of target) if (this.#ownership.isFree(partition)) return true;
+    return false;
   }
 
   onTick(nowMs: number): void {
@@ -130,23 +142,24 @@ export class ConsumerGroup {
       this.#ownership.restore(member);
       this.#rowLast = Math.max(this.#rowLast, member.row);
       member.target = new Set([...member.assigned, ...member.revoking]);
-      member.aliveUntilMs = nowMs + SESSION_MS;
+      member.keepAlive(nowMs);
       if (member.revoking.size > 0) member.revokeUntilMs = nowMs + member.rebalanceTimeoutMs;
     }
     if (members.length > 0) this.#divide();
   }
 
   /** Whoever joins has nothing: it says so. */
-  #join({ memberId, instanceId }: Heartbeat): ConsumerMember | ErrorCode {
+  #join({ memberId, instanceId, classic }: Heartbeat): ConsumerMember | ErrorCode {
     const own = this.members.get(memberId);
-    const known = (instanceId === null ? undefined : this.#static(instanceId)) ?? own;
+    const known = (instanceId === null ? undefined : this.staticMember(instanceId)) ?? own;
     if (known === undefined) {
       if (this.members.size >= MEMBERS_MAX) return ERROR.groupMaxSizeReached;
       this.#rowLast += 1;
       return new ConsumerMember(memberId, this.#rowLast);
     }
     if (known.id !== memberId) {
-      if (known.epoch !== IS_AWAY) return ERROR.unreleasedInstanceId;
+      // A static member of the classic protocol does not say that it is away, and replaces its predecessor at once.
+      if (known.epoch !== IS_AWAY && known.classic === null && classic === undefined) return ERROR.unreleasedInstanceId;
       if (own !== undefined) this.#remove([own]);
       this.members.delete(known.id);
       known.id = memberId;
@@ -158,7 +171,7 @@ export class ConsumerGroup {
   }
 
   #known({ memberId, memberEpoch, instanceId, owned }: Heartbeat): ConsumerMember | ErrorCode {
-    const member = instanceId === null ? this.members.get(memberId) : this.#static(instanceId);
+    const member = instanceId === null ? this.members.get(memberId) : this.staticMember(instanceId);
     if (member === undefined) return ERROR.unknownMemberId;
     if (member.id !== memberId) return ERROR.fencedInstanceId;
     if (memberEpoch < 0 || memberEpoch === member.epoch) return member;
@@ -171,7 +184,7 @@ export class ConsumerGroup {
     this.#ownership.reconcile(member, new Set(), this.epoch);
     member.previousEpoch = IS_AWAY;
     member.epoch = IS_AWAY;
-    member.aliveUntilMs = nowMs + SESSION_MS;
+    member.keepAlive(nowMs);
     member.revokeUntilMs = Number.POSITIVE_INFINITY;
     this.changed.add(member);
   }
@@ -183,11 +196,6 @@ export class ConsumerGroup {
       this.changed.add(member);
     }
     this.#divide();
-  }
-
-  #static(instanceId: string): ConsumerMember | undefined {
-    for (const member of this.members.values()) if (member.instanceId === instanceId) return member;
-    return undefined;
   }
 
   #isSettled({ epoch, revoking, assigned, target }: ConsumerMember): boolean {

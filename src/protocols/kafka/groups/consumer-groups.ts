@@ -1,12 +1,11 @@
 import { pack, unpack } from 'msgpackr';
 import { assert } from '../../../base/assert.js';
 import { splitSessionKey } from '../../../base/tenant-names.js';
-import { tableOfGroup } from '../../../broker/groups/group-offsets.js';
-import type { Journal } from '../../../journal/ports.js';
+import type { GroupLog } from '../../../journal/ports.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { AssignorName } from './assignors.js';
 import { ConsumerGroup, type Leaving } from './consumer-group.js';
-import { ConsumerMember } from './consumer-member.js';
+import { type ClassicTerms, ConsumerMember } from './consumer-member.js';
 import type { GroupTopic } from './subscriptions.js';
 import { byTopic, type PartitionsOfTopic, partitionsIn } from './topic-partitions.js';
 
@@ -37,6 +36,8 @@ interface MemberRow {
   readonly previousEpoch: number;
   readonly assigned: readonly PartitionsOfTopic[];
   readonly revoking: readonly PartitionsOfTopic[];
+  /** Only for a member of the classic protocol. */
+  readonly classic?: ClassicTerms | undefined;
 }
 
 /** As GroupTopics, of all tenants. */
@@ -45,29 +46,27 @@ export interface TenantTopics {
   find(tenant: string, name: string): GroupTopic | null;
 }
 
-/** Of this shard, by sessionKey of tenant-names.ts. */
+/** The groups whose home is one log group, by sessionKey of tenant-names.ts. */
 export class ConsumerGroups {
-  readonly #journal: Journal;
+  readonly #home: GroupLog;
   readonly #topics: TenantTopics;
   readonly #groups = new Map<string, ConsumerGroup>();
   /** Epochs as they are stored. */
   readonly #epochs = new Map<string, number>();
 
   /** Reads what is stored. */
-  constructor(journal: Journal, topics: TenantTopics, nowMs: number) {
-    this.#journal = journal;
+  constructor(home: GroupLog, topics: TenantTopics, nowMs: number) {
+    this.#home = home;
     this.#topics = topics;
     const members = new Map<string, ConsumerMember[]>();
-    for (const home of journal.groups) {
-      for (const [key, stored] of home.table(MEMBER_TABLE).entries()) {
-        const at = key.lastIndexOf(SEPARATOR);
-        const member = memberOf(Number(key.slice(at + 1)), unpack(stored) as MemberRow);
-        const known = members.get(key.slice(0, at));
-        if (known === undefined) members.set(key.slice(0, at), [member]);
-        else known.push(member);
-      }
-      for (const [id, stored] of home.table(GROUP_TABLE).entries()) this.#epochs.set(id, unpack(stored) as number);
+    for (const [key, stored] of home.table(MEMBER_TABLE).entries()) {
+      const at = key.lastIndexOf(SEPARATOR);
+      const member = memberOf(Number(key.slice(at + 1)), unpack(stored) as MemberRow);
+      const known = members.get(key.slice(0, at));
+      if (known === undefined) members.set(key.slice(0, at), [member]);
+      else known.push(member);
     }
+    for (const [id, stored] of home.table(GROUP_TABLE).entries()) this.#epochs.set(id, unpack(stored) as number);
     for (const [id, epoch] of this.#epochs) {
       const group = this.#add(id, epoch);
       group.restore(members.get(id) ?? [], nowMs);
@@ -92,14 +91,22 @@ export class ConsumerGroups {
     return this.#groups.get(id) ?? this.#add(id, FIRST_EPOCH);
   }
 
+  /** Takes over the members of a classic group, with their partitions. */
+  adopt(id: string, generation: number, members: readonly ConsumerMember[], nowMs: number): ConsumerGroup {
+    const group = this.#add(id, Math.max(generation, FIRST_EPOCH));
+    group.restore(members, nowMs);
+    for (const member of members) group.changed.add(member);
+    return group;
+  }
+
   /** @returns whether anything changed, which is durable with the open commit. */
   save(group: ConsumerGroup): boolean {
     const { id, epoch, members, changed } = group;
     const isOther = this.#epochs.get(id) !== epoch;
-    if (isOther) tableOfGroup(this.#journal, id, GROUP_TABLE).put(id, pack(epoch));
+    if (isOther) this.#home.table(GROUP_TABLE).put(id, pack(epoch));
     this.#epochs.set(id, epoch);
     if (!isOther && changed.size === 0) return false;
-    const table = tableOfGroup(this.#journal, id, MEMBER_TABLE);
+    const table = this.#home.table(MEMBER_TABLE);
     for (const member of changed) {
       const key = `${id}${SEPARATOR}${member.row}`;
       if (members.get(member.id) === member) table.put(key, pack(rowOf(member)));
@@ -122,7 +129,7 @@ export class ConsumerGroups {
   forget(group: ConsumerGroup): void {
     assert(group.members.size === 0, 'members are not forgotten');
     this.save(group);
-    tableOfGroup(this.#journal, group.id, GROUP_TABLE).delete(group.id);
+    this.#home.table(GROUP_TABLE).delete(group.id);
     this.#epochs.delete(group.id);
     this.#groups.delete(group.id);
   }
@@ -149,6 +156,7 @@ function rowOf(member: ConsumerMember): MemberRow {
   return {
     ...{ id, instanceId, rackId, clientId, clientHost, rebalanceTimeoutMs, assignor, topicNames, pattern, matched },
     ...{ epoch, previousEpoch, assigned: byTopic(assigned), revoking: byTopic(revoking) },
+    classic: member.classic ?? undefined,
   };
 }
 

@@ -1,5 +1,15 @@
 import type { AssignorName } from './assignors.js';
+import type { GroupProtocol } from './member.js';
 import { isSameList, type TopicPartition } from './topic-partitions.js';
+
+/** As Kafka's `group.consumer.session.timeout.ms`. */
+export const SESSION_MS = 45_000;
+
+/** What a member of the classic protocol said when it joined. */
+export interface ClassicTerms {
+  readonly sessionTimeoutMs: number;
+  readonly protocols: readonly GroupProtocol[];
+}
 
 /** What a member says with a heartbeat. Null: as before. */
 export interface Heartbeat {
@@ -20,6 +30,8 @@ export interface Heartbeat {
   readonly matched: readonly string[] | null;
   /** What the client has. */
   readonly owned: ReadonlySet<TopicPartition> | null;
+  /** Only for a member of the classic protocol. */
+  readonly classic?: ClassicTerms | undefined;
 }
 
 /** In place of an epoch. */
@@ -45,6 +57,8 @@ export class ConsumerMember {
   matched: readonly string[] = [];
   /** By name and by pattern, each once. */
   subscribed: readonly string[] = [];
+  /** Null: it uses the protocol of KIP-848. */
+  classic: ClassicTerms | null = null;
   epoch: number = JOINS;
   /** An answer may be lost: the client then still says this one. */
   previousEpoch: number = JOINS;
@@ -68,6 +82,7 @@ export class ConsumerMember {
   update(said: Heartbeat): boolean {
     this.instanceId = said.instanceId ?? this.instanceId;
     this.rackId = said.rackId ?? this.rackId;
+    this.classic = said.classic ?? null;
     this.clientId = said.clientId;
     this.clientHost = said.clientHost;
     this.rebalanceTimeoutMs = said.rebalanceTimeoutMs ?? this.rebalanceTimeoutMs;
@@ -80,6 +95,10 @@ export class ConsumerMember {
     if (isSameList(topicNames, this.topicNames) && isSameList(matched, this.matched)) return false;
     this.subscribed = [...new Set([...this.topicNames, ...this.matched])];
     return true;
+  }
+
+  keepAlive(nowMs: number): void {
+    this.aliveUntilMs = nowMs + (this.classic?.sessionTimeoutMs ?? SESSION_MS);
   }
 
   hasAll(partitions: ReadonlySet<TopicPartition>): boolean {

@@ -1,60 +1,71 @@
 import { splitSessionKey } from '../../../base/tenant-names.js';
 import type { ShardContext } from '../../../broker/context.js';
 import { GroupOffsets } from '../../../broker/groups/group-offsets.js';
-import type { ConsumerGroups as GroupsOfBroker, GroupView } from '../../../broker/groups/ports.js';
+import type { GroupView } from '../../../broker/groups/ports.js';
 import { StagedOffsets } from '../../../broker/groups/staged-offsets.js';
+import type { GroupRole } from '../../../broker/leadership/ports.js';
+import type { GroupLog } from '../../../journal/ports.js';
 import type { KafkaTopics } from '../ports.js';
-import type { ClassicGroup } from './classic-group.js';
+import { ERROR, type ErrorCode } from '../error-codes.js';
+import { type ClassicGroup, type MemberPlace, refused, type SyncPlace, unsynced } from './classic-group.js';
+import { heartbeatAsClassic, joinAsClassic, type NamedTopics, syncAsClassic } from './classic-members.js';
+import type { JoinAnswer, JoinRequest, SyncAnswer } from './member.js';
+import { downgradedGeneration, hasOnlyClassicMembers, upgradedMembers } from './protocol-change.js';
 import { ClassicGroups } from './classic-groups.js';
 import type { ConsumerGroup } from './consumer-group.js';
 import { ConsumerGroups } from './consumer-groups.js';
 import { EMPTY_GROUP, viewOfClassic, viewOfConsumers } from './group-views.js';
-import { TopicPatterns } from './topic-patterns.js';
 
 /** As Kafka's `offsets.retention.minutes`. */
 const OFFSETS_MS_MAX = 7 * 86_400_000;
 const EXPIRY_EVERY_MS = 600_000;
 /** Members that were there when the process ended come back within. */
 const RETURN_MS = 3_600_000;
-/** The limit of a shard. Groups that have only offsets count too. */
-const GROUPS_MAX = 100_000;
-const RECOUNT_EVERY_MS = 1000;
 
-/** The groups of this shard, and how far they are. */
-export class Coordinator implements GroupsOfBroker {
-  /** Set by the engine: transactional ids go with their tenant too. */
-  onForgetTenants: (isGone: (tenant: string) => boolean) => void = () => {};
+/** Coordinates the consumer groups whose home is one log group, while this shard leads it. */
+export class Coordinator implements GroupRole {
   readonly offsets: GroupOffsets;
   readonly transactions: StagedOffsets;
-  /** Those of the classic protocol. A group is of one protocol at a time; without members it may change. */
+  /** Those of the classic protocol. A group is either here or in `consumers`, and may move (protocol-change.ts). */
   readonly groups: ClassicGroups;
-  readonly patterns: TopicPatterns;
   readonly #context: ShardContext;
-  readonly topics: KafkaTopics;
+  readonly #home: GroupLog;
+  readonly #topics: KafkaTopics;
+  readonly #admitGroup: () => boolean;
   #consumers: ConsumerGroups | null = null;
   #expireAtMs: number;
   /** No offsets expire before then. */
   readonly #returnUntilMs: number;
-  readonly groupsMax: number;
-  /** The last count of the groups, plus those that were admitted since. They are counted again when it reaches the limit. */
-  #groupsAtMost = Number.POSITIVE_INFINITY;
-  #recountAtMs = 0;
 
-  constructor(context: ShardContext, topics: KafkaTopics, groupsMax: number = GROUPS_MAX) {
-    this.groupsMax = groupsMax;
+  /** @param admitGroup says whether the shard has room for one more group, and counts it. */
+  constructor(context: ShardContext, home: GroupLog, topics: KafkaTopics, admitGroup: () => boolean) {
     this.#expireAtMs = context.clock.monotonicMs() + EXPIRY_EVERY_MS;
     this.#returnUntilMs = context.clock.monotonicMs() + RETURN_MS;
     this.#context = context;
-    this.topics = topics;
-    this.groups = new ClassicGroups(context);
-    this.offsets = new GroupOffsets(context.journal);
-    this.transactions = new StagedOffsets(context.journal, this.offsets);
-    this.patterns = new TopicPatterns(topics);
+    this.#home = home;
+    this.#topics = topics;
+    this.#admitGroup = admitGroup;
+    this.groups = new ClassicGroups(context, home);
+    this.offsets = new GroupOffsets(home);
+    this.transactions = new StagedOffsets(home, this.offsets);
+  }
+
+  end(): void {
+    this.groups.end();
+  }
+
+  /** Calls back when this turn's changes are committed, or with false if the lead has ended first. */
+  whenCommitted(done: (isCommitted: boolean) => void): void {
+    this.#context.leadership.whenCommitted(
+      this.#home,
+      () => done(true),
+      () => done(false),
+    );
   }
 
   /** Those of KIP-848. They are read when somebody wants them: sessions of members begin then. */
   get consumers(): ConsumerGroups {
-    this.#consumers ??= new ConsumerGroups(this.#context.journal, this.topics, this.#context.clock.monotonicMs());
+    this.#consumers ??= new ConsumerGroups(this.#home, this.#topics, this.#context.clock.monotonicMs());
     return this.#consumers;
   }
 
@@ -73,7 +84,7 @@ export class Coordinator implements GroupsOfBroker {
     if (classic !== undefined) return viewOfClassic(classic);
     const group = this.consumers.get(id);
     const { tenant } = splitSessionKey(id);
-    return group === undefined ? EMPTY_GROUP : viewOfConsumers(group, (topicId) => this.topics.findById(tenant, topicId));
+    return group === undefined ? EMPTY_GROUP : viewOfConsumers(group, (topicId) => this.#topics.findById(tenant, topicId));
   }
 
   ids(): Set<string> {
@@ -114,20 +125,11 @@ export class Coordinator implements GroupsOfBroker {
       );
       this.forget(id);
     }
-    this.onForgetTenants(isGone);
   }
 
   /** Whether the group exists or may be created. A group that may be created counts from now on. */
   hasRoomFor(id: string): boolean {
-    if (this.has(id)) return true;
-    const nowMs = this.#context.clock.monotonicMs();
-    if (this.#groupsAtMost >= this.groupsMax && nowMs >= this.#recountAtMs) {
-      this.#groupsAtMost = this.ids().size;
-      this.#recountAtMs = nowMs + RECOUNT_EVERY_MS;
-    }
-    if (this.#groupsAtMost >= this.groupsMax) return false;
-    this.#groupsAtMost += 1;
-    return true;
+    return this.has(id) || this.#admitGroup();
   }
 
   /** Existing or new, of the classic protocol; null: it has members of the other. */
@@ -138,6 +140,51 @@ export class Coordinator implements GroupsOfBroker {
     return this.groups.open(id);
   }
 
+  /** Serves a JoinGroup request. The answer comes when it is committed. */
+  join(id: string, request: JoinRequest, mayRead: (topic: string) => boolean, answer: (answer: JoinAnswer) => void): void {
+    const nowMs = this.#context.clock.monotonicMs();
+    const lost = refused(ERROR.coordinatorNotAvailable, request.memberId);
+    const classic = this.open(id);
+    if (classic !== null) {
+      classic.join(request, nowMs, (joined) => this.groups.whenStored(id, (isStored) => answer(isStored ? joined : lost)));
+      return;
+    }
+    const group = this.consumers.open(id);
+    const newMemberId = (clientId: string): string => this.groups.newMemberId(clientId);
+    const joined = joinAsClassic(group, request, { topics: this.#topicsOf(id), mayRead, newMemberId, nowMs });
+    if (this.consumers.save(group)) this.whenCommitted((isCommitted) => answer(isCommitted ? joined : lost));
+    else answer(joined);
+  }
+
+  /** Serves a SyncGroup request. */
+  sync(id: string, place: SyncPlace, assignments: Parameters<ClassicGroup['sync']>[1], answer: (answer: SyncAnswer) => void): void {
+    const nowMs = this.#context.clock.monotonicMs();
+    const lost = unsynced(ERROR.coordinatorNotAvailable);
+    const [classic, group] = [this.groups.get(id), this.consumers.get(id)];
+    if (classic !== undefined)
+      classic.sync(place, assignments, nowMs, (synced) => this.groups.whenStored(id, (isStored) => answer(isStored ? synced : lost)));
+    else answer(group === undefined ? unsynced(ERROR.unknownMemberId) : syncAsClassic(group, place, this.#topicsOf(id), nowMs));
+  }
+
+  /** Serves a Heartbeat request of the classic protocol. */
+  heartbeat(id: string, place: MemberPlace): ErrorCode {
+    const nowMs = this.#context.clock.monotonicMs();
+    const group = this.consumers.get(id);
+    if (group !== undefined) return heartbeatAsClassic(group, place, nowMs);
+    return this.groups.get(id)?.heartbeat(place, nowMs) ?? ERROR.unknownMemberId;
+  }
+
+  /** Turns a classic group with members into a group of KIP-848. @returns the new group, or the reason why that is not possible. */
+  upgrade(classic: ClassicGroup): ConsumerGroup | string {
+    const { id, generation } = classic;
+    const { tenant } = splitSessionKey(id);
+    const members = upgradedMembers(classic, this.#topicsOf(id), (name) => this.#topics.find(tenant, name)?.partitionCount ?? 0);
+    if (typeof members === 'string') return members;
+    classic.dismiss(ERROR.rebalanceInProgress);
+    this.groups.forget(id);
+    return this.consumers.adopt(id, generation, members, this.#context.clock.monotonicMs());
+  }
+
   /** Sessions of members go by the clock that nobody sets; offsets outlive the process, and go by the time of day. */
   onTick(): void {
     const { clock, nowMs: epochMs } = this.#context;
@@ -145,7 +192,7 @@ export class Coordinator implements GroupsOfBroker {
     this.groups.onTick(nowMs);
     const { consumers } = this;
     consumers.onTick(nowMs);
-    this.patterns.onTick(nowMs);
+    for (const group of consumers.all()) this.#downgrade(group, nowMs);
     if (nowMs < this.#expireAtMs) return;
     this.#expireAtMs = nowMs + EXPIRY_EVERY_MS;
     if (nowMs >= this.#returnUntilMs) {
@@ -156,5 +203,18 @@ export class Coordinator implements GroupsOfBroker {
       const isIdle = this.groups.get(id)?.isIdle ?? consumers.get(id)?.members.size === 0;
       if (isIdle && !this.offsets.has(id) && !this.transactions.has(id)) this.forget(id);
     }
+  }
+
+  #downgrade(group: ConsumerGroup, nowMs: number): void {
+    if (!hasOnlyClassicMembers(group)) return;
+    const generation = downgradedGeneration(group, this.#topicsOf(group.id));
+    group.leave(generation.members.map(({ id }) => ({ memberId: id, groupInstanceId: null })));
+    this.consumers.forget(group);
+    this.groups.open(group.id).adopt(generation, nowMs);
+  }
+
+  #topicsOf(id: string): NamedTopics {
+    const { tenant } = splitSessionKey(id);
+    return { idOf: (name) => this.#topics.find(tenant, name)?.topicId, nameOf: (topicId) => this.#topics.findById(tenant, topicId)?.name };
   }
 }

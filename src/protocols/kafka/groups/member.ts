@@ -50,6 +50,14 @@ type MemberFacts = Pick<JoinRequest, 'instanceId' | 'clientId' | 'clientHost' | 
 
 export const NOTHING: Uint8Array = new Uint8Array(0);
 
+/** The limits of one member. */
+const PROTOCOLS_MAX = 32;
+const METADATA_BYTES_MAX = 2 ** 20;
+
+export function isOverLimits(protocols: readonly GroupProtocol[]): boolean {
+  return protocols.length > PROTOCOLS_MAX || protocols.some(({ metadata }) => metadata.length > METADATA_BYTES_MAX);
+}
+
 /** One member of a classic group. */
 export class Member {
   readonly id: string;

@@ -11,6 +11,10 @@ export class Ownership {
   /** The owner of each partition, and the epoch with which it got the partition. */
   readonly #owners = new Map<TopicPartition, { readonly member: ConsumerMember; readonly epoch: number }>();
 
+  isFree(partition: TopicPartition): boolean {
+    return !this.#owners.has(partition);
+  }
+
   /** Whether the member has had the partition without a break since this epoch. */
   hasOwnedSince(member: ConsumerMember, partition: TopicPartition, epoch: number): boolean {
     const owner = this.#owners.get(partition);

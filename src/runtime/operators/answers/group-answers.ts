@@ -170,6 +170,7 @@ function checkChanged(group: string, { bodies, silent }: Heard<GroupChanged>): v
   if (outcome === undefined) throw notAnswered(group, silent);
   if (outcome === 'has-members') throw hasMembers(group);
   if (outcome === 'unknown') throw notFound(group);
+  if (outcome === 'not-stored') throw new BrokerError('RMQ-1019', '(the change was not stored)');
   if (outcome === 'bad-name') throw new BrokerError('RMQ-1036', '(group: must have at most 400 bytes and must not contain U+0000)');
 }
 

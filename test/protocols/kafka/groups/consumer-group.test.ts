@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ERROR } from '../../../../src/protocols/kafka/error-codes.js';
-import { MEMBERS_MAX, SESSION_MS } from '../../../../src/protocols/kafka/groups/consumer-group.js';
+import { MEMBERS_MAX } from '../../../../src/protocols/kafka/groups/consumer-group.js';
+import { SESSION_MS } from '../../../../src/protocols/kafka/groups/consumer-member.js';
 import { GROUP_PARTITIONS_MAX } from '../../../../src/protocols/kafka/groups/subscriptions.js';
 import { ConsumerRig, numbersIn, partitions } from './consumer-rig.js';
 

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SeededRandom } from '../../../../src/base/random.js';
-import { type ConsumerGroup, SESSION_MS } from '../../../../src/protocols/kafka/groups/consumer-group.js';
+import type { ConsumerGroup } from '../../../../src/protocols/kafka/groups/consumer-group.js';
+import { SESSION_MS } from '../../../../src/protocols/kafka/groups/consumer-member.js';
 import { ConsumerGroups } from '../../../../src/protocols/kafka/groups/consumer-groups.js';
 import { MemoryDisk } from '../../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../../src/storage/memory-store.js';
@@ -51,7 +52,7 @@ class Coordinator {
 
   #start(): ConsumerGroups {
     const topics = { all: () => this.topics.all(), find: (_: string, name: string) => this.topics.find(name) };
-    return new ConsumerGroups(this.#journal, topics, this.nowMs);
+    return new ConsumerGroups(this.#journal.groups[0], topics, this.nowMs);
   }
 }
 

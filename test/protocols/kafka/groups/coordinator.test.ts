@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import { faultOfCommit } from '../../../../src/protocols/kafka/answers/group-offsets.js';
 import { ERROR } from '../../../../src/protocols/kafka/error-codes.js';
 import type { ClassicGroup } from '../../../../src/protocols/kafka/groups/classic-group.js';
-import { Coordinator } from '../../../../src/protocols/kafka/groups/coordinator.js';
+import type { Coordinator } from '../../../../src/protocols/kafka/groups/coordinator.js';
+import { Coordinators } from '../../../../src/protocols/kafka/groups/coordinators.js';
 import { MemoryDisk } from '../../../../src/storage/memory-disk.js';
 import { ShardRig } from '../shard-rig.js';
 
@@ -12,8 +13,12 @@ const TICK_MS = 600_000;
 
 /** A group whose one member is heard of with each tick. */
 class GroupRig extends ShardRig {
-  readonly coordinator: Coordinator = new Coordinator(this.context, this.kafka.topics);
+  readonly coordinators: Coordinators = new Coordinators(this.context, this.kafka.topics);
   memberId = '';
+
+  get coordinator(): Coordinator {
+    return this.coordinators.of('g');
+  }
 
   get group(): ClassicGroup {
     return this.coordinator.open('g') ?? assert.fail('it has no members of another protocol');
@@ -76,18 +81,24 @@ test('kafka group: offsets that nobody had to commit again are there while the g
 
 test('kafka group: groups that have only offsets count towards the limit, and a deleted one makes room', () => {
   const rig = new ShardRig();
-  const coordinator = new Coordinator(rig.context, rig.kafka.topics, 3);
+  const coordinators = new Coordinators(rig.context, rig.kafka.topics, 3);
   const faultOf = (groupId: string): number =>
-    faultOfCommit(coordinator, groupId, { groupId, generationIdOrMemberEpoch: -1, memberId: '', groupInstanceId: null }, 'classic', []);
+    faultOfCommit(
+      coordinators.of(groupId),
+      groupId,
+      { groupId, generationIdOrMemberEpoch: -1, memberId: '', groupInstanceId: null },
+      'classic',
+      [],
+    );
   for (const id of ['offsets', 'both', 'members']) {
     assert.equal(faultOf(id), ERROR.none);
-    if (id !== 'members') coordinator.offsets.commit(id, 'id', 0, { offset: 1, leaderEpoch: 0, metadata: '' }, rig.context.nowMs);
-    if (id !== 'offsets') coordinator.open(id);
+    if (id !== 'members') coordinators.offsets.commit(id, 'id', 0, { offset: 1, leaderEpoch: 0, metadata: '' }, rig.context.nowMs);
+    if (id !== 'offsets') coordinators.of(id).open(id);
   }
   rig.pass(1000);
   assert.equal(faultOf('one more'), ERROR.groupMaxSizeReached);
   assert.equal(faultOf('offsets'), ERROR.none);
-  coordinator.forget('offsets');
+  coordinators.forget('offsets');
   rig.pass(1000);
   assert.equal(faultOf('one more'), ERROR.none);
 });
@@ -114,4 +125,20 @@ test('kafka group: members stay when the clock of the system is set', () => {
   rig.context.nowMs = rig.journal.clock.nowMs();
   rig.coordinator.onTick();
   assert.equal(rig.heartbeat(), 0);
+});
+
+test('kafka group: when the lead of its home ends, uncommitted offsets are gone, members stay, and waiting requests are answered', async () => {
+  const rig = new GroupRig();
+  const commit = (offset: number): void => rig.coordinator.offsets.commit('g', 'id', 0, { offset, leaderEpoch: 0, metadata: '' }, 0);
+  rig.join();
+  commit(1);
+  await rig.journal.settle();
+  commit(2);
+  const outcomes: boolean[] = [];
+  rig.coordinator.whenCommitted((isCommitted) => outcomes.push(isCommitted));
+  const { journal } = rig.journal;
+  for (const group of journal.groups) assert.ok(journal.endLead(group));
+  assert.deepEqual(outcomes, [false]);
+  assert.equal(rig.offset, 1);
+  assert.equal(rig.heartbeat(), ERROR.none);
 });

@@ -1,0 +1,112 @@
+import { assert } from '../../../base/assert.js';
+import type { ShardContext } from '../../../broker/context.js';
+import { homeOfGroup } from '../../../broker/groups/group-offsets.js';
+import type { ConsumerGroups, GroupView, OffsetsOfShard } from '../../../broker/groups/ports.js';
+import type { GroupId } from '../../../journal/ports.js';
+import type { KafkaTopics } from '../ports.js';
+import { Coordinator } from './coordinator.js';
+import { TopicPatterns } from './topic-patterns.js';
+
+/** The limit of a shard. Groups that have only offsets count too. */
+const GROUPS_MAX = 100_000;
+const RECOUNT_EVERY_MS = 1000;
+
+/** The group coordinators of this shard: one for each log group on the disk that it leads. Consumer groups are named by their session key. */
+export class Coordinators implements ConsumerGroups {
+  /** Set by the engine: transactional ids go with their tenant too. */
+  onForgetTenants: (isGone: (tenant: string) => boolean) => void = () => {};
+  readonly topics: KafkaTopics;
+  readonly patterns: TopicPatterns;
+  readonly offsets: OffsetsOfShard;
+  readonly groupsMax: number;
+  readonly #context: ShardContext;
+  readonly #byHome: ReadonlyMap<GroupId, Coordinator>;
+  /** The last count of the groups, plus those that were admitted since. They are counted again when it reaches the limit. */
+  #groupsAtMost = Number.POSITIVE_INFINITY;
+  #recountAtMs = 0;
+
+  constructor(context: ShardContext, topics: KafkaTopics, groupsMax: number = GROUPS_MAX) {
+    const { journal, leadership } = context;
+    this.#context = context;
+    this.topics = topics;
+    this.patterns = new TopicPatterns(topics);
+    this.groupsMax = groupsMax;
+    const homes = journal.groups.filter(({ id }) => !journal.isVolatile(id));
+    const byHome = leadership.add((log) => new Coordinator(context, log, topics, () => this.#admitGroup()), homes);
+    this.#byHome = byHome;
+    this.offsets = {
+      isHere: (id) => byHome.has(homeOfGroup(journal, id)),
+      commit: (id, ...offset) => this.of(id).offsets.commit(id, ...offset),
+      find: (id, topicId, partition) => this.of(id).offsets.find(id, topicId, partition),
+      topicsOf: (id) => this.of(id).offsets.topicsOf(id),
+      partitionsOf: (id, topicId) => this.of(id).offsets.partitionsOf(id, topicId),
+      get size(): number {
+        return [...byHome.values()].reduce((sum, { offsets }) => sum + offsets.size, 0);
+      },
+    };
+  }
+
+  /** Some groups may have members from before the start, whose sessions end whether a client comes or not. */
+  get hasGroups(): boolean {
+    for (const { hasGroups } of this.#byHome.values()) if (hasGroups) return true;
+    return false;
+  }
+
+  /** The group's coordinator of this moment. Do not keep it beyond the turn, because its lead may end. */
+  of(id: string): Coordinator {
+    const coordinator = this.#byHome.get(homeOfGroup(this.#context.journal, id));
+    assert(coordinator !== undefined, 'a request about a group goes to the leader of its home');
+    return coordinator;
+  }
+
+  ids(): Set<string> {
+    return new Set([...this.#byHome.values()].flatMap((coordinator) => [...coordinator.ids()]));
+  }
+
+  has(id: string): boolean {
+    return this.offsets.isHere(id) && this.of(id).has(id);
+  }
+
+  view(id: string): GroupView {
+    return this.of(id).view(id);
+  }
+
+  forget(id: string): boolean {
+    return this.of(id).forget(id);
+  }
+
+  forgetTenants(isGone: (tenant: string) => boolean): void {
+    for (const coordinator of this.#byHome.values()) coordinator.forgetTenants(isGone);
+    this.onForgetTenants(isGone);
+  }
+
+  whenCommitted(ids: readonly string[], done: (isCommitted: boolean) => void): void {
+    const coordinators = new Set(ids.map((id) => this.of(id)));
+    let open = coordinators.size;
+    let areAllCommitted = true;
+    if (open === 0) done(true);
+    for (const coordinator of coordinators)
+      coordinator.whenCommitted((isCommitted) => {
+        areAllCommitted &&= isCommitted;
+        open -= 1;
+        if (open === 0) done(areAllCommitted);
+      });
+  }
+
+  onTick(): void {
+    for (const coordinator of this.#byHome.values()) coordinator.onTick();
+    this.patterns.onTick(this.#context.clock.monotonicMs());
+  }
+
+  /** Whether one more group may be created. It counts from now on. */
+  #admitGroup(): boolean {
+    const nowMs = this.#context.clock.monotonicMs();
+    if (this.#groupsAtMost >= this.groupsMax && nowMs >= this.#recountAtMs) {
+      this.#groupsAtMost = this.ids().size;
+      this.#recountAtMs = nowMs + RECOUNT_EVERY_MS;
+    }
+    if (this.#groupsAtMost >= this.groupsMax) return false;
+    this.#groupsAtMost += 1;
+    return true;
+  }
+}
