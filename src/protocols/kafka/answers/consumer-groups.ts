@@ -84,7 +84,9 @@ function groupFor(coordinators: Coordinators, key: string, { memberEpoch }: Requ
   const classic = groups.get(key);
   if (classic !== undefined && classic.members.size > 0) {
     const upgraded = coordinator.upgrade(classic);
-    return typeof upgraded === 'string' ? new Refusal(ERROR.groupIdNotFound, `the classic group cannot be upgraded: ${upgraded}`) : upgraded;
+    return typeof upgraded === 'string'
+      ? new Refusal(ERROR.groupIdNotFound, `the classic group cannot be upgraded: ${upgraded}`)
+      : upgraded;
   }
   if (!coordinator.hasRoomFor(key))
     return new Refusal(ERROR.groupMaxSizeReached, `the broker has reached its limit of ${coordinators.groupsMax} groups for each shard`);
@@ -229,7 +231,11 @@ function described(groupId: string, group: ConsumerGroup, nameOf: (topicId: stri
     ...member
   }: ConsumerMember): Described['members'][number] => ({
     ...{ memberId, instanceId, rackId, memberEpoch: member.epoch, clientId, clientHost: hostOf(clientHost) },
-    ...{ subscribedTopicNames: member.topicNames, subscribedTopicRegex: member.pattern, memberType: member.classic === null ? IS_CONSUMER : IS_CLASSIC },
+    ...{
+      subscribedTopicNames: member.topicNames,
+      subscribedTopicRegex: member.pattern,
+      memberType: member.classic === null ? IS_CONSUMER : IS_CLASSIC,
+    },
     assignment: named([...member.assigned, ...member.revoking]),
     targetAssignment: named(member.target),
   });

@@ -9,8 +9,8 @@ import { FIND_COORDINATOR, HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from
 import { type Route, route } from '../route.js';
 import { toGroup } from '../spreads.js';
 import { deleteGroupsRoute, describeGroupsRoute, listGroupsRoute } from './group-descriptions.js';
-import { mayByName } from './named-topics.js';
 import { NODE_ID } from './metadata.js';
+import { mayByName } from './named-topics.js';
 
 const SESSION_MS_MIN = 6_000;
 const SESSION_MS_MAX = 1_800_000;
@@ -59,7 +59,7 @@ export function groupRoutes(coordinators: Coordinators): readonly Route[] {
         else if (!coordinator.hasRoomFor(key)) reply(refused(ERROR.groupMaxSizeReached, memberId));
         else {
           coordinator.join(
- key,
+            key,
             {
               ...{ clientId, clientHost: client.address, sessionTimeoutMs, memberId, instanceId, protocolType },
               rebalanceTimeoutMs: rebalanceTimeoutMs < 0 ? sessionTimeoutMs : rebalanceTimeoutMs,
@@ -67,7 +67,7 @@ export function groupRoutes(coordinators: Coordinators): readonly Route[] {
               ...{ takesIdFirst: version >= TAKES_ID_FIRST, knowsSkipping: version >= KNOWS_SKIPPING },
             },
             (topic) => mayByName(kafka, client, topic, mayRead),
- reply,
+            reply,
           );
         }
       },

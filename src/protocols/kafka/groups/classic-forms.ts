@@ -62,7 +62,9 @@ export function subscriptionOf(metadata: Uint8Array): Subscription | null {
 }
 
 /** Null if the bytes are not an assignment. */
-export function readAssignment(bytes: Uint8Array): { readonly partitions: readonly NamedPartitions[]; readonly hasUserData: boolean } | null {
+export function readAssignment(
+  bytes: Uint8Array,
+): { readonly partitions: readonly NamedPartitions[]; readonly hasUserData: boolean } | null {
   return readOrNull(bytes, (reader) => {
     reader.readI16();
     return { partitions: readPartitions(reader), hasUserData: reader.remaining >= 4 && reader.readI32() > 0 };

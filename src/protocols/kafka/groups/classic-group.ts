@@ -1,6 +1,15 @@
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { hasOtherTopics } from './classic-forms.js';
-import { type GroupProtocol, isOverLimits, type JoinAnswer, type JoinRequest, Member, type MemberRow, NOTHING, type SyncAnswer } from './member.js';
+import {
+  type GroupProtocol,
+  isOverLimits,
+  type JoinAnswer,
+  type JoinRequest,
+  Member,
+  type MemberRow,
+  NOTHING,
+  type SyncAnswer,
+} from './member.js';
 
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable';
 

@@ -128,10 +128,12 @@ export function bytesOf(protocols: readonly GroupProtocol[]): number {
 
 function faultOfJoin(group: ConsumerGroup, { memberId, instanceId, protocolType, protocols }: JoinRequest): ErrorCode {
   const known = instanceId === null ? group.members.get(memberId) : group.staticMember(instanceId);
-  if (memberId.length > MEMBER_ID_LENGTH_MAX || (memberId !== '' && instanceId !== null && known === undefined)) return ERROR.unknownMemberId;
+  if (memberId.length > MEMBER_ID_LENGTH_MAX || (memberId !== '' && instanceId !== null && known === undefined))
+    return ERROR.unknownMemberId;
   if (memberId !== '' && known !== undefined && known.id !== memberId) return ERROR.fencedInstanceId;
   if (memberId !== '' && known?.classic === null) return ERROR.unknownMemberId;
-  if (isOverLimits(protocols) || bytesOf(protocols) > METADATA_BYTES_MAX || (instanceId?.length ?? 0) > NAME_LENGTH_MAX) return ERROR.invalidRequest;
+  if (isOverLimits(protocols) || bytesOf(protocols) > METADATA_BYTES_MAX || (instanceId?.length ?? 0) > NAME_LENGTH_MAX)
+    return ERROR.invalidRequest;
   const others = [...group.members.values()].filter((member) => member !== known);
   return protocolType === OF_CONSUMERS && sharedProtocol(protocols, others) !== undefined ? ERROR.none : ERROR.inconsistentGroupProtocol;
 }

@@ -5,16 +5,16 @@ import type { GroupView } from '../../../broker/groups/ports.js';
 import { StagedOffsets } from '../../../broker/groups/staged-offsets.js';
 import type { GroupRole } from '../../../broker/leadership/ports.js';
 import type { GroupLog } from '../../../journal/ports.js';
-import type { KafkaTopics } from '../ports.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
+import type { KafkaTopics } from '../ports.js';
 import { type ClassicGroup, type MemberPlace, refused, type SyncPlace, unsynced } from './classic-group.js';
-import { heartbeatAsClassic, joinAsClassic, type NamedTopics, syncAsClassic } from './classic-members.js';
-import type { JoinAnswer, JoinRequest, SyncAnswer } from './member.js';
-import { downgradedGeneration, hasOnlyClassicMembers, upgradedMembers } from './protocol-change.js';
 import { ClassicGroups } from './classic-groups.js';
+import { heartbeatAsClassic, joinAsClassic, type NamedTopics, syncAsClassic } from './classic-members.js';
 import type { ConsumerGroup } from './consumer-group.js';
 import { ConsumerGroups } from './consumer-groups.js';
 import { EMPTY_GROUP, viewOfClassic, viewOfConsumers } from './group-views.js';
+import type { JoinAnswer, JoinRequest, SyncAnswer } from './member.js';
+import { downgradedGeneration, hasOnlyClassicMembers, upgradedMembers } from './protocol-change.js';
 
 /** As Kafka's `offsets.retention.minutes`. */
 const OFFSETS_MS_MAX = 7 * 86_400_000;

@@ -27,7 +27,16 @@ export function upgradedMembers(
   const members: ConsumerMember[] = [];
   const names = new Set<string>();
   const taken = new Set<TopicPartition>();
-  for (const { id, instanceId, clientId, clientHost, sessionTimeoutMs, rebalanceTimeoutMs, protocols, assignment } of group.members.values()) {
+  for (const {
+    id,
+    instanceId,
+    clientId,
+    clientHost,
+    sessionTimeoutMs,
+    rebalanceTimeoutMs,
+    protocols,
+    assignment,
+  } of group.members.values()) {
     const subscription = usableSubscription((protocols.find(({ name }) => name === group.protocol) ?? protocols[0]).metadata);
     // During a rebalance a member has no assignment, but a cooperative one still has the partitions that it named.
     const assigned = assignment.length === 0 ? { partitions: subscription?.owned ?? [], hasUserData: false } : readAssignment(assignment);
