@@ -101,20 +101,20 @@ export async function openAdminApp({
     try {
       done(null, body === '' ? null : JSON.parse(String(body))); // Nothing is asked for with a body that is empty.
     } catch (error) {
-      done(Object.assign(new Error('the body is no JSON', { cause: error }), { statusCode: 400 }), undefined);
+      done(Object.assign(new Error('the request body is not valid JSON', { cause: error }), { statusCode: 400 }), undefined);
     }
   });
   app.setErrorHandler((error, request, reply) => {
     const told = problemOf(error);
     if (told.status >= 500 && !(error instanceof BrokerError))
-      log.error('http.failed', 'a request failed by a fault of ours', { error, url: request.routeOptions.url });
+      log.error('http.failed', 'an HTTP request failed with an internal error', { error, url: request.routeOptions.url });
     return reply.code(told.status).type(PROBLEM_TYPE).send(told);
   });
   app.setNotFoundHandler((_request, reply) =>
     reply
       .code(404)
       .type(PROBLEM_TYPE)
-      .send(problem(404, 'not found', 'there is nothing here; /api/openapi.json says what there is')),
+      .send(problem(404, 'not found', 'no such route; /api/openapi.json lists all routes')),
   );
   const callers = new Callers({ token, accounts: access.accounts, sessions, isBehindProxy });
   app.decorateRequest('caller', null);
@@ -181,13 +181,13 @@ function addHealth(app: FastifyInstance, access: AdminAccess): void {
 }
 
 function notAuthenticated(): BrokerError {
-  return new BrokerError('RMQ-1032', '(all but /health/... needs `Authorization: Bearer <token>`)', {
-    cure: 'Give http.token; without one in the settings it is in data_path/secrets/http-token',
+  return new BrokerError('RMQ-1032', '(every route except /health/... requires `Authorization: Bearer <token>`)', {
+    cure: 'Use an API token or http.token; if that is not set, the token is in data_path/secrets/http-token',
   });
 }
 
 function fromElsewhere(): BrokerError {
-  return new BrokerError('RMQ-1040', '(a page of another origin asks)', {
-    cure: 'With a cookie a request needs `Sec-Fetch-Site: same-origin` or the Origin of this node; programs use a token',
+  return new BrokerError('RMQ-1040', '(cross-origin request)', {
+    cure: 'A request with a session cookie needs `Sec-Fetch-Site: same-origin` or the Origin of this node; programs should use a token',
   });
 }

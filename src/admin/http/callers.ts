@@ -42,8 +42,8 @@ export class Callers {
   /** Nobody on the way can read a password: it comes over TLS, or from this machine. @throws BrokerError RMQ-1040 if it is not so. */
   checkSecretsSafe({ socket }: IncomingMessage): void {
     if (socket instanceof TLSSocket || this.#options.isBehindProxy || isLoopback(socket.remoteAddress)) return;
-    throw new BrokerError('RMQ-1040', '(a password would cross the network in the clear)', {
-      cure: 'Enable http.tls, set http.behind_proxy if a proxy in front does TLS, or sign in on the machine of the broker',
+    throw new BrokerError('RMQ-1040', '(the password would be sent over the network unencrypted)', {
+      cure: 'Enable http.tls, set http.behind_proxy if a reverse proxy terminates TLS, or sign in from the host of the broker',
     });
   }
 

@@ -71,7 +71,7 @@ export function addDashboard(app: FastifyInstance, folder: string = FOLDER): voi
     const wanted = request.params['*'];
     const file = files.get(wanted === '' ? START : wanted);
     if (file === undefined) {
-      const why = files.size === 0 ? 'The dashboard is not built: `npm run build` makes it.\n' : 'There is no such file.\n';
+      const why = files.size === 0 ? 'The dashboard has not been built. Run `npm run build`.\n' : 'File not found.\n';
       return reply.code(404).type('text/plain; charset=utf-8').send(why);
     }
     reply.type(file.type).header('cache-control', file.cacheControl).header('etag', file.tag);

@@ -61,7 +61,7 @@ export class EventStream {
   /** Each second or so. */
   tick(): void {
     const nowMs = this.#nowMs();
-    if (this.#response.writableLength > 0 && nowMs - this.#movedAtMs > STILL_MS_MAX) this.#cutOff('it reads nothing');
+    if (this.#response.writableLength > 0 && nowMs - this.#movedAtMs > STILL_MS_MAX) this.#cutOff('the client stopped reading');
     else if (nowMs - this.#saidAtMs > SILENCE_MS_MAX) this.#write(':\n\n');
   }
 
@@ -79,7 +79,7 @@ export class EventStream {
     const waiting = this.#response.writableLength;
     if (this.#response.destroyed || this.#response.writableEnded) return;
     if (waiting + bytes.length > WAITING_BYTES_MAX) {
-      this.#cutOff('it does not keep up');
+      this.#cutOff('the client reads too slowly');
       return;
     }
     const nowMs = this.#nowMs();

@@ -59,7 +59,8 @@ export function addEvents(app: FastifyInstance<Server>, { events, callers, log }
     closed.listening.close();
     open.delete(closed);
     const { fault } = closed.stream;
-    if (fault !== null) log.info('http.listener-cut-off', 'a listener of events was cut off', { why: fault, address: closed.request.ip });
+    if (fault !== null)
+      log.info('http.listener-cut-off', 'closed the event stream of a slow client', { why: fault, address: closed.request.ip });
     if (open.size > 0 || timer === null) return;
     clearInterval(timer);
     timer = null;
@@ -67,7 +68,7 @@ export function addEvents(app: FastifyInstance<Server>, { events, callers, log }
 
   app.get(`${API_PREFIX}/events`, { config: { needs: NEEDS }, exposeHeadRoute: false }, async (request, reply) => {
     const { caller } = request;
-    if (caller === null) throw new BrokerError('RMQ-1032', '(nobody listens without signing in)');
+    if (caller === null) throw new BrokerError('RMQ-1032', '(authentication required)');
     const ask = askOf(request, caller);
     const listening = await events.listen(ask);
     const hasFilter = ask.filter !== '';

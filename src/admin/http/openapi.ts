@@ -15,7 +15,7 @@ export function openApi(routes: readonly QuestionRoute[], version: string): obje
     paths[API_PREFIX + route.http.path] = { get: streamOperationOf(route) };
   return {
     openapi: '3.1.0',
-    info: { title: 'RobustMQ', version, description: 'What operators and their programs ask of a node' },
+    info: { title: 'RobustMQ', version, description: 'Management API of a RobustMQ node' },
     paths,
     components: {
       securitySchemes: { token: { type: 'http', scheme: 'bearer' } },
@@ -29,7 +29,7 @@ export function openApi(routes: readonly QuestionRoute[], version: string): obje
             status: { type: 'integer' },
             detail: { type: 'string' },
             code: { type: 'string', description: 'RMQ-..., or empty' },
-            hint: { type: 'string', description: 'What helps' },
+            hint: { type: 'string', description: 'How to resolve the error' },
           },
           required: ['type', 'title', 'status', 'detail', 'code', 'hint'],
         },
@@ -42,18 +42,18 @@ export function openApi(routes: readonly QuestionRoute[], version: string): obje
 /** What is asked is the same; the answer goes on and on. */
 function streamOperationOf(route: QuestionRoute): object {
   const answer = {
-    description: 'Server-sent events, until the caller ends it',
+    description: 'Server-sent events, until the client disconnects',
     content: { 'text/event-stream': { schema: { type: 'string' } } },
   };
-  return { ...operationOf(route), summary: 'Streams what happens on the node', responses: { 200: answer, default: PROBLEM_ANSWER } };
+  return { ...operationOf(route), summary: 'Streams the live events of the node', responses: { 200: answer, default: PROBLEM_ANSWER } };
 }
 
 const PROBLEM_ANSWER = {
-  description: 'It was not done',
+  description: 'The request failed',
   content: { [PROBLEM_TYPE]: { schema: { $ref: '#/components/schemas/Problem' } } },
 };
 
-function operationOf({ question, http, hasBody, fields, required }: QuestionRoute): object {
+function operationOf({ question, http, hasBody, fields, required, isFormer }: QuestionRoute): object {
   const inPath = pathFields(http.path);
   const others = Object.entries(fields).filter(([name]) => !inPath.includes(name));
   const parameters = [
@@ -67,13 +67,13 @@ function operationOf({ question, http, hasBody, fields, required }: QuestionRout
     additionalProperties: false,
   };
   return {
-    operationId: question.name,
+    ...(isFormer ? { deprecated: true } : { operationId: question.name }), // An operationId must be unique.
     summary: question.summary,
     parameters,
     ...(hasBody ? { requestBody: { required: true, content: { 'application/json': { schema: body } } } } : {}),
     responses: {
       200: {
-        description: 'Done, or what was asked for',
+        description: 'Success',
         content: { 'application/json': { schema: z.toJSONSchema(question.answers, { unrepresentable: 'any' }) } },
       },
       default: PROBLEM_ANSWER,

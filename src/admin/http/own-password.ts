@@ -31,7 +31,7 @@ export function addOwnPassword(app: FastifyInstance, { access, callers, sessions
       access.noteSignIn(by, describeError(error));
       // To a browser 401 says that nobody is signed in.
       if (error instanceof BrokerError && error.code === 'RMQ-1032')
-        throw new BrokerError('RMQ-1040', '(the current password is wrong)', { cause: error, cure: 'An admin can give you another one' });
+        throw new BrokerError('RMQ-1040', '(the current password is wrong)', { cause: error, cure: 'An admin can reset your password' });
       throw error;
     }
   };
@@ -39,19 +39,18 @@ export function addOwnPassword(app: FastifyInstance, { access, callers, sessions
   app.put(`${API_PREFIX}/session/password`, { config: { needs: { role: 'viewer', tenant: 'any' } } }, async (request) => {
     const { caller } = request;
     if (caller?.session?.by !== 'operator')
-      throw new BrokerError('RMQ-1040', '(only who has signed in by name and password has one to change)');
+      throw new BrokerError('RMQ-1040', '(only an operator who signed in with a password can change it)');
     callers.checkSecretsSafe(request.raw);
     const ask = ASK.safeParse(request.body);
     if (!ask.success)
       throw new BrokerError(
         'RMQ-1036',
-        `(give { current, password }; ${ask.error.issues.map(({ path, message }) => `${path.join('.')} ${message}`).join('; ')})`,
+        `(expected { current, password }; ${ask.error.issues.map(({ path, message }) => `${path.join('.')} ${message}`).join('; ')})`,
       );
     const { name, by, session } = caller;
     const { current, password } = ask.data;
     const { proof } = await verify(name, current, request.ip, by);
-    if (access.accounts.operator(name)?.proof !== proof)
-      throw new BrokerError('RMQ-1030', '(somebody else changed the password meanwhile)');
+    if (access.accounts.operator(name)?.proof !== proof) throw new BrokerError('RMQ-1030', '(the password was changed concurrently)');
     await sessions.outlive(session, () => access.ask(OPERATOR_CHANGE.name, { name, password }, by));
     callers.stillOf(request.raw, request.ip, caller); // It goes on with the new one from now on, and ends with the next.
     return { text: 'changed your password, and ended your other sessions' };

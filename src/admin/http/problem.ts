@@ -39,7 +39,7 @@ export function problemOf(error: unknown): Problem {
   }
   const status = statusOf(error);
   // What a framework says of a bad request is for the caller; anything else is our bug, and nobody's business.
-  const detail = status < 500 && error instanceof Error ? error.message : 'a bug in this program; the log of the server has more';
+  const detail = status < 500 && error instanceof Error ? error.message : 'unexpected error; see the server log for details';
   return { type: 'about:blank', title: status < 500 ? 'bad request' : 'internal error', status, detail, code: '', hint: '' };
 }
 

@@ -21,6 +21,8 @@ export interface QuestionRoute {
   /** JSON schemas of the fields that are asked. */
   readonly fields: Readonly<Record<string, FieldSchema>>;
   readonly required: readonly string[];
+  /** The route is the `formerPath` of its question. */
+  readonly isFormer: boolean;
 }
 
 export type FieldSchema = z.core.JSONSchema.BaseSchema;
@@ -33,16 +35,15 @@ export function routesOf(questions: readonly AnyQuestion[]): readonly QuestionRo
     const fields = Object.fromEntries(
       Object.entries(schema.properties ?? {}).flatMap(([name, field]) => (typeof field === 'object' ? [[name, field] as const] : [])),
     );
-    return [
-      {
-        question,
-        http,
-        url: API_PREFIX + http.path.replace(/\{(\w+)\}/g, ':$1'),
-        hasBody: http.method === 'POST' || http.method === 'PUT',
-        fields,
-        required: schema.required ?? [],
-      },
-    ];
+    return [http.path, ...(http.formerPath === undefined ? [] : [http.formerPath])].map((path) => ({
+      question,
+      http: { method: http.method, path },
+      url: API_PREFIX + path.replace(/\{(\w+)\}/g, ':$1'),
+      hasBody: http.method === 'POST' || http.method === 'PUT',
+      fields,
+      required: schema.required ?? [],
+      isFormer: path !== http.path,
+    }));
   });
 }
 

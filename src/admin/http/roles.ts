@@ -67,8 +67,8 @@ export function checkNeed({ role, tenant }: Need, caller: Caller): void {
 }
 
 function aboutAll(role: Role, { name, tenant }: Caller): BrokerError {
-  return new BrokerError('RMQ-1040', `(this is about all tenants, and ${name} is of tenant "${tenant}")`, {
-    cure: `Sign in as an operator of all tenants with the role ${role}`,
+  return new BrokerError('RMQ-1040', `(this request covers all tenants, and ${name} is restricted to tenant "${tenant}")`, {
+    cure: `Sign in as an operator without a tenant restriction and with the role ${role}`,
   });
 }
 
@@ -80,8 +80,8 @@ export function askOfCaller(question: string, ask: object, need: Need, caller: C
   if (isAboutStream && 'name' in ask && ask.name === RETAINED_STREAM) throw aboutAll(need.role, caller);
   const wanted = 'tenant' in ask ? ask.tenant : undefined;
   if (wanted !== undefined && wanted !== '' && wanted !== tenant)
-    throw new BrokerError('RMQ-1040', `(${name} is of tenant "${tenant}", and this is about another)`, {
-      cure: 'Leave the tenant out, or sign in as an operator of all tenants',
+    throw new BrokerError('RMQ-1040', `(${name} is restricted to tenant "${tenant}", and the request names another tenant)`, {
+      cure: 'Omit the tenant, or sign in as an operator without a tenant restriction',
     });
   return { ...ask, tenant };
 }

@@ -47,8 +47,10 @@ export function addSessionRoutes(app: FastifyInstance, { access, token, callers,
     if (grant !== null) return { by: 'token', name: grant.name, proof: grant.proof };
     if ('key' in words && access.takeKey(words.key)) return { by: 'link', name: '', proof: '' };
     throw 'key' in words
-      ? new BrokerError('RMQ-1032', '(the link was used before, or is too old)', { cure: '`robust-ctl dashboard` prints a new one' })
-      : new BrokerError('RMQ-1032', '(this is not the token)', { cure: 'Take that of http.token, or of data_path/secrets/http-token' });
+      ? new BrokerError('RMQ-1032', '(the link has already been used or has expired)', { cure: '`robust-ctl dashboard` prints a new one' })
+      : new BrokerError('RMQ-1032', '(invalid token)', {
+          cure: 'Use the value of http.token, or the token in data_path/secrets/http-token',
+        });
   };
 
   const noted = async (words: Words, address: string): Promise<SignedIn> => {
@@ -62,10 +64,10 @@ export function addSessionRoutes(app: FastifyInstance, { access, token, callers,
   };
 
   app.post(url, { config }, async (request, reply) => {
-    if (isCrossOrigin(request.headers)) throw new BrokerError('RMQ-1040', '(a page of another origin asks)');
+    if (isCrossOrigin(request.headers)) throw new BrokerError('RMQ-1040', '(cross-origin request)');
     callers.checkSecretsSafe(request.raw);
     const words = WORDS.safeParse(request.body);
-    if (!words.success) throw new BrokerError('RMQ-1036', '(give { name, password }, { token }, or { key } of a link)');
+    if (!words.success) throw new BrokerError('RMQ-1036', '(expected { name, password }, { token }, or the { key } of a sign-in link)');
     const { id, session } = sessions.begin(await noted(words.data, request.ip));
     const caller = callers.ofSession(session, request.ip);
     if (caller !== null) access.noteSignIn(caller.by, null);
@@ -91,7 +93,7 @@ export function addSessionRoutes(app: FastifyInstance, { access, token, callers,
 
 /** @throws BrokerError RMQ-1032: nobody is signed in. */
 function shown(caller: Caller | null): object {
-  if (caller === null) throw new BrokerError('RMQ-1032', '(nobody is signed in)', { cure: 'Sign in at /dashboard/' });
+  if (caller === null) throw new BrokerError('RMQ-1032', '(not signed in)', { cure: 'Sign in at /dashboard/' });
   const { name, role, tenant, session } = caller;
   const hasPassword = session?.by === 'operator';
   return { name, role, tenant, hasPassword, endsAtMs: session === null ? null : session.beganAtMs + SESSION_MS_MAX };

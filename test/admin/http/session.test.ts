@@ -66,7 +66,7 @@ test('session: the token and the key of a link sign in, the key once', async () 
     assert.equal((await app.inject({ method: 'POST', url: SESSION, payload: words })).statusCode, status, JSON.stringify(words));
   assert.equal((await app.inject({ url: `${SESSION}?quiet` })).statusCode, 204);
   assert.deepEqual(access.signIns.slice(0, 2), ['http 127.0.0.1', 'http 127.0.0.1 by a link']);
-  assert.match(access.signIns[2], /^http 127\.0\.0\.1: RMQ-1032 .*the link was used before/);
+  assert.match(access.signIns[2], /^http 127\.0\.0\.1: RMQ-1032 .*the link has already been used/);
 });
 
 test('session: ends after 12 h, after 30 min without a request, and with the token that it began with', async () => {
