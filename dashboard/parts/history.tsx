@@ -60,9 +60,6 @@ export interface ChartsProps {
 }
 
 export function Charts({ charts, answer, period, onPeriod }: ChartsProps): JSX.Element {
-  const { endsAtMs = 0, stepSeconds = 1, series = {} } = answer ?? {};
-  const length = answer === null ? 0 : Math.max(0, ...Object.values(series).map((values) => values.length));
-  const times = Array.from({ length }, (_, at) => endsAtMs - (length - 1 - at) * stepSeconds * 1000);
   return (
     <section class="history" aria-label={t.charts.history}>
       <header>
@@ -75,17 +72,26 @@ export function Charts({ charts, answer, period, onPeriod }: ChartsProps): JSX.E
           ))}
         </fieldset>
       </header>
-      <div class="charts">
-        {charts.map(({ title, format, lines }) => (
-          <Chart
-            key={title}
-            title={title}
-            times={times}
-            format={format}
-            lines={lines.map((line) => ({ ...line, values: series[line.series] ?? times.map(() => null) }))}
-          />
-        ))}
-      </div>
+      <ChartGrid charts={charts} answer={answer} />
     </section>
+  );
+}
+
+export function ChartGrid({ charts, answer }: Pick<ChartsProps, 'charts' | 'answer'>): JSX.Element {
+  const { endsAtMs = 0, stepSeconds = 1, series = {} } = answer ?? {};
+  const length = Math.max(0, ...Object.values(series).map((values) => values.length));
+  const times = Array.from({ length }, (_, at) => endsAtMs - (length - 1 - at) * stepSeconds * 1000);
+  return (
+    <div class="charts">
+      {charts.map(({ title, format, lines }) => (
+        <Chart
+          key={title}
+          title={title}
+          times={times}
+          format={format}
+          lines={lines.map((line) => ({ ...line, values: series[line.series] ?? times.map(() => null) }))}
+        />
+      ))}
+    </div>
   );
 }

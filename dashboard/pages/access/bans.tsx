@@ -2,20 +2,26 @@ import type { JSX } from 'preact';
 import type { Ban } from '../../../src/admin/questions/mqtt-access.js';
 import { change, part } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
+import { Empty } from '../../parts/empty.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice, Field, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { moment } from '../../parts/numbers.js';
 import { Page } from '../../parts/page.js';
 import { ownTenant } from '../../shell/operator.js';
+import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
-import { BAN_MS, type BanTime } from '../clients/client-actions.js';
+import { tenantColumn } from './tenant-column.js';
+
+const HOUR_MS = 3_600_000;
+/** 0 is permanent. */
+const BAN_MS: Readonly<Record<string, number>> = { hour: HOUR_MS, day: 24 * HOUR_MS, week: 168 * HOUR_MS, forever: 0 };
 
 /** Who is kept out, whatever the password is. */
 export function BansPage(): JSX.Element {
-  const list = useList<Ban>('/mqtt/bans', {});
+  const list = useList<Ban>('/mqtt/bans', { tenant: useTenant() });
   const onCreate = async (fields: FormData): Promise<string> => {
-    const time = BAN_MS[textOf(fields, 'time') as BanTime];
+    const time = BAN_MS[textOf(fields, 'time')];
     const path = `/mqtt/bans/${part(textOf(fields, 'kind'))}/${part(textOf(fields, 'value'), 'value')}`;
     const ban = { tenant: ownTenant(), untilMs: time === 0 ? 0 : Date.now() + time, reason: textOf(fields, 'reason') };
     const { text } = await change<{ readonly text: string }>('PUT', path, ban);
@@ -28,7 +34,7 @@ export function BansPage(): JSX.Element {
     return text;
   };
   const create = (
-    <AskFirst action={t.bans.create} about={t.bans.createAbout} isDanger onDo={onCreate}>
+    <AskFirst action={t.bans.create} submit={t.bans.submit} about={t.bans.createAbout} isMain onDo={onCreate}>
       <Choice name="kind" label={t.bans.kind} options={Object.entries(t.bans.kinds)} />
       <Field name="value" label={t.bans.value} hint={t.bans.valueHint} required maxLength={255} />
       <Choice name="time" label={t.bans.duration} options={Object.entries(t.bans.durations)} />
@@ -40,16 +46,18 @@ export function BansPage(): JSX.Element {
       <List
         list={list}
         caption={t.bans.title}
-        empty={t.bans.none}
+        empty={<Empty title={t.bans.none} about={t.bans.noneAbout} />}
         keyOf={({ tenant, kind, value }) => `${tenant} ${kind} ${value}`}
         columns={[
-          { name: t.bans.value, cell: ({ value }) => <ForeignText of={value} lengthMax={80} /> },
-          { name: t.bans.kind, cell: ({ kind }) => t.bans.kinds[kind] },
-          { name: t.bans.until, cell: ({ untilMs }) => (untilMs === 0 ? t.bans.forEver : moment(untilMs)) },
-          { name: t.bans.reason, cell: ({ reason }) => reason && <ForeignText of={reason} lengthMax={200} /> },
+          { name: t.bans.banned, cell: ({ value }) => <ForeignText of={value} lengthMax={80} /> },
+          ...tenantColumn(list.value?.items),
+          { name: t.words.type, cell: ({ kind }) => t.bans.kinds[kind] },
+          { name: t.bans.until, cell: ({ untilMs }) => (untilMs === 0 ? t.parts.never : moment(untilMs)) },
+          { name: t.bans.reason, isWide: true, cell: ({ reason }) => reason && <ForeignText of={reason} lengthMax={200} /> },
           { name: t.bans.by, isExtra: true, cell: ({ by }) => by && <ForeignText of={by} lengthMax={60} /> },
           {
             name: t.words.actions,
+            isActions: true,
             cell: (ban) => <AskFirst action={t.bans.lift} about={t.bans.liftAbout} onDo={() => onLift(ban)} />,
           },
         ]}

@@ -1,14 +1,16 @@
 import type { JSX } from 'preact';
-import type { AclRule, USER_LIST } from '../../../src/admin/questions/mqtt-access.js';
+import type { AclRule, USER_LIST, UserRow } from '../../../src/admin/questions/mqtt-access.js';
 import type { ClientRow } from '../../../src/admin/questions/mqtt-clients.js';
 import { change, part } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
+import { Badge } from '../../parts/badge.js';
+import { ForeignText } from '../../parts/foreign-text.js';
 import { Field, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { ProblemNotice } from '../../parts/notice.js';
 import { duration } from '../../parts/numbers.js';
-import { Box, Page, State } from '../../parts/page.js';
+import { Box, Page } from '../../parts/page.js';
 import { goTo, linkTo, type PlaceProps } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 import { ClientLink } from '../clients/client-link.js';
@@ -33,7 +35,9 @@ export function UserPage({ rest }: PlaceProps): JSX.Element {
 
   const onPassword = async (fields: FormData): Promise<string> => {
     const { text } = await change<{ readonly text: string }>('PUT', `/mqtt/users/${part(name)}`, {
-      ...{ tenant, password: textOf(fields, 'password'), when: 'change' },
+      tenant,
+      password: textOf(fields, 'password'),
+      when: 'change',
     });
     return text;
   };
@@ -53,14 +57,20 @@ export function UserPage({ rest }: PlaceProps): JSX.Element {
         <Field name="publish" label={t.users.mayPublish} hint={t.users.filtersHint} />
         <Field name="subscribe" label={t.users.maySubscribe} hint={t.users.filtersHint} />
       </AskFirst>
-      <AskFirst isForAdmins action={t.user.newPassword} about={t.user.newPasswordAbout} onDo={onPassword}>
-        <Field name="password" label={t.users.password} type="password" required autocomplete="new-password" />
+      <AskFirst isForAdmins action={t.user.changePassword} about={t.user.newPasswordAbout} onDo={onPassword}>
+        <Field name="password" label={t.user.newPassword} type="password" required autocomplete="new-password" />
       </AskFirst>
       <AskFirst isForAdmins action={t.words.delete} about={t.user.deleteAbout} isDanger onDo={onDelete} />
     </>
   );
   return (
-    <Page title={name} about={found.value !== null && stateOf(user)} actions={actions}>
+    <Page
+      title={name}
+      parent={{ title: t.users.title, link: linkTo(['users']) }}
+      badges={found.value !== null && badgesOf(user)}
+      about={user?.comment && <ForeignText of={user.comment} />}
+      actions={actions}
+    >
       <ProblemNotice problem={found.problem} />
       <div class="boxes">
         <TryOut tenant={tenant} user={name} />
@@ -77,7 +87,7 @@ export function UserPage({ rest }: PlaceProps): JSX.Element {
           />
         </Box>
       </div>
-      <Box title={t.user.rules}>
+      <Box title={t.user.rules} side={<a href={linkTo(['rules'])}>{t.user.allRules}</a>}>
         <List
           list={{ ...rules, value: rules.value && about ? { ...rules.value, items: about } : null }}
           isShort
@@ -91,8 +101,12 @@ export function UserPage({ rest }: PlaceProps): JSX.Element {
   );
 }
 
-function stateOf(user: { readonly isSuperuser: boolean; readonly hasPassword: boolean } | undefined): JSX.Element {
-  if (user === undefined) return <State tone="bad">{t.user.unknown}</State>;
-  if (user.isSuperuser) return <State tone="warning">{t.users.mayAll}</State>;
-  return user.hasPassword ? <State tone="good">{t.user.mayEnter}</State> : <State tone="warning">{t.users.noPassword}</State>;
+function badgesOf(user: UserRow | undefined): JSX.Element {
+  if (user === undefined) return <Badge tone="bad">{t.user.unknown}</Badge>;
+  return (
+    <>
+      <Badge tone={user.hasPassword ? 'good' : 'warning'}>{user.hasPassword ? t.users.passwordLogin : t.users.noPassword}</Badge>
+      {user.isSuperuser && <Badge tone="warning">{t.users.superuser}</Badge>}
+    </>
+  );
 }

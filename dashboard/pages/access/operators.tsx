@@ -3,6 +3,9 @@ import { useState } from 'preact/hooks';
 import type { OperatorRow, TOKEN_ADD, TokenRow } from '../../../src/admin/questions/operators.js';
 import { change, part } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
+import { Badge } from '../../parts/badge.js';
+import { Command } from '../../parts/command.js';
+import { Empty } from '../../parts/empty.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice, Field, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
@@ -37,29 +40,40 @@ function Operators(): JSX.Element {
     const { text } = await change<{ readonly text: string }>('PUT', `/operators/${part(name)}`, { password: textOf(fields, 'password') });
     return text;
   };
-  const password = <Field name="password" label={t.users.password} type="password" required minLength={8} autocomplete="new-password" />;
+  const password = (
+    <Field
+      name="password"
+      label={t.users.password}
+      hint={t.operators.passwordHint}
+      type="password"
+      required
+      minLength={8}
+      autocomplete="new-password"
+    />
+  );
   const add = (
-    <AskFirst isForAdmins action={t.operators.add} about={t.operators.addAbout} onDo={onAdd}>
+    <AskFirst isForAdmins isMain submit={t.words.create} action={t.operators.add} about={t.operators.addAbout} onDo={onAdd}>
       <Rights />
       {password}
     </AskFirst>
   );
   return (
-    <Box title={t.operators.title} side={add}>
+    <Box title={t.operators.accounts} side={add}>
       <List
         list={list}
         caption={t.operators.title}
-        empty={t.operators.none}
+        empty={<Empty title={t.operators.none} about={t.operators.noneAbout} command="robust-ctl dashboard" />}
         keyOf={({ name }) => name}
         columns={[
           ...COLUMNS,
           {
             name: t.words.actions,
+            isActions: true,
             cell: (row) => (
               <>
                 <AskFirst
                   isForAdmins
-                  action={t.user.newPassword}
+                  action={t.user.changePassword}
                   about={t.operators.passwordAbout}
                   onDo={(fields) => onPassword(row, fields)}
                 >
@@ -87,17 +101,26 @@ function Tokens(): JSX.Element {
     return text;
   };
   const add = (
-    <AskFirst isForAdmins action={t.operators.addToken} about={t.operators.addTokenAbout} onDo={onAdd}>
+    <AskFirst isForAdmins isMain submit={t.words.create} action={t.operators.addToken} about={t.operators.addTokenAbout} onDo={onAdd}>
       <Rights />
-      <Field name="days" type="number" min={0} defaultValue={365} label={t.operators.days} hint={t.operators.daysHint} />
+      <Field
+        name="days"
+        type="number"
+        min={0}
+        defaultValue={365}
+        label={t.operators.validFor}
+        unit={t.operators.days}
+        hint={t.operators.daysHint}
+      />
     </AskFirst>
   );
   return (
     <Box title={t.operators.tokens} side={add}>
       {token !== '' && (
-        <p class="notice warning" role="status">
-          {t.operators.tokenOnce} <code>{token}</code>
-        </p>
+        <div class="notice warning lines" role="status">
+          <p>{t.operators.tokenOnce}</p>
+          <Command text={token} />
+        </div>
       )}
       <List
         list={list}
@@ -109,6 +132,7 @@ function Tokens(): JSX.Element {
           { name: t.operators.ends, cell: ({ endsAtMs }) => (endsAtMs === 0 ? t.parts.never : moment(endsAtMs)) },
           {
             name: t.words.actions,
+            isActions: true,
             cell: ({ name }) => <Delete path={`/tokens/${part(name)}`} about={t.operators.deleteTokenAbout} onDone={list.again} />,
           },
         ]}
@@ -119,8 +143,8 @@ function Tokens(): JSX.Element {
 
 const COLUMNS: readonly Column<OperatorRow>[] = [
   { name: t.words.name, cell: ({ name }) => <ForeignText of={name} lengthMax={60} /> },
-  { name: t.operators.role, cell: ({ role }) => t.operators.roles[role] },
-  { name: t.words.tenant, cell: ({ tenant }) => (tenant === null ? t.operators.allTenants : <ForeignText of={tenant} />) },
+  { name: t.operators.role, cell: ({ role }) => <Badge>{t.operators.roles[role]}</Badge> },
+  { name: t.words.tenant, cell: ({ tenant }) => (tenant === null ? t.shell.allTenants : <ForeignText of={tenant} />) },
   { name: t.words.comment, isExtra: true, cell: ({ comment }) => comment && <ForeignText of={comment} lengthMax={80} /> },
 ];
 
@@ -128,7 +152,7 @@ function Rights(): JSX.Element {
   return (
     <>
       <Field name="name" label={t.words.name} required maxLength={255} />
-      <Choice name="role" label={t.operators.role} options={Object.entries(t.operators.roles)} />
+      <Choice name="role" label={t.operators.role} hint={t.operators.roleHint} options={Object.entries(t.operators.roles)} />
       <Field name="tenant" label={t.words.tenant} hint={t.operators.tenantHint} maxLength={255} />
     </>
   );

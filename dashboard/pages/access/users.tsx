@@ -4,20 +4,24 @@ import type { FIRST_RULE_TEST } from '../../../src/admin/questions/mqtt-access-t
 import { change, part } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
+import { Badge } from '../../parts/badge.js';
+import { Empty } from '../../parts/empty.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Field, FilterField, Tick, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { Page } from '../../parts/page.js';
 import { ownTenant } from '../../shell/operator.js';
 import { linkTo, type PlaceProps, replaceQuery } from '../../shell/route.js';
+import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
 import { allowOthers, allowUser } from './allow.js';
+import { tenantColumn } from './tenant-column.js';
 
 /** Who may come in, and with which rights. */
 export function UsersPage({ query }: PlaceProps): JSX.Element {
   const prefix = query.get('prefix') ?? '';
   const tenant = query.get('tenant') ?? ownTenant();
-  const list = useList<UserRow>('/mqtt/users', { prefix });
+  const list = useList<UserRow>('/mqtt/users', { prefix, tenant: useTenant() });
   const rules = useAnswer<typeof FIRST_RULE_TEST>('/mqtt/acl-first-test', { tenant });
   const isOpen = rules.value?.isFirst === true;
 
@@ -33,7 +37,7 @@ export function UsersPage({ query }: PlaceProps): JSX.Element {
     return text;
   };
   const create = (
-    <AskFirst isForAdmins action={t.users.create} about={t.users.createAbout} onDo={onCreate}>
+    <AskFirst isForAdmins isMain submit={t.words.create} action={t.users.create} about={t.users.createAbout} onDo={onCreate}>
       <Field name="name" label={t.words.name} required maxLength={255} />
       <Field name="password" label={t.users.password} type="password" required autocomplete="new-password" />
       <Field name="publish" label={t.users.mayPublish} hint={t.users.filtersHint} />
@@ -48,19 +52,25 @@ export function UsersPage({ query }: PlaceProps): JSX.Element {
         list={list}
         caption={t.users.title}
         filters={<FilterField label={t.users.prefix} value={prefix} onFilter={(text) => replaceQuery({ prefix: text })} />}
-        empty={t.users.none}
+        empty={
+          prefix === '' ? <Empty title={t.users.none} about={t.users.noneAbout} command="robust-ctl user add alice" /> : t.words.noMatch
+        }
         keyOf={(row) => `${row.tenant} ${row.name}`}
         columns={[
           {
             name: t.words.name,
             cell: (row) => (
-              <a class="id" href={linkTo(['users', row.tenant, row.name])}>
-                <ForeignText of={row.tenant === 'default' ? row.name : `${row.tenant} / ${row.name}`} lengthMax={60} />
+              <a href={linkTo(['users', row.tenant, row.name])}>
+                <ForeignText of={row.name} lengthMax={60} />
               </a>
             ),
           },
-          { name: t.users.superuser, cell: ({ isSuperuser }) => (isSuperuser ? t.users.mayAll : '') },
-          { name: t.users.password, cell: ({ hasPassword }) => (hasPassword ? t.parts.yes : t.users.noPassword) },
+          ...tenantColumn(list.value?.items),
+          {
+            name: t.users.rights,
+            cell: ({ isSuperuser }) => (isSuperuser ? <Badge tone="warning">{t.users.superuser}</Badge> : t.users.byRules),
+          },
+          { name: t.users.login, cell: ({ hasPassword }) => (hasPassword ? t.users.passwordLogin : t.users.noPassword) },
           { name: t.words.comment, isExtra: true, cell: ({ comment }) => comment && <ForeignText of={comment} lengthMax={80} /> },
         ]}
       />

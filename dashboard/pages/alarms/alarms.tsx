@@ -1,50 +1,49 @@
 import type { JSX } from 'preact';
-import type { AlarmRow } from '../../../src/admin/questions/alarms.js';
+import type { ALARM_LIST, AlarmRow } from '../../../src/admin/questions/alarms.js';
+import { useAnswer } from '../../api/use-answer.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { List, useList } from '../../parts/list.js';
+import { ProblemNotice } from '../../parts/notice.js';
 import { duration, moment } from '../../parts/numbers.js';
 import { Box, Page, State } from '../../parts/page.js';
+import { capitalized } from '../../parts/prose.js';
 import { t } from '../../texts/texts.js';
+import { ActiveAlarm, titleOf } from './active-alarm.js';
 
 const AGAIN_MS = 5000;
+const ACTIVE_MAX = 1000;
 
-/** What somebody should do something about, and what is over. */
+/** Active alarms with what to do about each, and those that are resolved. */
 export function AlarmsPage(): JSX.Element {
+  const active = useAnswer<typeof ALARM_LIST>('/alarms', { limit: ACTIVE_MAX }, { everyMs: AGAIN_MS });
+  const past = useList<AlarmRow>('/alarms', { isPast: true }, AGAIN_MS);
   return (
     <Page title={t.alarms.title} about={t.alarms.about}>
-      <Alarms title={t.alarms.active} empty={t.alarms.noneActive} isPast={false} />
-      <Alarms title={t.alarms.past} empty={t.alarms.nonePast} isPast />
+      <Box title={t.alarms.active}>
+        <ProblemNotice problem={active.problem} />
+        {active.value?.items.length === 0 && <State tone="good">{t.alarms.noneActive}</State>}
+        {active.value?.items.map((alarm) => (
+          <ActiveAlarm key={`${alarm.name} ${alarm.subject}`} alarm={alarm} hasAdvice />
+        ))}
+      </Box>
+      <Box title={t.alarms.past}>
+        <List
+          list={past}
+          caption={t.alarms.past}
+          empty={t.alarms.nonePast}
+          keyOf={({ name, subject, activatedAtMs }) => `${name} ${subject} ${activatedAtMs}`}
+          columns={[
+            { name: t.alarms.alarm, cell: titleOf },
+            { name: t.alarms.message, isWide: true, cell: ({ message }) => <ForeignText of={capitalized(message)} lengthMax={1000} /> },
+            { name: t.alarms.since, isNumber: true, cell: ({ activatedAtMs }) => moment(activatedAtMs) },
+            {
+              name: t.alarms.lasted,
+              isNumber: true,
+              cell: ({ activatedAtMs, deactivatedAtMs }) => duration((deactivatedAtMs ?? activatedAtMs) - activatedAtMs),
+            },
+          ]}
+        />
+      </Box>
     </Page>
-  );
-}
-
-interface AlarmsProps {
-  readonly title: string;
-  readonly empty: string;
-  readonly isPast: boolean;
-}
-
-function Alarms({ title, empty, isPast }: AlarmsProps): JSX.Element {
-  const list = useList<AlarmRow>('/alarms', { isPast }, AGAIN_MS);
-  return (
-    <Box title={title}>
-      <List
-        list={list}
-        caption={title}
-        empty={empty}
-        keyOf={({ name, subject, activatedAtMs }) => `${name} ${subject} ${activatedAtMs}`}
-        columns={[
-          { name: t.alarms.alarm, cell: ({ name }) => (isPast ? name : <State tone="bad">{name}</State>) },
-          { name: t.alarms.message, cell: ({ message }) => <ForeignText of={message} lengthMax={1000} /> },
-          { name: t.alarms.subject, isExtra: true, cell: ({ subject }) => subject && <ForeignText of={subject} /> },
-          { name: t.alarms.since, cell: ({ activatedAtMs }) => moment(activatedAtMs) },
-          {
-            name: t.alarms.lasted,
-            isNumber: true,
-            cell: ({ activatedAtMs, deactivatedAtMs }) => duration((deactivatedAtMs ?? Date.now()) - activatedAtMs),
-          },
-        ]}
-      />
-    </Box>
   );
 }

@@ -25,9 +25,9 @@ export function BusiestClients(): JSX.Element {
         keyOf={(row) => `${row.tenant} ${row.clientId}`}
         empty={t.overview.sendsNobody}
         columns={[
-          { name: t.overview.client, cell: (row) => <ClientLink of={row} /> },
-          { name: t.overview.rate, cell: (row) => rate(row.messagesInRate), isNumber: true },
-          { name: t.overview.bytesRate, cell: (row) => sizeRate(row.bytesInRate), isNumber: true },
+          { name: t.words.client, cell: (row) => <ClientLink of={row} /> },
+          { name: t.overview.messagesIn, cell: (row) => rate(row.messagesInRate), isNumber: true },
+          { name: t.overview.bytesIn, cell: (row) => sizeRate(row.bytesInRate), isNumber: true },
         ]}
       />
     </Box>
@@ -39,7 +39,7 @@ export function BusiestSessions(): JSX.Element {
   const list = useList<SessionRow>('/mqtt/sessions', { sort: 'behindMs' }, AGAIN_MS, ROWS);
   const behind = list.value === null ? null : { ...list.value, items: list.value.items.filter((row) => row.behindMs !== null) };
   return (
-    <Box title={t.overview.behind} side={<a href={linkTo(['sessions'], { sort: 'behindMs' })}>{t.overview.allSessions}</a>}>
+    <Box title={t.overview.behind} side={<a href={linkTo(['sessions'], { sort: 'behindMs' })}>{t.overview.allConsumers}</a>}>
       <List
         list={{ ...list, value: behind }}
         isShort
@@ -47,9 +47,9 @@ export function BusiestSessions(): JSX.Element {
         keyOf={(row) => row.key}
         empty={t.overview.behindNobody}
         columns={[
-          { name: t.overview.client, cell: (row) => <ClientLink of={row} /> },
-          { name: t.overview.oldest, cell: (row) => duration(row.behindMs), isNumber: true },
-          { name: t.overview.waiting, cell: waitingText, isNumber: true },
+          { name: t.words.client, cell: (row) => <ClientLink of={row} /> },
+          { name: t.overview.timeBehind, cell: (row) => duration(row.behindMs), isNumber: true },
+          { name: t.overview.messagesBehind, cell: waitingText, isNumber: true },
         ]}
       />
     </Box>

@@ -1,68 +1,100 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import type { ALARM_LIST } from '../../../src/admin/questions/alarms.js';
-import type { OVERVIEW } from '../../../src/admin/questions/overview.js';
+import type { AlarmRow } from '../../../src/admin/questions/alarms.js';
+import type { OverviewPage as NodeNow, OVERVIEW } from '../../../src/admin/questions/overview.js';
+import type { Page as Rows } from '../../../src/admin/questions/question.js';
 import type { RATES } from '../../../src/admin/questions/rates.js';
-import { type LiveEvents, useLive } from '../../api/live.js';
+import { useLive } from '../../api/live.js';
 import { useAnswer } from '../../api/use-answer.js';
-import { ForeignText } from '../../parts/foreign-text.js';
+import { protocolName } from '../../parts/badge.js';
+import { linkToCause } from '../../parts/causes.js';
 import { Field, Form, textOf } from '../../parts/form.js';
+import { ChartGrid, Charts, usePeriod } from '../../parts/history.js';
 import { ProblemNotice } from '../../parts/notice.js';
-import { duration } from '../../parts/numbers.js';
-import { Box, Page, Silent, State } from '../../parts/page.js';
+import { count, duration, rate, sizeRate } from '../../parts/numbers.js';
+import { Box, Page, Silent } from '../../parts/page.js';
+import { type Stat, Stats } from '../../parts/stats.js';
 import { isOfAll, ownTenant } from '../../shell/operator.js';
 import { goTo, linkTo } from '../../shell/route.js';
+import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
+import { ActiveAlarm } from '../alarms/active-alarm.js';
 import { BusiestClients, BusiestSessions } from './busiest.js';
-import { type FigureName, Figures } from './figures.js';
-import { HourChart } from './hour-chart.js';
+import { Disk, diskStat } from './disk.js';
+import { Drops, isRecent } from './drops.js';
+import { resourceCharts, trafficCharts } from './node-charts.js';
 import { Shards } from './shards.js';
 
-/** Its numbers come each second as events. */
-const NOW_MS = 5000;
-const HOUR_MS = 10_000;
+const NOW_MS = 2000;
+const CHARTS_MS = 5000;
+const ALARMS_SHOWN = 3;
 
-/** What is going on, and the three questions that bring most people here. */
+/** The state of the node, with a link from each problem to its cause. */
 export function OverviewPage(): JSX.Element {
-  const [figure, setFigure] = useState<FigureName>('messages');
-  const now = useAnswer<typeof OVERVIEW>('/overview', {}, { everyMs: NOW_MS });
-  const hour = useAnswer<typeof RATES>('/rates', { seconds: 3600 }, { everyMs: HOUR_MS });
-  const [live, setLive] = useState<LiveEvents['numbers'] | null>(null);
-  useLive({ topics: ['numbers'] }, { numbers: setLive });
-  const value = now.value && { ...now.value, ...live };
-  const about = value && t.overview.about(value.node.name, value.node.version, duration(value.nowMs - value.node.startedAtMs));
+  const tenant = useTenant();
+  const [seconds, setSeconds] = usePeriod();
+  const { value: now, problem } = useAnswer<typeof OVERVIEW>('/overview', {}, { everyMs: NOW_MS });
+  const history = useAnswer<typeof RATES>('/rates', { seconds }, { everyMs: CHARTS_MS });
+  const protocols = now?.protocols.map(({ protocol }) => protocol) ?? [];
+  const about = now && t.overview.about(now.node.name, now.node.version, duration(now.nowMs - now.node.startedAtMs));
   return (
-    <Page title={t.overview.title} about={about}>
-      <ProblemNotice problem={now.problem ?? hour.problem} />
-      <Silent shards={value?.silent} />
+    <Page title={t.overview.title} about={tenant === '' ? about : `${about ?? ''}. ${t.overview.wholeNode}`}>
+      <ProblemNotice problem={problem ?? history.problem} />
+      <Silent shards={now?.silent} />
       {isOfAll() && <ActiveAlarms />}
-      <Figures now={value} chosen={figure} onChoose={setFigure} hour={hour.value} />
-      <HourChart figure={figure} hour={hour.value} />
-      <div class="boxes small">
+      <Stats stats={statsOf(now)} />
+      <Charts charts={trafficCharts(protocols)} answer={history.value} period={seconds} onPeriod={setSeconds} />
+      <div class="boxes pairs">
         <BusiestClients />
         <BusiestSessions />
+        <Drops now={now} />
         <WhyNot />
-        <Shards shards={value?.shards ?? null} />
+        {now?.disk && <Disk disk={now.disk} />}
+        <Shards shards={now?.shards ?? null} />
       </div>
+      <ChartGrid charts={resourceCharts(protocols)} answer={history.value} />
     </Page>
   );
 }
 
+function statsOf(now: NodeNow | null): Stat[] {
+  const reasons = now?.dropReasons ?? [];
+  const isDropping = now !== null && reasons.some((row) => isRecent(row, now));
+  return [
+    { label: t.overview.messagesIn, value: rate(now?.rates.messagesIn), about: sizeRate(now?.rates.bytesIn), link: linkToCause('busiest') },
+    {
+      label: t.overview.messagesOut,
+      value: rate(now?.rates.messagesOut),
+      about: sizeRate(now?.rates.bytesOut),
+      link: linkTo(['clients'], { sort: 'messagesOutRate' }),
+    },
+    {
+      label: t.overview.connections,
+      value: count(now?.totals.connections),
+      about: now?.protocols.map(({ protocol, connections }) => `${count(connections)} ${protocolName(protocol)}`).join(' · '),
+      link: linkToCause('clients'),
+    },
+    {
+      label: t.overview.drops,
+      value: rate(now?.rates.drops),
+      about: now && t.overview.dropsSinceStart(count(reasons.reduce((sum, { total }) => sum + total, 0))),
+      tone: isDropping ? 'bad' : 'plain',
+      link: linkToCause('dropping'),
+    },
+    diskStat(now?.disk ?? null),
+  ];
+}
+
 function ActiveAlarms(): JSX.Element | null {
-  const { value, again } = useAnswer<typeof ALARM_LIST>('/alarms', { limit: 5 }, { everyMs: HOUR_MS });
+  const { value, again } = useAnswer<Rows<AlarmRow>>('/alarms', { limit: ALARMS_SHOWN }, { everyMs: CHARTS_MS });
   useLive({ topics: ['alarms'] }, { alarm: again });
   if (value === null || value.items.length === 0) return null;
   return (
-    <Box title={t.overview.alarms} class="alarms">
-      <ul>
-        {value.items.map(({ name, subject, message, activatedAtMs }) => (
-          <li key={`${name} ${subject}`}>
-            <State tone="bad">{name}</State> <ForeignText of={message} />{' '}
-            <span class="quiet">{t.parts.forTime(duration(Date.now() - activatedAtMs))}</span>
-          </li>
-        ))}
-      </ul>
-    </Box>
+    <section class="list" aria-label={t.alarms.active}>
+      {value.items.map((alarm) => (
+        <ActiveAlarm key={`${alarm.name} ${alarm.subject}`} alarm={alarm} />
+      ))}
+      {value.next !== null && <a href={linkTo(['alarms'])}>{t.alarms.more}</a>}
+    </section>
   );
 }
 
@@ -74,7 +106,7 @@ function WhyNot(): JSX.Element {
   return (
     <Box title={t.overview.why}>
       <p class="quiet">{t.overview.whyAbout}</p>
-      <Form submit={t.overview.whySubmit} onSubmit={onSubmit}>
+      <Form isInline submit={t.overview.whySubmit} onSubmit={onSubmit}>
         <Field name="client" label={t.overview.whyClient} required />
         <Field name="topic" label={t.overview.whyTopic} required />
       </Form>

@@ -2,6 +2,8 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { AUTH_SOURCE_TEST, AuthSourceAnswer, AuthSourceRow } from '../../../src/admin/questions/auth-sources.js';
 import { change, part } from '../../api/ask.js';
+import { Badge } from '../../parts/badge.js';
+import { Empty } from '../../parts/empty.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice, Field, Form, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
@@ -14,7 +16,13 @@ import { Fault } from './bridges.js';
 const AGAIN_MS = 3000;
 const STATES: Readonly<Record<AuthSourceRow['state'], Tone>> = { up: 'good', idle: 'plain', down: 'bad' };
 const OUTCOMES: Readonly<Record<AuthSourceAnswer['outcome'], Tone>> = {
-  ...{ found: 'good', right: 'good', allowed: 'good', unknown: 'warning', wrong: 'bad', denied: 'bad', failed: 'bad' },
+  found: 'good',
+  right: 'good',
+  allowed: 'good',
+  unknown: 'warning',
+  wrong: 'bad',
+  denied: 'bad',
+  failed: 'bad',
 };
 
 /** Who says whether a client is who it says: states, and a try-out. */
@@ -23,22 +31,22 @@ export function AuthSourcesPage(): JSX.Element {
   const names = list.value?.items.map(({ name }) => name) ?? [];
   return (
     <Page title={t.authSources.title} about={t.authSources.about}>
-      {isAdmin() && names.length > 0 && <TryOut names={names} />}
       <List
         list={list}
         caption={t.authSources.title}
-        empty={t.authSources.none}
+        empty={<Empty title={t.authSources.none} about={t.authSources.noneAbout} command="robust-ctl user add alice" />}
         keyOf={({ name }) => name}
         columns={[
           { name: t.words.name, cell: ({ name, type }) => (name === type ? name : `${name} (${type})`) },
-          { name: t.words.state, cell: ({ state }) => <State tone={STATES[state]}>{t.authSources.states[state]}</State> },
+          { name: t.words.state, cell: ({ state }) => <Badge tone={STATES[state]}>{t.authSources.states[state]}</Badge> },
           { name: t.authSources.succeeded, isNumber: true, cell: ({ succeeded }) => count(succeeded) },
           { name: t.authSources.failed, isNumber: true, cell: ({ failed }) => count(failed) },
           { name: t.authSources.errors, isNumber: true, cell: ({ errors, timeouts }) => count(errors + timeouts) },
           { name: t.authSources.latency, isNumber: true, cell: ({ latencyMsAverage }) => duration(latencyMsAverage) },
-          { name: t.bridges.lastFault, isExtra: true, cell: (row) => <Fault text={row.lastFault} atMs={row.lastFaultAtMs} /> },
+          { name: t.bridges.lastFault, isWide: true, cell: (row) => <Fault text={row.lastFault} atMs={row.lastFaultAtMs} /> },
         ]}
       />
+      {isAdmin() && names.length > 0 && <TryOut names={names} />}
     </Page>
   );
 }
@@ -55,7 +63,13 @@ function TryOut({ names }: { readonly names: readonly string[] }): JSX.Element {
       <Form submit={t.authSources.submit} onSubmit={onSubmit}>
         <Choice name="source" label={t.authSources.source} options={names.map((name) => [name, name])} />
         <Field name="user" label={t.words.user} required />
-        <Field name="password" type="password" label={t.authSources.password} autocomplete="new-password" />
+        <Field
+          name="password"
+          type="password"
+          label={t.authSources.password}
+          hint={t.authSources.passwordHint}
+          autocomplete="new-password"
+        />
       </Form>
       <div role="status">
         {answer !== null && (

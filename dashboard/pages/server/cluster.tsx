@@ -2,9 +2,11 @@ import type { JSX } from 'preact';
 import type { CLUSTER_SHOW, ClusterPage as Cluster } from '../../../src/admin/questions/cluster.js';
 import type { NODE_SHOW } from '../../../src/admin/questions/node.js';
 import { useAnswer } from '../../api/use-answer.js';
+import { Badge } from '../../parts/badge.js';
 import { ProblemNotice } from '../../parts/notice.js';
 import { count } from '../../parts/numbers.js';
-import { Box, Page, State, type Tone } from '../../parts/page.js';
+import { Box, Page, type Tone } from '../../parts/page.js';
+import { capitalized } from '../../parts/prose.js';
 import { Table } from '../../parts/table.js';
 import { t } from '../../texts/texts.js';
 import { Checks, NodeFacts } from './node-facts.js';
@@ -23,11 +25,11 @@ export function ClusterPage(): JSX.Element {
       {cluster.value !== null && <Members of={cluster.value} />}
       {node.value !== null && (
         <>
-          <NodeShards shards={node.value.shards} />
           <div class="boxes">
             <Checks checks={node.value.checks} />
             <NodeFacts node={node.value} />
           </div>
+          <NodeShards shards={node.value.shards} />
           <Listeners listeners={node.value.listeners} />
           <Certificates certificates={node.value.certificates} />
         </>
@@ -44,15 +46,22 @@ function Members({ of: { members, nodeId } }: { readonly of: Cluster }): JSX.Ele
         rows={members}
         keyOf={({ id }) => String(id)}
         columns={[
-          { name: t.words.name, cell: ({ id, name }) => (id === nodeId ? t.cluster.thisOne(name) : name) },
+          {
+            name: t.words.name,
+            cell: ({ id, name }) => (
+              <>
+                {name} {id === nodeId && <Badge>{t.cluster.thisOne}</Badge>}
+              </>
+            ),
+          },
           {
             name: t.words.state,
             cell: ({ state, isReachable }) => (
-              <State tone={toneOf(state, isReachable)}>{isReachable === false ? t.cluster.notReached : state}</State>
+              <Badge tone={toneOf(state, isReachable)}>{isReachable === false ? t.cluster.notReached : capitalized(state)}</Badge>
             ),
           },
-          { name: t.operators.role, cell: ({ isLeader, membership }) => (isLeader ? t.cluster.leads : membership) },
-          { name: t.cluster.lag, isNumber: true, cell: ({ lag }) => (lag === null ? '' : count(lag)) },
+          { name: t.operators.role, cell: ({ isLeader, membership }) => (isLeader ? t.cluster.leads : capitalized(membership)) },
+          { name: t.cluster.lag, isNumber: true, cell: ({ lag }) => count(lag) },
           { name: t.words.address, isExtra: true, cell: ({ address }) => address },
           { name: t.cluster.version, isExtra: true, cell: ({ version }) => version },
         ]}

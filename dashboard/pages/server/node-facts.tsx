@@ -2,18 +2,22 @@ import type { JSX } from 'preact';
 import type { NodeCheck, NodePage } from '../../../src/admin/questions/node.js';
 import { duration, size } from '../../parts/numbers.js';
 import { Box, Facts, State } from '../../parts/page.js';
+import { capitalized } from '../../parts/prose.js';
+import { Usage } from '../../parts/usage.js';
 import { t } from '../../texts/texts.js';
 
 export function NodeFacts({ node }: { readonly node: NodePage }): JSX.Element {
   const { name, versions, disk, memoryBytes, startedAtMs, nowMs, transport } = node;
+  const usedBytes = disk.totalBytes === null || disk.freeBytes === null ? null : disk.totalBytes - disk.freeBytes;
   return (
     <Box title={t.cluster.node(name)}>
       <Facts
         facts={[
           [t.cluster.version, `${versions.robustmq} (Node.js ${versions.node}, OpenSSL ${versions.openssl})`],
           [t.cluster.up, duration(nowMs - startedAtMs)],
-          [t.cluster.memory, size(memoryBytes)],
-          [t.cluster.disk, t.cluster.free(size(disk.freeBytes), size(disk.totalBytes), disk.path)],
+          [t.overview.memory, size(memoryBytes)],
+          [t.cluster.dataPath, <code key="path">{disk.path}</code>],
+          [t.cluster.disk, <Usage key="disk" label={t.disk.used} used={usedBytes} limit={disk.totalBytes ?? 0} format={size} />],
           [t.cluster.transport, transport],
         ]}
       />
@@ -27,9 +31,9 @@ export function Checks({ checks }: { readonly checks: readonly NodeCheck[] }): J
     <Box title={t.cluster.checks}>
       <Facts
         facts={checks.map(({ name, isWell, sentence }) => [
-          name,
+          capitalized(name),
           <State key={name} tone={isWell ? 'good' : 'bad'}>
-            {sentence}
+            {capitalized(sentence)}
           </State>,
         ])}
       />

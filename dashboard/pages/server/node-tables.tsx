@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import type { NodeCertificate, NodeListener, NodeShard } from '../../../src/admin/questions/node.js';
+import { Badge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { count, duration, share, size } from '../../parts/numbers.js';
 import { Box, State, type Tone } from '../../parts/page.js';
@@ -24,7 +25,7 @@ export function NodeShards({ shards }: { readonly shards: readonly NodeShard[] }
           { name: t.overview.connections, isNumber: true, cell: ({ connections }) => count(connections) },
           { name: t.cluster.sessions, isNumber: true, isExtra: true, cell: ({ sessions }) => count(sessions) },
           { name: t.cluster.subscriptions, isNumber: true, isExtra: true, cell: ({ subscriptions }) => count(subscriptions) },
-          { name: t.overview.waiting, isNumber: true, cell: ({ outputBytes }) => size(outputBytes) },
+          { name: t.overview.unsent, isNumber: true, isExtra: true, cell: ({ outputBytes }) => size(outputBytes) },
         ]}
       />
     </Box>
@@ -32,8 +33,8 @@ export function NodeShards({ shards }: { readonly shards: readonly NodeShard[] }
 }
 
 function ShardState({ of: { isServing, isOverloaded } }: { readonly of: NodeShard }): JSX.Element {
-  if (!isServing) return <State tone="bad">{t.overview.notServing}</State>;
-  return isOverloaded ? <State tone="warning">{t.cluster.overloaded}</State> : <State tone="good">{t.cluster.serves}</State>;
+  if (!isServing) return <Badge tone="bad">{t.overview.notServing}</Badge>;
+  return isOverloaded ? <Badge tone="warning">{t.cluster.overloaded}</Badge> : <Badge tone="good">{t.cluster.serves}</Badge>;
 }
 
 export function Listeners({ listeners }: { readonly listeners: readonly NodeListener[] }): JSX.Element {
@@ -45,9 +46,9 @@ export function Listeners({ listeners }: { readonly listeners: readonly NodeList
         keyOf={({ name }) => name}
         columns={[
           { name: t.words.name, cell: ({ name }) => name },
-          { name: t.words.address, cell: ({ address }) => <span class="id">{address}</span> },
-          { name: t.cluster.encrypted, cell: ({ isTls }) => (isTls ? t.parts.yes : t.parts.no) },
-          { name: t.overview.connections, isNumber: true, cell: ({ connections }) => (connections === null ? '' : count(connections)) },
+          { name: t.words.address, isWide: true, cell: ({ address }) => <span class="id">{address}</span> },
+          { name: t.cluster.encryption, cell: ({ isTls }) => (isTls ? <Badge tone="good">{t.cluster.tls}</Badge> : t.cluster.noTls) },
+          { name: t.overview.connections, isNumber: true, cell: ({ connections }) => count(connections) },
         ]}
       />
     </Box>
@@ -63,9 +64,9 @@ export function Certificates({ certificates }: { readonly certificates: readonly
         empty={t.cluster.noCertificates}
         keyOf={({ listener, host, kind, name }) => `${listener} ${host} ${kind} ${name}`}
         columns={[
-          { name: t.words.name, cell: ({ name }) => <ForeignText of={name} lengthMax={80} /> },
+          { name: t.words.name, isWide: true, cell: ({ name }) => <ForeignText of={name} lengthMax={80} /> },
           { name: t.cluster.listener, cell: ({ listener, host }) => `${listener}${host === '' ? '' : ` (${host})`}` },
-          { name: t.traces.kind, isExtra: true, cell: ({ kind }) => kind },
+          { name: t.words.type, isExtra: true, cell: ({ kind }) => kind },
           { name: t.operators.ends, cell: ({ endsAtMs }) => <End atMs={endsAtMs} /> },
         ]}
       />

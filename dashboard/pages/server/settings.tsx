@@ -1,9 +1,11 @@
 import type { JSX } from 'preact';
 import type { SettingRow } from '../../../src/admin/questions/node.js';
+import { Badge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { FilterField, Tick } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { Page, State } from '../../parts/page.js';
+import { Prose } from '../../parts/prose.js';
 import { type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 
@@ -13,29 +15,27 @@ export function SettingsPage({ query }: PlaceProps): JSX.Element {
   const isChanged = query.get('changed') === 'true';
   const list = useList<SettingRow>('/settings', { match: match === '' ? '' : `*${match}*`, isChanged });
   return (
-    <Page title={t.settings.title} about={t.settings.about}>
+    <Page title={t.settings.title} about={<Prose of={t.settings.about} />}>
       <List
         list={list}
         caption={t.settings.title}
         filters={
           <>
-            <FilterField label={t.settings.match} value={match} onFilter={(text) => replaceQuery({ match: text })} />
+            <FilterField label={t.words.filterByName} value={match} onFilter={(text) => replaceQuery({ match: text })} />
             <Tick name="changed" label={t.settings.changed} defaultChecked={isChanged} onChange={(changed) => replaceQuery({ changed })} />
           </>
         }
-        empty={t.settings.none}
+        empty={t.words.noMatch}
         keyOf={({ name }) => name}
         columns={[
           { name: t.settings.name, cell: ({ name }) => <span class="id">{name}</span> },
-          { name: t.settings.value, cell: (row) => <Value of={row} /> },
-          { name: t.settings.source, isExtra: true, cell: ({ source, where }) => (where === '' ? source : `${source}: ${where}`) },
+          { name: t.settings.value, isWide: true, cell: (row) => <Value of={row} /> },
           {
             name: t.settings.meaning,
-            isExtra: true,
+            isWide: true,
             cell: ({ about, needsRestart }) => (
               <>
-                {about}
-                {needsRestart && <span class="quiet"> {t.settings.needsRestart}</span>}
+                <Prose of={about} /> {needsRestart && <Badge>{t.settings.needsRestart}</Badge>}
               </>
             ),
           },
@@ -45,19 +45,34 @@ export function SettingsPage({ query }: PlaceProps): JSX.Element {
   );
 }
 
-function Value({ of: { value, default: usual, waiting } }: { readonly of: SettingRow }): JSX.Element {
+function Value({ of: { value, default: usual, waiting, source, where } }: { readonly of: SettingRow }): JSX.Element {
   const text = textOf(value);
   const isUsual = text === textOf(usual);
   const shown = <ForeignText of={text} />;
+  const origin = t.settings.sources[source];
   return (
-    <>
-      {isUsual ? shown : <strong>{shown}</strong>}
-      {!isUsual && <div class="quiet">{t.settings.usual(textOf(usual))}</div>}
-      {waiting !== null && <State tone="warning">{t.settings.waiting(textOf(waiting.value))}</State>}
-    </>
+    <div class="lines">
+      <code>{isUsual ? shown : <strong>{shown}</strong>}</code>
+      {!isUsual && (
+        <small class="quiet">
+          {t.settings.usual} <ForeignText of={textOf(usual)} />
+        </small>
+      )}
+      {origin !== undefined && (
+        <small class="quiet">
+          {t.settings.from(origin)} {source !== 'set' && where !== '' && <ForeignText of={`(${where})`} />}
+        </small>
+      )}
+      {waiting !== null && (
+        <State tone="warning">
+          {t.settings.waiting} <ForeignText of={textOf(waiting.value)} />
+        </State>
+      )}
+    </div>
   );
 }
 
 function textOf(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map((item) => JSON.stringify(item)).join(', ')}]`;
   return typeof value === 'string' ? value : JSON.stringify(value);
 }

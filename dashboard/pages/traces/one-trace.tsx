@@ -5,7 +5,7 @@ import { get, Problem, part } from '../../api/ask.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { ProblemNotice } from '../../parts/notice.js';
 import { Box, Page } from '../../parts/page.js';
-import type { PlaceProps } from '../../shell/route.js';
+import { linkTo, type PlaceProps } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 
 const AGAIN_MS = 1000;
@@ -43,7 +43,7 @@ export function TracePage({ rest }: PlaceProps): JSX.Element {
     };
   }, [name]);
   return (
-    <Page title={name} about={t.traces.oneAbout}>
+    <Page title={name} parent={{ title: t.traces.title, link: linkTo(['traces']) }} about={t.traces.oneAbout}>
       <ProblemNotice problem={problem} />
       <Box title={t.traces.packets}>
         <pre>{text === '' ? t.traces.empty : <ForeignText of={text} hasLines lengthMax={SHOWN_MAX} />}</pre>

@@ -2,11 +2,13 @@ import type { JSX } from 'preact';
 import type { TraceListRow } from '../../../src/admin/questions/mqtt-traces.js';
 import { change, part } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
+import { Badge } from '../../parts/badge.js';
+import { Empty } from '../../parts/empty.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice, Field, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { duration, moment, size } from '../../parts/numbers.js';
-import { Page, State } from '../../parts/page.js';
+import { Page } from '../../parts/page.js';
 import { ownTenant } from '../../shell/operator.js';
 import { linkTo } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
@@ -29,7 +31,7 @@ export function TracesPage(): JSX.Element {
     return text;
   };
   const start = (
-    <AskFirst action={t.traces.start} about={t.traces.startAbout} onDo={onStart}>
+    <AskFirst isMain submit={t.traces.submit} action={t.traces.start} about={t.traces.startAbout} onDo={onStart}>
       <Field name="name" label={t.traces.name} required maxLength={64} />
       <Choice name="kind" label={t.traces.kind} options={Object.entries(t.traces.kinds)} />
       <Field name="value" label={t.traces.value} hint={t.traces.valueHint} required />
@@ -41,23 +43,19 @@ export function TracesPage(): JSX.Element {
       <List
         list={list}
         caption={t.traces.title}
-        empty={t.traces.none}
+        empty={<Empty title={t.traces.none} about={t.traces.noneAbout} />}
         keyOf={({ name }) => name}
         columns={[
           {
             name: t.traces.name,
-            cell: ({ name }) => (
-              <a class="id" href={linkTo(['traces', name])}>
-                {name}
-              </a>
-            ),
+            cell: ({ name }) => <a href={linkTo(['traces', name])}>{name}</a>,
           },
           { name: t.traces.of, cell: ({ of }) => of && <ForeignText of={of} lengthMax={80} /> },
           {
             name: t.words.state,
             cell: ({ isRunning, endsAtMs, changedAtMs }) =>
               isRunning ? (
-                <State tone="good">{t.traces.running(duration((endsAtMs ?? Date.now()) - Date.now()))}</State>
+                <Badge tone="good">{t.traces.running(duration((endsAtMs ?? Date.now()) - Date.now()))}</Badge>
               ) : (
                 t.traces.ended(moment(changedAtMs))
               ),
@@ -65,6 +63,7 @@ export function TracesPage(): JSX.Element {
           { name: t.words.size, isNumber: true, cell: ({ bytes }) => size(bytes) },
           {
             name: t.words.actions,
+            isActions: true,
             cell: (trace) =>
               trace.isRunning ? (
                 <AskFirst action={t.traces.stop} about={t.traces.stopAbout} onDo={() => onEnd(trace)} />
@@ -82,8 +81,17 @@ export function TracesPage(): JSX.Element {
 export function TraceLimits(): JSX.Element {
   return (
     <>
-      <Field name="minutes" type="number" min={1} max={1440} defaultValue={10} label={t.traces.minutes} />
-      <Field name="payload" type="number" min={0} max={4096} defaultValue={0} label={t.traces.payload} />
+      <Field name="minutes" type="number" min={1} max={1440} defaultValue={10} label={t.traces.duration} unit={t.traces.minutes} />
+      <Field
+        name="payload"
+        type="number"
+        min={0}
+        max={4096}
+        defaultValue={0}
+        label={t.traces.payload}
+        unit={t.traces.bytes}
+        hint={t.traces.payloadHint}
+      />
     </>
   );
 }

@@ -10,6 +10,15 @@ export interface AuditRow {
   readonly event: string;
   /** What else the record has; it depends on the event. */
   readonly fields: Readonly<Record<string, unknown>>;
+  /** The record as `audit tail` shows it. */
+  readonly entry: {
+    readonly who: string;
+    readonly what: string;
+    readonly about: string;
+    readonly outcome: string;
+    /** True for the second record of a change whose request is on the same page. */
+    readonly isRepeat: boolean;
+  };
 }
 
 export interface AuditListAsk extends PageAsk {
@@ -25,6 +34,8 @@ export interface AuditPage {
   readonly silent: readonly number[];
 }
 
+const entry = z.looseObject({ who: z.string(), what: z.string(), about: z.string(), outcome: z.string(), isRepeat: z.boolean() });
+
 export const AUDIT_LIST: Question<AuditListAsk, AuditPage> = {
   name: 'audit-list',
   summary: 'Lists records of the audit log, newest first',
@@ -34,7 +45,7 @@ export const AUDIT_LIST: Question<AuditListAsk, AuditPage> = {
     event: z.string().max(255).default('').describe('Only events that match; * and ? are wildcards'),
   }),
   answers: z.looseObject({
-    items: z.array(z.looseObject({ seq: z.int(), atMs: z.number(), event: z.string(), fields: z.record(z.string(), z.unknown()) })),
+    items: z.array(z.looseObject({ seq: z.int(), atMs: z.number(), event: z.string(), fields: z.record(z.string(), z.unknown()), entry })),
     ...{ next: z.string().nullable(), scanned: z.int(), silent: z.array(z.int()) },
   }),
   http: { method: 'GET', path: '/audit' },

@@ -28,12 +28,28 @@ export interface NodeTotals {
   readonly retained: number;
 }
 
+/** The file system of the data directory. */
+export interface DiskRow {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+  /** Free space below which publishes are refused. */
+  readonly reservedBytes: number;
+  /** 0 if the disk is not filling. */
+  readonly fillBytesPerSecond: number;
+  /** Null if the disk is not filling, or was observed too briefly; 0 if it is full. */
+  readonly fullInMs: number | null;
+  /** The time that the forecast is based on. */
+  readonly observedMs: number;
+}
+
 export interface OverviewAnswer {
   readonly node: { readonly name: string; readonly version: string; readonly startedAtMs: number };
   readonly nowMs: number;
   readonly totals: NodeTotals;
   readonly rates: NodeRates;
-  /** That are active. */
+  /** Null if the system does not report it. */
+  readonly disk: DiskRow | null;
+  /** The number of active alarms. */
   readonly alarms: number;
   readonly shards: readonly {
     readonly shard: number;
@@ -100,6 +116,16 @@ export const OVERVIEW: Question<Record<never, never>, OverviewPage> = {
     ),
     addresses: z.array(z.looseObject({ protocol: z.string(), host: z.string(), port: z.int(), isTls: z.boolean() })),
     failedChecks: z.array(z.string()),
+    disk: z
+      .looseObject({
+        freeBytes: z.number(),
+        totalBytes: z.number(),
+        reservedBytes: z.number(),
+        fillBytesPerSecond: z.number(),
+        fullInMs: z.number().nullable(),
+        observedMs: z.number(),
+      })
+      .nullable(),
     alarms: z.int(),
     shards: z.array(
       z.looseObject({ shard: z.int(), isServing: z.boolean(), busy: z.number(), connections: z.int(), outputBytes: z.number() }),

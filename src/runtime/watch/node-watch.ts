@@ -140,6 +140,7 @@ export class NodeWatch {
       nowMs: clock.nowMs(),
       totals: this.numbers.totals,
       rates: this.numbers.rates,
+      disk: this.disk,
       alarms: this.alarms.active.length,
       shards: rows,
       silent: rows.flatMap(({ shard, isServing }) => (isServing ? [] : [shard])),

@@ -1,0 +1,65 @@
+import type { JSX } from 'preact';
+import type { DropRow, OverviewPage } from '../../../src/admin/questions/overview.js';
+import { Badge } from '../../parts/badge.js';
+import { type Cause, CauseLinks } from '../../parts/causes.js';
+import { count, moment, rate } from '../../parts/numbers.js';
+import { Box, State } from '../../parts/page.js';
+import { capitalized, Prose } from '../../parts/prose.js';
+import { Table } from '../../parts/table.js';
+import { t } from '../../texts/texts.js';
+
+/** A reason stays marked for this long, so that occasional drops are not missed between two looks. */
+const RECENT_MS = 15_000;
+
+/** Reasons that are not listed here lead to the clients with the most drops. */
+const CAUSES: Readonly<Record<string, readonly Cause[]>> = {
+  'queue-full': ['dropping', 'consumers'],
+  'receiver-denied': ['dropping', 'rules'],
+  'publisher-denied': ['dropping', 'rules'],
+  'not-stored': ['streams', 'cluster'],
+  'link-full': ['busiest'],
+  'session-ended': ['consumers'],
+  'retained-full': ['topics'],
+  'group-empty': ['consumers'],
+  'no-subscriber': ['topics'],
+  overloaded: ['busiest', 'cluster'],
+  'storage-full': ['tenants', 'streams'],
+  'topic-too-long': ['clients'],
+  'receiver-refused': ['dropping', 'bridges'],
+};
+
+export function isRecent({ lastAtMs }: DropRow, { nowMs }: OverviewPage): boolean {
+  return nowMs - lastAtMs < RECENT_MS;
+}
+
+/** Why messages were dropped, each reason with links to its clients or its cause. */
+export function Drops({ now }: { readonly now: OverviewPage | null }): JSX.Element {
+  const isMarked = (row: DropRow): boolean => now !== null && isRecent(row, now);
+  return (
+    <Box title={t.drops.title} class={now?.dropReasons.some(isMarked) ? 'bad' : ''}>
+      <Table
+        caption={t.drops.title}
+        rows={now?.dropReasons ?? null}
+        keyOf={({ reason }) => reason}
+        empty={t.drops.none}
+        columns={[
+          {
+            name: t.drops.reason,
+            cell: (row) => (
+              <div class="lines">
+                <Badge tone={isMarked(row) ? 'bad' : 'plain'}>{row.reason}</Badge>
+                <span class="quiet">
+                  <Prose of={`${capitalized(row.sentence.split('; `')[0])}.`} />
+                </span>
+                <CauseLinks causes={CAUSES[row.reason] ?? ['dropping']} setting={row.settings[0]} />
+              </div>
+            ),
+          },
+          { name: t.drops.now, isNumber: true, cell: (row) => <State tone={isMarked(row) ? 'bad' : 'plain'}>{rate(row.rate)}</State> },
+          { name: t.drops.total, isNumber: true, cell: ({ total }) => count(total) },
+          { name: t.drops.last, isNumber: true, cell: ({ lastAtMs }) => moment(lastAtMs) },
+        ]}
+      />
+    </Box>
+  );
+}
