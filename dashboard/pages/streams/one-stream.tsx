@@ -1,95 +1,161 @@
 import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import type { CONSUMER_LIST, ConsumerRow } from '../../../src/admin/questions/consumers.js';
 import type { STREAM_SHOW, StreamPage as Stream } from '../../../src/admin/questions/streams.js';
 import { change, part } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
+import { Empty } from '../../parts/empty.js';
 import { ForeignText } from '../../parts/foreign-text.js';
+import { type ChartPlan, History } from '../../parts/history.js';
+import { List, useList } from '../../parts/list.js';
 import { ProblemNotice } from '../../parts/notice.js';
-import { count, duration, size } from '../../parts/numbers.js';
-import { Box, Facts, Page, Silent } from '../../parts/page.js';
+import { count, rate, size } from '../../parts/numbers.js';
+import { Page, Silent } from '../../parts/page.js';
+import { Stats } from '../../parts/stats.js';
 import { Table } from '../../parts/table.js';
-import { goTo, linkTo, type PlaceProps } from '../../shell/route.js';
+import { Tabs, tabOf } from '../../parts/tabs.js';
+import { goTo, linkTo, type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
+import { keyOfConsumer, LAG_COLUMNS, NAME_COLUMN } from '../consumers/consumer-cells.js';
+import { TransactionNotices } from '../consumers/transactions.js';
+import { ProduceRecord } from './produce-record.js';
 import { Records } from './records.js';
+import { retentionOf, StreamSettings } from './stream-settings.js';
+import { StreamBadges } from './streams.js';
 
 const AGAIN_MS = 5000;
+const RETAINED = 'mqtt.retained';
 
-/** A stream: its records first, then what it is like. */
+const CHARTS: readonly ChartPlan[] = [
+  { title: t.streams.rate, format: rate, lines: [{ series: 'recordsIn', name: t.stream.recordsIn }] },
+  { title: t.words.size, format: size, lines: [{ series: 'bytes', name: t.words.size }] },
+];
+
 export function StreamPage({ rest, query }: PlaceProps): JSX.Element {
   const [tenant, name = ''] = rest;
-  const { value, problem } = useAnswer<typeof STREAM_SHOW>(`/streams/${part(name)}`, { tenant }, { everyMs: AGAIN_MS });
+  const tab = tabOf(query, ['records', 'consumers', 'partitions', 'settings']);
+  const { value: stream, problem, again } = useAnswer<typeof STREAM_SHOW>(`/streams/${part(name)}`, { tenant }, { everyMs: AGAIN_MS });
+  const { value: readers } = useAnswer<typeof CONSUMER_LIST>('/consumers', { tenant, stream: name, limit: 1 }, { everyMs: AGAIN_MS });
+  const [produced, setProduced] = useState(0);
+  const onProduced = (): void => {
+    setProduced(produced + 1);
+    again();
+  };
   const onDelete = async (): Promise<string> => {
     await change('DELETE', `/streams/${part(name)}`, { tenant });
     goTo(linkTo(['streams']));
     return '';
   };
-  const remove = value?.origin === 'command' && (
-    <AskFirst isForAdmins action={t.stream.delete} about={t.stream.deleteAbout(count(value.records))} isDanger onDo={onDelete} />
+  const actions = stream && (
+    <>
+      {name !== RETAINED && <ProduceRecord of={stream} onDone={onProduced} />}
+      {stream.origin === 'command' && (
+        <AskFirst isForAdmins isDanger action={t.words.delete} about={t.stream.deleteAbout(count(stream.records))} onDo={onDelete} />
+      )}
+    </>
   );
+  const parent = { title: t.streams.title, link: linkTo(['streams']) };
   return (
-    <Page title={name} about={value && t.stream.about(count(value.records), size(value.bytes))} actions={remove}>
+    <Page
+      title={name}
+      parent={parent}
+      badges={stream && <StreamBadges of={stream} />}
+      about={stream && <About of={stream} />}
+      actions={actions}
+    >
       <ProblemNotice problem={problem} />
-      <Silent shards={value?.silent} />
-      {value !== null && (
+      <Silent shards={stream?.silent} />
+      {stream !== null && (
         <>
-          <Records {...{ tenant, name, query }} partitions={value.partitions} />
-          <div class="boxes">
-            <Nature of={value} />
-            <Partitions of={value} />
-          </div>
+          <TransactionNotices of={stream.transactions} />
+          <Figures of={stream} readers={readers} />
+          <History kind="stream" tenant={tenant} name={name} charts={CHARTS} />
+          <Tabs
+            label={t.stream.sections}
+            current={tab}
+            tabs={[
+              { name: 'records', title: t.records.title },
+              { name: 'consumers', title: t.stream.consumers, count: readers?.total },
+              { name: 'partitions', title: t.streams.partitions, count: stream.partitions },
+              { name: 'settings', title: t.stream.settings },
+            ]}
+          />
+          {tab === 'records' && <Records key={produced} tenant={tenant} name={name} query={query} partitions={stream.partitions} />}
+          {tab === 'consumers' && <Readers of={stream} sort={query.get('sort') ?? 'lag'} />}
+          {tab === 'partitions' && <Partitions of={stream} />}
+          {tab === 'settings' && <StreamSettings of={stream} onSaved={again} />}
         </>
       )}
     </Page>
   );
 }
 
-function Nature({ of: { name, filters, readers, storage, settings, origin } }: { readonly of: Stream }): JSX.Element {
-  const orNone = (value: number, text: (value: number) => string): string => (value === 0 ? t.stream.noLimit : text(value));
+function About({ of: { name, tenant, origin, filters } }: { readonly of: Stream }): JSX.Element {
+  const facts = [
+    tenant !== 'default' && `${t.words.tenant}: ${tenant}`,
+    origin === 'system' && t.streams.builtIn[name],
+    filters.length > 0 && `${t.streamSettings.filters}: ${filters.join(', ')}`,
+  ].filter(Boolean);
+  return <>{facts.length > 0 && <ForeignText of={facts.join(' · ')} />}</>;
+}
+
+interface FiguresProps {
+  readonly of: Stream;
+  readonly readers: { readonly total: number; readonly totalLag: number } | null;
+}
+
+function Figures({ of: { tenant, name, records, bytes, settings }, readers }: FiguresProps): JSX.Element {
+  const [limit, ...otherLimits] = retentionOf(settings);
   return (
-    <Box title={t.stream.settings}>
-      <Facts
-        facts={[
-          [
-            t.streams.filters,
-            filters.length === 0 ? (
-              name === 'mqtt' && origin === 'system' ? (
-                t.stream.allOthers
-              ) : (
-                t.stream.noFilters
-              )
-            ) : (
-              <ForeignText of={filters.join('  ')} />
-            ),
-          ],
-          [t.streams.readers, readers.join(', ')],
-          [t.streams.storage, t.streams.storages[storage]],
-          [t.stream.flush, t.stream.flushes[settings.flush]],
-          [t.stream.keptFor, orNone(settings.retention_time, duration)],
-          [t.stream.keptBytes, orNone(settings.retention_bytes, size)],
-          [t.stream.keptRecords, orNone(settings.retention_records, count)],
-          [t.stream.compact, settings.compact ? t.parts.yes : t.parts.no],
-          [t.stream.origin, t.stream.origins[origin]],
-        ]}
-      />
-    </Box>
+    <Stats
+      stats={[
+        { label: t.streams.records, value: count(records) },
+        { label: t.words.size, value: size(bytes) },
+        { label: t.streams.retention, value: limit, about: otherLimits.join(', ') },
+        {
+          label: t.streams.readers,
+          value: readers === null ? count(null) : t.stream.groupCount(readers.total),
+          about: readers !== null && readers.total > 0 && t.stream.totalLag(count(readers.totalLag)),
+          link: linkTo(['streams', tenant, name], { tab: 'consumers' }),
+        },
+      ]}
+    />
   );
 }
 
-function Partitions({ of: { partitionRows } }: { readonly of: Stream }): JSX.Element {
+function Readers({ of: { tenant, name }, sort }: { readonly of: Stream; readonly sort: string }): JSX.Element {
+  const list = useList<ConsumerRow>('/consumers', { tenant, stream: name, sort }, AGAIN_MS);
   return (
-    <Box title={t.streams.partitions}>
-      <Table
-        caption={t.streams.partitions}
-        rows={partitionRows}
-        keyOf={({ partition }) => String(partition)}
-        columns={[
-          { name: t.records.partition, cell: ({ partition }) => partition },
-          { name: t.streams.records, isNumber: true, cell: ({ records }) => count(records) },
-          { name: t.streams.size, isNumber: true, cell: ({ bytes }) => size(bytes) },
-          { name: t.stream.offsets, isNumber: true, cell: ({ start, end }) => (end > start ? `${start}–${end - 1}` : '') },
-          { name: t.overview.shard, isNumber: true, cell: ({ shard }) => shard },
-        ]}
-      />
-    </Box>
+    <List
+      list={list}
+      caption={t.stream.consumers}
+      empty={<Empty title={t.stream.noGroups} about={t.stream.noGroupsAbout} examples={['kafka-consume']} topic={name} />}
+      sort={sort}
+      onSort={(chosen) => replaceQuery({ sort: chosen })}
+      keyOf={keyOfConsumer}
+      columns={[NAME_COLUMN, ...LAG_COLUMNS]}
+    />
+  );
+}
+
+function Partitions({ of: { tenant, name, partitionRows } }: { readonly of: Stream }): JSX.Element {
+  return (
+    <Table
+      caption={t.streams.partitions}
+      rows={partitionRows}
+      keyOf={({ partition }) => String(partition)}
+      columns={[
+        {
+          name: t.records.partition,
+          cell: ({ partition }) => <a href={linkTo(['streams', tenant, name], { partition })}>{`${name} / ${partition}`}</a>,
+        },
+        { name: t.streams.records, isNumber: true, cell: ({ records }) => count(records) },
+        { name: t.words.size, isNumber: true, cell: ({ bytes }) => size(bytes) },
+        { name: t.stream.startOffset, isNumber: true, cell: ({ start }) => count(start) },
+        { name: t.stream.endOffset, isNumber: true, cell: ({ end }) => count(end) },
+        { name: t.words.shard, isNumber: true, cell: ({ shard }) => shard },
+      ]}
+    />
   );
 }

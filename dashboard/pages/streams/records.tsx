@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { RecordRow, RecordText } from '../../../src/admin/questions/stream-records.js';
+import { Empty } from '../../parts/empty.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice, Field, Form, Tick, textOf } from '../../parts/form.js';
 import { Step } from '../../parts/list.js';
@@ -28,17 +29,24 @@ export function Records({ tenant, name, partitions, query }: RecordsProps): JSX.
   const [isTailing, setIsTailing] = useState(false);
   const of = (field: string): string => query.get(field) ?? '';
   const wish: RecordsWish = {
-    ...{ tenant, name, partition: of('partition'), from: of('from') || 'latest', key: of('key'), search: of('search') },
+    tenant,
+    name,
+    partition: of('partition'),
+    from: of('from') || 'latest',
+    key: of('key'),
+    search: of('search'),
   };
   const records = useRecords(wish, isTailing);
   const onSubmit = async (fields: FormData): Promise<string> => {
     replaceQuery(Object.fromEntries(['search', 'from', 'key', 'partition'].map((field) => [field, textOf(fields, field).trim()])));
     return '';
   };
+  const isFiltered = ['search', 'from', 'key', 'partition'].some((field) => of(field) !== '');
+  const none = isFiltered ? t.records.none : <Empty title={t.records.empty} examples={['kafka-produce']} topic={name} />;
   const numbers = [...Array(Math.min(partitions, PARTITIONS_MAX)).keys()].map(String);
   return (
     <Box title={t.records.title} side={<Tick name="tail" label={t.records.tail} onChange={setIsTailing} />}>
-      <Form submit={t.records.find} onSubmit={onSubmit}>
+      <Form isInline submit={t.records.find} onSubmit={onSubmit}>
         <Field name="search" type="search" label={t.records.search} defaultValue={wish.search} />
         <Field name="from" label={t.records.from} defaultValue={of('from')} placeholder={FROM[0]} suggestions={FROM} />
         <Field name="key" label={t.records.key} defaultValue={wish.key} />
@@ -55,20 +63,22 @@ export function Records({ tenant, name, partitions, query }: RecordsProps): JSX.
         <span {...(isTailing ? {} : { role: 'status' as const })}>
           {t.records.state(count(records.rows.length), count(records.scanned), records.isBusy && !isTailing)}
         </span>
-        <Step isOff={!records.isBusy || isTailing} onStep={records.stop}>
-          {t.records.stop}
-        </Step>
+        {isFiltered && (
+          <Step isOff={!records.isBusy || isTailing} onStep={records.stop}>
+            {t.records.stop}
+          </Step>
+        )}
       </div>
       <Table
         caption={t.records.title}
         rows={records.rows.toReversed()}
-        empty={records.isBusy ? t.parts.loading : t.records.none}
+        empty={records.isBusy ? t.parts.loading : none}
         keyOf={({ partition, offset }) => `${partition} ${offset}`}
         columns={[
-          { name: t.records.place, cell: ({ partition, offset }) => `${partition}/${offset}` },
-          { name: t.client.time, cell: ({ timestampMs }) => moment(timestampMs) },
-          { name: t.records.key, cell: (row) => <Key of={row} /> },
-          { name: t.topic.payload, cell: (row) => <Value of={row} /> },
+          { name: t.records.place, cell: ({ partition, offset }) => `${partition} / ${offset}` },
+          { name: t.words.time, cell: ({ timestampMs }) => moment(timestampMs) },
+          { name: t.records.key, cell: (row) => <Key of={row} stream={name} /> },
+          { name: t.records.value, isWide: true, cell: (row) => <Value of={row} /> },
         ]}
       />
       <nav class="pages" aria-label={t.parts.pagesOf(t.records.title)}>
@@ -83,16 +93,15 @@ export function Records({ tenant, name, partitions, query }: RecordsProps): JSX.
   );
 }
 
-/** Of most records the key is the topic: it is shown once. */
-function Key({ of: { topic, key } }: { readonly of: RecordRow }): JSX.Element {
+/** The key as Kafka consumers get it. The MQTT topic is added only where neither the key nor the stream's name already says it. */
+function Key({ of: { topic, key }, stream }: { readonly of: RecordRow; readonly stream: string }): JSX.Element {
   return (
-    <span class="id">
-      {topic !== null && <ForeignText of={topic} lengthMax={80} />}
-      {key !== null && key !== topic && (
-        <>
-          {topic !== null && <br />}
-          <RecordWords of={key} />
-        </>
+    <span class="lines">
+      <span class="id">{key === null ? <em class="quiet">{t.records.noKey}</em> : <RecordWords of={key} />}</span>
+      {topic !== null && topic !== key && topic !== stream && (
+        <span class="quiet">
+          {t.records.topic}: <ForeignText of={topic} lengthMax={80} />
+        </span>
       )}
     </span>
   );
@@ -101,7 +110,7 @@ function Key({ of: { topic, key } }: { readonly of: RecordRow }): JSX.Element {
 function Value({ of: { payload, headers, bytes, isCut } }: { readonly of: RecordRow }): JSX.Element {
   return (
     <>
-      {payload === null ? <span class="quiet">{t.records.tombstone}</span> : <PayloadDetails {...{ payload, bytes, isCut }} />}
+      {payload === null ? <em class="quiet">{t.records.tombstone}</em> : <PayloadDetails {...{ payload, bytes, isCut }} />}
       {headers.length > 0 && (
         <details>
           <summary class="quiet">{t.records.headers(headers.length)}</summary>

@@ -1,60 +1,136 @@
 import type { JSX } from 'preact';
-import type { StreamRow } from '../../../src/admin/questions/streams.js';
+import type { STORAGE_SHOW } from '../../../src/admin/questions/stream-storage.js';
+import type { STREAM_CREATE, StreamListRow, StreamRow } from '../../../src/admin/questions/streams.js';
 import { change } from '../../api/ask.js';
+import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
+import { Badge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
-import { Field, FilterField, textOf } from '../../parts/form.js';
+import { Field, FilterField, Tick, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
-import { count, size } from '../../parts/numbers.js';
-import { Page } from '../../parts/page.js';
-import { ownTenant } from '../../shell/operator.js';
-import { linkTo, type PlaceProps, replaceQuery } from '../../shell/route.js';
+import { count, rate, size } from '../../parts/numbers.js';
+import { Box, Facts, Page } from '../../parts/page.js';
+import type { Column } from '../../parts/table.js';
+import { isOfAll, ownTenant } from '../../shell/operator.js';
+import { type PlaceProps, replaceQuery } from '../../shell/route.js';
+import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
+import { GroupLink, StreamLink } from './stream-link.js';
+import { basicsOf, FiltersField, PartitionsField, RetentionFields, retentionOf, withUnits } from './stream-settings.js';
 
 const AGAIN_MS = 5000;
+const STORAGE_AGAIN_MS = 15_000;
+/** The defaults of `[[streams]]`, so that the dialog shows what a new stream gets. */
+const DEFAULTS = { partitions: 16, retention_time: 7 * 86_400_000, retention_bytes: 2 ** 30 };
 
-/** Where messages are stored, and who reads them. */
+const COLUMNS: readonly Column<StreamListRow>[] = [
+  {
+    name: t.words.name,
+    sort: 'name',
+    cell: (row) => (
+      <>
+        <StreamLink tenant={row.tenant} name={row.name} showsTenant /> <StreamBadges of={row} />
+      </>
+    ),
+  },
+  { name: t.words.size, isNumber: true, sort: 'bytes', cell: ({ bytes }) => size(bytes) },
+  { name: t.streams.records, isNumber: true, sort: 'records', cell: ({ records }) => count(records) },
+  { name: t.streams.rate, isNumber: true, sort: 'rate', cell: ({ activity }) => rate(activity?.recordsRate) },
+  { name: t.streams.partitions, isNumber: true, isExtra: true, cell: ({ partitions }) => count(partitions) },
+  { name: t.streams.retention, isWide: true, cell: ({ settings }) => retentionOf(settings).join(', ') },
+  { name: t.streams.readers, isWide: true, cell: readersOf },
+  {
+    name: t.streamSettings.filters,
+    isExtra: true,
+    cell: ({ filters }) => filters.length > 0 && <ForeignText of={filters.join(', ')} lengthMax={80} />,
+  },
+];
+
 export function StreamsPage({ query }: PlaceProps): JSX.Element {
   const match = query.get('match') ?? '';
-  const list = useList<StreamRow>('/streams', { match: match === '' ? '' : `*${match}*` }, AGAIN_MS);
-  const onCreate = async (fields: FormData): Promise<string> => {
-    const filters = textOf(fields, 'filters').split(/\s+/).filter(Boolean);
-    const stream = { tenant: ownTenant(), name: textOf(fields, 'name'), filters, partitions: Number(textOf(fields, 'partitions')) };
-    const { text } = await change<{ readonly text: string }>('POST', '/streams', stream);
-    list.again();
-    return text;
-  };
-  const create = (
-    <AskFirst isForAdmins action={t.streams.create} about={t.streams.createAbout} onDo={onCreate}>
-      <Field name="name" label={t.streams.name} required maxLength={249} />
-      <Field name="filters" label={t.streams.filters} hint={t.streams.filtersHint} />
-      <Field name="partitions" type="number" min={1} max={100_000} defaultValue={16} label={t.streams.partitions} />
-    </AskFirst>
-  );
+  const sort = query.get('sort') ?? 'name';
+  const list = useList<StreamListRow>('/streams', { tenant: useTenant(), match: match && `*${match}*`, sort, activity: true }, AGAIN_MS);
   return (
-    <Page title={t.streams.title} about={t.streams.about} actions={create}>
+    <Page title={t.streams.title} about={t.streams.about} actions={<NewStream onDone={list.again} />}>
       <List
         list={list}
         caption={t.streams.title}
-        filters={<FilterField label={t.streams.match} value={match} onFilter={(text) => replaceQuery({ match: text })} />}
+        filters={<FilterField label={t.words.filterByName} value={match} onFilter={(text) => replaceQuery({ match: text })} />}
+        empty={t.words.noMatch}
+        sort={sort}
+        onSort={(chosen) => replaceQuery({ sort: chosen })}
         keyOf={({ tenant, name }) => `${tenant} ${name}`}
-        columns={[
-          {
-            name: t.streams.name,
-            cell: ({ tenant, name }) => (
-              <a class="id" href={linkTo(['streams', tenant, name])}>
-                {tenant === 'default' ? name : `${tenant} / ${name}`}
-              </a>
-            ),
-          },
-          { name: t.streams.records, isNumber: true, cell: ({ records }) => count(records) },
-          { name: t.streams.size, isNumber: true, cell: ({ bytes }) => size(bytes) },
-          { name: t.streams.filters, cell: ({ filters }) => filters.length > 0 && <ForeignText of={filters.join('  ')} lengthMax={80} /> },
-          { name: t.streams.readers, isExtra: true, cell: ({ readers }) => readers.join(', ') },
-          { name: t.streams.partitions, isNumber: true, isExtra: true, cell: ({ partitions }) => count(partitions) },
-          { name: t.streams.storage, isExtra: true, cell: ({ storage }) => t.streams.storages[storage] },
-        ]}
+        columns={COLUMNS}
       />
+      {isOfAll() && <Storage />}
     </Page>
+  );
+}
+
+export function StreamBadges({ of: { storage, settings } }: { readonly of: StreamRow }): JSX.Element {
+  return (
+    <>
+      {settings.compact && <Badge>{t.streams.compacted}</Badge>} {storage === 'memory' && <Badge>{t.streams.inMemory}</Badge>}
+    </>
+  );
+}
+
+function readersOf({ tenant, activity }: StreamListRow): JSX.Element | null {
+  if (activity === null || activity.groupCount === 0) return null;
+  const { groups, groupCount } = activity;
+  return (
+    <span class="lines">
+      {groups.map(({ group, lag }) => (
+        <span key={group}>
+          <GroupLink tenant={tenant} name={group} /> <span class="quiet">{t.streams.lagOf(count(lag))}</span>
+        </span>
+      ))}
+      {groupCount > groups.length && <span class="quiet">{t.streams.more(groupCount - groups.length)}</span>}
+    </span>
+  );
+}
+
+function NewStream({ onDone }: { readonly onDone: () => void }): JSX.Element {
+  const onDo = async (fields: FormData): Promise<string> => {
+    const stream = { ...withUnits(basicsOf(fields)), name: textOf(fields, 'name'), tenant: textOf(fields, 'tenant') || ownTenant() };
+    await change<typeof STREAM_CREATE>('POST', '/streams', stream);
+    onDone();
+    return t.streams.created(stream.name);
+  };
+  return (
+    <AskFirst isForAdmins isMain action={t.streams.create} submit={t.words.create} about={t.streams.createAbout} onDo={onDo}>
+      <Field name="name" label={t.words.name} hint={t.streams.nameHint} required maxLength={249} />
+      {isOfAll() && <TenantField />}
+      <PartitionsField least={1} value={DEFAULTS.partitions} />
+      <RetentionFields of={DEFAULTS} />
+      <Tick name="compact" label={t.streamSettings.compact} />
+      <FiltersField of={[]} />
+    </AskFirst>
+  );
+}
+
+function TenantField(): JSX.Element {
+  const names = useList<{ readonly name: string }>('/tenants', {}).value?.items.map(({ name }) => name) ?? [];
+  return <Field name="tenant" label={t.words.tenant} required defaultValue={ownTenant()} suggestions={names} />;
+}
+
+/** Explains why the journal is larger than the streams. */
+function Storage(): JSX.Element | null {
+  const { value } = useAnswer<typeof STORAGE_SHOW>('/storage', {}, { everyMs: STORAGE_AGAIN_MS });
+  if (value === null) return null;
+  return (
+    <Box title={t.storage.title}>
+      <div class="boxes">
+        <Facts
+          facts={[
+            [t.storage.streams, size(value.streamsBytes)],
+            [t.storage.internal, size(value.internalBytes)],
+            [t.storage.overhead, size(value.overheadBytes)],
+            [t.storage.journal, size(value.journalBytes)],
+          ]}
+        />
+        <p class="quiet">{value.text}</p>
+      </div>
+    </Box>
   );
 }

@@ -1,5 +1,4 @@
 import { z } from 'zod';
-import type { MemberFacts } from '../../broker/groups/ports.js';
 import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantAsk } from './question.js';
 import { TRANSACTION_ROW, type TransactionRow } from './transactions.js';
 
@@ -69,7 +68,15 @@ export interface GroupAsk {
   readonly tenant: string;
 }
 
-export type MemberRow = MemberFacts;
+export interface MemberRow {
+  readonly memberId: string;
+  /** Empty unless the member is static. */
+  readonly instanceId: string;
+  readonly clientId: string;
+  readonly address: string;
+  /** The number of partitions that are assigned to it. */
+  readonly partitions: number;
+}
 
 export const GROUP_MEMBERS: Question<GroupAsk & PageAsk, Page<MemberRow>> = {
   name: 'group-member-list',

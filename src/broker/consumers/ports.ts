@@ -1,10 +1,7 @@
-import type { Offset } from '../../journal/ports.js';
-import type { PartitionPlace } from '../groups/ports.js';
-
 /*
   Consumers of all protocols, as operators see them: everything that reads messages and can fall behind. Each kind of consumer has a
   ConsumerSource (list-consumers.ts). A protocol that uses sessions, shared subscriptions or consumer groups is listed by that alone; one
-  with another kind of consumer, such as a queue, adds a source.
+  with another kind of consumer, such as a queue, adds a source. The dashboard compiles these types, so this file imports nothing.
 */
 
 export type ConsumerKind = 'consumer-group' | 'session' | 'shared-subscription';
@@ -16,9 +13,14 @@ export interface ConsumerPatterns {
 }
 
 /** A partition that a consumer reads by offset. */
-export interface ReadPosition extends PartitionPlace {
+export interface ReadPosition {
+  readonly topic: string;
+  readonly partition: number;
+  readonly stream: number;
+  /** The shard that has the partition. */
+  readonly owner: number;
   /** The committed offset; null if the partition is assigned but nothing was committed yet. */
-  readonly offset: Offset | null;
+  readonly offset: number | null;
 }
 
 /** What one shard knows of a consumer. If several shards report the same consumer, their backlogs are added up. */

@@ -69,8 +69,7 @@ async function beginOf(
     const { places } = await node.streams.seek(definition.id, start.timestampMs);
     return { offsets: new Map(places.map(([at, offset]) => [at, offset])), isBackwards: false };
   }
-  if (partition === null && definition.partitions > 1)
-    throw new BrokerError('RMQ-1036', '(from: an offset is of one partition: name `partition`, too)');
+  if (partition === null && definition.partitions > 1) throw new BrokerError('RMQ-1036', '(from: an offset needs a `partition`)');
   return { offsets: new Map([[partition ?? 0, start.offset]]), isBackwards: false };
 }
 

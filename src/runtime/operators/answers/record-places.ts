@@ -33,7 +33,7 @@ export function startOf(from: string, nowMs: number): RecordsStart {
   const ago = parseDuration(from);
   if (ago !== null) return { kind: 'time', timestampMs: nowMs - ago };
   const timestampMs = /^\d{4}-\d\d-\d\d/.test(from) ? Date.parse(from) : Number.NaN;
-  if (Number.isNaN(timestampMs)) throw new BrokerError('RMQ-1036', '(from: is no offset, no time, and not earliest or latest)');
+  if (Number.isNaN(timestampMs)) throw new BrokerError('RMQ-1036', '(from: must be earliest, latest, an offset or a time)');
   return { kind: 'time', timestampMs };
 }
 
@@ -48,7 +48,7 @@ export function placesText(stream: StreamId, places: readonly (readonly [partiti
 /** Offsets by partition. @throws BrokerError RMQ-1036 if it is no such text, RMQ-1023 if it is of another stream. */
 export function placesOf(text: string, stream: StreamId): ReadonlyMap<number, Offset> {
   const [of, said] = partsOf(text, 2);
-  if (of !== String(stream)) throw new BrokerError('RMQ-1023', '(the stream was deleted; there is a new one of this name)');
+  if (of !== String(stream)) throw new BrokerError('RMQ-1023', '(the stream was deleted and created again; start from the first page)');
   return new Map(
     said.split(' ').flatMap((place): [number, Offset][] => {
       const [partition, offset] = place.split('.').map((part) => Number.parseInt(part, RADIX));

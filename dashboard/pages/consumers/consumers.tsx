@@ -1,0 +1,53 @@
+import type { JSX } from 'preact';
+import type { ConsumerRow } from '../../../src/admin/questions/consumers.js';
+import { Empty } from '../../parts/empty.js';
+import { Choice, FilterField } from '../../parts/form.js';
+import { List, useList } from '../../parts/list.js';
+import { Page } from '../../parts/page.js';
+import { type PlaceProps, replaceQuery } from '../../shell/route.js';
+import { useTenant } from '../../shell/tenant.js';
+import { t } from '../../texts/texts.js';
+import { KIND_COLUMNS, keyOfConsumer, LAG_COLUMNS, NAME_COLUMN } from './consumer-cells.js';
+
+const AGAIN_MS = 5000;
+
+/** Who is behind, over all protocols. */
+export function ConsumersPage({ query }: PlaceProps): JSX.Element {
+  const match = query.get('match') ?? '';
+  const kind = query.get('kind') ?? '';
+  const sort = query.get('sort') ?? 'lag';
+  const list = useList<ConsumerRow>('/consumers', { tenant: useTenant(), match: match && `*${match}*`, kind, sort }, AGAIN_MS);
+  const filters = (
+    <>
+      <FilterField label={t.words.filterByName} value={match} onFilter={(text) => replaceQuery({ match: text })} />
+      <Choice
+        name="kind"
+        label={t.words.type}
+        value={kind}
+        options={[['', t.consumers.allKinds], ...Object.entries(t.consumers.kinds)]}
+        onChange={(chosen) => replaceQuery({ kind: chosen })}
+      />
+    </>
+  );
+  const none = <Empty title={t.consumers.none} about={t.consumers.noneAbout} examples={['kafka-consume']} />;
+  return (
+    <Page title={t.consumers.title} about={t.consumers.about}>
+      <PartialNotice of={list.value} />
+      <List
+        list={list}
+        caption={t.consumers.title}
+        filters={filters}
+        empty={match === '' && kind === '' ? none : t.words.noMatch}
+        sort={sort}
+        onSort={(chosen) => replaceQuery({ sort: chosen })}
+        keyOf={keyOfConsumer}
+        columns={[NAME_COLUMN, ...KIND_COLUMNS, ...LAG_COLUMNS]}
+      />
+    </Page>
+  );
+}
+
+/** Says that a list lacks rows, if its answer has `isPartial`. */
+export function PartialNotice({ of }: { readonly of: object | null }): JSX.Element | null {
+  return of !== null && 'isPartial' in of && of.isPartial === true ? <p class="notice warning">{t.consumers.partial}</p> : null;
+}

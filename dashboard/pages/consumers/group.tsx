@@ -1,0 +1,162 @@
+import type { JSX } from 'preact';
+import type { GROUP_SHOW, GroupPartitionRow, GroupRow, MemberRow } from '../../../src/admin/questions/groups.js';
+import { change, part } from '../../api/ask.js';
+import { useAnswer } from '../../api/use-answer.js';
+import { AskFirst } from '../../parts/ask-first.js';
+import { Badge } from '../../parts/badge.js';
+import { Empty } from '../../parts/empty.js';
+import { ForeignText } from '../../parts/foreign-text.js';
+import { type ChartPlan, History } from '../../parts/history.js';
+import { List, type ListState, useList } from '../../parts/list.js';
+import { ProblemNotice } from '../../parts/notice.js';
+import { count, duration } from '../../parts/numbers.js';
+import { Page } from '../../parts/page.js';
+import { Stats } from '../../parts/stats.js';
+import { Tabs, tabOf } from '../../parts/tabs.js';
+import { goTo, linkTo, type PlaceProps } from '../../shell/route.js';
+import { t } from '../../texts/texts.js';
+import { ClientLink } from '../clients/client-link.js';
+import { StreamLink } from '../streams/stream-link.js';
+import { ConsumerState, lagText } from './consumer-cells.js';
+import { ResetOffsets, StopFirst } from './reset-offsets.js';
+import { longOpen, TransactionNotices } from './transactions.js';
+
+const AGAIN_MS = 3000;
+
+const CHARTS: readonly ChartPlan[] = [
+  { title: t.consumers.lag, format: count, lines: [{ series: 'lag', name: t.streams.records }] },
+  { title: t.consumers.lagTime, format: duration, lines: [{ series: 'lagMs', name: t.consumers.lagTime }] },
+];
+
+/** One Kafka consumer group: its lag, partitions and members. */
+export function GroupPage({ rest, query }: PlaceProps): JSX.Element {
+  const [tenant, name = ''] = rest;
+  const path = `/groups/${part(name, 'group')}`;
+  const tab = tabOf(query, ['partitions', 'members']);
+  const { value, problem, again } = useAnswer<typeof GROUP_SHOW>(path, { tenant }, { everyMs: AGAIN_MS });
+  const partitions = useList<GroupPartitionRow>(value && `${path}/partitions`, { tenant }, AGAIN_MS);
+  const group = value?.group;
+  const isBlocked = longOpen(value?.transactions ?? []).length > 0;
+  const onReset = (): void => {
+    again();
+    partitions.again();
+  };
+  const onDelete = async (): Promise<string> => {
+    await change('DELETE', path, { tenant });
+    goTo(linkTo(['consumers']));
+    return '';
+  };
+  const topics = [...new Set(partitions.value?.items.map(({ topic }) => topic))];
+  const actions = group && (
+    <>
+      <ResetOffsets path={path} group={group} topics={topics} onDone={onReset} />
+      <AskFirst isForAdmins isDanger action={t.words.delete} about={t.group.deleteAbout} onDo={onDelete}>
+        <StopFirst members={group.members} />
+      </AskFirst>
+    </>
+  );
+  return (
+    <Page
+      title={name}
+      parent={{ title: t.consumers.title, link: linkTo(['consumers']) }}
+      badges={group && <ConsumerState state={group.state} isBlocked={isBlocked} />}
+      about={group && t.group.about(t.group.protocols[group.type])}
+      actions={actions}
+    >
+      <ProblemNotice problem={problem} />
+      {value !== null && (
+        <>
+          <TransactionNotices of={value.transactions} />
+          <Figures of={value.group} />
+          <History kind="group" tenant={tenant} name={name} charts={CHARTS} />
+          <Tabs
+            label={t.group.sections}
+            current={tab}
+            tabs={[
+              { name: 'partitions', title: t.streams.partitions },
+              { name: 'members', title: t.consumers.members, count: value.group.members },
+            ]}
+          />
+          {tab === 'members' ? (
+            <Members path={path} tenant={tenant} />
+          ) : (
+            <Partitions list={partitions} tenant={tenant} isBlocked={isBlocked} />
+          )}
+        </>
+      )}
+    </Page>
+  );
+}
+
+function Figures({ of: { lag, lagMs, hasMore, members, protocol, partitions } }: { readonly of: GroupRow }): JSX.Element {
+  return (
+    <Stats
+      stats={[
+        { label: t.consumers.lag, value: lagText({ lag, isLowerBound: hasMore }), about: t.group.unread },
+        { label: t.consumers.lagTime, value: duration(lagMs), about: t.group.oldestUnread },
+        { label: t.consumers.members, value: count(members), about: protocol && t.group.assignor(protocol) },
+        { label: t.streams.partitions, value: lagText({ lag: partitions, isLowerBound: hasMore }), about: t.group.withOffsets },
+      ]}
+    />
+  );
+}
+
+interface PartitionsProps {
+  readonly list: ListState<GroupPartitionRow>;
+  readonly tenant: string;
+  /** The group has waited for a transaction long enough to point it out. */
+  readonly isBlocked: boolean;
+}
+
+function Partitions({ list, tenant, isBlocked }: PartitionsProps): JSX.Element {
+  return (
+    <List
+      list={list}
+      caption={t.streams.partitions}
+      empty={t.group.noPartitions}
+      keyOf={({ topic, partition }) => `${topic} ${partition}`}
+      columns={[
+        {
+          name: t.records.partition,
+          cell: (row) => (
+            <>
+              <StreamLink tenant={tenant} name={row.topic} /> / {row.partition}{' '}
+              {isBlocked && row.isBlocked && <Badge tone="warning">{t.consumers.blocked}</Badge>}
+            </>
+          ),
+        },
+        { name: t.consumers.lag, isNumber: true, cell: ({ lag }) => count(lag) },
+        { name: t.consumers.lagTime, isNumber: true, cell: ({ lagMs }) => duration(lagMs) },
+        { name: t.group.committed, isNumber: true, cell: ({ offset }) => count(offset) },
+        { name: t.stream.endOffset, isNumber: true, cell: ({ end }) => count(end) },
+        {
+          name: t.group.assignedTo,
+          cell: ({ memberId, clientId }) => (memberId === '' ? '–' : <Member tenant={tenant} clientId={clientId} />),
+        },
+      ]}
+    />
+  );
+}
+
+function Members({ path, tenant }: { readonly path: string; readonly tenant: string }): JSX.Element {
+  const list = useList<MemberRow>(`${path}/members`, { tenant }, AGAIN_MS);
+  return (
+    <List
+      list={list}
+      caption={t.consumers.members}
+      empty={<Empty title={t.group.noMembers} about={t.group.noMembersAbout} />}
+      keyOf={({ memberId }) => memberId}
+      columns={[
+        { name: t.words.client, cell: ({ clientId }) => <Member tenant={tenant} clientId={clientId} /> },
+        { name: t.words.address, cell: ({ address }) => address },
+        { name: t.streams.partitions, isNumber: true, cell: ({ partitions }) => count(partitions) },
+        { name: t.group.memberId, isWide: true, cell: ({ memberId }) => <ForeignText of={memberId} lengthMax={100} /> },
+        { name: t.group.instanceId, cell: ({ instanceId }) => (instanceId === '' ? '–' : <ForeignText of={instanceId} lengthMax={60} />) },
+      ]}
+    />
+  );
+}
+
+function Member({ tenant, clientId }: { readonly tenant: string; readonly clientId: string }): JSX.Element {
+  return <ClientLink of={{ tenant, clientId }} />;
+}

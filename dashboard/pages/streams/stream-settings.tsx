@@ -1,0 +1,184 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import type { StreamRow, StreamRowSettings } from '../../../src/admin/questions/streams.js';
+import { change, part } from '../../api/ask.js';
+import { Amount, amountOf } from '../../parts/amount.js';
+import { ForeignText } from '../../parts/foreign-text.js';
+import { Choice, Field, Form, TextArea, Tick, textOf } from '../../parts/form.js';
+import { count, duration, size } from '../../parts/numbers.js';
+import { Box, Facts } from '../../parts/page.js';
+import { isAdmin } from '../../shell/operator.js';
+import { t } from '../../texts/texts.js';
+
+const PARTITIONS_MAX = 100_000;
+const LIMITS = ['retention_time', 'retention_bytes', 'retention_records'] as const;
+const words = t.streamSettings;
+
+type Editable = StreamRowSettings & Pick<StreamRow, 'partitions' | 'filters'>;
+type Retention = Pick<StreamRowSettings, 'retention_time' | 'retention_bytes'>;
+
+/** The limits of a stream, such as "7 d" and "1 GiB per partition". */
+export function retentionOf({ retention_time: timeMs, retention_bytes: bytes, retention_records: records }: StreamRowSettings): string[] {
+  const limits = [
+    timeMs > 0 && duration(timeMs),
+    bytes > 0 && t.streams.perPartition(size(bytes)),
+    records > 0 && t.streams.perPartition(t.streams.recordCount(count(records))),
+  ].filter((limit) => limit !== false);
+  return limits.length === 0 ? [t.streams.forever] : limits;
+}
+
+export function RetentionFields({ of }: { readonly of: Retention }): JSX.Element {
+  const { noLimit } = t.words;
+  return (
+    <>
+      <Amount
+        name="retention_time"
+        kind="duration"
+        label={words.retentionTime}
+        defaultValue={of.retention_time || null}
+        placeholder={noLimit}
+      />
+      <Amount
+        name="retention_bytes"
+        kind="size"
+        label={words.retentionBytes}
+        defaultValue={of.retention_bytes || null}
+        placeholder={noLimit}
+      />
+    </>
+  );
+}
+
+export function FiltersField({ of }: { readonly of: readonly string[] }): JSX.Element {
+  return <TextArea name="filters" rows={2} label={words.filters} hint={words.filtersHint} defaultValue={of.join('\n')} />;
+}
+
+/** The fields that the forms for a new and for an existing stream have in common. */
+export function basicsOf(fields: FormData): Retention & Pick<Editable, 'compact' | 'partitions' | 'filters'> {
+  return {
+    retention_time: amountOf(fields, 'retention_time') ?? 0,
+    retention_bytes: amountOf(fields, 'retention_bytes') ?? 0,
+    compact: fields.has('compact'),
+    partitions: Number(textOf(fields, 'partitions')),
+    filters: textOf(fields, 'filters')
+      .split(/\r?\n/)
+      .map((line) => line.trim())
+      .filter(Boolean),
+  };
+}
+
+/** The API refuses small numbers without a unit, which are usually meant as something else. */
+export function withUnits(settings: Partial<Editable>): Record<string, unknown> {
+  const unitOf = (name: string): string => (name.endsWith('_time') ? 'ms' : name.endsWith('_bytes') ? 'B' : '');
+  return Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, unitOf(name) ? `${value}${unitOf(name)}` : value]));
+}
+
+function editedOf(fields: FormData): Editable {
+  return {
+    ...basicsOf(fields),
+    retention_records: Number(textOf(fields, 'retention_records')),
+    tombstone_time: amountOf(fields, 'tombstone_time') ?? 0,
+    key: textOf(fields, 'key'),
+    qos0: fields.has('qos0'),
+    flush: textOf(fields, 'flush') as Editable['flush'],
+  };
+}
+
+export function StreamSettings({ of: stream, onSaved }: { readonly of: StreamRow; readonly onSaved: () => void }): JSX.Element {
+  const { name, tenant, partitions, filters, settings } = stream;
+  // What the form began with, or saved last. Only fields that differ from it are sent, so another operator's changes stay.
+  const [saved, setSaved] = useState<Editable>({ ...settings, partitions, filters });
+  const [isLower, setIsLower] = useState(false);
+  if (stream.origin === 'settings' || !isAdmin()) return <FixedSettings of={stream} />;
+  const onEdit = (fields: FormData): void => {
+    const edited = editedOf(fields);
+    setIsLower(LIMITS.some((limit) => (edited[limit] || Number.POSITIVE_INFINITY) < (saved[limit] || Number.POSITIVE_INFINITY)));
+  };
+  const onSubmit = async (fields: FormData): Promise<string> => {
+    const edited = editedOf(fields);
+    const changes = Object.entries(edited).filter(([field, value]) => String(value) !== String(saved[field as keyof Editable]));
+    if (changes.length === 0) return words.unchanged;
+    await change('PUT', `/streams/${part(name)}`, { ...withUnits(Object.fromEntries(changes)), tenant });
+    setSaved(edited);
+    setIsLower(false);
+    onSaved();
+    return words.saved;
+  };
+  return (
+    <Box title={t.stream.settings}>
+      <Form submit={t.words.save} onSubmit={onSubmit} onEdit={onEdit}>
+        <SettingFields of={saved} isInMemory={stream.storage === 'memory'} />
+        {isLower && <p class="notice warning">{words.deletes}</p>}
+      </Form>
+    </Box>
+  );
+}
+
+function SettingFields({ of, isInMemory }: { readonly of: Editable; readonly isInMemory: boolean }): JSX.Element {
+  const [first] = useState(of);
+  const [flush, setFlush] = useState<string>(first.flush);
+  const flushes = Object.entries(words.flushes).filter(([policy]) => policy === first.flush || (policy === 'none') === isInMemory);
+  return (
+    <>
+      <RetentionFields of={first} />
+      <Field
+        name="retention_records"
+        type="number"
+        min={0}
+        label={words.retentionRecords}
+        unit={words.recordsUnit}
+        defaultValue={first.retention_records || ''}
+        placeholder={t.words.noLimit}
+      />
+      <Tick name="compact" label={words.compact} defaultChecked={first.compact} />
+      <Amount
+        name="tombstone_time"
+        kind="duration"
+        required
+        label={words.tombstoneTime}
+        hint={words.tombstoneHint}
+        defaultValue={first.tombstone_time}
+      />
+      <PartitionsField least={first.partitions} value={first.partitions} />
+      <Choice name="flush" label={words.flush} value={flush} options={flushes} onChange={setFlush} />
+      <FiltersField of={first.filters} />
+      <Field name="key" label={words.key} hint={words.keyHint} defaultValue={first.key} maxLength={1024} />
+      <Tick name="qos0" label={words.qos0} defaultChecked={first.qos0} />
+    </>
+  );
+}
+
+export function PartitionsField({ least, value }: { readonly least: number; readonly value: number }): JSX.Element {
+  return (
+    <Field
+      name="partitions"
+      type="number"
+      required
+      min={least}
+      max={PARTITIONS_MAX}
+      defaultValue={value}
+      label={t.streams.partitions}
+      hint={words.partitionsHint}
+    />
+  );
+}
+
+function FixedSettings({ of: { origin, filters, settings } }: { readonly of: StreamRow }): JSX.Element {
+  const yesOrNo = (isSo: boolean): string => (isSo ? t.parts.yes : t.parts.no);
+  return (
+    <Box title={t.stream.settings}>
+      <p class="quiet">{origin === 'settings' ? words.ofFile : words.forAdmins}</p>
+      <Facts
+        facts={[
+          [t.streams.retention, retentionOf(settings).join(', ')],
+          [t.streams.compacted, yesOrNo(settings.compact)],
+          [words.tombstoneTime, duration(settings.tombstone_time)],
+          [words.flush, words.flushes[settings.flush]],
+          [words.filters, filters.length === 0 ? '–' : <ForeignText of={filters.join(', ')} />],
+          [words.key, <ForeignText key="key" of={settings.key} />],
+          [words.qos0, yesOrNo(settings.qos0)],
+        ]}
+      />
+    </Box>
+  );
+}

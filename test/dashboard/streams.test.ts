@@ -1,0 +1,140 @@
+import assert from 'node:assert/strict';
+import { after, before, type TestContext, test } from 'node:test';
+import type { Locator, Page } from 'playwright-core';
+import { GROUP_SHOW } from '../../src/admin/questions/groups.js';
+import { STREAM_CREATE, STREAM_SHOW } from '../../src/admin/questions/streams.js';
+import type { RunningNode } from '../../src/runtime/main/node.js';
+import { connectClient, urlOf } from '../clients/running-broker.js';
+import { sharedBroker } from '../clients/shared-broker.js';
+import { KafkaClient } from '../protocols/kafka/kafka-client.js';
+import { readPartition } from '../protocols/kafka/read-partition.js';
+import { listenerOf } from '../runtime/listener-rig.js';
+import { askOf, beginTransaction, commitOffsets, produceAged } from '../runtime/operators/answers/consumer-rig.js';
+import { accessFaults, NO_BROWSER, openDashboard } from './open-page.js';
+
+/* Everyday jobs with streams and their consumers, on three shards. Each must take at most five clicks from the overview. */
+
+const CLICKS_MAX = 5;
+const HOUR_MS = 3_600_000;
+const IN_BROWSER = { skip: NO_BROWSER };
+let broker: RunningNode;
+let kafka: KafkaClient;
+
+before(async () => {
+  broker = await sharedBroker('node.id=streams', 'http.enabled=true', 'runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0');
+  kafka = await KafkaClient.connect(listenerOf(broker, 'kafka.tcp').port);
+});
+after(() => kafka.close());
+
+/** Opens the overview. Every click of the job goes through `click`, also the one into a field. */
+async function beginJob(context: TestContext): Promise<{ page: Page; click: (target: Locator) => Promise<void> }> {
+  const { page } = await openDashboard(context, broker);
+  let clicks = 0;
+  const click = async (target: Locator): Promise<void> => {
+    clicks += 1;
+    assert.ok(clicks <= CLICKS_MAX, 'the job takes too many clicks');
+    await target.click();
+  };
+  return { page, click };
+}
+
+const menuEntry = (page: Page, name: string): Locator => page.locator('.side').getByRole('link', { name, exact: true });
+const rowsOf = (page: Page, table: string): Locator => page.getByRole('group', { name: table }).locator('tbody tr');
+
+test('dashboard: the lagging group is found above MQTT sessions, and reset after a preview', IN_BROWSER, async (context) => {
+  await askOf(broker, STREAM_CREATE, { name: 'orders', partitions: 4 });
+  for (const partition of [0, 1, 2, 3]) await produceAged(kafka, 'orders', partition, 1000, HOUR_MS);
+  await commitOffsets(kafka, 'analytics', 'orders', [1000, 1000, 1000, 990]);
+  await commitOffsets(kafka, 'billing', 'orders', [100, 100, 100, 100]);
+  const device = await connectClient(context, urlOf(broker), { clientId: 'a-device', clean: false });
+  await device.subscribeAsync('commands/#', { qos: 1 });
+  await device.endAsync();
+  const publisher = await connectClient(context, urlOf(broker));
+  await Promise.all(Array.from({ length: 30 }, () => publisher.publishAsync('commands/reboot', 'now', { qos: 1 })));
+
+  const { page, click } = await beginJob(context);
+  await click(menuEntry(page, 'Consumers'));
+  const rows = rowsOf(page, 'Consumers');
+  await rows.nth(2).waitFor();
+  assert.match((await rows.allInnerTexts()).join('\n'), /^billing.*Kafka.*3,600\s+1 h.*\na-device.*MQTT.*\b30\b.*\nanalytics/s);
+  assert.deepEqual(await accessFaults(page), []);
+  await click(rows.first().getByRole('link', { name: 'billing' }));
+  await click(page.getByRole('button', { name: 'Reset offsets' }));
+  const dialog = page.getByRole('dialog');
+  await dialog.getByText('In 4 partitions, 3,600 records will be skipped and 0 will be read again.').waitFor();
+  assert.equal((await askOf(broker, GROUP_SHOW, { group: 'billing' })).group.lag, 3600, 'the preview changes nothing');
+  // By keyboard: the dialog opens with the focus on its first field.
+  await page.keyboard.press('End');
+  await page.keyboard.press('Tab');
+  await page.keyboard.type('800');
+  await dialog.getByText('3,200 records will be skipped').waitFor();
+  assert.deepEqual(await accessFaults(page), []);
+  await click(dialog.getByRole('button', { name: 'Reset', exact: true }));
+  await page.getByText('Reset 4 partitions.').waitFor();
+  assert.equal((await askOf(broker, GROUP_SHOW, { group: 'billing' })).group.lag, 400);
+  await page.locator('.stats').getByText('400', { exact: true }).waitFor();
+});
+
+test('dashboard: a consumer that stands still leads to the open transaction that blocks it', IN_BROWSER, async (context) => {
+  await askOf(broker, STREAM_CREATE, { name: 'payments', partitions: 2 });
+  await produceAged(kafka, 'payments', 0, 30);
+  const open = await beginTransaction(kafka, 'payment-service-1', 'payments', [0]);
+  await produceAged(kafka, 'payments', 0, 612);
+  const { stableEnd } = await readPartition(kafka, 'payments', 0);
+  await commitOffsets(kafka, 'ledger', 'payments', [stableEnd]);
+
+  const { page, click } = await beginJob(context);
+  await click(menuEntry(page, 'Consumers'));
+  await click(rowsOf(page, 'Consumers').filter({ hasText: 'Blocked by a transaction' }).getByRole('link', { name: 'ledger' }));
+  const notice = page.locator('.notice', { hasText: 'holds back 614 records. It blocks ledger.' });
+  await click(notice.getByRole('link', { name: 'payment-service-1' }));
+  const row = rowsOf(page, 'Transactions').first();
+  assert.match((await row.textContent()) ?? '', new RegExp(`^payment-service-1.*614.*ledger.*payments \\(0\\).*${open.producerId}`, 's'));
+  assert.deepEqual(await accessFaults(page), []);
+  await click(row.getByRole('link', { name: 'payments' }));
+  await page.getByRole('heading', { name: 'payments' }).waitFor();
+  await notice.waitFor();
+  await open.commit();
+});
+
+test('dashboard: the retention of a stream is changed, with a warning, and its other settings stay', IN_BROWSER, async (context) => {
+  await askOf(broker, STREAM_CREATE, { name: 'sensors', partitions: 3, filters: ['sensors/#'], retention_bytes: '1500MiB', qos0: false });
+  const { settings: original } = await askOf(broker, STREAM_SHOW, { name: 'sensors' });
+
+  const { page, click } = await beginJob(context);
+  await click(menuEntry(page, 'Streams'));
+  await click(rowsOf(page, 'Streams').getByRole('link', { name: 'sensors', exact: true }));
+  await click(page.locator('.tabs').getByRole('link', { name: 'Settings' }));
+  const field = page.getByLabel('Retention time', { exact: true });
+  await click(field);
+  await field.fill('2');
+  await page.getByText('Saving a lower retention deletes the records beyond it.').waitFor();
+  assert.deepEqual(await accessFaults(page), []);
+  await click(page.getByRole('button', { name: 'Save' }));
+  await page.locator('.stats').getByText('2 d', { exact: true }).waitFor();
+  const { settings, filters, partitions } = await askOf(broker, STREAM_SHOW, { name: 'sensors' });
+  assert.deepEqual([settings, filters, partitions], [{ ...original, retention_time: 48 * HOUR_MS }, ['sensors/#'], 3]);
+});
+
+test('dashboard: a produced record is shown with its key and headers, and is readable on a phone', IN_BROWSER, async (context) => {
+  await askOf(broker, STREAM_CREATE, { name: 'notes', partitions: 2 });
+  await produceAged(kafka, 'notes', 0, 1, HOUR_MS);
+  const { page } = await openDashboard(context, broker, { viewport: { width: 360, height: 740 } });
+  await page.evaluate('location.hash = "#/streams/default/notes"');
+  await page.getByRole('button', { name: 'Produce record' }).click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByLabel('Key').fill('<b>customer-7</b>');
+  await dialog.getByLabel('Value').fill('a value that is long enough to need the whole width');
+  await dialog.getByLabel('Headers').fill('trace=a=1\nflag');
+  await dialog.getByLabel('Partition').fill('1');
+  await dialog.getByRole('button', { name: 'Produce', exact: true }).click();
+  await page.getByText('Produced to partition 1 at offset 0.').waitFor();
+  const rows = rowsOf(page, 'Records');
+  await rows.nth(1).waitFor();
+  assert.deepEqual(await rows.locator('[data-label="Key"]').allInnerTexts(), ['<b>customer-7</b>', 'null']);
+  await rows.first().getByText('2 headers').click();
+  assert.deepEqual(await rows.first().locator('dl dt, dl dd').allInnerTexts(), ['trace', 'a=1', 'flag', '–']);
+  const box = await rows.first().locator('[data-label="Value"]').boundingBox();
+  assert.ok(box !== null && box.width > 250 && box.x + box.width <= 360, JSON.stringify(box));
+  assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 360);
+});
