@@ -122,8 +122,10 @@ test('limits: what goes to a client is slowed down: QoS 1 waits, QoS 0 is droppe
 
 test('limits: quotas of a tenant are those of the catalogue, and take effect at once', async (context) => {
   await withSharedNode(async (node) => {
-    const put = (quotas: Partial<TenantQuotas>): Promise<object> =>
-      node.query({ verb: 'ask', question: TENANTS.put.name, ask: { name: 'default', quotas } });
+    const put = async (quotas: Partial<TenantQuotas>): Promise<void> => {
+      await node.query({ verb: 'ask', question: TENANTS.put.name, ask: { name: 'default', quotas } });
+      await node.query({ verb: 'stream-list' }); // Every shard takes the change before it answers this.
+    };
     const first = await enter(context, node, { clientId: 'first', clean: false, properties: { sessionExpiryInterval: 60 } });
     await first.subscribeAsync(['a', 'b'], { qos: 1 });
     await put({ sessions: 2, subscriptions: 3 });

@@ -43,8 +43,8 @@ export function drainSession(context: ShardContext, session: Session): void {
       budget -= sent;
       drained(context, session, left - queue.length, sent);
     }
-    // The socket may take all of it, and QoS 0 has no answer.
-    if (budget <= 0 && queue.peek() !== undefined && (session.outbound?.inFlight ?? 0) === 0) context.later(() => session.drain());
+    // The socket may take all of it, and no acknowledgement need follow: QoS 0 has none, and a client may wait for its window to fill.
+    if (budget <= 0 && queue.peek() !== undefined) context.later(() => session.drain());
   }
   session.updateReady();
   const { durable } = session;
