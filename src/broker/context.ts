@@ -44,7 +44,6 @@ import {
   type RunLinks,
 } from './ports.js';
 import { CommitTimes } from './publish/commit-times.js';
-import type { Copy, StoredBatch } from './publish/ports.js';
 import { Staging } from './publish/staging.js';
 import { ClientQuotas } from './quotas/client-quotas.js';
 import type { NodeQuotas } from './quotas/ports.js';
@@ -53,11 +52,12 @@ import type { OpenReplay, Replay } from './replay/replay-state.js';
 import { releasePlan } from './routes/plan.js';
 import { RouteCache } from './routes/route-cache.js';
 import { setAside } from './sessions/set-aside.js';
+import { WillFences } from './sessions/will-fences.js';
 import { DoneLines } from './shared/done-lines.js';
 import { type IsKeptFrom, MemberChoice } from './shared/member-choice.js';
 import type { Share } from './shared/shares.js';
 import { type Tenant, Tenants } from './tenants/tenants.js';
-import type { MovingSession, PatientAnswer, PendingJoin, SentDelay } from './waiting.js';
+import type { MovingSession, PatientAnswer, PendingJoin } from './waiting.js';
 
 /** Of sessions whose rows name none. */
 export const DEFAULT_PROTOCOL = 'mqtt';
@@ -207,24 +207,15 @@ export class ShardContext {
   readonly unserved: (() => void)[] = [];
   readonly frameMemories: FrameMemories = new FrameMemories();
   readonly pullAnswer: PullAnswer = new PullAnswer();
-  /** Wills of clients that were on line when the process ended before this one. */
-  readonly startupWills: (() => void)[] = [];
+  readonly wills: WillFences = new WillFences();
   /** Answers to clients that wait for the disk, the oldest first. */
   readonly lateAnswers: Set<PatientAnswer> = new Set();
   /** The groups that this shard leads, requests to the leader of any group, and the way from one group into another. */
   readonly leadership: Leadership;
   readonly peers: Peers;
   readonly outbox: Outboxes;
-  /** Messages that wait here to be published, and those of clients of this shard that are on their way to where they wait, by ticket. */
+  /** Messages that wait here to be published. */
   readonly delayed: Delayed;
-  readonly delays: Map<number, SentDelay> = new Map();
-  /** Whole batches on their way to the owners of their partitions, by ticket. */
-  readonly sentBatches: Map<number, { readonly owner: ShardId; readonly done: (stored: StoredBatch) => void }> = new Map();
-  /** In their order; the first may be under way (publish/store-copy.ts). */
-  readonly refusedCopies: Copy[] = [];
-  isRetryingCopy = false;
-  /** Transactions whose records are being handed out, by partition key and producer id. */
-  readonly endingTransactions: Set<string> = new Set();
   /** Replays that owners of logs are asked for, by ticket; and those that others ask the logs of this shard for. */
   readonly replays: Map<number, { readonly session: Session; readonly replay: Replay }> = new Map();
   readonly openReplays: Map<string, OpenReplay> = new Map();

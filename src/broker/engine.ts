@@ -8,8 +8,8 @@ import { type BrokerParts, ShardContext } from './context.js';
 import { storeFilter } from './cursors/filter-rows.js';
 import { onLogOwnerReplaced, onQueueMessage, serveAgain, serveSessions } from './cursors/messages.js';
 import { writeLateProgress, writeRows } from './cursors/turn.js';
-import { onDelayOwnerReplaced } from './delayed/delay-run.js';
 import { publishDue } from './delayed/publish-due.js';
+import { serveDelays } from './delayed/serve-delay.js';
 import { countInTenant, countTenant } from './flow/entry.js';
 import { answerLate } from './flow/patience.js';
 import { releaseMetered } from './flow/release.js';
@@ -35,14 +35,17 @@ import {
 } from './operator/inspection.js';
 import { answerOperator, type OperatorQuestionName } from './operator/questions.js';
 import { type AppendRequest, type ForwardedRun, NO_GROUP } from './ports.js';
+import { gateOf } from './publish/hand-out-pace.js';
 import { onAppend, onAppended, onCommitted, onOwnerReplaced, takeLostRuns } from './publish/log-publish.js';
-import { onBatchOwnerReplaced } from './publish/publish-batch.js';
+import { serveBatches } from './publish/publish-batch.js';
+import { handlePublishes } from './publish/publish-in-group.js';
 import { deliver } from './publish/spread.js';
-import { retryCopies } from './publish/store-copy.js';
+import { handleCopies } from './publish/store-copy.js';
+import { handleMarks } from './publish/transactions.js';
 import type { ClientQuota } from './quotas/client-quotas.js';
 import { onReplayOwnerReplaced } from './replay/replay.js';
 import { forgetReplaysOf, wakeReplays } from './replay/serve-replay.js';
-import { persistRetained, restoreRetained } from './retained/retained-log.js';
+import { startRetained } from './retained/retain.js';
 import type { RewriteSettings } from './rewrite/rewrite-rule.js';
 import { compileRewrites } from './rewrite/rewrite-rules.js';
 import { planOf } from './routes/compile-plan.js';
@@ -93,7 +96,6 @@ export class BrokerEngine {
     broker.directory.onOrphan = (clientId, state) => keepOrphan(context, clientId, state);
     broker.exclusive.onLost = (filter, key) => onExclusiveLost(context, filter, key);
     broker.onSubscribed = (filter, amount) => countInTenant(context, tenantOfFilter(filter), 'subscriptions', amount);
-    broker.persistRetained = (topic, message, done) => persistRetained(context, topic, message, done);
     broker.durable.store = (filter, done) => storeFilter(context, filter, done);
     broker.queues.host = new SessionQueueHost(context);
     broker.onQueueMessage = (from, message) => onQueueMessage(context, from, message);
@@ -104,6 +106,11 @@ export class BrokerEngine {
     runLinks.onAppended = (_from, ticket, outcome) => onAppended(context, ticket, outcome);
     runLinks.onLinkRelieved = (shard) => releaseLink(context, shard);
     serveSessions(context);
+    serveBatches(context);
+    serveDelays(context);
+    handlePublishes(context);
+    handleCopies(context);
+    handleMarks(context);
   }
 
   /** Before `start`: sessions that were kept are made by their protocols. */
@@ -127,7 +134,6 @@ export class BrokerEngine {
     this.context.knowsAllFilters = true;
     this.context.broker.exclusive.onAllServing();
     this.context.broker.durable.offerUnwanted();
-    for (const publish of this.context.startupWills.splice(0)) publish();
   }
 
   /** Which tenants there are. The sessions of those that are gone end. */
@@ -178,11 +184,10 @@ export class BrokerEngine {
 
   /** Sessions that the journal has are here again. `done` when every shard knows what they want. */
   start(done: () => void): void {
-    restoreRetained(this.context, this.#retained());
-    resumeWills(this.context);
+    startRetained(this.context, this.#retained);
     const restored = restoreSessions(this.context, done);
     tellReady(this.context); // Before others may claim a session: it would take along what the queues do not know of yet.
-    this.context.broker.directory.announce(restored);
+    this.context.broker.directory.announce([...restored, ...resumeWills(this.context)]);
     this.context.outbox.onTick();
   }
 
@@ -279,7 +284,6 @@ export class BrokerEngine {
   onCommitted(commit: CommitNumber): void {
     const { context } = this;
     context.nowMs = context.clock.nowMs();
-    context.delayed.onCommitted(context.journal.closedCommit);
     onCommitted(context, commit);
     context.leadership.onCommitted();
     context.outbox.onCommitted();
@@ -288,8 +292,7 @@ export class BrokerEngine {
   }
 
   /** A commit was lost, so its bytes no longer hold publishers back. */
-  onCommitFailed(commit: CommitNumber): void {
-    this.context.delayed.onLost(commit);
+  onCommitFailed(_commit: CommitNumber): void {
     releaseJournal(this.context);
   }
 
@@ -312,8 +315,6 @@ export class BrokerEngine {
     onOwnerReplaced(context, peer);
     context.peers.onShardReplaced(peer);
     onLogOwnerReplaced(context, peer);
-    onDelayOwnerReplaced(context, peer);
-    onBatchOwnerReplaced(context, peer);
     for (const protocol of context.protocolPeers.values()) protocol.onReplaced(peer);
     forgetReplaysOf(context, peer);
     onReplayOwnerReplaced(context, peer);
@@ -344,7 +345,7 @@ export class BrokerEngine {
     writeLateProgress(context);
     serveAgain(context);
     context.outbox.onTick();
-    retryCopies(context);
+    gateOf(context).onTick();
     publishDue(context);
     if (this.#ticks % TRIM_TICKS === 0) context.delayed.trim();
     measureStorage(context, this.#ticks);

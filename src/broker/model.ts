@@ -70,14 +70,14 @@ export interface SubscribeResult {
   readonly isNew: boolean;
   /** Retained messages to send after the acknowledgement, as retain handling asks (§3.3.1.3): matched on every shard, expired ones left out. */
   readonly retained: readonly StoredMessage[];
-  /** Where there are more of them: ask with `nextRetained`. */
+  /** Where there are more of them: ask with `readRetainedPage`. */
   readonly more: readonly RetainedPlace[];
 }
 
 /** Where a page of retained messages begins. */
 export interface RetainedPlace {
-  readonly shard: ShardId;
-  /** Of the shard's memory: places of an earlier one mean nothing. */
+  readonly group: GroupId;
+  /** Names the group's store in memory. Places in an earlier one mean nothing. */
   readonly epoch: number;
   readonly node: number;
 }

@@ -1,7 +1,7 @@
 import type { DurableFilterMessage } from './cursors/durable-filters.js';
-import type { RetainedPlace, RetainStatus, ShardId, StoredMessage } from './model.js';
+import type { RetainedPlace, ShardId, StoredMessage } from './model.js';
 import type { ClaimOutcome, QueueMessage } from './ports.js';
-import type { PageMessage } from './retained/retained-pages.js';
+import type { RetainedValue } from './retained/retained-in-flight.js';
 import type { ExclusiveMessage } from './sessions/exclusive-topics.js';
 
 /** Messages between the brokers of two shards. Small, rare; encoded by msgpackr in runtime/links/envelope.ts. */
@@ -12,6 +12,8 @@ export type PeerMessage =
       readonly ticket: number;
       readonly filter: string;
       readonly wantsRetained: boolean;
+      /** The answer waits until the retained messages that the receiver has published are stored. */
+      readonly awaitsRetained?: boolean;
       /** Of a shared subscription: how many members it has there, and what that shard calls the group. 0 for others. */
       readonly members: number;
       readonly group: number;
@@ -20,14 +22,12 @@ export type PeerMessage =
       readonly kind: 'interest-added';
       readonly ticket: number;
       readonly retained: readonly StoredMessage[];
-      readonly next: RetainedPlace | null;
+      readonly more: readonly RetainedPlace[];
+      readonly published: readonly RetainedValue[];
     }
-  | PageMessage
   | { readonly kind: 'interest-remove'; readonly filter: string }
   /** Of groups by the receiver's number: how many members of the sender are free, and how many messages they have in hand. */
   | { readonly kind: 'shared-loads'; readonly loads: readonly (readonly [group: number, free: number, load: number])[] }
-  | { readonly kind: 'retain'; readonly ticket: number; readonly topic: string; readonly message: StoredMessage | null }
-  | { readonly kind: 'retained'; readonly ticket: number; readonly status: RetainStatus }
   | { readonly kind: 'claim'; readonly ticket: number; readonly clientId: string; readonly owner: string; readonly discard: boolean }
   | {
       readonly kind: 'surrender';

@@ -1,29 +1,18 @@
 import type { Appended } from './publish/appended.js';
-import type { BatchRequest, StoredBatch } from './publish/ports.js';
 /*
   What the protocols and the runtime see of the broker. One broker per shard; it is called on its shard's thread only.
 
   S is the protocol's subscriber (for MQTT: the session). The broker compares it by identity and reads nothing of it.
-  With one shard every `done` is called before the call returns.
+  A `done` may be called before the call returns.
 */
 
 import type { GroupId, Sequence } from '../journal/ports.js';
 import type { DurableFilters } from './cursors/durable-filters.js';
-import type { DelayMessage } from './delayed/ports.js';
-import type {
-  GroupPositions,
-  LogTarget,
-  Receiver,
-  RetainedPlace,
-  RetainStatus,
-  ShardId,
-  StoredMessage,
-  SubscribeRequest,
-  SubscribeResult,
-} from './model.js';
+import type { GroupPositions, LogTarget, Receiver, ShardId, SubscribeRequest, SubscribeResult } from './model.js';
 import type { PeerMessage } from './peer-messages.js';
 import type { PeerRequestMessage } from './peers/ports.js';
 import type { ReplayMessage } from './replay/ports.js';
+import type { RetainedFound, RetainedMessages } from './retained/retained-messages.js';
 import type { ExclusiveTopics } from './sessions/exclusive-topics.js';
 import type { SharedChoice, SharedPolicy, SharedQueueMessage, SharedQueueOwner } from './shared/ports.js';
 
@@ -91,26 +80,12 @@ export interface Broker<S> {
   receiverOf(subscriber: S, routing: string, isMeant: (subscription: SubscribeRequest) => boolean): Receiver<S> | null;
   /** Set once by the engine: so many subscriptions of the filter were added, or taken away. */
   onSubscribed: (filter: string, amount: number) => void;
-  /** Stores (or with an empty payload: null, removes) the retained message of a topic; `done('stored')` when its owner has it. */
-  retain(topic: string, message: StoredMessage | null, done: (status: RetainStatus) => void): void;
-  /** The first page of the retained messages of this shard that match a filter, and where the next one is. */
-  firstRetained(filter: string): { readonly messages: readonly StoredMessage[]; readonly next: RetainedPlace | null };
-  /**
-   * Further retained messages that match a filter: a page, maybe an empty one, and where the next one is. `done` may be called within.
-   * @param isWanted lets this shard leave out other topics, which is quicker.
-   */
-  nextRetained(
-    filter: string,
-    place: RetainedPlace,
-    done: (messages: readonly StoredMessage[], next: RetainedPlace | null) => void,
-    isWanted?: (topic: string) => boolean,
-  ): void;
-  /** Set once by the engine: keeps a retained message of a topic that this shard owns, or that there is none; `done` when it is durable. */
-  persistRetained: (topic: string, message: StoredMessage | null, done: (status: RetainStatus) => void) => void;
+  /** The retained messages of the groups that this shard leads. They are written by retained/retain.ts. */
+  readonly retained: RetainedMessages;
+  /** The first page of those that match a filter, and the places of the rest. */
+  firstRetained(filter: string): RetainedFound;
   /** The tenant was deleted: its retained messages go, of this shard. */
   forgetTenant(tenant: string): void;
-  /** At the start: a retained message that this shard has kept. */
-  restoreRetained(message: StoredMessage): void;
   readonly directory: SessionDirectory;
   /** Filters that one session of the node has at a time. */
   readonly exclusive: ExclusiveTopics;
@@ -259,12 +234,8 @@ export type QueueMessage =
       /** PUBLISH packets of MQTT 5, one behind the other. */
       readonly frames: Uint8Array;
     }
-  /** A whole batch for a log of the receiver (publish/publish-batch.ts). */
-  | { readonly kind: 'store-batch'; readonly ticket: number; readonly request: BatchRequest }
-  | { readonly kind: 'batch-stored'; readonly ticket: number; readonly stored: StoredBatch }
   /** From the engine of a protocol to that of another shard: what it says is its own business. */
   | { readonly kind: 'protocol'; readonly protocol: string; readonly body: unknown }
-  | DelayMessage
   | ReplayMessage
   | { readonly kind: 'forget-session'; readonly session: number }
   /** The session has its rows on another shard now. */

@@ -1,7 +1,7 @@
 import type { Logger } from '../base/logger.js';
 import type { GroupLog } from '../journal/ports.js';
 import type { LogChoice, Placing } from './cursors/moving-topics.js';
-import type { GroupPositions, LogTarget, ShardId } from './model.js';
+import type { GroupPositions, LogTarget } from './model.js';
 import type { PeerLinks } from './ports.js';
 import type { RetainedLimits } from './retained/retained.js';
 import type { RetainedLimitsOf } from './retained/retained-messages.js';
@@ -27,8 +27,6 @@ export interface ShardBrokerOptions {
   readonly resolveLog?: (topic: string) => LogTarget | null;
   /** The logs of this shard, for durable filters. Without them there are none. */
   readonly durableLogs?: DurableLogs;
-  /** The shard that keeps the retained message of a topic; by hash if not given. */
-  readonly retainedOwnerOf?: (topic: string) => ShardId;
   /** What single tenants may retain. */
   readonly retainedLimitsOf?: RetainedLimitsOf;
   /** How shared subscriptions choose; by turns if not given. */

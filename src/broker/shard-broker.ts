@@ -3,23 +3,13 @@ import { SILENT_LOGGER } from '../base/logger.js';
 import { plainName, tenantOf } from '../base/tenant-names.js';
 import { DurableFilters } from './cursors/durable-filters.js';
 import { LOGS } from './cursors/moving-topics.js';
-import type {
-  LogTarget,
-  Receiver,
-  RetainedPlace,
-  RetainStatus,
-  ShardId,
-  StoredMessage,
-  SubscribeRequest,
-  SubscribeResult,
-} from './model.js';
+import type { LogTarget, Receiver, RetainedPlace, ShardId, StoredMessage, SubscribeRequest, SubscribeResult } from './model.js';
 import type { PeerMessage } from './peer-messages.js';
 import type { Broker, PeerLinks, QueueMessage, Route } from './ports.js';
 import { RetainedMessages } from './retained/retained-messages.js';
 import { Announcements } from './routes/announcements.js';
 import { Interest } from './routes/interest.js';
-import { ownerOf } from './routes/level-hash.js';
-import { NO_ANSWER, type RetainedFound, SubscribeOrder, SubscribeRounds } from './routes/subscribe-rounds.js';
+import { NO_ANSWER, SubscribeOrder, SubscribeRounds } from './routes/subscribe-rounds.js';
 import type { Subscription } from './routes/subscription.js';
 import { Subscriptions } from './routes/subscriptions.js';
 import { ExclusiveTopics } from './sessions/exclusive-topics.js';
@@ -31,7 +21,6 @@ import { BY_TURNS, isShared, SharedGroups } from './shared/shared-groups.js';
 import { SharedQueues } from './shared/shared-queues.js';
 
 const NOTHING_RETAINED: readonly StoredMessage[] = [];
-const NOTHING_FOUND: RetainedFound = { messages: NOTHING_RETAINED, next: null };
 const NO_PLACES: readonly RetainedPlace[] = [];
 const NO_FILTERS: readonly string[] = [];
 
@@ -42,7 +31,7 @@ export class ShardBroker<S> implements Broker<S> {
   readonly exclusive: ExclusiveTopics;
   readonly durable: DurableFilters;
   readonly queues: SharedQueues;
-  persistRetained: Broker<S>['persistRetained'] = (_topic, _message, done) => done('stored');
+  readonly retained: RetainedMessages;
   onSubscribed: Broker<S>['onSubscribed'] = () => {};
   onQueueMessage: Broker<S>['onQueueMessage'] = () => assert(false, 'the protocol sets it');
   readonly #links: PeerLinks;
@@ -50,7 +39,6 @@ export class ShardBroker<S> implements Broker<S> {
   readonly #subscriptions: Subscriptions<S>;
   readonly #announcements: Announcements<S>;
   readonly #interest: Interest;
-  readonly #retained: RetainedMessages;
   readonly #rounds: SubscribeRounds;
   readonly #registrar: SessionRegistrar;
   readonly #resolveLog: (topic: string) => LogTarget | null;
@@ -58,7 +46,6 @@ export class ShardBroker<S> implements Broker<S> {
 
   constructor(options: ShardBrokerOptions) {
     const { links, clock, limits, log = SILENT_LOGGER, hashSeed = 0, awaitsHolds = false, resolveLog = () => null, durableLogs } = options;
-    const retainedOwnerOf = options.retainedOwnerOf ?? ((topic: string) => ownerOf(topic, options.links.shardCount));
     const { self, shardCount } = links;
     assert(self >= 0 && self < shardCount, 'a shard is one of its node');
     this.shard = self;
@@ -70,18 +57,13 @@ export class ShardBroker<S> implements Broker<S> {
     this.#interest = new Interest(shardCount, hashSeed, awaitsHolds);
 
     const post = (to: ShardId, message: PeerMessage): void => this.#post(to, message);
-    const relay = {
-      ...{ self, shardCount, post, nowMs: () => clock.nowMs(), ownerOf: retainedOwnerOf },
-      persist: (topic: string, message: StoredMessage | null, done: (status: RetainStatus) => void) =>
-        this.persistRetained(topic, message, done),
-    };
-    this.#retained = new RetainedMessages(relay, limits.retained, options.retainedLimitsOf ?? (() => null), hashSeed);
+    this.retained = new RetainedMessages(clock, shardCount, limits.retained, options.retainedLimitsOf ?? (() => null), hashSeed);
     this.#rounds = new SubscribeRounds({
       self,
       shardCount,
       post,
       announce: (filter, ticket) => this.#announcements.of(filter, ticket),
-      retainedHere: (filter) => this.#retained.first(filter),
+      retained: this.retained,
     });
     this.durable = new DurableFilters(
       {
@@ -113,7 +95,7 @@ export class ShardBroker<S> implements Broker<S> {
   /** Other limits from now on, and other policies of shared subscriptions: those that the runtime gave are asked again. */
   takeRules({ subscriptionsMax, retained }: BrokerLimits): void {
     this.#subscriptions.limit = subscriptionsMax;
-    this.#retained.take(retained);
+    this.retained.take(retained);
     for (const asked of [this.#groups, this.queues]) asked.onPoliciesChanged();
   }
 
@@ -131,11 +113,11 @@ export class ShardBroker<S> implements Broker<S> {
 
   /** Of the topics this shard owns. */
   retainedBytesOf(tenant: string): number {
-    return this.#retained.bytesOf(tenant);
+    return this.retained.bytesOf(tenant);
   }
 
   get retainedCount(): number {
-    return this.#retained.count;
+    return this.retained.count;
   }
 
   isHeard(routing: string): boolean {
@@ -199,15 +181,9 @@ export class ShardBroker<S> implements Broker<S> {
 
   receiverOf: Broker<S>['receiverOf'] = (subscriber, routing, isMeant) => this.#subscriptions.receiverOf(subscriber, routing, isMeant);
 
-  retain(topic: string, message: StoredMessage | null, done: (status: RetainStatus) => void): void {
-    this.#retained.retain(topic, message, done);
-  }
+  firstRetained: Broker<S>['firstRetained'] = (filter) => this.retained.first(filter);
 
-  firstRetained: Broker<S>['firstRetained'] = (filter) => this.#retained.first(filter);
-
-  nextRetained: Broker<S>['nextRetained'] = (...question) => this.#retained.next(...question);
-
-  forgetTenant: Broker<S>['forgetTenant'] = (tenant) => this.#retained.forgetTenant(tenant);
+  forgetTenant: Broker<S>['forgetTenant'] = (tenant) => this.retained.forgetTenant(tenant);
 
   /** Topics may go to other logs from now on. */
   onStreamsChanged(): void {
@@ -215,16 +191,12 @@ export class ShardBroker<S> implements Broker<S> {
     this.queues.onStreamsChanged();
   }
 
-  restoreRetained(message: StoredMessage): void {
-    this.#retained.restore(message);
-  }
-
   sendQueueMessage(to: ShardId, message: QueueMessage): void {
     this.#post(to, message);
   }
 
   onTick(nowMs: number): void {
-    this.#retained.sweep(nowMs);
+    this.retained.onTick(nowMs);
     this.#registrar.onTick(nowMs);
     this.durable.onTick();
     this.queues.onTick(nowMs);
@@ -234,7 +206,7 @@ export class ShardBroker<S> implements Broker<S> {
   get waitingCount(): number {
     return (
       this.#rounds.openCount +
-      this.#retained.waitingCount +
+      this.retained.inFlight.count +
       this.directory.waitingCount +
       this.exclusive.waitingCount +
       this.durable.waitingCount
@@ -258,11 +230,6 @@ export class ShardBroker<S> implements Broker<S> {
 
     // §3.3.1.3: 0 always, 1 if the subscription is new, 2 never; §4.8.2: none for shared subscriptions.
     const wantsRetained = !shared && (options.retainHandling === 0 || (options.retainHandling === 1 && isNew));
-    if (this.#links.shardCount === 1) {
-      const { messages, next } = wantsRetained ? this.#retained.first(filter) : NOTHING_FOUND;
-      order.settle(index, 'granted', isNew, messages, next === null ? NO_PLACES : [next]);
-      return;
-    }
     this.#rounds.start(filter, isAnnounced, wantsRetained, (retained, more) => order.settle(index, 'granted', isNew, retained, more));
   }
 
@@ -294,7 +261,7 @@ export class ShardBroker<S> implements Broker<S> {
         this.#onInterestAdd(from, message);
         return;
       case 'interest-added':
-        this.#rounds.onInterestAdded(from, message.ticket, { messages: message.retained, next: message.next });
+        this.#rounds.onInterestAdded(from, message);
         return;
       case 'interest-remove':
         if (isShared(message.filter)) this.#groups.setPeer(from, message.filter, 0, 0);
@@ -303,12 +270,6 @@ export class ShardBroker<S> implements Broker<S> {
         return;
       case 'shared-loads':
         for (const [group, free, load] of message.loads) this.#groups.byNumber(group)?.onLoad(from, free, load);
-        return;
-      case 'retain':
-      case 'retained':
-      case 'retained-page':
-      case 'retained-paged':
-        this.#retained.onMessage(from, message);
         return;
       case 'claim':
         this.#registrar.onClaim(from, message);
@@ -371,14 +332,7 @@ export class ShardBroker<S> implements Broker<S> {
     } else if (this.#interest.add(from, filter)) {
       this.#version += 1;
     }
-    if (ticket === NO_ANSWER) return;
-    if (message.wantsRetained) {
-      const { messages, next } = this.#retained.first(filter);
-      this.#links.send(from, { kind: 'interest-added', ticket, retained: messages, next });
-    } else {
-      const told: PeerMessage = { kind: 'interest-added', ticket, retained: NOTHING_RETAINED, next: null };
-      this.#retained.afterStored(from, () => this.#links.send(from, told));
-    }
+    if (ticket !== NO_ANSWER) this.#rounds.answer(from, message);
   }
 
   #onPeerReplaced(peer: ShardId): void {
@@ -387,7 +341,7 @@ export class ShardBroker<S> implements Broker<S> {
     this.#groups.forgetPeer(peer);
     this.#version += 1;
     this.exclusive.onPeerReplaced(peer);
-    this.#retained.onPeerReplaced(peer);
+    this.retained.inFlight.forgetAsker(peer);
     this.#rounds.onPeerReplaced(peer, this.#announcements.filters());
     this.durable.onPeerReplaced(peer);
     this.queues.onPeerReplaced(peer);

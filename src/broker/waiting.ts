@@ -1,21 +1,8 @@
 import type { GroupLog } from '../journal/ports.js';
-import type { PendingRun } from './clients/pending-runs.js';
 import type { ShardId } from './model.js';
 import type { QueueMessage } from './ports.js';
 
 /* What waits for an answer of another shard, or for a commit. */
-
-type Delay = Extract<QueueMessage, { kind: 'delay' }>;
-
-/** A message on its way to the shard where it will wait. */
-export interface SentDelay {
-  readonly owner: ShardId;
-  readonly question: Delay;
-  /** Of a client that waits for the answer. */
-  readonly pending: PendingRun | null;
-  /** Of a will. */
-  readonly done?: () => void;
-}
 
 /** An answer to a client that waits for rows of tables. */
 export interface PatientAnswer {

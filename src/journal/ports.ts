@@ -103,8 +103,6 @@ export interface PartitionTransactions {
   wrote(producerId: number, offset: Offset, isNoted: boolean): void;
   /** The marker was appended. */
   end(producerId: number, marker: Offset, isCommitted: boolean): void;
-  /** The commit with the marker was lost. */
-  reopen(producerId: number, transaction: OpenTransaction, marker: Offset): void;
   /** Those that have records from `from` to before `to`, by their first records. */
   abortedIn(from: Offset, to: Offset): readonly AbortedTransaction[];
   /** Nobody is to see the records of the batch. */

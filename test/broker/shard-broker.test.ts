@@ -25,11 +25,8 @@ function subscribe(
 test('shard broker: with one shard every answer comes before the call returns', () => {
   const node = new SimulatedNode(1, new SeededRandom(1));
   const [broker] = node.brokers;
-  let stored = '';
-  broker.retain('a/b', messageOf('a/b', 1), (status) => {
-    stored = status;
-  });
-  assert.equal(stored, 'stored');
+  node.retain(0, messageOf('a/b', 1));
+  node.settle();
   const subscriber = new Subscriber('s', 0);
   const [result] = subscribe(node, subscriber, 'a/+');
   assert.deepEqual([result.status, result.isNew, result.retained.map((message) => message.topic)], ['granted', true, ['a/b']]);
@@ -44,7 +41,7 @@ test('shard broker: with one shard every answer comes before the call returns', 
 test('shard broker: retain handling 0 sends always, 1 only to a new subscription, 2 never, and shared ones get none', () => {
   for (const shardCount of [1, 3]) {
     const node = new SimulatedNode(shardCount, new SeededRandom(1));
-    node.brokers[0].retain('t', messageOf('t', 1), () => {});
+    node.retain(0, messageOf('t', 1));
     node.settle();
     const counted = (filter: string, retainHandling: 0 | 1 | 2): number => {
       let count = -1;
@@ -99,20 +96,20 @@ test('shard broker: routes change only with a new version, and a version covers 
   assert.deepEqual(node.brokers[0].compileRoute('t').shards, []);
 });
 
-test('shard broker: a retained quota is refused by the owner and heard by the publisher', () => {
+test('shard broker: each shard has its share of the limit of retained messages', () => {
   const node = new SimulatedNode(2, new SeededRandom(1), false, {
     subscriptionsMax: 2,
     retained: { messagesMax: 2, bytesMax: 0, payloadBytesMax: 0, expiryMs: 0 },
   });
-  const statuses = new Map<string, string[]>();
+  const statuses = new Map<string, boolean[]>();
   for (const topic of ['a', 'b', 'c', 'd', 'e', 'f']) {
     const owner = String(ownerOf(topic, 2));
-    node.brokers[0].retain(topic, messageOf(topic, 1), (status) => statuses.set(owner, [...(statuses.get(owner) ?? []), status]));
+    node.retain(0, messageOf(topic, 1), (status) => statuses.set(owner, [...(statuses.get(owner) ?? []), status]));
   }
   node.settle();
   for (const [owner, answers] of statuses) {
-    assert.equal(answers[0], 'stored', `owner ${owner}`);
-    assert.ok(answers.slice(1).every((status) => status === 'quota-exceeded'));
+    assert.equal(answers[0], true, `owner ${owner}`);
+    assert.ok(answers.slice(1).every((isKept) => !isKept));
   }
 });
 
@@ -244,7 +241,7 @@ test('shard broker: a new subscriber learns the last message of every topic, liv
   const joining = fc.record({ filter: filterArbitrary, shard: fc.nat(3), steps: fc.nat(6) });
   const events = fc.array(fc.oneof({ weight: 3, arbitrary: publish }, { weight: 1, arbitrary: joining }), { minLength: 1, maxLength: 40 });
   fc.assert(
-    fc.property(fc.integer({ min: 2, max: 4 }), fc.integer(), events, (shardCount, seed, all) => {
+    fc.property(fc.integer({ min: 1, max: 4 }), fc.integer(), events, (shardCount, seed, all) => {
       const node = new SimulatedNode(shardCount, new SeededRandom(seed));
       const writers = new Map<string, number>();
       const last = new Map<string, number>();
@@ -256,7 +253,7 @@ test('shard broker: a new subscriber learns the last message of every topic, liv
           writers.set(event.topic, writer);
           last.set(event.topic, index);
           node.publish(writer, event.topic, index);
-          node.brokers[writer].retain(event.topic, messageOf(event.topic, index), (status) => assert.equal(status, 'stored'));
+          node.retain(writer, messageOf(event.topic, index), (isKept) => assert.ok(isKept));
         } else {
           const subscriber = new Subscriber(`s${index}`, event.shard % shardCount);
           joined.push({ subscriber, filter: event.filter });
@@ -286,7 +283,7 @@ test('shard broker: a retained message still on the way to its owner is waited f
   const node = new SimulatedNode(3, new SeededRandom(1));
   const topic = topicOwnedBy(2, 3);
   node.publish(1, topic, 7);
-  node.brokers[1].retain(topic, messageOf(topic, 7), () => {});
+  node.retain(1, messageOf(topic, 7));
   const results = subscribe(node, new Subscriber('s', 0), topic);
   node.deliver(0, 1);
   node.deliver(0, 2);
@@ -307,7 +304,7 @@ test('shard broker: a message delivered here before a subscribe and not yet with
   subscribe(node, early, topic);
   node.settle();
   node.publish(1, topic, 7);
-  node.brokers[1].retain(topic, messageOf(topic, 7), () => {});
+  node.retain(1, messageOf(topic, 7));
   node.deliver(1, 0);
   assert.equal(early.live.length, 1);
   const results = subscribe(node, late, topic);
@@ -316,6 +313,22 @@ test('shard broker: a message delivered here before a subscribe and not yet with
   assert.deepEqual(
     results[0].retained.map((message) => message.receivedAtMs),
     [7],
+  );
+});
+
+test('shard broker: a new subscriber does not get the stored value after a newer one that it has got live', () => {
+  const node = new SimulatedNode(1, new SeededRandom(1));
+  const subscriber = new Subscriber('s', 0);
+  node.retain(0, messageOf('t', 1));
+  const results = subscribe(node, subscriber, 't');
+  node.deliver(0, 0); // The store has the first value, and the subscription still waits.
+  node.publish(0, 't', 2);
+  node.retain(0, messageOf('t', 2));
+  node.deliver(0, 0);
+  assert.deepEqual(subscriber.live, [{ topic: 't', sequence: 2 }]);
+  assert.deepEqual(
+    results[0].retained.map((message) => message.receivedAtMs),
+    [2],
   );
 });
 
@@ -331,18 +344,13 @@ test('shard broker: a subscribe that needs no message itself waits while its fil
   assert.equal(node.messageCount, before, 'a known filter costs no message');
 });
 
-test('shard broker: retained messages on the way to a shard that dies reach its successor, and their publisher is answered', () => {
+test('shard broker: a subscription that waits for a shard that dies is answered by its successor', () => {
   const node = new SimulatedNode(3, new SeededRandom(9));
-  const topic = ['a', 'b', 'c', 'd', 'e'].find((name) => ownerOf(name, 3) === 1) ?? '';
-  const answers: string[] = [];
-  node.brokers[0].retain(topic, messageOf(topic, 1), (status) => answers.push(status));
   const subscriber = new Subscriber('s', 2);
   const results: SubscribeResult[] = [];
   node.brokers[2].subscribe(subscriber, [{ filter: '#', options: optionsOf() }], (answer) => results.push(...answer));
   node.replace(1);
   node.settle();
-  assert.deepEqual(answers, ['stored']);
-  assert.equal(node.brokers[1].retainedCount, 1);
   assert.equal(results.length, 1);
-  assert.deepEqual(node.brokers[1].compileRoute(topic).shards, [2]);
+  assert.deepEqual(node.brokers[1].compileRoute('t').shards, [2]);
 });

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import type { SeededRandom } from '../../src/base/random.js';
-import type { ShardId } from '../../src/broker/model.js';
+import type { ShardId, StoredMessage } from '../../src/broker/model.js';
 import type { PeerMessage } from '../../src/broker/peer-messages.js';
 import { type PeerLinks, REFUSED } from '../../src/broker/ports.js';
-import type { RetainedLimits } from '../../src/broker/retained/retained.js';
+import type { RetainedLimits, RetainedStore } from '../../src/broker/retained/retained.js';
+import { ownerOf } from '../../src/broker/routes/level-hash.js';
 import { ShardBroker } from '../../src/broker/shard-broker.js';
 import { matches } from './naive-matcher.js';
 import { EasyChoice } from './shared/easy-choice.js';
@@ -17,7 +18,7 @@ export interface Run {
   readonly group: number;
 }
 
-type Crossing = PeerMessage | Run | { readonly kind: 'peer-replaced' };
+type Crossing = PeerMessage | Run | { readonly kind: 'peer-replaced' } | { readonly kind: 'retained-write'; readonly arrive: () => void };
 
 /** What a subscriber of the simulation saw. Identity is all the broker knows of it. */
 export class Subscriber {
@@ -130,6 +131,8 @@ export class SimulatedNode {
   nowMs = 1_000_000;
   messageCount = 0;
   readonly #links: SimulatedLinks[] = [];
+  /** Each shard leads one group, which has its number. */
+  readonly #stores: RetainedStore[] = [];
   readonly #queues: Crossing[][];
   readonly #random: SeededRandom;
   readonly #limits: NodeLimits;
@@ -173,6 +176,18 @@ export class SimulatedNode {
       if (pick >= 0) group.members[pick].subscriber.live.push({ topic, sequence });
       else this.#cross(shard, ~pick, { kind: 'run', topic, sequence, group: group.numberOn(~pick) });
     }
+  }
+
+  /** Sends a retained message that was published on a shard to its store, which takes a while even on the same shard. */
+  retain(shard: ShardId, message: StoredMessage, done: (isKept: boolean) => void = () => {}): void {
+    const owner = ownerOf(message.topic, this.shardCount);
+    const write = this.brokers[shard].retained.inFlight.begin(message.topic, message);
+    write.onPublished();
+    const store = (): void => {
+      done(this.#stores[owner].put(message, this.nowMs));
+      this.#cross(owner, shard, { kind: 'retained-write', arrive: write.end });
+    };
+    this.#cross(shard, owner, { kind: 'retained-write', arrive: store });
   }
 
   /** Delivers one message of a random pair, or lets a slow protocol give one answer. False if there is none. */
@@ -227,6 +242,7 @@ export class SimulatedNode {
       awaitsHolds,
     });
     this.brokers[shard] = broker;
+    this.#stores[shard] = broker.retained.open(shard, () => {});
     this.sessions[shard] = new FakeSessions(broker, this.#isSlow);
     if (awaitsHolds) broker.directory.announce([]);
   }
@@ -241,6 +257,8 @@ export class SimulatedNode {
   #arrive(from: ShardId, to: ShardId, crossing: Crossing): void {
     if (crossing.kind === 'peer-replaced') {
       this.#links[to].onPeerReplaced(from);
+    } else if (crossing.kind === 'retained-write') {
+      crossing.arrive();
     } else if (crossing.kind !== 'run') {
       this.#links[to].onMessage(from, crossing);
     } else if (crossing.group > 0) {

@@ -36,7 +36,7 @@ async function expectWhole(context: TestContext, archive: string, hasAccounts: b
   await expectContent(broker.url);
   if (hasAccounts) await expectAccounts(dataPath);
   assert.deepEqual(broker.alarms(), []);
-  assert.equal(JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8')).format, 8, 'older versions keep their hands off');
+  assert.equal(JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8')).format, 9, 'older versions keep their hands off');
 }
 
 for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))

@@ -1,10 +1,7 @@
 import { isBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
-import { onDelayed } from '../delayed/delay-run.js';
-import { onDelay } from '../delayed/serve-delay.js';
 import type { ShardId } from '../model.js';
 import type { QueueMessage } from '../ports.js';
-import { onBatchStored, onStoreBatch } from '../publish/publish-batch.js';
 import { onReplayed } from '../replay/replay.js';
 import { onReplay, onReplayEnd } from '../replay/serve-replay.js';
 import { onSessionMoved, relocateFilters } from '../sessions/life.js';
@@ -26,8 +23,6 @@ import { onWeighWaiting } from './weigh.js';
     weigh-waiting      -> weighed                   exactly
     survey             -> surveyed                  about how much that is, for many sessions
     replay             -> replayed                  what the log has for a filter, from a place on
-    delay              -> delayed                   a message that is published later
-    store-batch        -> batch-stored              records of another protocol
     runs-dropped                                    from an owner: what it pushed has gaps
     forget-session, session-moved                   it has ended; its rows are on another shard now
 */
@@ -74,20 +69,8 @@ export function onQueueMessage(context: ShardContext, from: ShardId, message: Qu
     case 'replay-end':
       onReplayEnd(context, from, message.ticket);
       return;
-    case 'delay':
-      onDelay(context, from, message);
-      return;
-    case 'store-batch':
-      onStoreBatch(context, from, message);
-      return;
     case 'protocol':
       context.protocolPeers.get(message.protocol)?.onMessage(from, message.body);
-      return;
-    case 'batch-stored':
-      onBatchStored(context, message.ticket, message.stored);
-      return;
-    case 'delayed':
-      onDelayed(context, message.ticket, message.refusal);
       return;
     case 'shared-joined':
       onJoined(context, message.ticket);

@@ -1,8 +1,8 @@
-import type { GroupId } from '../../journal/ports.js';
+import type { GroupLog } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { buildPublish, rewritePublish, rewrittenLength } from '../../wire/frame/build-frame.js';
 import { PUBLISH_DUPLICATE } from '../../wire/frame/constants.js';
-import { frameLength, packetIdOf } from '../../wire/frame/frame.js';
+import { frameLength, packetIdOf, topicBytesOf } from '../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import { WireWriter } from '../../wire/writer.js';
 import { CAUSE, type Cause } from '../cause.js';
@@ -11,20 +11,16 @@ import type { PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { throttleByJournal } from '../flow/throttle.js';
-import type { ShardId } from '../model.js';
-import type { QueueMessage } from '../ports.js';
 import { acknowledgeRepeated, stage } from '../publish/answer-run.js';
 import { APPENDED } from '../publish/appended.js';
+import { groupOfTopic } from '../publish/publish-in-group.js';
 import { finish } from '../publish/settle.js';
-import { routeOf } from '../publish/spread.js';
 import { rightsOf } from '../sessions/rights.js';
-import type { SentDelay } from '../waiting.js';
 import { dueMsOf, parseDelayed } from './delayed-topic.js';
+import { DELAY, DELAY_ONCE, DELAY_WILL, type DelayRequest } from './serve-delay.js';
 
 const view = new PublishView();
 const NOTHING = new Uint8Array(0);
-
-type Delay = Extract<QueueMessage, { kind: 'delay' }>;
 
 /**
  * The run in `context.run`, of a client of this shard, to a topic with DELAYED_PREFIX: acknowledged when the shard of the inner topic's log has it.
@@ -67,52 +63,32 @@ function takeFrame(
     return;
   }
   const frame = withTopic(bytes, offset, length, version, topic);
-  const owner = ownerOf(context, session.tenant, topic);
+  const group = groupOfTopic(context, session.tenant, topicBytesOf(frame, 0));
   const pending = qos === 0 ? null : line(context, connection, session, offset, length);
-  if (qos === 2) durable?.noteReceived(packetId, groupOf(context, session.tenant, topic), (bytes[offset] & PUBLISH_DUPLICATE) !== 0);
+  if (group === null) {
+    onAnswer(context, pending, CAUSE.notStored);
+    return;
+  }
+  if (qos === 2) durable?.noteReceived(packetId, group, (bytes[offset] & PUBLISH_DUPLICATE) !== 0);
   const uid = qos === 2 ? (durable?.uid ?? 0) : 0;
-  const question: Delay = {
-    kind: 'delay',
-    ticket: context.takeTicket(),
-    frame,
-    version,
-    dueMs,
-    tenant: session.tenant,
-    publisher: session.clientId,
-    session: uid,
-  };
-  send(context, { owner, question, pending });
+  const request: DelayRequest = { frame, version, dueMs, tenant: session.tenant, publisher: session.clientId, session: uid };
+  const kind = qos === 2 && uid === 0 ? DELAY_ONCE : DELAY;
+  context.peers.ask(kind, group, request, (refusal) => onAnswer(context, pending, refusal ?? CAUSE.notStored));
 }
 
-/** A will to a topic with DELAYED_PREFIX. `done` when it is stored, or cannot be. @param publisher its client identifier. */
-export function delayWill(
-  context: ShardContext,
-  tenant: string,
-  publisher: string,
-  name: string,
-  frame: Uint8Array,
-  done: () => void,
-): void {
+/**
+ * Sends a will to a topic with DELAYED_PREFIX through the outbox of `home`.
+ * @param publisher its client identifier.
+ */
+export function delayWill(context: ShardContext, home: GroupLog, tenant: string, publisher: string, name: string, frame: Uint8Array): void {
   const delayed = parseDelayed(name);
-  if (delayed === null) {
+  const group = delayed === null ? null : groupOfTopic(context, tenant, new TextEncoder().encode(delayed.topic));
+  if (delayed === null || group === null) {
     context.counts[DROP.notStored] += 1;
-    done();
     return;
   }
   const dueMs = Math.min(dueMsOf(delayed.when, context.nowMs), context.nowMs + context.limits.delayedMaxMs);
-  const inner = withTopic(frame, 0, frame.length, 5, delayed.topic);
-  const question: Delay = { kind: 'delay', ticket: context.takeTicket(), frame: inner, version: 5, dueMs, tenant, publisher, session: 0 };
-  send(context, { owner: ownerOf(context, tenant, delayed.topic), question, pending: null, done });
-}
-
-function ownerOf(context: ShardContext, tenant: string, topic: string): ShardId {
-  const number = context.transport.internTopic(new TextEncoder().encode(topic));
-  return routeOf(context, context.tenantOf(tenant), number).log?.owner ?? context.broker.shard;
-}
-
-function groupOf(context: ShardContext, tenant: string, topic: string): GroupId {
-  const { log } = routeOf(context, context.tenantOf(tenant), context.transport.internTopic(new TextEncoder().encode(topic)));
-  return log === null ? 0 : context.delayed.groupOf(log);
+  context.outbox.send(home, group, DELAY_WILL, [tenant, publisher, dueMs, withTopic(frame, 0, frame.length, 5, delayed.topic)]);
 }
 
 function withTopic(bytes: Uint8Array, offset: number, length: number, version: 4 | 5, topic: string): Uint8Array {
@@ -143,31 +119,12 @@ function line(context: ShardContext, connection: Connection, session: Session, o
   return pending;
 }
 
-function send(context: ShardContext, sent: SentDelay): void {
-  context.delays.set(sent.question.ticket, sent);
-  context.broker.sendQueueMessage(sent.owner, sent.question);
-}
-
-/** The shard where it waits has it, or has refused it. */
-export function onDelayed(context: ShardContext, ticket: number, refusal: Cause): void {
-  const sent = context.delays.get(ticket);
-  if (sent === undefined) return;
-  context.delays.delete(ticket);
-  const { pending } = sent;
+/** @param pending null for QoS 0. */
+function onAnswer(context: ShardContext, pending: PendingRun | null, refusal: Cause): void {
   if (pending === null) {
-    if (refusal > 0) context.counts[DROP.notStored] += 1;
-    sent.done?.();
+    if (refusal !== CAUSE.none) context.counts[DROP.notStored] += 1;
     return;
   }
   pending.refusal = refusal;
-  finish(context, pending, refusal === 0 ? APPENDED.durable : APPENDED.failed);
-}
-
-/** As of other publishes: its successor is asked again, but for those that are promised once and that it would not know again. */
-export function onDelayOwnerReplaced(context: ShardContext, owner: ShardId): void {
-  for (const [ticket, { owner: asked, question, pending }] of [...context.delays]) {
-    if (asked !== owner) continue;
-    if (pending?.ackQos === 2 && question.session === 0) onDelayed(context, ticket, CAUSE.notStored);
-    else context.broker.sendQueueMessage(owner, question);
-  }
+  finish(context, pending, refusal === CAUSE.none ? APPENDED.durable : APPENDED.failed);
 }

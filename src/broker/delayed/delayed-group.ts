@@ -1,7 +1,8 @@
 import { assert } from '../../base/assert.js';
 import { readU48 } from '../../journal/log/entry.js';
 import { partitionKeyOf } from '../../journal/partition-key.js';
-import type { CommitNumber, GroupId, GroupLog, Journal, PartitionLog, PartitionSettings, RecordBatch } from '../../journal/ports.js';
+import type { GroupLog, Journal, PartitionLog, PartitionSettings, RecordBatch } from '../../journal/ports.js';
+import type { GroupRole, Leads } from '../leadership/ports.js';
 import { Chunks, chunkKeyOf, ENTRY_BYTES, writeEntry } from './chunks.js';
 import { classOf, classOfDelay, DELAY_CLASSES, DELAYED_STREAM, offsetOf, partitionsIn, placeOf } from './delay-classes.js';
 import { DueHeap } from './due-heap.js';
@@ -20,13 +21,6 @@ const PASSED = 'passed';
 /** Of the disk, for one message. */
 const READ_BYTES = 1;
 
-/** A message that is on its way to the disk. */
-interface Uncommitted {
-  readonly commit: CommitNumber;
-  readonly dueMs: number;
-  readonly place: number;
-}
-
 interface Taken {
   readonly dueMs: number;
   readonly place: number;
@@ -38,38 +32,40 @@ interface Taken {
     append          record and row ride in one commit; committed: it waits in the heap
     take, pass      the first that are due are read, published by the caller, and passed over: the row `passed` rides in the commit of their
                     publication. Only one such batch is under way
-    settle          that commit is durable          giveBack    it was lost: they are due again
 
   `passed` says for all messages at once what was delivered, because they are delivered in order of (due, place). So nothing may come in before it:
   what is due earlier than the last that was taken is due right behind it, and nothing is taken that is later than one that is not committed yet.
 */
-export class DelayedGroup implements DueMessages {
-  readonly id: GroupId;
+export class DelayedGroup implements DueMessages, GroupRole {
+  readonly log: GroupLog;
   readonly #journal: Journal;
-  readonly #log: GroupLog;
+  readonly #leads: Leads;
   readonly #partitions: readonly number[];
   readonly #chunks: readonly Chunks[];
   readonly #heap = new DueHeap();
-  #uncommitted: Uncommitted[] = [];
+  /** Messages that are on their way to the disk. */
+  readonly #uncommitted = new Set<Taken>();
   #taken: Taken[] = [];
-  /** The last that was delivered or is under way, and as of the last settled batch. */
+  /** The last message whose publication is committed. */
   #passed: Taken = { dueMs: 0, place: 0 };
-  #settled: Taken = { dueMs: 0, place: 0 };
 
   /** Restores what the journal has. */
-  constructor(journal: Journal, log: GroupLog) {
-    this.id = log.id;
+  constructor(journal: Journal, leads: Leads, log: GroupLog) {
+    this.log = log;
     this.#journal = journal;
-    this.#log = log;
+    this.#leads = leads;
     this.#partitions = partitionsIn(journal, log.id);
     const table = log.table(TABLE);
     this.#chunks = Array.from({ length: DELAY_CLASSES }, (_, kind) => new Chunks(table, kind));
     this.#restore();
   }
 
+  /** Nobody waits for this role: its callers wait for the group's commits. */
+  end(): void {}
+
   /** Messages that wait, also those under way. */
   get count(): number {
-    return this.#heap.length + this.#uncommitted.length + this.#taken.length;
+    return this.#heap.length + this.#uncommitted.size + this.#taken.length;
   }
 
   get isUnderWay(): boolean {
@@ -80,8 +76,7 @@ export class DelayedGroup implements DueMessages {
     return this.#heap.firstDueMs <= nowMs && this.#taken.length === 0;
   }
 
-  /** @returns the commit that it is in. */
-  append(nowMs: number, dueMs: number, write: DelayedWriter): CommitNumber {
+  append(nowMs: number, dueMs: number, write: DelayedWriter): void {
     const kind = classOfDelay(dueMs - nowMs);
     const batch = this.#partition(kind).open(nowMs);
     const offset = batch.baseOffset + batch.count;
@@ -89,24 +84,12 @@ export class DelayedGroup implements DueMessages {
     const actualDueMs = Math.max(dueMs, before.dueMs + 1);
     write(batch, actualDueMs);
     this.#chunks[kind].add(actualDueMs, offset);
-    this.#uncommitted.push({ commit: batch.commit, dueMs: actualDueMs, place: placeOf(offset, kind) });
-    return batch.commit;
-  }
-
-  onCommitted(commit: CommitNumber): void {
-    const uncommitted = this.#uncommitted;
-    let count = 0;
-    while (count < uncommitted.length && uncommitted[count].commit <= commit) {
-      this.#heap.push(uncommitted[count].dueMs, uncommitted[count].place);
-      count += 1;
-    }
-    if (count > 0) this.#uncommitted = uncommitted.slice(count);
-  }
-
-  /** Records of this commit do not exist. Its rows live on and must not say so. */
-  onLost(commit: CommitNumber): void {
-    for (const { commit: its, place } of this.#uncommitted) if (its === commit) this.#chunks[classOf(place)].remove(offsetOf(place));
-    this.#uncommitted = this.#uncommitted.filter(({ commit: its }) => its !== commit);
+    const added: Taken = { dueMs: actualDueMs, place: placeOf(offset, kind) };
+    this.#uncommitted.add(added);
+    this.#whenCommitted(() => {
+      this.#uncommitted.delete(added);
+      this.#heap.push(added.dueMs, added.place);
+    });
   }
 
   /** Takes what is due, in order, until `visit` returns false: that one is the last. Nothing may be under way. */
@@ -130,27 +113,19 @@ export class DelayedGroup implements DueMessages {
     }
   }
 
-  /** What was taken is published in the open commit. */
-  pass(): void {
+  pass(done: () => void): void {
     const last = this.#taken.at(-1);
     assert(last !== undefined, 'what is passed was taken');
-    this.#passed = last;
-    this.#writePassed();
-  }
-
-  settle(): void {
-    this.#settled = this.#passed;
-    for (const { place } of this.#taken) this.#chunks[classOf(place)].settle(offsetOf(place));
-    this.#taken = [];
-  }
-
-  /** What was taken is due again. */
-  giveBack(): void {
-    for (const { dueMs, place } of this.#taken) this.#heap.push(dueMs, place);
-    this.#taken = [];
-    if (this.#passed === this.#settled) return;
-    this.#passed = this.#settled;
-    this.#writePassed();
+    const row = new Uint8Array(ENTRY_BYTES);
+    writeEntry(row, 0, last.dueMs, last.place);
+    this.log.table(TABLE).put(PASSED, row);
+    this.#whenCommitted(() => {
+      // The chunks hold the bodies back from `trim`, so they are settled only now.
+      this.#passed = last;
+      for (const { place } of this.#taken) this.#chunks[classOf(place)].settle(offsetOf(place));
+      this.#taken = [];
+      done();
+    });
   }
 
   /** Bodies that nobody waits for may go. */
@@ -188,14 +163,13 @@ export class DelayedGroup implements DueMessages {
   }
 
   #waits(dueMs: number, place: number): boolean {
-    const { dueMs: passedMs, place: passed } = this.#settled;
+    const { dueMs: passedMs, place: passed } = this.#passed;
     return dueMs > passedMs || (dueMs === passedMs && place > passed);
   }
 
-  #writePassed(): void {
-    const row = new Uint8Array(ENTRY_BYTES);
-    writeEntry(row, 0, this.#passed.dueMs, this.#passed.place);
-    this.#log.table(TABLE).put(PASSED, row);
+  /** After a lost commit nothing is left to do: the next lead reads the tables. */
+  #whenCommitted(done: () => void): void {
+    this.#leads.whenCommitted(this.log, done, () => {});
   }
 
   #partition(kind: number): PartitionLog {
@@ -217,10 +191,9 @@ export class DelayedGroup implements DueMessages {
   }
 
   #restore(): void {
-    const table = this.#log.table(TABLE);
+    const table = this.log.table(TABLE);
     const passed = table.get(PASSED);
     if (passed !== undefined) this.#passed = { dueMs: readU48(passed, 0), place: readU48(passed, 6) };
-    this.#settled = this.#passed;
     for (const [key, row] of [...table.entries()]) {
       const chunk = chunkKeyOf(key);
       if (chunk === null || chunk.kind >= DELAY_CLASSES) continue;

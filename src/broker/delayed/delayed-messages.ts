@@ -1,7 +1,6 @@
 import { assert } from '../../base/assert.js';
-import { durableSiblingOf } from '../../journal/placement.js';
-import type { CommitNumber, GroupId, GroupLog, Journal } from '../../journal/ports.js';
-import type { LogTarget } from '../model.js';
+import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
+import type { Leads } from '../leadership/ports.js';
 import { classOf, offsetOf, placeOf } from './delay-classes.js';
 import { DelayedGroup } from './delayed-group.js';
 import type { Delayed, DelayedRow, DelayedWriter } from './ports.js';
@@ -15,15 +14,19 @@ const OFFSET_DIGITS = 16;
  */
 export class DelayedMessages implements Delayed {
   readonly #journal: Journal;
-  readonly #groups = new Map<GroupId, DelayedGroup>();
+  #groups: ReadonlyMap<GroupId, DelayedGroup> = new Map();
   /** Of this shard; what waits beyond it stays. */
   messagesMax: number;
 
-  /** Call it when the journal is open: restores what waits. */
   constructor(journal: Journal, messagesMax: number) {
     this.#journal = journal;
     this.messagesMax = messagesMax;
-    for (const log of journal.groups) if (!journal.isVolatile(log.id)) this.#groups.set(log.id, new DelayedGroup(journal, log));
+  }
+
+  lead(leads: Leads): void {
+    const journal = this.#journal;
+    const onDisk = journal.groups.filter(({ id }) => !journal.isVolatile(id));
+    this.#groups = leads.add((log) => new DelayedGroup(journal, leads, log), onDisk);
   }
 
   /** Of this shard. */
@@ -41,35 +44,20 @@ export class DelayedMessages implements Delayed {
     return this.#groups.values();
   }
 
-  groupOf(target: LogTarget): GroupId {
-    return durableSiblingOf(target.group);
-  }
-
-  logOf(target: LogTarget): GroupLog | undefined {
-    return this.#journal.group(this.groupOf(target));
-  }
-
-  append(target: LogTarget, nowMs: number, dueMs: number, write: DelayedWriter): CommitNumber {
-    const group = this.#groups.get(this.groupOf(target));
-    assert(group !== undefined, 'the log is of this shard');
-    return group.append(nowMs, dueMs, write);
-  }
-
-  onCommitted(commit: CommitNumber): void {
-    for (const group of this.#groups.values()) group.onCommitted(commit);
-  }
-
-  onLost(commit: CommitNumber): void {
-    for (const group of this.#groups.values()) group.onLost(commit);
+  append(id: GroupId, nowMs: number, dueMs: number, write: DelayedWriter): void {
+    const group = this.#groups.get(id);
+    assert(group !== undefined, 'the group is on the disk, and led by this shard');
+    group.append(nowMs, dueMs, write);
   }
 
   trim(): void {
     for (const group of this.#groups.values()) group.trim();
   }
 
-  cancel(id: string): boolean {
-    const [group, place] = partsOf(id);
-    return this.#groups.get(group)?.cancel(place) ?? false;
+  cancel(id: string): GroupLog | null {
+    const [number, place] = partsOf(id);
+    const group = this.#groups.get(number);
+    return group?.cancel(place) === true ? group.log : null;
   }
 
   list(after: string, visit: (row: DelayedRow) => boolean): void {

@@ -1,6 +1,5 @@
-import type { CommitNumber, GroupId, GroupLog, OpenBatch, RecordBatch } from '../../journal/ports.js';
-import type { Cause } from '../cause.js';
-import type { LogTarget } from '../model.js';
+import type { GroupId, GroupLog, OpenBatch, RecordBatch } from '../../journal/ports.js';
+import type { Leads } from '../leadership/ports.js';
 
 /* What protocols see of delayed messages. On the shard's thread. */
 
@@ -21,19 +20,15 @@ export interface DelayedRow {
 
 /** Those of one group of the journal. */
 export interface DueMessages {
-  readonly id: GroupId;
+  readonly log: GroupLog;
   /** Something is due, and nothing is under way. */
   hasDue(nowMs: number): boolean;
   /** Messages that were taken and are not settled yet. */
   readonly isUnderWay: boolean;
   /** Takes what is due, in order. @throws StoreError busy: what was visited before is taken. */
   take(nowMs: number, visit: DueVisitor): void;
-  /** Those that were taken are published in the open commit: the note that they were rides in it. */
-  pass(): void;
-  /** That commit is durable. */
-  settle(): void;
-  /** They could not be published: they are due again. */
-  giveBack(): void;
+  /** Notes in the open entry that the taken messages are published in it. `done` is called if that entry is committed. */
+  pass(done: () => void): void;
 }
 
 export interface Delayed {
@@ -41,38 +36,14 @@ export interface Delayed {
   /** No more are taken. */
   readonly isFull: boolean;
   groups(): IterableIterator<DueMessages>;
-  /** The group in which messages for a log wait. */
-  groupOf(target: LogTarget): GroupId;
-  /** Of a log of this shard: the group, to keep what must be durable with the message. */
-  logOf(target: LogTarget): GroupLog | undefined;
-  /** Keeps a message for a log of this shard. @returns the commit that it is in. */
-  append(target: LogTarget, nowMs: number, dueMs: number, write: DelayedWriter): CommitNumber;
-  onCommitted(commit: CommitNumber): void;
-  /** The records of a commit do not exist. */
-  onLost(commit: CommitNumber): void;
+  /** Restores what waits in the groups of this shard, now and whenever a lead begins again. Once, before the shard starts. */
+  lead(leads: Leads): void;
+  /** Keeps a message with the open entry of a group on the disk. */
+  append(group: GroupId, nowMs: number, dueMs: number, write: DelayedWriter): void;
   /** Gives back the disk space of what was delivered. */
   trim(): void;
-  /** @returns false if it does not wait here, or is being delivered. */
-  cancel(id: string): boolean;
+  /** @returns the group whose open entry has the change; null if the message does not wait here, or is being delivered. */
+  cancel(id: string): GroupLog | null;
   /** Rows behind `after` (an id, or '') in an order that stays, until `visit` returns false. */
   list(after: string, visit: (row: DelayedRow) => boolean): void;
 }
-
-/** Between the shard of a client and the one where its message waits. */
-export type DelayMessage =
-  /** A message of a client of that shard, to be published later: answered by `delayed`. */
-  | {
-      readonly kind: 'delay';
-      readonly ticket: number;
-      /** One PUBLISH with the topic that it is published to. */
-      readonly frame: Uint8Array;
-      readonly version: 4 | 5;
-      readonly dueMs: number;
-      readonly tenant: string;
-      /** Client identifier of who published it. */
-      readonly publisher: string;
-      /** Of a QoS 2 publish of a durable session: its number. 0 else. */
-      readonly session: number;
-    }
-  /** `refusal`: a reason code of MQTT 5; 0: it is durable. */
-  | { readonly kind: 'delayed'; readonly ticket: number; readonly refusal: Cause };

@@ -1,45 +1,76 @@
+import type { GroupLog } from '../../journal/ports.js';
+import { DROP } from '../../telemetry/metrics/drops.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
-import { packetIdOf, topicBytesOf } from '../../wire/frame/frame.js';
+import { packetIdOf } from '../../wire/frame/frame.js';
 import { CAUSE, type Cause } from '../cause.js';
 import type { ShardContext } from '../context.js';
 import { answerRepetition, isReceived, receive } from '../cursors/received-ids.js';
-import { whenDurable } from '../cursors/turn.js';
 import { appendDelayed } from '../messages/append-record.js';
-import type { ShardId } from '../model.js';
-import type { QueueMessage } from '../ports.js';
-import { routeOf } from '../publish/spread.js';
+import type { OutboxKind } from '../outbox/ports.js';
+import type { Call, RequestKind } from '../peers/ports.js';
+import { mayAppend } from '../publish/source-group.js';
 
-type Delay = Extract<QueueMessage, { kind: 'delay' }>;
+/** A message to be kept until it is due, by the log group of its topic. */
+export interface DelayRequest {
+  /** One PUBLISH with the topic that it is published to. */
+  readonly frame: Uint8Array;
+  readonly version: 4 | 5;
+  readonly dueMs: number;
+  readonly tenant: string;
+  /** The client identifier of its publisher. */
+  readonly publisher: string;
+  /** The number of the persistent session, if that publishes with QoS 2. Otherwise 0. */
+  readonly session: number;
+}
 
-/** A message for a log of this shard, to be kept until it is due. Answered when it is durable. */
-export function onDelay(context: ShardContext, from: ShardId, question: Delay): void {
-  const { ticket, frame, version, dueMs, publisher, tenant, session } = question;
-  const answer = (refusal: Cause): void => context.broker.sendQueueMessage(from, { kind: 'delayed', ticket, refusal });
-  const { journal, delayed, nowMs } = context;
-  const topic = context.transport.internTopic(topicBytesOf(frame, 0));
-  const target = topic < 0 ? null : routeOf(context, context.tenantOf(tenant), topic).log;
-  if (target === null || target.owner !== context.broker.shard) {
-    answer(CAUSE.notStored); // The topic goes to another log since a moment ago: its publisher tries again.
-    return;
-  }
-  const log = session === 0 ? undefined : delayed.logOf(target);
-  const id = log === undefined ? null : { log, session, packetId: packetIdOf(frame, 0) };
+/** The answer is the reason of a refusal, or CAUSE.none when the message is durable. */
+export const DELAY: RequestKind<DelayRequest, Cause> = { name: 'delay', whenLeadEnds: 'ask-again' };
+/** For QoS 2 without a persistent session: the group could not recognise a repetition. */
+export const DELAY_ONCE: RequestKind<DelayRequest, Cause> = { name: 'delay-once', whenLeadEnds: 'unknown' };
+/** The frame is of MQTT 5. */
+export const DELAY_WILL: OutboxKind<readonly [tenant: string, publisher: string, dueMs: number, frame: Uint8Array]> = {
+  name: 'delay-will',
+};
+
+/** Restores the delayed messages of the groups that this shard leads, and takes new ones. */
+export function serveDelays(context: ShardContext): void {
+  const { delayed, journal, outbox, peers } = context;
+  delayed.lead(context.leadership);
+  for (const kind of [DELAY, DELAY_ONCE]) peers.serve(kind, (request, call) => onDelay(context, request, call));
+  outbox.handle(DELAY_WILL, ([tenant, publisher, dueMs, frame], log) => {
+    if (!mayAppend(journal, true)) return false;
+    if (delayed.isFull) context.counts[DROP.notStored] += 1;
+    else append(context, log, { frame, version: 5, dueMs, tenant, publisher, session: 0 });
+    return true;
+  });
+}
+
+function onDelay(context: ShardContext, request: DelayRequest, call: Call<Cause>): void {
+  const { journal, delayed, leadership } = context;
+  const { log } = call;
+  const id = request.session === 0 ? null : { log, session: request.session, packetId: packetIdOf(request.frame, 0) };
   if (id !== null && isReceived(id)) {
-    answerRepetition(context, id, (isStored) => answer(isStored ? CAUSE.none : CAUSE.quotaExceeded));
+    answerRepetition(context, id, (isStored) => call.answer(isStored ? CAUSE.none : CAUSE.quotaExceeded));
     return;
   }
   if (journal.state !== 'writable' || delayed.isFull) {
-    answer(journal.state === 'failed' ? CAUSE.notStored : CAUSE.quotaExceeded);
+    call.answer(journal.state === 'failed' ? CAUSE.notStored : CAUSE.quotaExceeded);
     return;
   }
   if (id !== null) receive(id);
-  delayed.append(target, nowMs, dueMs, (batch, actualDueMs) => {
+  append(context, log, request);
+  leadership.whenCommitted(
+    log,
+    () => call.answer(CAUSE.none),
+    () => {}, // The call is closed, and the policy of its kind decides.
+  );
+}
+
+/** If a change of streams has moved the topic, the message waits here all the same, and is sent on when it is due. */
+function append(context: ShardContext, log: GroupLog, { frame, version, dueMs, tenant, publisher }: DelayRequest): void {
+  const { nowMs } = context;
+  context.delayed.append(log.id, nowMs, dueMs, (batch, actualDueMs) => {
     appendDelayed(batch, frame, version, { nowMs, dueMs: actualDueMs, publisher, tenant });
   });
   context.counts[COUNT.delayedTaken] += 1;
-  whenDurable(
-    context,
-    () => answer(CAUSE.none),
-    () => answer(CAUSE.quotaExceeded),
-  );
 }

@@ -2,7 +2,6 @@ import { matchesFilter } from '../../base/filter-match.js';
 import type { RecordBatch } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
-import { whenDurable } from '../cursors/turn.js';
 import { messageOf } from '../messages/record.js';
 import { readLater } from '../read-later.js';
 import type { DelayedFacts } from './ports.js';
@@ -38,23 +37,36 @@ export async function listDelayed(
 
 /** @returns whether it was waiting here; it is gone for good. */
 export async function cancelDelayed(context: ShardContext, { id }: { readonly id: string }): Promise<boolean> {
-  if (!context.delayed.cancel(id)) return false;
-  await new Promise<void>((resolve) => whenDurable(context, resolve)); // In the turn of the change: its commit.
-  return true;
+  return await cancel(context, id);
 }
 
 /** @returns how many were cancelled; they are gone for good. */
 export async function clearDelayed(context: ShardContext, match: DelayedMatch): Promise<number> {
   let cancelled = 0;
-  const durable: Promise<void>[] = [];
+  const pieces: Promise<void>[] = [];
   await forEachPiece(context, match, '', (found) => {
-    const here = found.filter(({ id }) => context.delayed.cancel(id)).length;
-    if (here > 0) durable.push(new Promise((resolve) => whenDurable(context, resolve)));
-    cancelled += here;
+    const count = (outcomes: readonly boolean[]): void => {
+      cancelled += outcomes.filter(Boolean).length;
+    };
+    pieces.push(Promise.all(found.map(({ id }) => cancel(context, id))).then(count));
     return true;
   });
-  await Promise.all(durable);
+  await Promise.all(pieces);
   return cancelled;
+}
+
+/** Cancels the message now. @returns whether it was waiting, once that is committed. A lost commit brings it back, so it is cancelled again. */
+function cancel(context: ShardContext, id: string): Promise<boolean> {
+  const log = context.delayed.cancel(id);
+  return new Promise((resolve) => {
+    if (log === null) resolve(false);
+    else
+      context.leadership.whenCommitted(
+        log,
+        () => resolve(true),
+        () => resolve(cancel(context, id)),
+      );
+  });
 }
 
 /** @param visit gets what a piece has; returns false when it has enough. */

@@ -5,7 +5,7 @@ import { FIELD_BYTES_MAX, PROPERTY } from '../../wire/frame/constants.js';
 import type { ShardContext } from '../context.js';
 import { APPENDED } from '../publish/appended.js';
 import { logFrame } from '../publish/log-publish.js';
-import { retainRun, routeOf, spread, takeFrame } from '../publish/spread.js';
+import { retainLast, routeOf, spread, takeFrame } from '../publish/spread.js';
 import { planOf } from '../routes/compile-plan.js';
 import { isTopicName } from '../topics/topic-syntax.js';
 
@@ -57,13 +57,11 @@ function takeMessage(context: ShardContext, message: OperatorMessage, done: Publ
   if (frame.length > context.limits.packetBytesMax) return 'too-large';
   const route = routeOf(context, context.tenantOf(tenant), takeFrame(context, null, topic, frame, 5));
   if (planOf(context, route).isSetApart) return 'reserved';
-  if (!message.retain) {
-    spreadFrame(context, message, topic, frame, done);
-    return null;
-  }
-  // Its owner has it before anybody hears of it; that is told within a turn.
+  const isLogged = route.log !== null && (message.qos > 0 || route.log.takesQos0);
   const { offset, length } = context.run;
-  retainRun(context, route.routing, offset, length, message.payload.length === 0, () => spreadFrame(context, message, topic, frame, done));
+  // A logged message is retained with its record. Any other is stored before anybody hears of it.
+  if (!message.retain || isLogged) spreadFrame(context, message, topic, frame, done);
+  else retainLast(context, route.routing, offset, length, 1, () => spreadFrame(context, message, topic, frame, done));
   return null;
 }
 

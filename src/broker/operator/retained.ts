@@ -1,6 +1,7 @@
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import type { ShardContext } from '../context.js';
 import type { RetainedPlace, StoredMessage } from '../model.js';
+import { retainDirectly } from '../retained/retain.js';
 import { FirstKeys, firstRows } from './first-keys.js';
 
 /*
@@ -65,7 +66,7 @@ export async function deleteRetained(context: ShardContext, { filter }: { readon
     for (const { topic } of messages)
       outcomes.push(
         new Promise((resolve) =>
-          context.broker.retain(topic, null, (status) => {
+          retainDirectly(context, { topic, message: null, orderUs: context.arrivals.next(), isBestEffort: false }, (status) => {
             if (status === 'stored') deleted += 1;
             resolve();
           }),
@@ -84,13 +85,17 @@ function forEachPage(
   isWanted?: (topic: string) => boolean,
 ): Promise<void> {
   return new Promise((resolve) => {
-    const take = (messages: readonly StoredMessage[], next: RetainedPlace | null): void => {
+    const take = (messages: readonly StoredMessage[], [place, ...rest]: readonly RetainedPlace[]): void => {
       visit(messages);
-      if (next === null) resolve();
-      else context.later(() => context.broker.nextRetained(filter, next, take, isWanted));
+      if (place === undefined) resolve();
+      else
+        context.later(() => {
+          const page = context.broker.retained.page(filter, place, isWanted);
+          take(page.messages, page.next === null ? rest : [page.next, ...rest]);
+        });
     };
-    const { messages, next } = context.broker.firstRetained(filter);
-    take(messages, next);
+    const { messages, more } = context.broker.firstRetained(filter);
+    take(messages, more);
   });
 }
 

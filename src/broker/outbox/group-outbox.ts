@@ -91,6 +91,11 @@ export class GroupOutbox implements GroupRole {
     for (const line of busy) line.waiting.push({ number: line.written, done: onOutcome });
   }
 
+  *undelivered(): Generator<Uint8Array> {
+    for (const line of this.#lines.values())
+      for (let number = line.delivered + 1; number <= line.written; number += 1) yield this.#packedAt(line, number);
+  }
+
   whenRoom(resume: () => void): void {
     this.#waitingForRoom.push(resume);
   }

@@ -1,4 +1,4 @@
-import { pack } from 'msgpackr';
+import { pack, unpack } from 'msgpackr';
 import { assert } from '../../base/assert.js';
 import type { GroupId, GroupLog } from '../../journal/ports.js';
 import { DELIVER } from './delivery.js';
@@ -41,6 +41,17 @@ export class Outboxes implements Outbox {
 
   whenSettled(source: GroupLog, done: () => void): void {
     this.#outboxOf(source).whenSettled(done);
+  }
+
+  waiting<Message>(source: GroupLog, kind: OutboxKind<Message>): Message[] {
+    return [...this.#outboxOf(source).undelivered()].flatMap((packed): Message[] => {
+      try {
+        const [name, message] = unpack(packed) as [string, Message]; // The name tells the type.
+        return name === kind.name ? [message] : [];
+      } catch {
+        return []; // Its target reports a message that cannot be read.
+      }
+    });
   }
 
   isStalled(source: GroupLog, target?: GroupId): boolean {

@@ -39,6 +39,8 @@ export interface Outbox {
   ): void;
   /** Calls back when every message that the source has now has an outcome, also those of an earlier process. That may be within this call. */
   whenSettled(source: GroupLog, done: () => void): void;
+  /** Lists the source's messages of one kind that are not known to be delivered. It reads them all, so it is meant for the start. */
+  waiting<Message>(source: GroupLog, kind: OutboxKind<Message>): Message[];
   /** Whether the target, or any target if none is named, cannot take the source's messages at present. */
   isStalled(source: GroupLog, target?: GroupId): boolean;
   /** Whether the group's outbox is below its limit. One cause may take it above the limit. */

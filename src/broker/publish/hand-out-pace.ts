@@ -1,84 +1,104 @@
-import { BatchView } from '../../journal/batch/batch-view.js';
-import { eachRecord } from '../../journal/batch/each-record.js';
-import type { PartitionLog } from '../../journal/ports.js';
+import { assert } from '../../base/assert.js';
+import { durableSiblingOf } from '../../journal/placement.js';
+import type { GroupId, PartitionLog } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
-import { isTurnSpent, stepInTurns } from '../turn-budget.js';
-import { awaitAll } from './await-all.js';
-import { handOutStored, type RecordSource } from './hand-out.js';
+import { stepInTurns } from '../turn-budget.js';
+import { HandOutRanges } from './hand-out-ranges.js';
+import { durableLogOf } from './source-group.js';
 
 /*
   Handing a record to subscribers costs a hundred times more than storing it, and one batch can hold 250,000 records. So the records that one turn
   hands out are limited:
 
     ordinary batch    handed out with its commit. While many records wait for their commit, further batches for subscribers wait to be appended
-    dense batch       handed out piece by piece once it is durable, as the records of a transaction are. Its partition takes no batch meanwhile
+    dense batch       handed out piece by piece once it is durable, as the records of a transaction are (hand-out-ranges.ts). Later batches
+                      for subscribers wait, so that the partition's records keep their order
 */
 
 /** A batch with more records is dense. This is the most that librdkafka puts into a batch by default. */
 export const BATCH_RECORDS_MAX = 10_000;
 /** Records that may wait for their commit to be delivered, before the next batch waits. */
 const PENDING_RECORDS_MAX = 4096;
-const PIECE_RECORDS = 2048;
+/** Ranges that a partition may have left to hand out, before the batches of further transactions wait. */
+const RANGES_MAX = 16;
 
-/** Hands out the records of durable batches, a piece in each turn. `done` is called when all copies are durable too. @param batches must not change. */
-export function handOutInPieces(context: ShardContext, source: RecordSource, batches: readonly Uint8Array[], done: () => void): void {
-  const view = new BatchView();
-  let at = 0;
-  let isOpen = false;
-  const handOutPiece = (): void => {
-    const { awaitMore, end } = awaitAll(() => (at < batches.length ? context.later(handOutPiece) : done()));
-    let left = PIECE_RECORDS;
-    while (at < batches.length && left > 0) {
-      if (!isOpen) view.reset(batches[at], 0, batches[at].length);
-      eachRecord(view, () => {
-        handOutStored(context, source, view, awaitMore);
-        left -= 1;
-        return left > 0;
-      });
-      isOpen = left === 0;
-      if (!isOpen) at += 1;
-      if (isTurnSpent(context)) break;
-    }
-    end();
-  };
-  handOutPiece();
+/** When the records of a batch are handed out: never, with their own commit, or with that of their transaction. */
+export type HandOutTime = 'never' | 'now' | 'later';
+
+interface Waiting {
+  readonly time: HandOutTime;
+  readonly append: () => void;
+}
+
+const gates = new WeakMap<ShardContext, HandOutGate>();
+
+export function gateOf(context: ShardContext): HandOutGate {
+  const gate = gates.get(context);
+  assert(gate !== undefined, 'the engine has opened the gate');
+  return gate;
+}
+
+/** Gives the groups of the shard their ranges. Once, before the shard starts. */
+export function openGate(context: ShardContext): void {
+  gates.set(context, new HandOutGate(context));
 }
 
 /** Makes batches wait on the shard that owns their partition, in their order within each partition. */
 export class HandOutGate {
   readonly #context: ShardContext;
-  /** Partitions whose dense batch is being handed out. */
-  readonly #busy = new Set<PartitionLog>();
-  readonly #waiting = new Map<PartitionLog, (() => void)[]>();
+  readonly #ranges: ReadonlyMap<GroupId, HandOutRanges>;
+  readonly #waiting = new Map<PartitionLog, Waiting[]>();
   #pendingRecords = 0;
   #isWaking = false;
 
   constructor(context: ShardContext) {
+    const { journal, leadership } = context;
     this.#context = context;
+    const logs = journal.groups.filter(({ id }) => !journal.isVolatile(id));
+    this.#ranges = leadership.add((log) => new HandOutRanges(context, log, () => this.#wake()), logs);
   }
 
-  /** @param isHandedOut the batch's records would be handed out with its commit. */
-  mustWait(partition: PartitionLog, isHandedOut: boolean): boolean {
-    if (this.#waiting.has(partition) || this.#busy.has(partition)) return true;
-    return isHandedOut && (this.#pendingRecords >= PENDING_RECORDS_MAX || this.#isWaking);
+  rangesOf({ group }: PartitionLog): HandOutRanges {
+    const ranges = this.#ranges.get(durableSiblingOf(group.id));
+    assert(ranges !== undefined, 'the partition is led by this shard');
+    return ranges;
   }
 
-  wait(partition: PartitionLog, append: () => void): void {
+  mustWait(partition: PartitionLog, time: HandOutTime): boolean {
+    if (this.#waiting.has(partition) || this.#isBehind(partition, time)) return true;
+    return time === 'now' && (this.#pendingRecords >= PENDING_RECORDS_MAX || this.#isWaking);
+  }
+
+  wait(partition: PartitionLog, time: HandOutTime, append: () => void): void {
     const line = this.#waiting.get(partition);
-    if (line === undefined) this.#waiting.set(partition, [append]);
-    else line.push(append);
+    if (line === undefined) this.#waiting.set(partition, [{ time, append }]);
+    else line.push({ time, append });
   }
 
-  /** A batch for subscribers was appended. */
-  enter(partition: PartitionLog, recordCount: number): void {
-    if (recordCount > BATCH_RECORDS_MAX) this.#busy.add(partition);
-    else this.#pendingRecords += recordCount;
+  /** An ordinary batch for subscribers was appended. */
+  enter(recordCount: number): void {
+    this.#pendingRecords += recordCount;
   }
 
   /** It was handed out, or lost. */
-  leave(partition: PartitionLog, recordCount: number): void {
-    if (recordCount > BATCH_RECORDS_MAX) this.#busy.delete(partition);
-    else this.#pendingRecords -= recordCount;
+  leave(recordCount: number): void {
+    this.#pendingRecords -= recordCount;
+    this.#wake();
+  }
+
+  onTick(): void {
+    for (const ranges of this.#ranges.values()) ranges.onTick();
+    this.#wake(); // An outbox may have room again.
+  }
+
+  #isBehind(partition: PartitionLog, time: HandOutTime): boolean {
+    if (time === 'never') return false;
+    const ranges = this.rangesOf(partition).countOf(partition.key);
+    if (time === 'later') return ranges > RANGES_MAX;
+    return ranges > 0 || !this.#context.outbox.hasRoom(durableLogOf(this.#context.journal, partition.group.id));
+  }
+
+  #wake(): void {
     if (this.#isWaking || this.#waiting.size === 0) return;
     this.#isWaking = true;
     this.#context.later(() =>
@@ -93,11 +113,11 @@ export class HandOutGate {
   #appendNext(): boolean {
     if (this.#pendingRecords >= PENDING_RECORDS_MAX) return false;
     for (const [partition, line] of this.#waiting) {
-      if (this.#busy.has(partition)) continue;
-      const append = line.shift();
+      if (this.#isBehind(partition, line[0].time)) continue;
+      const first = line.shift();
       this.#waiting.delete(partition);
       if (line.length > 0) this.#waiting.set(partition, line);
-      append?.();
+      first?.append();
       return true;
     }
     return false;

@@ -1,23 +1,24 @@
 import { routingName } from '../../base/tenant-names.js';
 import { eachRecord } from '../../journal/batch/each-record.js';
 import { CODEC } from '../../journal/batch/layout.js';
-import type { OpenBatch, RecordBatch } from '../../journal/ports.js';
+import type { GroupLog, OpenBatch, RecordBatch } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { qosOf } from '../../wire/frame/frame.js';
 import { isTopicNameBytes } from '../../wire/frame/properties.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { whenDurable } from '../cursors/turn.js';
 import { HEADER } from '../messages/header-names.js';
 import { clearsRetained, isTooLong, messageOf, orderOf, topicOf } from '../messages/record.js';
+import type { LogTarget, StoredMessage } from '../model.js';
 import type { Route } from '../ports.js';
+import { retainedOf, retainFrom } from '../retained/retain.js';
 import { planOf } from '../routes/compile-plan.js';
 import type { Tenant } from '../tenants/tenants.js';
 import { stage } from './answer-run.js';
 import type { AwaitMore } from './await-all.js';
-import type { BatchRequest, Copy } from './ports.js';
-import { retainLast, routeOf, spread, takeFrame } from './spread.js';
-import { sendCopy, storeCopy } from './store-copy.js';
+import type { BatchRequest, RecordSource } from './ports.js';
+import { routeOf, spreadWhenCommitted, takeFrame } from './spread.js';
+import { OutgoingCopies } from './store-copy.js';
 
 /*
   Records of whole batches, to subscribers and retained messages. A record is a message of the topic that it names (header `mqtt:topic`, or else its key),
@@ -27,11 +28,7 @@ import { sendCopy, storeCopy } from './store-copy.js';
     it lies elsewhere                    what one of them wants is stored once more, beside that log (copies.ts)
 */
 
-/** Of which topics the records of a batch may be, and the stream and partition that they lie in. */
-export type RecordSource = Pick<BatchRequest, 'tenant' | 'target' | 'topics'>;
-
 interface Taken {
-  readonly tenant: Tenant<Session>;
   readonly route: Route<Session>;
   /** This shard's number of the topic. */
   readonly topic: number;
@@ -61,102 +58,114 @@ export function mayBeHeard(context: ShardContext, { tenant, topics }: RecordSour
   return topic >= 0 && isWanted(context, routeOf(context, context.tenantOf(tenant), topic));
 }
 
-/** The records of a batch that was appended in this turn, with `view` before the first: to whom they concern, when that is durable. */
-export function handOutAppended(
-  context: ShardContext,
-  source: RecordSource,
-  batch: OpenBatch,
-  view: RecordBatch,
-  awaitMore: AwaitMore,
-): void {
-  const copiesHere: Copy[] = [];
-  eachRecord(view, () => {
-    if (view.offsetDelta !== view.index) return false; // Compressed, and not what its head says: nobody would find it again.
-    const taken = take(context, source, view, awaitMore);
-    if (taken === null) return true;
-    const { route } = taken;
-    const isAtHome = taken.isNamed && route.log?.partition === source.target.partition;
-    const isIndexed = isAtHome && qosOf(taken.frame[0]) > 0;
-    if (isIndexed) for (const filter of route.durable) batch.partition.group.openIndex(filter).add(batch, view.index, 1);
-    if (!isAtHome && needsCopy(context, route)) {
-      const copy = copyOf(taken, awaitMore);
-      // Here it shares the commit of the record. Another shard has its own: nobody may see there what this one could lose.
-      if (route.log?.owner === context.broker.shard) copiesHere.push(copy);
-      else whenDurable(context, () => storeCopy(context, copy), copy.done);
-    } else if (isWanted(context, route)) deliverWhenDurable(context, source, batch, view, taken);
-    return true;
-  });
-  for (const copy of copiesHere) sendCopy(context, copy, copy.done); // Behind the records, as their sequences are.
-}
+/** Hands out records of one partition with the open entry of a log group. Nobody sees anything of it before that entry is committed. */
+export class HandOut {
+  readonly #context: ShardContext;
+  readonly #log: GroupLog;
+  readonly #source: RecordSource;
+  readonly #tenant: Tenant<Session>;
+  readonly #ownTopic: Buffer | null;
+  readonly #awaitMore: AwaitMore;
+  readonly #copies: OutgoingCopies;
+  /** Frames of stored records that need no copy. */
+  readonly #unindexed: Uint8Array[] = [];
 
-function deliverWhenDurable(
-  context: ShardContext,
-  source: RecordSource,
-  batch: OpenBatch,
-  view: RecordBatch,
-  { tenant, topic }: Taken,
-): void {
-  const pending = context.pending.take();
-  stage(context, pending, context.run.offset, context.run.length, 1);
-  pending.batch = batch;
-  pending.recordIndex = view.index;
-  pending.topic = topic;
-  pending.generation = context.transport.topicGenerations[topic];
-  pending.tenant = tenant;
-  pending.target = source.target;
-  pending.orderUs = orderOf(view);
-  pending.waits = 1;
-  pending.users = 1;
-  context.pending.push(pending, batch);
-}
-
-/** Likewise a record that has been durable for some time, and may be seen from now on. */
-export function handOutStored(context: ShardContext, source: RecordSource, view: RecordBatch, awaitMore: AwaitMore): void {
-  const taken = take(context, source, view, awaitMore);
-  if (taken === null || !isWanted(context, taken.route)) return;
-  if (needsCopy(context, taken.route)) storeCopy(context, copyOf(taken, awaitMore));
-  else spread(context, null, taken.topic, taken.route);
-}
-
-/** Of a record that an earlier process handed out: what other shards were to store of it, which they may not have. */
-export function handOutAgain(context: ShardContext, source: RecordSource, view: RecordBatch, awaitMore: AwaitMore): void {
-  const taken = take(context, source, view, awaitMore);
-  if (taken === null || taken.route.log?.owner === context.broker.shard) return;
-  if (needsCopy(context, taken.route)) storeCopy(context, copyOf(taken, awaitMore));
-}
-
-/** Puts the record into `context.run`, and retains it if it says so. @returns null if it is no message. */
-function take(
-  context: ShardContext,
-  { tenant: name, target, topics }: RecordSource,
-  view: RecordBatch,
-  awaitMore: AwaitMore,
-): Taken | null {
-  if (isTooLong(view, context.limits.packetBytesMax)) {
-    context.counts[DROP.tooLarge] += 1;
-    return null;
+  /**
+   * @param log the group on the disk whose outbox takes the copies and retained messages.
+   * @param awaitMore is asked for each message of the outbox, and told when its outcome is known.
+   */
+  constructor(context: ShardContext, log: GroupLog, source: RecordSource, awaitMore: AwaitMore) {
+    this.#context = context;
+    this.#log = log;
+    this.#source = source;
+    this.#tenant = context.tenantOf(source.tenant);
+    this.#ownTopic = source.topics.own === null ? null : Buffer.from(source.topics.own);
+    this.#awaitMore = awaitMore;
+    this.#copies = new OutgoingCopies(context, log, source.tenant, awaitMore);
   }
-  const tenant = context.tenantOf(name);
-  const own = topics.own === null ? null : Buffer.from(topics.own);
-  const named = topicOf(view);
-  const isNamed = named !== null && named[0] !== DOLLAR && own?.equals(named) !== true && isTopicIn(context, tenant, target.stream, named);
-  const topicBytes = isNamed ? named : own;
-  if (topicBytes === null) return null;
-  const message = messageOf(view, context.nowMs, NO_PROPERTIES, topicBytes);
-  if (message === null) {
-    if (clearsRetained(view)) context.broker.retain(routingName(name, Buffer.from(topicBytes).toString()), null, awaitMore());
-    return null;
-  }
-  const topic = takeFrame(context, null, topicBytes, message.frame, 5);
-  const route = routeOf(context, tenant, topic);
-  if (message.retain === 1) retainLast(context, route.routing, context.run.offset, context.run.length, 1, awaitMore());
-  // Headers of No Local that a processor has passed on are not about its record: a copy is without them.
-  return { tenant, route, topic, frame: message.frame, isNamed: isNamed && message.notFor + message.own === 0 };
-}
 
-function isTopicIn(context: ShardContext, tenant: Tenant<Session>, stream: number, topicBytes: Uint8Array): boolean {
-  const topic = isTopicNameBytes(topicBytes, 0, topicBytes.length) ? context.transport.internTopic(topicBytes) : -1;
-  return topic >= 0 && routeOf(context, tenant, topic).log?.stream === stream;
+  /** Takes the records of a batch that was appended in this turn. @param view stands before the first of them. */
+  addAppended(target: LogTarget, batch: OpenBatch, view: RecordBatch): void {
+    const context = this.#context;
+    eachRecord(view, () => {
+      if (view.offsetDelta !== view.index) return false; // Compressed, and not what its head says: nobody would find it again.
+      const taken = this.#take(view);
+      if (taken === null) return true;
+      const { route } = taken;
+      const isAtHome = taken.isNamed && route.log?.partition === target.partition;
+      const isIndexed = isAtHome && qosOf(taken.frame[0]) > 0;
+      if (isIndexed) for (const filter of route.durable) batch.partition.group.openIndex(filter).add(batch, view.index, 1);
+      if (!isAtHome && route.log !== null && needsCopy(context, route)) this.#copies.add(route.log, taken.frame);
+      else if (isWanted(context, route)) this.#deliverWhenDurable(target, batch, view, taken);
+      return true;
+    });
+  }
+
+  /** Takes the record at `view`, which has been durable for some time and may be seen from now on. @returns the bytes of its frame. */
+  addStored(view: RecordBatch): number {
+    const taken = this.#take(view);
+    if (taken === null) return 0;
+    const { route, frame } = taken;
+    if (route.log !== null && needsCopy(this.#context, route)) this.#copies.add(route.log, frame);
+    else if (isWanted(this.#context, route)) this.#unindexed.push(frame);
+    return frame.length;
+  }
+
+  /** Must be called in the same turn, after the last record. */
+  end(): void {
+    this.#copies.flush();
+    spreadWhenCommitted(this.#context, this.#log, this.#source.tenant, this.#unindexed);
+  }
+
+  #deliverWhenDurable(target: LogTarget, batch: OpenBatch, view: RecordBatch, { topic }: Taken): void {
+    const context = this.#context;
+    const pending = context.pending.take();
+    stage(context, pending, context.run.offset, context.run.length, 1);
+    pending.batch = batch;
+    pending.recordIndex = view.index;
+    pending.topic = topic;
+    pending.generation = context.transport.topicGenerations[topic];
+    pending.tenant = this.#tenant;
+    pending.target = target;
+    pending.orderUs = orderOf(view);
+    pending.waits = 1;
+    pending.users = 1;
+    context.pending.push(pending, batch);
+  }
+
+  /** Puts the record into `context.run`, and retains it if it says so. @returns null if it is no message. */
+  #take(view: RecordBatch): Taken | null {
+    const context = this.#context;
+    if (isTooLong(view, context.limits.packetBytesMax)) {
+      context.counts[DROP.tooLarge] += 1;
+      return null;
+    }
+    const own = this.#ownTopic;
+    const named = topicOf(view);
+    const isNamed = named !== null && named[0] !== DOLLAR && own?.equals(named) !== true && this.#isInStream(named);
+    const topicBytes = isNamed ? named : own;
+    if (topicBytes === null) return null;
+    const message = messageOf(view, context.nowMs, NO_PROPERTIES, topicBytes);
+    if (message === null) {
+      if (clearsRetained(view)) this.#retain(routingName(this.#source.tenant, Buffer.from(topicBytes).toString()), null);
+      return null;
+    }
+    const topic = takeFrame(context, null, topicBytes, message.frame, 5);
+    const route = routeOf(context, this.#tenant, topic);
+    if (message.retain === 1) this.#retain(route.routing, retainedOf(route.routing, context.run, context.nowMs));
+    // Headers of No Local that a processor has passed on are not about its record: a copy is without them.
+    return { route, topic, frame: message.frame, isNamed: isNamed && message.notFor + message.own === 0 };
+  }
+
+  #retain(topic: string, message: StoredMessage | null): void {
+    retainFrom(this.#context, this.#log, { topic, message, orderUs: this.#context.arrivals.next() }, this.#awaitMore());
+  }
+
+  #isInStream(topicBytes: Uint8Array): boolean {
+    const context = this.#context;
+    const topic = isTopicNameBytes(topicBytes, 0, topicBytes.length) ? context.transport.internTopic(topicBytes) : -1;
+    return topic >= 0 && routeOf(context, this.#tenant, topic).log?.stream === this.#source.target.stream;
+  }
 }
 
 function isWanted(context: ShardContext, route: Route<Session>): boolean {
@@ -166,8 +175,4 @@ function isWanted(context: ShardContext, route: Route<Session>): boolean {
 /** Only the shard that has a topic's log knows who reads it by an index. */
 function needsCopy({ broker }: ShardContext, { log, durable, isUnheard, isQueued }: Route<Session>): boolean {
   return log !== null && (log.owner === broker.shard ? durable.length > 0 : !isUnheard || isQueued);
-}
-
-function copyOf({ tenant, frame }: Taken, awaitMore: AwaitMore): Copy {
-  return { tenant: tenant.name, frame, done: awaitMore() };
 }

@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.js';
 import type { GroupLog, PartitionLog } from '../../journal/ports.js';
 import { HISTOGRAM } from '../../telemetry/metrics/histogram.js';
 import type { TopicId } from '../../transport/ports.js';
-import { PUBLISH_DUPLICATE } from '../../wire/frame/constants.js';
+import { PUBLISH_DUPLICATE, PUBLISH_RETAIN } from '../../wire/frame/constants.js';
 import { frameLength, packetIdOf, qosOf, topicBytesOf } from '../../wire/frame/frame.js';
 import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
@@ -18,9 +18,9 @@ import { publisherHashOf } from '../shared/member-choice.js';
 import { NO_NUMBER, type Tenant } from '../tenants/tenants.js';
 import { acknowledgeRepeated, stage } from './answer-run.js';
 import { APPENDED, type Appended } from './appended.js';
-import { copyTarget, isOfCopies } from './copies.js';
+import { retainWithRun } from './retain-with-run.js';
 import { drop, finish, settle } from './settle.js';
-import { retainLast, routeOf, spread } from './spread.js';
+import { routeOf, spread } from './spread.js';
 import { tellAppended } from './tell-appended.js';
 
 /*
@@ -52,7 +52,7 @@ export function logRun(
   logStretch(context, connection, topic, route, target, run.offset, run.length, run.count, hasProperties);
 }
 
-/** The one frame in `context.run`, which no client waits for, and whose retained message is somebody else's business. `done` when it is durable or lost. */
+/** Logs the one frame in `context.run`, which no client waits for. `done` is called when it is durable or lost. */
 export function logFrame(
   context: ShardContext,
   tenant: Tenant<Session>,
@@ -60,6 +60,23 @@ export function logFrame(
   target: LogTarget,
   done: (outcome: Appended, run: PendingRun) => void,
 ): void {
+  const pending = stageFrame(context, tenant, topic, target);
+  pending.onOutcome = done;
+  if (target.owner === context.broker.shard) appendHere(context, pending, target, true);
+  else appendThere(context, pending, target);
+  drop(context, pending);
+}
+
+/**
+ * Appends the one frame in `context.run` to the open entry of a group of this shard, and delivers it when that is committed. The caller has
+ * made sure that the journal takes it, and sees to its retained message.
+ */
+export function appendTaken(context: ShardContext, tenant: Tenant<Session>, topic: TopicId, target: LogTarget): void {
+  append(context, stageFrame(context, tenant, topic, target), target, true);
+}
+
+/** @returns a run with one user. */
+function stageFrame(context: ShardContext, tenant: Tenant<Session>, topic: TopicId, target: LogTarget): PendingRun {
   const { offset, length } = context.run;
   const pending = context.pending.take();
   stage(context, pending, offset, length, 1);
@@ -67,12 +84,9 @@ export function logFrame(
   pending.generation = context.transport.topicGenerations[topic];
   pending.target = target;
   pending.tenant = tenant;
-  pending.onOutcome = done;
   pending.waits = 1;
-  pending.users = 1; // This call.
-  if (target.owner === context.broker.shard) appendHere(context, pending, target, true);
-  else appendThere(context, pending, target);
-  drop(context, pending);
+  pending.users = 1;
+  return pending;
 }
 
 /** QoS 2: what was taken before is acknowledged again when its commit is durable, and not appended (§4.3.3). */
@@ -127,7 +141,7 @@ function logDurableQos2(
     const packetId = packetIdOf(bytes, position);
     const isNew = session.openReceived().add(packetId);
     session.durable?.noteReceived(packetId, target.group, !isNew || (bytes[position] & PUBLISH_DUPLICATE) !== 0);
-    logStretch(context, connection, topic, route, target, position, length, 1, hasProperties, isNew);
+    logStretch(context, connection, topic, route, target, position, length, 1, hasProperties);
     position += length;
   }
   context.run.set(space, bytes, offset, runLength, count, version);
@@ -143,7 +157,6 @@ function logStretch(
   length: number,
   count: number,
   hasProperties: boolean,
-  isNew = true,
 ): void {
   const run = context.run;
   const pending = context.pending.take();
@@ -170,17 +183,6 @@ function logStretch(
     connection.unacknowledged.push(pending);
     if (run.qos === 2 && pending.session !== null) pending.session.pendingQos2 += 1;
   }
-  // What comes again was retained when it came first: somebody may have replaced it since.
-  if (run.retain === 1 && isNew) {
-    pending.waits += 1;
-    pending.users += 1;
-    retainLast(context, route.routing, offset, length, count, (status) => {
-      // QoS 2 that is refused comes again, and would be delivered twice.
-      if (status === 'not-stored' && pending.ackQos === 1) pending.outcome = APPENDED.full;
-      settle(context, pending);
-      drop(context, pending);
-    });
-  }
   if (target.owner === context.broker.shard) appendHere(context, pending, target, hasProperties);
   else appendThere(context, pending, target);
   drop(context, pending);
@@ -188,7 +190,7 @@ function logStretch(
 
 function appendHere(context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean): void {
   const { journal } = context;
-  const { slab, offset, length, count, version } = pending;
+  const { slab, offset } = pending;
   assert(slab !== null, 'the frames are staged');
   pending.users += 1;
   const log = pending.sessionUid === 0 ? undefined : journal.group(target.group);
@@ -201,7 +203,18 @@ function appendHere(context: ShardContext, pending: PendingRun, target: LogTarge
     finish(context, pending, journal.state === 'full' ? APPENDED.full : APPENDED.failed);
     return;
   }
+  if ((slab.bytes[offset] & PUBLISH_RETAIN) !== 0 && !retainWithRun(context, pending, target)) {
+    finish(context, pending, APPENDED.full);
+    return;
+  }
   if (id !== null) receive(id);
+  append(context, pending, target, hasProperties);
+}
+
+function append(context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean): void {
+  const { journal } = context;
+  const { slab, offset, length, count, version } = pending;
+  assert(slab !== null, 'the frames are staged');
   // QoS 0 waits for nobody, and must not take the room of what does.
   const durable =
     pending.tenant === null || qosOf(slab.bytes[offset]) === 0 ? NO_FILTERS : routeOf(context, pending.tenant, pending.topic).durable;
@@ -273,14 +286,7 @@ export function onAppend(context: ShardContext, from: ShardId, request: AppendRe
   assert(topic >= 0, 'shards agree on what a topic is');
   const tenant = context.tenants.ofNumber(request.tenant);
   const route = tenant === null ? null : routeOf(context, tenant, topic);
-  const log = route?.log ?? null;
-  const isCopy = log !== null && isOfCopies(request.partition);
-  if (isCopy && route?.durable.length === 0) {
-    spread(context, null, topic, route); // Nobody reads it by an index.
-    context.runLinks.answerAppend(from, request.ticket, APPENDED.durable);
-    return;
-  }
-  const target = isCopy ? copyTarget(context.journal, log, topicBytesOf(request.bytes, request.offset)) : log;
+  const target = route?.log ?? null;
   const pending = context.pending.take();
   stage(context, pending, request.offset, request.length, request.count);
   pending.topic = topic;

@@ -38,10 +38,9 @@ export interface StreamTopics {
   readonly hasOthers: boolean;
 }
 
-/** A record that is to be stored once more (copies.ts). */
-export interface Copy {
+/** The stream and partition that records lie in, and the topics that they may be of. */
+export interface RecordSource {
   readonly tenant: string;
-  /** A PUBLISH of MQTT 5. */
-  readonly frame: Uint8Array;
-  readonly done: () => void;
+  readonly target: Pick<LogTarget, 'stream' | 'partition'>;
+  readonly topics: StreamTopics;
 }

@@ -98,12 +98,6 @@ export function noteEpoch(log: PartitionLog, producerId: number, epoch: number, 
   if (stored === undefined) forgetSilent(table, nowMs);
 }
 
-/** Whether what is told of as stored `again` is: its commit may have been lost since. */
-export function isRemembered(log: PartitionLog, producerId: number, baseOffset: Offset): boolean {
-  const stored = log.group.table(TABLE).get(keyOf(log, producerId));
-  return stored !== undefined && (unpack(stored) as Row)[2].some((batch) => batch[2] === baseOffset);
-}
-
 /**
  * Whether the log has a batch that its producer's row tells of, once all that was appended is durable or lost. The row may have reached the disk with a
  * commit that followed a lost one, and the process may have ended before it was corrected. What was deleted or compacted since is believed.

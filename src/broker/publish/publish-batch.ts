@@ -1,103 +1,85 @@
 import { BatchView } from '../../journal/batch/batch-view.js';
-import type { PartitionLog } from '../../journal/ports.js';
+import type { Offset, PartitionLog } from '../../journal/ports.js';
+import { unlessBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
-import type { ShardId } from '../model.js';
-import type { QueueMessage } from '../ports.js';
+import type { Call, RequestKind } from '../peers/ports.js';
 import { PacedQueue } from '../turn-budget.js';
-import { APPENDED, type Appended } from './appended.js';
-import { handOutAppended, mayBeHeard, mayConcern } from './hand-out.js';
-import { BATCH_RECORDS_MAX, HandOutGate, handOutInPieces } from './hand-out-pace.js';
+import { APPENDED } from './appended.js';
+import { HandOut, mayBeHeard, mayConcern } from './hand-out.js';
+import { BATCH_RECORDS_MAX, gateOf, type HandOutTime, openGate } from './hand-out-pace.js';
 import type { BatchRequest, StoredBatch } from './ports.js';
-import { judgeProducer, noteProducer } from './producers.js';
-import { answerRepeated, noteFirstTry } from './repeated-batch.js';
+import { forgetBatch, isInLog, judgeProducer, noteProducer } from './producers.js';
 import { drop, settle } from './settle.js';
+import { durableLogOf } from './source-group.js';
 
 /* Whole batches, as producers of other protocols send them: stored untouched but for their offsets, then indexed and delivered like any publish (hand-out.ts). */
 
-type StoreBatch = Extract<QueueMessage, { kind: 'store-batch' }>;
+type Done = (stored: StoredBatch) => void;
+
+const STORE_BATCH: RequestKind<BatchRequest, StoredBatch> = { name: 'store-batch', whenLeadEnds: 'unknown' };
+const NOT_STORED: StoredBatch = { outcome: APPENDED.failed, baseOffset: -1 };
+const NO_ROOM: StoredBatch = { outcome: APPENDED.full, baseOffset: -1 };
 
 const view = new BatchView();
 
-/** The queues that pace the batches of one shard. */
-interface Pacing {
-  /** Batches from other shards. One turn may bring hundreds, and each may have to be inflated and delivered. */
-  readonly arrivals: PacedQueue<readonly [from: ShardId, message: StoreBatch]>;
-  readonly gate: HandOutGate;
-}
-const pacings = new WeakMap<ShardContext, Pacing>();
-
-function pacingOf(context: ShardContext): Pacing {
-  let pacing = pacings.get(context);
-  if (pacing === undefined) {
-    const arrivals: Pacing['arrivals'] = new PacedQueue(context, ([from, { ticket, request }]) =>
-      storeBatch(context, request, (stored) => context.broker.sendQueueMessage(from, { kind: 'batch-stored', ticket, stored })),
-    );
-    pacing = { arrivals, gate: new HandOutGate(context) };
-    pacings.set(context, pacing);
-  }
-  return pacing;
+export function serveBatches(context: ShardContext): void {
+  openGate(context);
+  // One turn may bring hundreds of batches, and each may have to be inflated and delivered.
+  const arrivals = new PacedQueue<readonly [BatchRequest, Call<StoredBatch>]>(context, ([request, call]) => {
+    if (call.isOpen) storeBatch(context, request, (stored) => call.answer(stored));
+  });
+  context.peers.serve(STORE_BATCH, (request, call) => arrivals.add([request, call]));
 }
 
 /** `done` when the batch is durable, wherever its partition is, or was not stored. Who hears that it failed may send it again. */
-export function publishBatch(context: ShardContext, request: BatchRequest, done: (stored: StoredBatch) => void): void {
-  const { owner } = request.target;
-  if (owner === context.broker.shard) {
-    storeBatch(context, request, done);
-    return;
-  }
-  const ticket = context.takeTicket();
-  context.sentBatches.set(ticket, { owner, done });
-  context.broker.sendQueueMessage(owner, { kind: 'store-batch', ticket, request });
+export function publishBatch(context: ShardContext, request: BatchRequest, done: Done): void {
+  const { group } = request.target;
+  // The bytes are the caller's after this call, so a batch for a group of this shard must not wait among the arrivals.
+  if (context.journal.group(group) !== undefined) storeBatch(context, request, done);
+  else context.peers.ask(STORE_BATCH, group, request, (stored) => done(stored ?? NOT_STORED));
 }
-
-export function onStoreBatch(context: ShardContext, from: ShardId, message: StoreBatch): void {
-  pacingOf(context).arrivals.add([from, message]);
-}
-
-export function onBatchStored(context: ShardContext, ticket: number, stored: StoredBatch): void {
-  const sent = context.sentBatches.get(ticket);
-  context.sentBatches.delete(ticket);
-  sent?.done(stored);
-}
-
-/** Nobody knows whether the shard that died had stored them. */
-export function onBatchOwnerReplaced(context: ShardContext, owner: ShardId): void {
-  for (const [ticket, sent] of [...context.sentBatches]) if (sent.owner === owner) onBatchStored(context, ticket, NOT_STORED);
-}
-
-const NOT_STORED: StoredBatch = { outcome: APPENDED.failed, baseOffset: -1 };
 
 /** @param hasWaited the batch has passed the gate. */
-function storeBatch(context: ShardContext, request: BatchRequest, done: (stored: StoredBatch) => void, hasWaited = false): void {
+function storeBatch(context: ShardContext, request: BatchRequest, done: Done, hasWaited = false): void {
   const { journal } = context;
   const { target, bytes, mayRetain } = request;
   if (journal.state !== 'writable') {
-    done(journal.state === 'full' ? { ...NOT_STORED, outcome: APPENDED.full } : NOT_STORED);
+    done(journal.state === 'full' ? NO_ROOM : NOT_STORED);
     return;
   }
   const partition = journal.partition(target.stream, target.partition, target.settings);
   view.reset(bytes, 0, bytes.length);
   const concerns = mayRetain === undefined ? mayConcern(context, request, view) : mayRetain || mayBeHeard(context, request);
-  const { gate } = pacingOf(context);
-  if (!hasWaited && gate.mustWait(partition, concerns && !view.isTransactional)) {
+  const time: HandOutTime = !concerns ? 'never' : view.isTransactional ? 'later' : 'now';
+  const gate = gateOf(context);
+  const isHeldUp = concerns && context.outbox.isStalled(durableLogOf(journal, target.group));
+  if (!hasWaited && gate.mustWait(partition, time)) {
     const kept = { ...request, bytes: new Uint8Array(bytes) };
-    // The gate does not open while copies are refused, which may last.
-    if (concerns && context.refusedCopies.length > 0) done({ ...NOT_STORED, outcome: APPENDED.full });
-    else gate.wait(partition, () => storeBatch(context, kept, done, true));
+    // The gate may stay closed until another disk has room.
+    if (isHeldUp) done(NO_ROOM);
+    else gate.wait(partition, time, () => storeBatch(context, kept, done, true));
     return;
   }
   const verdict = view.producerId >= 0 ? judgeProducer(partition, view, context.nowMs) : null;
   if (verdict?.kind === 'again') {
-    const { baseOffset } = verdict;
-    answerRepeated(context, request, partition, baseOffset, concerns, (isStored) =>
-      done(isStored ? { outcome: APPENDED.durable, baseOffset, logStart: partition.logStart } : NOT_STORED),
-    );
+    answerRepeated(context, partition, view.producerId, verdict.baseOffset, done);
     return;
   }
   const refusal = verdict !== null && verdict.kind !== 'next' ? verdict.kind : refusalOf(context, request, partition);
   if (refusal !== null) done({ ...NOT_STORED, refusal });
-  else if (concerns && context.refusedCopies.length > 0) done({ ...NOT_STORED, outcome: APPENDED.full });
-  else append(context, request, partition, concerns, gate, done);
+  else if (isHeldUp) done(NO_ROOM);
+  else append(context, request, partition, time, done);
+}
+
+/** The copies and retained messages of the batch were committed with it, so a repetition causes nothing. */
+function answerRepeated(context: ShardContext, partition: PartitionLog, producerId: number, baseOffset: Offset, done: Done): void {
+  const answer = (): void => {
+    // Up to format 8 a producer's row could outlive a lost batch.
+    const isStored = unlessBusy(() => isInLog(partition, producerId, baseOffset), null);
+    if (isStored === false) forgetBatch(partition, producerId, baseOffset);
+    done(isStored === true ? { outcome: APPENDED.durable, baseOffset, logStart: partition.logStart } : NOT_STORED);
+  };
+  context.leadership.whenCommitted(partition.group, answer, () => done(NOT_STORED));
 }
 
 /** Why the batch in `view` is not taken, though its sequence is right. */
@@ -110,38 +92,24 @@ function refusalOf(context: ShardContext, { tenant }: BatchRequest, partition: P
   return context.tenantOf(tenant).isStorageFull ? 'storage-quota' : null;
 }
 
-/** Appends the batch in `view`. @param concerns its records may be for subscribers, or to be retained. */
-function append(
-  context: ShardContext,
-  request: BatchRequest,
-  partition: PartitionLog,
-  concerns: boolean,
-  gate: HandOutGate,
-  done: (stored: StoredBatch) => void,
-): void {
-  const { bytes, recordCount, maxTimestampMs } = request;
+/** Appends the batch in `view`. It is answered when it is durable, and the outbox knows the outcome of its copies and retained messages. */
+function append(context: ShardContext, request: BatchRequest, partition: PartitionLog, time: HandOutTime, done: Done): void {
+  const { bytes, recordCount, maxTimestampMs, target } = request;
   const { producerId, isTransactional } = view;
-  const isNumbered = producerId >= 0;
   const batch = partition.appendBatch(bytes, 0, bytes.length, recordCount, maxTimestampMs);
   const { baseOffset } = batch;
-  if (isNumbered) noteProducer(partition, view, batch, context.nowMs);
-  const endFirstTry = isNumbered ? noteFirstTry(context, partition, baseOffset) : null;
-  if (isTransactional) partition.transactions.wrote(producerId, baseOffset, concerns);
-  const isHandedOut = concerns && !isTransactional; // Records of a transaction are handed out when it is committed.
-  const isDense = isHandedOut && recordCount > BATCH_RECORDS_MAX;
-  if (isHandedOut) gate.enter(partition, recordCount);
+  if (producerId >= 0) noteProducer(partition, view, batch, context.nowMs);
+  if (isTransactional) partition.transactions.wrote(producerId, baseOffset, time === 'later');
+  const isOrdinary = time === 'now' && recordCount <= BATCH_RECORDS_MAX;
   context.commitTimes.note(batch.commit);
   const receipt = context.pending.take();
   receipt.waits = 1;
   receipt.users = 2; // The line of the commit, and this call.
-  const finish = (outcome: Appended): void => {
-    if (isHandedOut) gate.leave(partition, recordCount);
+  receipt.onOutcome = (outcome) => {
+    if (isOrdinary) gateOf(context).leave(recordCount);
     done(outcome === APPENDED.durable ? { outcome, baseOffset, logStart: partition.logStart } : { ...NOT_STORED, outcome });
-    endFirstTry?.();
   };
-  receipt.onOutcome = isDense ? handOutWhenDurable(context, request, finish) : finish;
-  if (isHandedOut && !isDense) {
-    view.reset(bytes, 0, bytes.length);
+  if (time === 'now') {
     const awaitMore = (): (() => void) => {
       receipt.waits += 1;
       receipt.users += 1;
@@ -150,21 +118,19 @@ function append(
         drop(context, receipt);
       };
     };
-    handOutAppended(context, request, batch, view, awaitMore);
+    if (isOrdinary) {
+      gateOf(context).enter(recordCount);
+      view.reset(bytes, 0, bytes.length);
+      const handOut = new HandOut(context, durableLogOf(context.journal, target.group), request, awaitMore);
+      handOut.addAppended(target, batch, view);
+      handOut.end();
+    } else {
+      const source = { tenant: request.tenant, target, topics: request.topics };
+      gateOf(context)
+        .rangesOf(partition)
+        .add({ source, producerId, from: baseOffset, to: baseOffset + recordCount }, awaitMore());
+    }
   }
   context.pending.push(receipt, batch); // Behind its messages: they are delivered before it is acknowledged.
   drop(context, receipt);
-}
-
-/** @returns what takes the outcome of a dense batch's commit, and passes it on when the records are handed out. */
-function handOutWhenDurable(
-  context: ShardContext,
-  request: BatchRequest,
-  finish: (outcome: Appended) => void,
-): (outcome: Appended) => void {
-  const batches = [new Uint8Array(request.bytes)];
-  return (outcome) => {
-    if (outcome === APPENDED.durable) context.later(() => handOutInPieces(context, request, batches, () => finish(outcome)));
-    else finish(outcome);
-  };
 }

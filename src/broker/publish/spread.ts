@@ -1,21 +1,20 @@
 import { assert } from '../../base/assert.js';
+import type { GroupLog } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import type { TopicId } from '../../transport/ports.js';
-import { frameLength } from '../../wire/frame/frame.js';
-import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
+import { frameLength, topicBytesOf } from '../../wire/frame/frame.js';
 import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { throttleByLink } from '../flow/throttle.js';
-import type { RetainStatus, ShardId } from '../model.js';
+import type { ShardId } from '../model.js';
 import { NO_GROUP, NO_PUBLISHER, NOT_LOGGED, type Route } from '../ports.js';
+import { retainDirectly, retainedOf } from '../retained/retain.js';
 import { planOf } from '../routes/compile-plan.js';
 import type { Plan } from '../routes/plan.js';
 import { mayReceive } from '../sessions/rights.js';
 import { publisherHashOf } from '../shared/member-choice.js';
 import type { Tenant } from '../tenants/tenants.js';
-
-const view = new PublishView();
 
 /** The route of a tenant's topic interned on this shard. */
 export function routeOf(context: ShardContext, { routes }: Tenant<Session>, topic: TopicId): Route<Session> {
@@ -154,48 +153,27 @@ export function takeFrames(
   return topic;
 }
 
-/** Retains the last of the frames as the message of a routing name; they are in the memory of the run. `done` when its owner has stored it, or refused. */
-export function retainLast(
-  context: ShardContext,
-  topic: string,
-  offset: number,
-  length: number,
-  count: number,
-  done: (status: RetainStatus) => void,
-): void {
-  const { bytes, version } = context.run;
-  let last = offset;
-  for (let i = 1; i < count; i += 1) last += frameLength(bytes, last);
-  decodePublishProperties(bytes, last, offset + length - last, version, view);
-  retainRun(context, topic, last, offset + length - last, view.payloadLength === 0, done);
+/** Delivers a PUBLISH of MQTT 5 that no client of this shard has sent, and that no index has. */
+export function spreadFrame(context: ShardContext, tenant: string, frame: Uint8Array): void {
+  const topic = takeFrame(context, null, topicBytesOf(frame, 0), frame, 5);
+  spread(context, null, topic, routeOf(context, context.tenantOf(tenant), topic));
 }
 
-/** Makes the run in `context.run` the retained message of its topic: the last frame counts, an empty payload removes (§3.3.1.3). */
-export function retainRun(
-  context: ShardContext,
-  topic: string,
-  lastFrameOffset: number,
-  lastFrameLength: number,
-  isEmpty: boolean,
-  done: (status: RetainStatus) => void,
-): void {
-  const run = context.run;
-  const settle = (status: RetainStatus): void => {
-    if (status !== 'stored') context.counts[DROP.retainedFull] += 1;
-    done(status);
+/** Delivers such frames when the open entry of `log` is committed. If it is lost, so is their cause, which is then taken up again. */
+export function spreadWhenCommitted(context: ShardContext, log: GroupLog, tenant: string, frames: readonly Uint8Array[]): void {
+  if (frames.length === 0) return;
+  const spreadAll = (): void => {
+    for (const frame of frames) spreadFrame(context, tenant, frame);
   };
-  if (isEmpty) {
-    context.broker.retain(topic, null, settle);
-    return;
-  }
-  const stored = run.count === 1 ? run.stored(context.nowMs) : null;
-  const frame = stored === null ? run.bytes.slice(lastFrameOffset, lastFrameOffset + lastFrameLength) : stored.bytes;
-  const message = {
-    topic,
-    frame,
-    version: run.version,
-    receivedAtMs: context.nowMs,
-    expiresAtMs: stored === null ? 0 : stored.expiresAtMs,
-  };
-  context.broker.retain(topic, message, settle);
+  context.leadership.whenCommitted(log, spreadAll, () => {});
+}
+
+/**
+ * Retains the last of some frames that are not logged, as the message of a routing name. They are in the memory of `context.run`.
+ * `done` is called when the message is stored or refused.
+ */
+export function retainLast(context: ShardContext, topic: string, offset: number, length: number, count: number, done: () => void): void {
+  const { bytes, version } = context.run;
+  const message = retainedOf(topic, { bytes, offset, length, count, version }, context.nowMs);
+  retainDirectly(context, { topic, message, orderUs: context.arrivals.next(), isBestEffort: true }, done);
 }

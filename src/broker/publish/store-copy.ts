@@ -1,44 +1,81 @@
+import { durableSiblingOf } from '../../journal/placement.js';
+import type { GroupId, GroupLog } from '../../journal/ports.js';
 import { topicBytesOf } from '../../wire/frame/frame.js';
 import type { ShardContext } from '../context.js';
-import { APPENDED } from './appended.js';
+import type { LogTarget } from '../model.js';
+import type { OutboxKind } from '../outbox/ports.js';
+import type { AwaitMore } from './await-all.js';
 import { copyTarget } from './copies.js';
-import { logFrame } from './log-publish.js';
-import type { Copy } from './ports.js';
-import { routeOf, takeFrame } from './spread.js';
+import { appendTaken } from './log-publish.js';
+import { routeOf, spreadWhenCommitted, takeFrame } from './spread.js';
 
-/*
-  A copy of a record that is durable cannot be given up: its producer could only send the record once more. So one that is refused waits, with those
-  behind it, and so does the answer to the producer. Meanwhile no batch is taken that may need more of them.
-*/
+/* Copies of records (copies.ts) reach the log group of their topic through the outbox of the group that has the records. */
 
-/** `done` when it is durable, however long that takes. */
-export function storeCopy(context: ShardContext, copy: Copy): void {
-  const { refusedCopies } = context;
-  if (refusedCopies.length > 0) refusedCopies.push(copy);
-  else sendCopy(context, copy, (isStored) => (isStored ? copy.done() : refusedCopies.push(copy)));
+/** The frames are PUBLISH packets of MQTT 5. */
+const COPIES: OutboxKind<readonly [tenant: string, frames: readonly Uint8Array[]]> = { name: 'copies' };
+/** The limits of one message of the outbox, which its target applies in one go. */
+const FRAMES_MAX = 512;
+const BYTES_MAX = 128 * 1024;
+
+/** Collects the copies that one entry causes, so that each target group gets few messages. */
+export class OutgoingCopies {
+  readonly #context: ShardContext;
+  readonly #source: GroupLog;
+  readonly #tenant: string;
+  readonly #awaitMore: AwaitMore;
+  readonly #byGroup = new Map<GroupId, { readonly frames: Uint8Array[]; bytes: number }>();
+
+  /** @param awaitMore is asked for each message, and told when the outbox knows its outcome. */
+  constructor(context: ShardContext, source: GroupLog, tenant: string, awaitMore: AwaitMore) {
+    this.#context = context;
+    this.#source = source;
+    this.#tenant = tenant;
+    this.#awaitMore = awaitMore;
+  }
+
+  /** @param log of the frame's topic. */
+  add(log: LogTarget, frame: Uint8Array): void {
+    const group = durableSiblingOf(log.group);
+    const open = this.#byGroup.get(group) ?? { frames: [], bytes: 0 };
+    this.#byGroup.set(group, open);
+    open.frames.push(frame);
+    open.bytes += frame.length;
+    if (open.frames.length >= FRAMES_MAX || open.bytes >= BYTES_MAX) this.#send(group, open.frames);
+  }
+
+  /** Writes the rest into the open entry of the source. */
+  flush(): void {
+    for (const [group, { frames }] of this.#byGroup) this.#send(group, frames);
+  }
+
+  #send(group: GroupId, frames: readonly Uint8Array[]): void {
+    this.#byGroup.delete(group);
+    this.#context.outbox.send(this.#source, group, COPIES, [this.#tenant, frames], this.#awaitMore());
+  }
 }
 
-/** Each tick. The first is tried; when it is taken, the others follow. */
-export function retryCopies(context: ShardContext): void {
-  const { refusedCopies } = context;
-  if (refusedCopies.length === 0 || context.isRetryingCopy) return;
-  context.isRetryingCopy = true;
-  sendCopy(context, refusedCopies[0], (isStored) => {
-    context.isRetryingCopy = false;
-    if (!isStored) return;
-    const [first, ...others] = refusedCopies.splice(0);
-    for (const copy of others) storeCopy(context, copy);
-    first.done();
+export function handleCopies(context: ShardContext): void {
+  context.outbox.handle(COPIES, ([tenant, frames], log) => {
+    if (!context.knowsAllFilters) return 'soon'; // Subscribers on other shards would miss them.
+    if (context.journal.state !== 'writable') return false;
+    storeCopies(context, log, tenant, frames);
+    return true;
   });
 }
 
-/** One try. */
-export function sendCopy(context: ShardContext, { tenant: name, frame }: Omit<Copy, 'done'>, done: (isStored: boolean) => void): void {
+function storeCopies(context: ShardContext, log: GroupLog, name: string, frames: readonly Uint8Array[]): void {
   const tenant = context.tenantOf(name);
-  const topicBytes = topicBytesOf(frame, 0);
-  const topic = takeFrame(context, null, topicBytes, frame, 5);
-  const { log } = routeOf(context, tenant, topic);
-  // Without a log its tenant is gone, with all sessions.
-  if (log === null) done(true);
-  else logFrame(context, tenant, topic, copyTarget(context.journal, log, topicBytes), (outcome) => done(outcome === APPENDED.durable));
+  const moved = new OutgoingCopies(context, log, name, () => () => {});
+  const unindexed: Uint8Array[] = [];
+  for (const frame of frames) {
+    const topicBytes = topicBytesOf(frame, 0);
+    const topic = takeFrame(context, null, topicBytes, frame, 5);
+    const { log: target, durable } = routeOf(context, tenant, topic);
+    if (target === null) continue; // The tenant was deleted, with all its sessions.
+    if (durableSiblingOf(target.group) !== log.id) moved.add(target, frame);
+    else if (durable.length === 0) unindexed.push(frame);
+    else appendTaken(context, tenant, topic, copyTarget(context.journal, target, topicBytes));
+  }
+  moved.flush();
+  spreadWhenCommitted(context, log, name, unindexed);
 }

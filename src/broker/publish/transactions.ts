@@ -1,144 +1,114 @@
 import { endMarker } from '../../journal/batch/end-marker.js';
-import type { Offset, PartitionLog, RecordBatch } from '../../journal/ports.js';
-import { unlessBusy } from '../../storage/ports.js';
+import { partitionKeyOf } from '../../journal/partition-key.js';
+import { durableSiblingOf } from '../../journal/placement.js';
+import type { GroupId, GroupLog, Journal, PartitionLog, PartitionSettings } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
-import { whenDurable } from '../cursors/turn.js';
-import { mayBeHeard, type RecordSource } from './hand-out.js';
-import { handOutInPieces } from './hand-out-pace.js';
+import type { OutboxKind, OutboxOutcome } from '../outbox/ports.js';
+import { mayBeHeard } from './hand-out.js';
+import { gateOf } from './hand-out-pace.js';
+import type { RecordSource } from './ports.js';
 import { epochOf, noteEpoch } from './producers.js';
 
 /*
-  Transactions of producers in the partitions of this shard (KIP-98). Somebody else decides how they end (protocols/kafka/transactions); here is what follows:
+  Transactions of producers in their partitions (KIP-98). A coordinator decides how they go on (protocols/kafka/transactions), and says so
+  through the outbox of its log group. So a partition hears each step once and in order, and a marker cannot end the next transaction.
 
-    begin     records of the producer are taken. Nobody sees them yet who wants certain ones
-    commit    subscribers get the records, in their order; then the marker is written
+    begin     records of the producer are taken. Readers of committed records do not see them yet
+    commit    the records are handed out to subscribers, and the marker is written
     abort     the marker is written
-
-  All may be asked for again: after a crash nobody knows what was done. Records that were handed out before it are then handed out once more.
 */
 
-/** done: it is durable. fenced: another producer has the id by now. later: it cannot be done yet. */
-export type TransactionOutcome = 'done' | 'fenced' | 'later';
+export type Mark = 'begin' | 'commit' | 'abort';
 
-interface Producer {
+export interface Producer {
   readonly producerId: number;
   readonly epoch: number;
 }
 
-/** Of one turn. */
-const PIECE_BYTES = 64 * 1024;
+type PackedPartition = readonly [stream: number, partition: number, own: string | null, hasOthers: boolean];
+type Marks = readonly [mark: Mark, tenant: string, producerId: number, epoch: number, partitions: readonly PackedPartition[]];
 
-export function beginTransaction(
-  context: ShardContext,
-  { target }: RecordSource,
-  { producerId, epoch }: Producer,
-  done: (outcome: TransactionOutcome) => void,
-): void {
-  const { journal, nowMs } = context;
-  if (journal.state !== 'writable') {
-    done('later');
-    return;
-  }
-  const partition = journal.partition(target.stream, target.partition, target.settings);
-  const known = partition.transactions.open.get(producerId);
-  if (epochOf(partition, producerId) > epoch) done('fenced');
-  else if (known !== undefined && known.epoch !== epoch)
-    done('later'); // The one before is not over.
-  else {
-    if (known === undefined) partition.transactions.begin(producerId, epoch);
-    noteEpoch(partition, producerId, epoch, nowMs);
-    whenDurable(context, () => done('done'));
-  }
+const MARKS: OutboxKind<Marks> = { name: 'transaction-marks' };
+/** The partitions of one message, which its target applies in one go. */
+const PARTITIONS_MAX = 64;
+/** A mark may come before this shard has heard of the stream. The first append sets the real settings. */
+const FIRST_SETTINGS: PartitionSettings = {
+  flush: 'commit',
+  retention: { timeMs: 0, bytes: 0, records: 0 },
+  isCompacted: false,
+  tombstoneMs: 0,
+};
+
+/** Returns the group that takes the marks of a partition. */
+export function groupOfMarks(journal: Journal, { target }: RecordSource): GroupId {
+  return durableSiblingOf(journal.groupOf(target.stream, target.partition));
 }
 
-/** @param epoch may be higher than that of the transaction: then its producer is fenced. */
-export function endTransaction(
-  context: ShardContext,
-  source: RecordSource,
+/**
+ * Writes a mark for each partition into the open entry of the coordinator's group.
+ * @param producer at the end, its epoch may be higher than that of the transaction. That fences the producer.
+ * @param partitions all of one tenant.
+ * @param expect is asked for each message, and returns the callback for its outcome.
+ */
+export function sendMarks(
+  { journal, outbox }: ShardContext,
+  coordinator: GroupLog,
+  mark: Mark,
   { producerId, epoch }: Producer,
-  isCommitted: boolean,
-  done: (outcome: TransactionOutcome) => void,
+  partitions: readonly RecordSource[],
+  expect: () => (outcome: OutboxOutcome) => void,
 ): void {
-  const { journal, nowMs, endingTransactions: ending } = context;
-  const { target } = source;
-  const partition = journal.partition(target.stream, target.partition, target.settings);
-  const known = partition.transactions.open.get(producerId);
-  const key = `${partition.key}.${producerId}`;
-  // Who waits for the records may not be known soon after the start.
-  if (journal.state !== 'writable' || ending.has(key) || !context.knowsAllFilters) done('later');
-  else if (known === undefined || known.epoch > epoch) {
-    noteEpoch(partition, producerId, epoch, nowMs); // So there is a commit to wait for: the marker may not be durable yet.
-    whenDurable(context, () => done('done'));
-  } else {
-    ending.add(key);
-    const settle = (outcome: TransactionOutcome): void => {
-      ending.delete(key);
-      done(outcome);
-    };
-    // The marker comes last: once it is durable, nobody hands out again what a crash took.
-    const finish = (): void =>
-      mark(context, partition, { producerId, epoch }, isCommitted, (isDurable) => settle(isDurable ? 'done' : 'later'));
-    if (isCommitted && known.first >= 0 && (known.isNoted || mayBeHeard(context, source)))
-      handOut(context, source, partition, producerId, known.first, (isAll) => (isAll ? finish() : settle('later')));
-    else finish();
+  const byGroup = new Map<GroupId, PackedPartition[]>();
+  for (const source of partitions) {
+    const group = groupOfMarks(journal, source);
+    const packed = byGroup.get(group) ?? [];
+    byGroup.set(group, packed);
+    packed.push([source.target.stream, source.target.partition, source.topics.own, source.topics.hasOthers]);
   }
+  for (const [group, packed] of byGroup)
+    for (let at = 0; at < packed.length; at += PARTITIONS_MAX)
+      outbox.send(
+        coordinator,
+        group,
+        MARKS,
+        [mark, partitions[0].tenant, producerId, epoch, packed.slice(at, at + PARTITIONS_MAX)],
+        expect(),
+      );
 }
 
-/** The records of the transaction, piece by piece: the next when the copies of one are durable. @param done false: the rest cannot be read now. */
-function handOut(
-  context: ShardContext,
-  source: RecordSource,
-  partition: PartitionLog,
-  producerId: number,
-  from: Offset,
-  done: (isAll: boolean) => void,
-): void {
-  const batches: Uint8Array[] = [];
-  let next = partition.highWatermark;
-  let bytes = 0;
-  const collect = (batch: RecordBatch): boolean => {
-    bytes += batch.byteLength;
-    if (batch.producerId === producerId && !batch.isControl) batches.push(batch.stored.slice()); // Whoever gets it may read the log, too.
-    if (bytes < PIECE_BYTES) return true;
-    next = batch.lastOffset + 1;
-    return false;
-  };
-  const status = unlessBusy(() => partition.read(Math.max(from, partition.logStart), Number.POSITIVE_INFINITY, collect), 'busy');
-  if (status === 'busy') {
-    done(false);
-    return;
-  }
-  if (status !== 'ok') next = partition.highWatermark; // What cannot be read nobody gets.
-  const isLast = next >= partition.highWatermark;
-  handOutInPieces(context, source, batches, () => {
-    if (isLast) done(true);
-    else context.later(() => handOut(context, source, partition, producerId, next, done));
+export function handleMarks(context: ShardContext): void {
+  const { journal } = context;
+  context.outbox.handle(MARKS, ([mark, tenant, producerId, epoch, partitions]) => {
+    if (journal.state !== 'writable') return false;
+    for (const [stream, partition, own, hasOthers] of partitions) {
+      const log = journal.find(partitionKeyOf(stream, partition)) ?? journal.partition(stream, partition, FIRST_SETTINGS);
+      const source: RecordSource = { tenant, target: { stream, partition }, topics: { own, hasOthers } };
+      if (mark === 'begin') begin(context, source, log, { producerId, epoch });
+      else end(context, source, log, { producerId, epoch }, mark === 'commit');
+    }
+    return true;
   });
 }
 
-function mark(
-  context: ShardContext,
-  partition: PartitionLog,
-  { producerId, epoch }: Producer,
-  isCommitted: boolean,
-  done: (isDurable: boolean) => void,
-): void {
-  const { journal, nowMs } = context;
-  const transaction = partition.transactions.open.get(producerId);
-  if (journal.state !== 'writable' || transaction === undefined) {
-    done(false);
-    return;
-  }
-  const marker = endMarker(producerId, epoch, isCommitted, nowMs);
+function begin(context: ShardContext, source: RecordSource, partition: PartitionLog, producer: Producer): void {
+  const { producerId, epoch } = producer;
+  if (epochOf(partition, producerId) > epoch) return; // Its batches will be refused as fenced.
+  const known = partition.transactions.open.get(producerId);
+  if (known?.epoch === epoch) return;
+  // Only an earlier version can have left a transaction open without telling its end.
+  if (known !== undefined) end(context, source, partition, producer, false);
+  partition.transactions.begin(producerId, epoch);
+  noteEpoch(partition, producerId, epoch, context.nowMs);
+}
+
+function end(context: ShardContext, source: RecordSource, partition: PartitionLog, producer: Producer, isCommitted: boolean): void {
+  const { producerId, epoch } = producer;
+  const known = partition.transactions.open.get(producerId);
+  noteEpoch(partition, producerId, epoch, context.nowMs);
+  if (known === undefined || known.epoch > epoch) return;
+  if (isCommitted && known.first >= 0 && (known.isNoted || mayBeHeard(context, source)))
+    gateOf(context).rangesOf(partition).add({ source, producerId, from: known.first, to: partition.nextOffset }, null);
+  const marker = endMarker(producerId, epoch, isCommitted, context.nowMs);
   const { baseOffset } = partition.appendBatch(marker, 0, marker.length, 1);
   partition.transactions.end(producerId, baseOffset, isCommitted);
-  noteEpoch(partition, producerId, epoch, nowMs);
-  whenDurable(
-    context,
-    () => done(true),
-    () => {
-      partition.transactions.reopen(producerId, transaction, baseOffset);
-      done(false);
-    },
-  );
 }

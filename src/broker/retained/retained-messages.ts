@@ -1,113 +1,147 @@
 import { routingFilter, tenantOf } from '../../base/tenant-names.js';
-import type { RetainStatus, ShardId, StoredMessage } from '../model.js';
-import type { PeerMessage } from '../peer-messages.js';
-import type { RetainedFound } from '../routes/subscribe-rounds.js';
-import { type RetainedLimits, RetainedStore } from './retained.js';
-import { RetainedPages } from './retained-pages.js';
-import { type RelayLinks, RetainedRelay } from './retained-relay.js';
+import type { GroupId } from '../../journal/ports.js';
+import type { RetainedPlace, StoredMessage } from '../model.js';
+import { type PageLimits, type RetainedLimits, RetainedStore, RetainedUsage, SWEEP_NODES } from './retained.js';
+import { RetainedInFlight } from './retained-in-flight.js';
 
-const NOTHING: RetainedFound = { messages: [], next: null };
+/** What one page holds at most, and how many nodes of the stores it looks at: about a millisecond. */
+const PAGE_MESSAGES = 256;
+const PAGE_BYTES = 128 * 1024;
+const PAGE_NODES = 8192;
 
 /** What a tenant may retain, over all shards; null: what everybody may. 0: no limit. */
 export type RetainedLimitsOf = (tenant: string) => RetainedLimits | null;
 
-/** The retained messages as one shard's broker sees them: those that it owns, and the ways to those of others. */
+/** The first retained messages for a filter, and the places of the rest. */
+export interface RetainedFound {
+  readonly messages: readonly StoredMessage[];
+  readonly more: readonly RetainedPlace[];
+}
+
+/** A page may be empty and not the last. */
+export interface RetainedPage {
+  readonly messages: readonly StoredMessage[];
+  readonly next: RetainedPlace | null;
+}
+
+interface OpenStore {
+  readonly store: RetainedStore;
+  /** Places of another epoch mean nothing in this store. */
+  readonly epoch: number;
+  /** Removes a topic from the group's log. */
+  readonly erase: (topic: string) => void;
+}
+
+/** Reads the retained messages of the log groups that this shard leads, and holds them to the shard's share of the limits. */
 export class RetainedMessages {
-  readonly #store: RetainedStore;
-  readonly #relay: RetainedRelay;
-  readonly #pages: RetainedPages;
-  readonly #links: RelayLinks;
+  readonly inFlight: RetainedInFlight;
+  readonly #clock: { nowMs(): number };
+  readonly #shardCount: number;
+  readonly #limitsOf: RetainedLimitsOf;
+  readonly #seed: number;
+  readonly #stores = new Map<GroupId, OpenStore>();
+  readonly #usage = new RetainedUsage();
+  #limits: RetainedLimits;
+  #epochLast = 0;
 
-  /** @param messagesMax of this shard. */
-  constructor(links: RelayLinks, limits: RetainedLimits, limitsOf: RetainedLimitsOf, seed: number) {
-    const { shardCount } = links;
-    this.#links = links;
-    this.#store = new RetainedStore(shareOf(limits, shardCount), seed, (topic) => {
-      const own = limitsOf(tenantOf(topic));
-      return own === null ? null : shareOf(own, shardCount);
-    });
-    this.#relay = new RetainedRelay(links, this.#store);
-    this.#pages = new RetainedPages(links, this.#store);
+  /** @param limits of the node. */
+  constructor(clock: { nowMs(): number }, shardCount: number, limits: RetainedLimits, limitsOf: RetainedLimitsOf, seed: number) {
+    this.inFlight = new RetainedInFlight(clock);
+    this.#clock = clock;
+    this.#shardCount = shardCount;
+    this.#limits = shareOf(limits, shardCount);
+    this.#limitsOf = limitsOf;
+    this.#seed = seed;
   }
 
-  /** Of the node, from now on. */
+  /** Makes the empty store of a group whose lead begins. */
+  open(group: GroupId, erase: OpenStore['erase']): RetainedStore {
+    const limitsOf = (topic: string): RetainedLimits | null => {
+      const own = this.#limitsOf(tenantOf(topic));
+      return own === null ? null : shareOf(own, this.#shardCount);
+    };
+    const store = new RetainedStore(this.#limits, this.#seed, limitsOf, undefined, this.#usage);
+    this.#epochLast = Math.max(this.#epochLast + 1, this.#clock.nowMs());
+    this.#stores.set(group, { store, epoch: this.#epochLast, erase });
+    return store;
+  }
+
+  close(group: GroupId): void {
+    this.#stores.get(group)?.store.end();
+    this.#stores.delete(group);
+  }
+
+  /** Sets the limits of the node from now on. */
   take(limits: RetainedLimits): void {
-    this.#store.take(shareOf(limits, this.#links.shardCount));
+    this.#limits = shareOf(limits, this.#shardCount);
+    for (const { store } of this.#stores.values()) store.take(this.#limits);
   }
 
-  /** Of the topics that this shard owns. */
   get count(): number {
-    return this.#store.count;
-  }
-
-  get bytes(): number {
-    return this.#store.bytes;
+    return this.#usage.total.messages;
   }
 
   bytesOf(tenant: string): number {
-    return this.#store.bytesOf(tenant);
+    return this.#usage.of(tenant).bytes;
   }
 
   countOf(tenant: string): number {
-    return this.#store.countOf(tenant);
+    return this.#usage.of(tenant).messages;
   }
 
-  /** What waits for an answer of another shard. */
-  get waitingCount(): number {
-    return this.#relay.waitingCount + this.#pages.waitingCount;
-  }
-
-  retain(topic: string, message: StoredMessage | null, done: (status: RetainStatus) => void): void {
-    this.#relay.retain(topic, message, done);
-  }
-
-  restore(message: StoredMessage): void {
-    this.#store.restore(message);
-  }
-
-  /** The first page of what this shard has. */
+  /** Reads one page from all stores together. */
   first(filter: string): RetainedFound {
-    return this.#store.count === 0 ? NOTHING : this.#pages.first(filter);
-  }
-
-  next: RetainedPages['next'] = (...question) => this.#pages.next(...question);
-
-  /** Runs when everything that was published here so far is stored with its owners. */
-  afterStored(to: ShardId, run: () => void): void {
-    this.#relay.afterStored(to, run);
-  }
-
-  /** The tenant is gone: the next one of its name begins with nothing. From the log too. */
-  forgetTenant(tenant: string): void {
-    this.#store.removeMatching(routingFilter(tenant, '#'), (topic) => this.#links.persist(topic, null, () => {}));
-  }
-
-  /** What has expired leaves the memory, and the log too. */
-  sweep(nowMs: number): void {
-    this.#store.sweep(nowMs, (topic) => this.#links.persist(topic, null, () => {}));
-  }
-
-  onMessage(from: ShardId, message: Extract<PeerMessage, { kind: 'retain' | 'retained' | 'retained-page' | 'retained-paged' }>): void {
-    switch (message.kind) {
-      case 'retain':
-        this.#relay.onRetain(from, message.ticket, message.topic, message.message);
-        return;
-      case 'retained':
-        this.#relay.onRetained(from, message.ticket, message.status);
-        return;
-      case 'retained-page':
-        this.#pages.onAsked(from, message);
-        return;
-      case 'retained-paged':
-        this.#pages.onPaged(message);
-        return;
+    const messages: StoredMessage[] = [];
+    const more: RetainedPlace[] = [];
+    const nodes = Math.ceil(PAGE_NODES / this.#stores.size);
+    let bytes = 0;
+    for (const [group, { store, epoch }] of this.#stores) {
+      if (store.count === 0) continue;
+      const start: RetainedPlace = { group, epoch, node: 0 };
+      const isFull = hasWildcard(filter) && (messages.length >= PAGE_MESSAGES || bytes >= PAGE_BYTES);
+      const page = isFull
+        ? { messages: [], next: start }
+        : this.#read(filter, start, { messages: PAGE_MESSAGES, bytes: PAGE_BYTES, nodes });
+      for (const message of page.messages) {
+        messages.push(message);
+        bytes += message.frame.length;
+      }
+      if (page.next !== null) more.push(page.next);
     }
+    return { messages, more };
   }
 
-  onPeerReplaced(peer: ShardId): void {
-    this.#relay.onPeerReplaced(peer);
-    this.#pages.onPeerReplaced(peer);
+  /**
+   * Reads the page at a place. If the group's lead has begun again since, its store is read from the start, so a message may come twice.
+   * @param isWanted lets the store leave out other topics, which is quicker.
+   */
+  page(filter: string, place: RetainedPlace, isWanted?: PageLimits['isWanted']): RetainedPage {
+    return this.#read(filter, place, { messages: PAGE_MESSAGES, bytes: PAGE_BYTES, nodes: PAGE_NODES, isWanted });
   }
+
+  /** The tenant is gone: the next one of its name begins with nothing. */
+  forgetTenant(tenant: string): void {
+    for (const { store, erase } of this.#stores.values()) store.removeMatching(routingFilter(tenant, '#'), erase);
+  }
+
+  /** Expired messages leave the memory and the log. */
+  onTick(nowMs: number): void {
+    const nodes = Math.ceil(SWEEP_NODES / this.#stores.size);
+    for (const { store, erase } of this.#stores.values()) store.sweep(nowMs, erase, nodes);
+    this.inFlight.onTick(nowMs);
+  }
+
+  #read(filter: string, { group, epoch, node }: RetainedPlace, limits: PageLimits): RetainedPage {
+    const messages: StoredMessage[] = [];
+    const open = this.#stores.get(group);
+    if (open === undefined) return { messages, next: null };
+    const next = open.store.page(filter, epoch === open.epoch ? node : 0, this.#clock.nowMs(), limits, messages);
+    return { messages, next: next === 0 ? null : { group, epoch: open.epoch, node: next } };
+  }
+}
+
+function hasWildcard(filter: string): boolean {
+  return filter.includes('+') || filter.includes('#');
 }
 
 /** Topics are spread over the shards by hash, and so are the limits. */

@@ -8,6 +8,7 @@ import type { StoredMessage, SubscribeRequest, SubscribeResult } from '../model.
 import { offerCurrentValues } from '../observe/current-values.js';
 import { enqueue } from '../sessions/enqueue.js';
 import { mayReceive } from '../sessions/rights.js';
+import { readRetainedPage } from './retain.js';
 import type { RetainedReplay } from './retained-rest.js';
 
 /*
@@ -54,7 +55,7 @@ function askNext(context: ShardContext, session: Session): void {
   const replay = session.retainedReplays?.[0];
   if (replay === undefined || session.hasEnded || session.slot < 0 || session.isCongested) return; // When it is back, or relieved, it goes on.
   session.isAskingRetained = true;
-  context.broker.nextRetained(replay.request.filter, replay.places[0], (messages, next) => {
+  readRetainedPage(context, replay.request.filter, replay.places[0], ({ messages, next }) => {
     session.isAskingRetained = false;
     // It was unsubscribed; or the session is on another shard, which asks for the same page: its place was kept until now.
     if (session.hasEnded || !session.retainedReplays?.includes(replay)) return;

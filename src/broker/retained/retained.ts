@@ -9,7 +9,7 @@ const DOLLAR = 0x24;
 /** A topic may have 65,536 levels, each of them a node that takes more memory than the level has bytes: few filters can tell so many apart. */
 const LEVELS_MAX = 256;
 /** Nodes looked at per tick. A million topics are swept in 25 s at ten ticks per second, a tick costs well under a millisecond. */
-const SWEEP_NODES_PER_TICK = 4096;
+export const SWEEP_NODES = 4096;
 
 /** 0: no limit, but of messages: then none is kept. */
 export interface RetainedLimits {
@@ -27,6 +27,27 @@ interface Usage {
   bytes: number;
 }
 
+/** What the stores of one shard hold together: in all, and for each tenant. */
+export class RetainedUsage {
+  readonly total: Usage = { messages: 0, bytes: 0 };
+  readonly #byTenant = new Map<string, Usage>();
+
+  of(tenant: string): Readonly<Usage> {
+    return this.#byTenant.get(tenant) ?? { messages: 0, bytes: 0 };
+  }
+
+  count({ topic, frame }: StoredMessage, sign: 1 | -1): void {
+    const tenant = tenantOf(topic);
+    const usage = this.#byTenant.get(tenant) ?? { messages: 0, bytes: 0 };
+    for (const each of [this.total, usage]) {
+      each.messages += sign;
+      each.bytes += frame.length * sign;
+    }
+    if (usage.messages === 0) this.#byTenant.delete(tenant);
+    else this.#byTenant.set(tenant, usage);
+  }
+}
+
 export interface PageLimits {
   readonly messages: number;
   readonly bytes: number;
@@ -37,7 +58,7 @@ export interface PageLimits {
 }
 
 /**
- * The last retained message of each topic that this shard owns, found by topic filter (MQTT 5.0 §3.3.1.3, §4.7).
+ * The last retained message of each topic of one log group, found by topic filter (MQTT 5.0 §3.3.1.3, §4.7).
  *
  * Expired messages are never given out. They leave the memory when they are met, or at the latest when the sweep comes by.
  */
@@ -46,9 +67,7 @@ export class RetainedStore {
   readonly #levelsMax: number;
   #limits: RetainedLimits;
   readonly #limitsOf: (topic: string) => RetainedLimits | null;
-  /** Of all, and of the tenants that have some. */
-  readonly #total: Usage = { messages: 0, bytes: 0 };
-  readonly #byTenant = new Map<string, Usage>();
+  readonly #usage: RetainedUsage;
   /** Of the search under way. */
   #nodesLeft = 0;
   /** Where the sweep goes on, a node number. */
@@ -58,18 +77,21 @@ export class RetainedStore {
    * @param limits of this shard; a message beyond them is refused.
    * @param limitsOf what the tenant of a topic may have here, beside that; null: nothing is said.
    * @param levelsMax of the tree.
+   * @param usage is held to the limits. Stores that share it share the limits.
    */
   constructor(
     limits: RetainedLimits,
     seed: number,
     limitsOf: (topic: string) => RetainedLimits | null = () => null,
     levelsMax: number = LEVELS_MAX,
+    usage: RetainedUsage = new RetainedUsage(),
   ) {
     assert(limits.messagesMax >= 0, 'a limit is not negative');
     this.#limits = limits;
     this.#limitsOf = limitsOf;
     this.#tree = new LevelTree<StoredMessage>(seed, levelsMax);
     this.#levelsMax = levelsMax;
+    this.#usage = usage;
   }
 
   /** Other limits from now on. What is kept stays, and expires when it was to. */
@@ -82,18 +104,23 @@ export class RetainedStore {
     return this.#tree.valueCount;
   }
 
-  /** Of their frames. */
+  /** The bytes of all frames that count for the limits. */
   get bytes(): number {
-    return this.#total.bytes;
+    return this.#usage.total.bytes;
   }
 
   /** Those of a tenant. */
   bytesOf(tenant: string): number {
-    return this.#byTenant.get(tenant)?.bytes ?? 0;
+    return this.#usage.of(tenant).bytes;
   }
 
-  countOf(tenant: string): number {
-    return this.#byTenant.get(tenant)?.messages ?? 0;
+  /** The store is dropped, so its messages count no longer. */
+  end(): void {
+    const tree = this.#tree;
+    for (let node = ROOT + 1; node < tree.nodeLimit; node += 1) {
+      const message = tree.valueOf(node);
+      if (message !== undefined) this.#usage.count(message, -1);
+    }
   }
 
   /** Keeps the message as the last of its topic. False if that would be too many or too much: then the one before stays. */
@@ -119,7 +146,7 @@ export class RetainedStore {
   remove(topic: string): boolean {
     const old = this.#tree.get(topic);
     if (old === undefined) return false;
-    this.#count(old, -1);
+    this.#usage.count(old, -1);
     return this.#tree.delete(topic);
   }
 
@@ -129,7 +156,7 @@ export class RetainedStore {
     for (let node = ROOT + 1; node < tree.nodeLimit; node += 1) {
       const message = tree.valueOf(node);
       if (message === undefined || !matchesFilter(filter, message.topic)) continue;
-      this.#count(message, -1);
+      this.#usage.count(message, -1);
       tree.deleteAt(node);
       onRemoved(message.topic);
     }
@@ -137,36 +164,17 @@ export class RetainedStore {
 
   #set(message: StoredMessage): void {
     const old = this.#tree.get(message.topic);
-    if (old !== undefined) this.#count(old, -1);
+    if (old !== undefined) this.#usage.count(old, -1);
     this.#tree.set(message.topic, message);
-    this.#count(message, 1);
+    this.#usage.count(message, 1);
   }
 
   #hasRoom(message: StoredMessage, own: RetainedLimits | null): boolean {
     const old = this.#tree.get(message.topic);
     return (
-      hasRoom(this.#limits, this.#total, message, old) &&
-      (own === null || hasRoom(own, this.#usageOf(tenantOf(message.topic)), message, old))
+      hasRoom(this.#limits, this.#usage.total, message, old) &&
+      (own === null || hasRoom(own, this.#usage.of(tenantOf(message.topic)), message, old))
     );
-  }
-
-  #usageOf(tenant: string): Usage {
-    let usage = this.#byTenant.get(tenant);
-    if (usage === undefined) {
-      usage = { messages: 0, bytes: 0 };
-      this.#byTenant.set(tenant, usage);
-    }
-    return usage;
-  }
-
-  #count({ topic, frame }: StoredMessage, sign: 1 | -1): void {
-    const bytes = frame.length * sign;
-    this.#total.messages += sign;
-    this.#total.bytes += bytes;
-    const usage = this.#usageOf(tenantOf(topic));
-    usage.messages += sign;
-    usage.bytes += bytes;
-    if (usage.messages === 0) this.#byTenant.delete(tenantOf(topic));
   }
 
   get(topic: string, nowMs: number): StoredMessage | undefined {
@@ -252,14 +260,14 @@ export class RetainedStore {
   }
 
   /** Drops expired messages among the next few thousand nodes: bounded work, called on every tick. */
-  sweep(nowMs: number, onSwept: (topic: string) => void): void {
+  sweep(nowMs: number, onSwept: (topic: string) => void, nodesMax: number = SWEEP_NODES): void {
     const tree = this.#tree;
-    const nodes = Math.min(SWEEP_NODES_PER_TICK, tree.nodeLimit);
+    const nodes = Math.min(nodesMax, tree.nodeLimit);
     for (let seen = 0; seen < nodes; seen += 1) {
       if (this.#sweepAt >= tree.nodeLimit) this.#sweepAt = ROOT + 1;
       const message = tree.valueOf(this.#sweepAt);
       if (message !== undefined && !isAlive(message, nowMs)) {
-        this.#count(message, -1);
+        this.#usage.count(message, -1);
         tree.deleteAt(this.#sweepAt);
         onSwept(message.topic);
       }

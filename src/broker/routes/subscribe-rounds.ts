@@ -1,6 +1,8 @@
 import { assert } from '../../base/assert.js';
 import type { RetainedPlace, ShardId, StoredMessage, SubscribeResult, SubscribeStatus } from '../model.js';
 import type { PeerMessage } from '../peer-messages.js';
+import type { RetainedValue } from '../retained/retained-in-flight.js';
+import type { RetainedMessages } from '../retained/retained-messages.js';
 
 /** The ticket of a message that wants no answer. */
 export const NO_ANSWER = 0;
@@ -11,15 +13,14 @@ export interface RoundLinks {
   post(to: ShardId, message: PeerMessage): void;
   /** The `interest-add` of a filter as things are now; null if nobody here has the filter any more. */
   announce(filter: string, ticket: number): PeerMessage | null;
-  /** The first page of what this shard has. */
-  retainedHere(filter: string): RetainedFound;
+  readonly retained: Pick<RetainedMessages, 'first' | 'inFlight'>;
 }
 
-/** Retained messages for a subscription, as far as they are known, and where there are more. */
-export interface RetainedFound {
-  readonly messages: readonly StoredMessage[];
-  readonly next: RetainedPlace | null;
-}
+type InterestAdd = Extract<PeerMessage, { kind: 'interest-add' }>;
+type InterestAdded = Extract<PeerMessage, { kind: 'interest-added' }>;
+type Found = Pick<InterestAdded, 'retained' | 'more' | 'published'>;
+
+const NOTHING_FOUND: Found = { retained: [], more: [], published: [] };
 
 /** One SUBSCRIBE: its `done` is called when all of its requests have their result. */
 export class SubscribeOrder {
@@ -48,6 +49,7 @@ interface Round {
   readonly wantsRetained: boolean;
   readonly retained: StoredMessage[];
   readonly more: RetainedPlace[];
+  readonly published: RetainedValue[];
   readonly awaited: Set<ShardId>;
   readonly settled: (retained: readonly StoredMessage[], more: readonly RetainedPlace[]) => void;
 }
@@ -55,7 +57,8 @@ interface Round {
 /**
  * Subscriptions that wait until every shard routes by them:
  *
- *   1. interest   tell every peer the filter; each answers when it routes by it and what it had published before is stored
+ *   1. interest   tell every peer the filter; each answers when it routes by it. If retained messages are wanted, every shard also
+ *                 waits until those that it had published before are stored
  *   2. retained   only if retained messages are wanted: ask every peer for those it owns
  *
  * Asking in one round would be quicker and could miss a message: published after its owner had answered, on a shard that had not
@@ -77,14 +80,22 @@ export class SubscribeRounds {
 
   /** @param isAnnounced the peers have been told of this filter before; they may not have answered yet. */
   start(filter: string, isAnnounced: boolean, wantsRetained: boolean, settled: Round['settled']): void {
-    const round: Round = { filter, phase: 'interest', wantsRetained, retained: [], more: [], awaited: new Set(), settled };
+    const round: Round = { filter, phase: 'interest', wantsRetained, retained: [], more: [], published: [], awaited: new Set(), settled };
     // For retained messages the first round is needed even if everybody routes by the filter: what was published and delivered here
     // just before may not have reached its owner.
     if (isAnnounced && !wantsRetained && this.#rounds.size === 0) settled(round.retained, round.more);
     else this.#ask(round);
   }
 
-  onInterestAdded(from: ShardId, ticket: number, found: RetainedFound): void {
+  /** Answers a peer, now that this shard routes by its filter. */
+  answer(from: ShardId, { ticket, filter, wantsRetained, awaitsRetained }: InterestAdd): void {
+    const { post, retained } = this.#links;
+    const tell = (): void => post(from, { kind: 'interest-added', ticket, ...(wantsRetained ? this.#findHere(filter) : NOTHING_FOUND) });
+    if (awaitsRetained === true) retained.inFlight.afterStored(filter, from, tell);
+    else tell();
+  }
+
+  onInterestAdded(from: ShardId, { ticket, ...found }: InterestAdded): void {
     const round = this.#rounds.get(ticket);
     assert(round !== undefined, 'an answer has a question');
     take(round, found);
@@ -113,6 +124,7 @@ export class SubscribeRounds {
       wantsRetained: false,
       retained: [],
       more: [],
+      published: [],
       awaited,
       settled: () => {},
     });
@@ -125,24 +137,27 @@ export class SubscribeRounds {
     const ticket = this.#ticketLast;
     this.#rounds.set(ticket, round);
     // Whom we wait for is complete before anything is posted.
-    for (let shard = 0; shard < shardCount; shard += 1) if (shard !== self) round.awaited.add(shard);
+    for (let shard = 0; shard < shardCount; shard += 1) round.awaited.add(shard);
     for (let shard = 0; shard < shardCount; shard += 1) {
       if (shard !== self && !this.#askOne(shard, ticket, round)) this.#countAnswer(ticket, round, shard);
     }
+    const answerHere = (): void => this.#countAnswer(ticket, round, self);
+    if (round.phase === 'interest' && round.wantsRetained) this.#links.retained.inFlight.afterStored(round.filter, self, answerHere);
+    else answerHere();
   }
 
   /** False if there is nothing to ask any more: the filter was unsubscribed meanwhile, and telling it again would leave it behind. */
   #askOne(peer: ShardId, ticket: number, round: Round): boolean {
-    if (round.phase === 'interest') return this.#tell(peer, round.filter, ticket);
+    if (round.phase === 'interest') return this.#tell(peer, round.filter, ticket, round.wantsRetained);
     if (this.#links.announce(round.filter, ticket) === null) return false;
     this.#links.post(peer, { kind: 'interest-add', ticket, filter: round.filter, wantsRetained: true, members: 0, group: 0 });
     return true;
   }
 
-  #tell(peer: ShardId, filter: string, ticket: number): boolean {
+  #tell(peer: ShardId, filter: string, ticket: number, awaitsRetained = false): boolean {
     const message = this.#links.announce(filter, ticket);
     if (message === null) return false;
-    this.#links.post(peer, message);
+    this.#links.post(peer, awaitsRetained && message.kind === 'interest-add' ? { ...message, awaitsRetained } : message);
     return true;
   }
 
@@ -152,7 +167,10 @@ export class SubscribeRounds {
     if (round.awaited.size > 0) return;
     this.#rounds.delete(ticket);
     if (round.phase === 'interest') this.#finishInterest(round);
-    else round.settled(round.retained, round.more);
+    else {
+      take(round, this.#findHere(round.filter));
+      round.settled(latestOf(round), round.more);
+    }
   }
 
   #finishInterest(round: Round): void {
@@ -161,12 +179,25 @@ export class SubscribeRounds {
       return;
     }
     round.phase = 'retained';
-    take(round, this.#links.retainedHere(round.filter));
     this.#ask(round);
+  }
+
+  #findHere(filter: string): Found {
+    const { retained } = this.#links;
+    const { messages, more } = retained.first(filter);
+    return { retained: messages, more, published: retained.inFlight.published(filter) };
   }
 }
 
-function take(round: Round, { messages, next }: RetainedFound): void {
-  for (const message of messages) round.retained.push(message);
-  if (next !== null) round.more.push(next);
+function take(round: Round, { retained, more, published }: Found): void {
+  round.retained.push(...retained);
+  round.more.push(...more);
+  round.published.push(...published);
+}
+
+/** The subscriber has got some values live that the stores do not have yet. Their older ones must not follow those. */
+function latestOf({ retained, published }: Round): readonly StoredMessage[] {
+  if (published.length === 0) return retained;
+  const latest = new Map(published);
+  return retained.flatMap((message) => (latest.has(message.topic) ? (latest.get(message.topic) ?? []) : message));
 }

@@ -1,5 +1,5 @@
-import { pack, unpack } from 'msgpackr';
-import type { StateTable } from '../../journal/ports.js';
+import { unpack } from 'msgpackr';
+import type { GroupLog } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import { buildPublish } from '../../wire/frame/build-frame.js';
@@ -8,25 +8,30 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { delayWill } from '../delayed/delay-run.js';
 import { isDelayedTopic } from '../delayed/delayed-topic.js';
-import { APPENDED } from '../publish/appended.js';
-import { awaitAll } from '../publish/await-all.js';
-import { logFrame } from '../publish/log-publish.js';
-import { retainLast, routeOf, spread, takeFrame } from '../publish/spread.js';
+import { awaitRows } from '../flow/patience.js';
+import type { RestoredSession } from '../ports.js';
+import { groupOfTopic, PUBLISH } from '../publish/publish-in-group.js';
+import { spreadFrame } from '../publish/spread.js';
 import { mayLeave } from './rights.js';
 import { takeUp } from './set-aside.js';
 import type { Will } from './will.js';
 
 /*
-  A will leaves the row of its session in this turn's commit, and its log may be of another shard, with other commits. Until it is durable there it
-  has a row of its own, and a start publishes it again:
-
-    will-under-way    time . ticket -> tenant, PUBLISH of MQTT 5
+  A will leaves the row of its session and enters the outbox of that row's log group in one entry. So it is published exactly once.
 */
-const TABLE = 'will-under-way';
 
-type Row = readonly [tenant: string, frame: Uint8Array];
+/** Format 8 kept wills in this table of the lane groups until their log had them. Its values are the tenant and a PUBLISH of MQTT 5. */
+const FORMAT_8_TABLE = 'will-under-way';
+/** A CONNECT waits at most this long for the client's will. The registrar gives up on a holder after 10 s. */
+const FENCE_MS_MAX = 5000;
 
-export function publishWill(context: ShardContext, session: Session, will: Will): void {
+/** The caller removes the will from the session's row in the same turn. @param home the group that has that row. */
+export function publishWill(
+  context: ShardContext,
+  session: Session,
+  will: Will,
+  home: GroupLog = session.durable?.home ?? context.journal.sessionGroups[0],
+): void {
   if (!mayLeave(context, session, will)) {
     context.counts[DROP.publisherDenied] += 1;
     return;
@@ -42,60 +47,67 @@ export function publishWill(context: ShardContext, session: Session, will: Will)
     payload: will.payload,
   });
   context.counts[COUNT.willsPublished] += 1;
-  const row: Row = [session.tenant, frame];
-  const isStored = will.qos > 0 || will.retain || isDelayedTopic(will.topic);
-  if (context.shards.length === 1 || !isStored) send(context, row, session.clientId, () => {});
+  const { outbox, journal } = context;
+  if (outbox.hasRoom(home) || (journal.hasReserve && !outbox.isStalled(home))) send(context, home, session, frame);
   else {
-    const table = context.journal.sessionGroups[0].table(TABLE);
-    const key = `${context.nowMs}.${context.takeTicket()}`;
-    table.put(key, pack(row));
-    send(context, row, session.clientId, () => table.delete(key));
+    // The outbox cannot drain, and must not grow without limit. Those who are connected still hear of the will.
+    context.counts[DROP.notStored] += 1;
+    if (!isDelayedTopic(will.topic)) spreadFrame(context, session.tenant, frame);
   }
 }
 
-/** The start. They go out when every shard knows who wants them. */
-export function resumeWills(context: ShardContext): void {
-  const resume = (table: StateTable, key: string, stored: Uint8Array): void => {
-    const row = unpack(stored) as Row;
-    if (context.tenants.facts.has(row[0])) send(context, row, '', () => table.delete(key));
-    else table.delete(key);
-  };
-  for (const home of context.journal.sessionGroups) {
-    const table = home.table(TABLE);
-    for (const [key, value] of table.entries()) {
-      const stored = new Uint8Array(value);
-      context.startupWills.push(() => void takeUp(context, 'will', key, () => resume(table, key, stored)));
+/** Calls `run` when the session's will is in its log. A full or slow disk does not keep the client out for long. */
+export function awaitWill(context: ShardContext, key: string, run: () => void): void {
+  const { wills } = context;
+  if (wills.has(key)) {
+    const stopWaiting = awaitRows(context, () => wills.lift(key), FENCE_MS_MAX);
+    wills.after(key, stopWaiting);
+  }
+  wills.after(key, run);
+}
+
+/**
+ * Runs at the start, when the sessions are restored and have sent their wills.
+ * @returns the client identifiers that this shard holds only until their wills have arrived.
+ */
+export function resumeWills(context: ShardContext): RestoredSession[] {
+  const { broker, journal, outbox, sessions, wills } = context;
+  const keys = new Set<string>();
+  for (const home of journal.sessionGroups) {
+    moveFormat8Wills(context, home);
+    for (const [, , key] of outbox.waiting(home, PUBLISH)) {
+      if (key === null || key === '') continue;
+      outbox.whenSettled(home, wills.raise(key));
+      if (!sessions.has(key) && wills.has(key)) keys.add(key);
     }
   }
+  for (const key of keys) wills.after(key, () => broker.directory.release(key));
+  return Array.from(keys, (clientId) => ({ clientId, claimedAtMs: 0 }));
 }
 
-/** `done` when it is stored, as far as it is to be, or cannot be. @param clientId empty after a start, from which a delay counts anew. */
-function send(context: ShardContext, row: Row, clientId: string, done: () => void): void {
-  const [tenant, frame] = row;
-  const topic = Buffer.from(topicBytesOf(frame, 0)).toString();
-  if (isDelayedTopic(topic)) delayWill(context, tenant, clientId, topic, frame, done);
-  else sendNow(context, row, done);
+/** Each row goes in the entry that has its message, so a start that is killed moves the rest next time. */
+function moveFormat8Wills(context: ShardContext, home: GroupLog): void {
+  const table = home.table(FORMAT_8_TABLE);
+  for (const [key, stored] of [...table.entries()])
+    takeUp(context, 'will', key, () => {
+      const [tenant, frame] = unpack(new Uint8Array(stored)) as [string, Uint8Array];
+      send(context, home, { tenant, key: '', clientId: '' }, frame);
+      table.delete(key);
+    });
 }
 
-function sendNow(context: ShardContext, [name, frame]: Row, done: () => void): void {
-  const { awaitMore, end } = awaitAll(done);
-  const tenant = context.tenantOf(name);
+function send(
+  context: ShardContext,
+  home: GroupLog,
+  { tenant, key, clientId }: Pick<Session, 'tenant' | 'key' | 'clientId'>,
+  frame: Uint8Array,
+): void {
   const topicBytes = topicBytesOf(frame, 0);
-  const topic = takeFrame(context, null, topicBytes, frame, 5);
-  const route = routeOf(context, tenant, topic);
-  const { offset, length, qos, retain } = context.run;
-  if (retain === 1) retainLast(context, route.routing, offset, length, 1, awaitMore());
-  if (route.log === null || (qos === 0 && !route.log.takesQos0)) {
-    spread(context, null, topic, route);
-    end();
+  const topic = Buffer.from(topicBytes).toString();
+  if (isDelayedTopic(topic)) {
+    delayWill(context, home, tenant, clientId, topic, frame);
     return;
   }
-  logFrame(context, tenant, topic, route.log, (outcome) => {
-    if (outcome !== APPENDED.durable) {
-      // Nobody can send it again: it is passed on without the log.
-      const again = takeFrame(context, null, topicBytes, frame, 5);
-      spread(context, null, again, routeOf(context, tenant, again));
-    }
-    end();
-  });
+  const target = groupOfTopic(context, tenant, topicBytes);
+  if (target !== null) context.outbox.send(home, target, PUBLISH, [tenant, frame, key], context.wills.raise(key));
 }

@@ -12,6 +12,7 @@ import { DurableSession } from './durable-session.js';
 import { restoreExclusive } from './exclusive.js';
 import { isKept, resumeFilters } from './life.js';
 import { AWAITS_PUBREC } from './outbound.js';
+import { publishWill } from './publish-will.js';
 import { deleteRows, readProgress, readSession, readSessions, type SessionRow, TRANSIENT } from './rows.js';
 import { keepSession, scheduleExpiry, scheduleWill, setDeadline } from './session-end.js';
 import { setAside, takeUp } from './set-aside.js';
@@ -101,20 +102,14 @@ export function takeBackSessions(context: ShardContext, isMeant: (clientId: stri
 }
 
 function publishTransient(context: ShardContext, home: GroupLog, clientId: string, row: SessionRow): void {
-  const { will, version } = row;
-  publishAtStart(context, clientId, () => {
+  takeUp(context, 'will', clientId, () => {
     const session = context.makeSession(clientId, row.protocol);
-    session.version = version;
+    session.version = row.version;
     takeOwner(session, row);
-    if (will !== null) scheduleWill(context, session, will);
+    if (row.will !== null) publishWill(context, session, row.will, home);
     session.hasEnded = true;
-    if (context.sessions.get(clientId)?.hasTransientRow !== true) deleteRows(home, clientId); // Else it is the row of who came back.
+    deleteRows(home, clientId);
   });
-}
-
-/** When every shard knows who wants it. */
-function publishAtStart(context: ShardContext, name: string, publish: () => void): void {
-  context.startupWills.push(() => void takeUp(context, 'will', name, publish));
 }
 
 function restoreSession(context: ShardContext, home: GroupLog, clientId: string, row: SessionRow, done: () => void): void {
@@ -173,8 +168,7 @@ function takeOwner(session: Session, { owner = null, isSuperuser = false }: Sess
 function restoreDeadlines(context: ShardContext, session: Session, row: SessionRow): void {
   if (row.endsAtMs === 0) {
     const { will } = row;
-    if (will !== null && Math.min(will.delaySeconds, row.expirySeconds) > 0) scheduleWill(context, session, will);
-    else if (will !== null) publishAtStart(context, session.key, () => scheduleWill(context, session, will));
+    if (will !== null) takeUp(context, 'will', session.key, () => scheduleWill(context, session, will));
     scheduleExpiry(context, session);
   } else {
     session.endsAtMs = row.endsAtMs;

@@ -79,9 +79,10 @@ export function endSession(context: ShardContext, session: Session): void {
     context.sessions.delete(session.key);
     countInTenant(context, session.tenant, 'sessions', -1);
   }
-  // While the session is being surrendered the directory knows already.
-  if (!session.isLeaving) context.broker.directory.release(session.key);
   const will = session.pendingWill;
   session.pendingWill = null;
   if (will !== null) publishWill(context, session, will);
+  // While the session is being surrendered the directory knows already.
+  const { key } = session;
+  if (!session.isLeaving) context.wills.after(key, () => context.broker.directory.release(key));
 }

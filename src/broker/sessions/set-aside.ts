@@ -8,6 +8,7 @@ export type StoredKind =
   | 'will'
   | 'retained message'
   | 'delayed message'
+  | 'range of records'
   | 'claims of a shared subscription'
   | 'message between log groups';
 

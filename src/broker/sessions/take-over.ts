@@ -9,12 +9,14 @@ import { TAKEN_OVER } from '../observe/turned-away.js';
 import type { ClaimVerdict } from '../ports.js';
 import { whenKept } from '../shared/membership.js';
 import { leaveDurable, onSessionMoved } from './life.js';
+import { awaitWill } from './publish-will.js';
 import { endSession, keepSession, scheduleExpiry } from './session-end.js';
 import { decodeSessionState, encodeSessionState, restoreSubscriptions } from './session-state.js';
 
 /**
  * Another connection claims a session of this shard (MQTT-3.1.4-3): its connection here hears 0x8E and goes. A session that outlives its
- * connection moves to the claimant, or stays where it is if the claimant is on this shard.
+ * connection moves to the claimant, or stays where it is if the claimant is on this shard. The claimant waits until the will of the
+ * earlier connection is in its log.
  */
 export function onSurrender(
   context: ShardContext,
@@ -25,7 +27,7 @@ export function onSurrender(
 ): void {
   const session = context.sessions.get(clientId);
   if (session === undefined) {
-    answer(null);
+    awaitWill(context, clientId, () => answer(null));
     return;
   }
   session.isLeaving = true;
@@ -35,7 +37,13 @@ export function onSurrender(
   }
   if (session.hasEnded || discard) {
     endSession(context, session);
-    answer(null);
+    awaitWill(context, clientId, () => answer(null));
+  } else awaitWill(context, clientId, () => passOn(context, session, claimant, answer));
+}
+
+function passOn(context: ShardContext, session: Session, claimant: ShardId, answer: (state: Uint8Array | null) => void): void {
+  if (session.hasEnded) {
+    answer(null); // It expired while the claim waited for its will.
     return;
   }
   if (claimant === context.broker.shard) {

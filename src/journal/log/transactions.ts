@@ -66,11 +66,6 @@ export class Transactions implements PartitionTransactions {
     this.#tables.table(ABORTED_TABLE).put(`${this.#key}.${marker}`, value);
   }
 
-  reopen(producerId: number, transaction: OpenTransaction, marker: Offset): void {
-    this.#setOpen(producerId, transaction);
-    this.#forget((last) => last === marker);
-  }
-
   abortedIn(from: Offset, to: Offset): readonly AbortedTransaction[] {
     const found = this.#aborted.filter(({ first, last }) => last >= from && first < to);
     return found.sort((a, b) => a.first - b.first);

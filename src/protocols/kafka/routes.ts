@@ -21,7 +21,7 @@ import { saslRoutes } from './answers/sasl.js';
 import { alterScramRoute, describeScramRoute } from './answers/scram-users.js';
 import { topicPagesRoute } from './answers/topic-pages.js';
 import { createPartitionsRoute, createTopicsRoute, deleteTopicsRoute } from './answers/topics.js';
-import { checkGroupRoute, settleOffsetsRoute, transactionRoutes } from './answers/transactions.js';
+import { serveTransactionalOffsets, transactionRoutes } from './answers/transactions.js';
 import { versionsRoute } from './answers/versions.js';
 import type { Client } from './client.js';
 import type { KafkaConnection } from './connection.js';
@@ -29,7 +29,7 @@ import { Coordinators } from './groups/coordinators.js';
 import { Peers } from './peers.js';
 import type { Exchange, KafkaContext, Route } from './route.js';
 import { TransactionCoordinator } from './transactions/coordinator.js';
-import { type Ask, marksRoute } from './transactions/marks.js';
+import type { Ask } from './transactions/marks.js';
 import type { Draft, Fields } from './wire/fields.js';
 
 /** The routes of all APIs on one shard, and the state that they share. */
@@ -50,11 +50,11 @@ export class Routes {
     this.#context = context;
     this.#coordinator = new Coordinators(broker, topics);
     broker.consumerGroups = this.#coordinator;
-    const settleRoute = settleOffsetsRoute(this.#coordinator);
     const ask: Ask = (...asked) => this.dispatch(...asked);
-    this.#transactions = new TransactionCoordinator(context, ask, settleRoute);
+    this.#transactions = new TransactionCoordinator(context);
+    broker.openTransactions = () => this.#transactions.open();
     this.#coordinator.onForgetTenants = (isGone) => this.#transactions.forgetTenants(isGone);
-    const checkRoute = checkGroupRoute(this.#transactions);
+    serveTransactionalOffsets(broker, this.#transactions, this.#coordinator);
     const findRoute = findProducerRoute(this.#transactions);
     const routes = [
       versionsRoute(() => this.#offered.values()),
@@ -90,15 +90,13 @@ export class Routes {
       ...consumerGroupRoutes(this.#coordinator),
       ...offsetRoutes(this.#coordinator),
       describeProducersRoute,
-      ...transactionRoutes(this.#transactions, this.#coordinator, ask, checkRoute),
+      ...transactionRoutes(this.#transactions, this.#coordinator),
     ];
     this.#offered = new Map(routes.map((route) => [route.api.definition.key, route]));
     // Shards ask each other for more than clients are offered.
     this.#peers = new Peers(
       context,
-      new Map(
-        [...routes, marksRoute, settleRoute, checkRoute, findRoute, this.#fetches.route].map((each) => [each.api.definition.key, each]),
-      ),
+      new Map([...routes, findRoute, this.#fetches.route].map((each) => [each.api.definition.key, each])),
       onExcess,
     );
     this.#isAlone = broker.shards.length === 1;

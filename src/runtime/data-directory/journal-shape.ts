@@ -18,7 +18,7 @@ const NO_ROOM = /^(ENOSPC|EDQUOT)$/;
 const LANE = /^lane-\d+$/;
 
 /** See src/ARCHITECTURE.md. */
-const FORMAT = 8;
+const FORMAT = 9;
 /** The first that said its number. */
 const FORMAT_SAID_FIRST = 7;
 

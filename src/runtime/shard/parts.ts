@@ -157,7 +157,6 @@ function openBroker(parts: BaseParts, handOver: ShardHandOver, catalogue: Thread
     durableLogs: durableLogs(journal, resolver),
     sharedPolicies: sharedPolicies(() => handOver.settings.mqtt),
     retainedLimitsOf: retainedLimits(catalogue),
-    retainedOwnerOf: (topic) => resolver.retained(topic).owner,
   });
   broker.durable.restore([...journal.groups.flatMap((group) => [...group.indexKeys()]), ...storedFilters(journal.sessionGroups)]);
   return broker;

@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import { SeededRandom } from '../../../src/base/random.js';
 import { DELAYED_STREAM } from '../../../src/broker/delayed/delay-classes.js';
 import { DelayedMessages } from '../../../src/broker/delayed/delayed-messages.js';
-import type { LogTarget } from '../../../src/broker/model.js';
+import { Leadership } from '../../../src/broker/leadership/leadership.js';
 import { streamOf } from '../../../src/journal/partition-key.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
-import { JournalRig, SETTINGS } from '../../journal/log/rig.js';
+import { JournalRig } from '../../journal/log/rig.js';
 import { FaultyStore } from '../../storage/faulty-store.js';
 
 /*
@@ -18,18 +18,12 @@ const STREAM = 1;
 const PARTITIONS = 4;
 const RUNS = Number(process.env.DELAYED_RUNS ?? 60);
 const STEPS = 120;
-const EMPTY = new Uint8Array(0);
 
 interface Message {
   readonly id: number;
   readonly partition: number;
   readonly dueMs: number;
-  state: 'sent' | 'acknowledged' | 'cancelled' | 'unknown';
-}
-
-interface Batch {
-  readonly commit: number;
-  readonly group: number;
+  state: 'acknowledged' | 'cancelled' | 'unknown';
 }
 
 /** A node that is killed and started again, on one disk and with one clock. */
@@ -41,8 +35,7 @@ class World {
   #store!: FaultyStore;
   #rig!: JournalRig;
   delayed!: DelayedMessages;
-  #sent: { readonly commit: number; readonly message: Message }[] = [];
-  #batches: Batch[] = [];
+  #leads!: Leadership;
 
   constructor(random: SeededRandom) {
     this.#random = random;
@@ -54,16 +47,17 @@ class World {
     this.#rig = new JournalRig({ store: this.#store, segmentBytes: 4096 });
     this.#rig.clock.advance(this.#nowMs);
     this.delayed = new DelayedMessages(this.#rig.journal, 1000);
-    this.#rig.journal.onCommitted = (commit) => this.#onCommitted(commit);
-    this.#rig.journal.onFailed = (commit) => this.#onLost(commit);
-  }
-
-  target(partition: number): LogTarget {
-    const group = this.#rig.journal.groupOf(STREAM, partition);
-    return { stream: STREAM, partition, group, owner: 0, settings: SETTINGS, takesQos0: true, key: EMPTY, keyIsTopic: true };
+    const { journal } = this.#rig;
+    const leads = new Leadership(journal.groups);
+    this.#leads = leads;
+    this.delayed.lead(leads);
+    journal.onCommitted = () => leads.onCommitted();
+    journal.onReopened = (logs) => leads.reopen(logs);
+    this.#rig.endTurn = () => leads.endTurn();
   }
 
   accept(): void {
+    if (this.#rig.journal.state !== 'writable') return;
     const partition = this.#random.below(PARTITIONS);
     const delayMs =
       this.#random.below(4) === 0 ? -this.#random.below(3_000) : this.#random.below([500, 20_000, 500_000][this.#random.below(3)]);
@@ -71,15 +65,16 @@ class World {
     const dueMs = this.#nowMs + delayMs;
     const value = Buffer.from(String(id));
     let actualMs = 0;
-    const commit = this.delayed.append(this.target(partition), this.#nowMs, dueMs, (batch, due) => {
+    const group = this.#rig.journal.groupOf(STREAM, partition);
+    this.delayed.append(group, this.#nowMs, dueMs, (batch, due) => {
       actualMs = due;
       batch.writer.append(this.#nowMs, value, 0, 0, value, 0, value.length, null, 0, 0);
       batch.added(1);
     });
     assert.ok(actualMs >= dueMs);
-    const message: Message = { id, partition, dueMs, state: 'sent' };
+    const message: Message = { id, partition, dueMs, state: 'unknown' };
     this.messages.push(message);
-    this.#sent.push({ commit, message });
+    this.#becomes(message, group, 'acknowledged');
   }
 
   advance(ms: number): void {
@@ -105,8 +100,7 @@ class World {
         assert.ok(this.messages[id].dueMs <= this.#nowMs, 'not before its time');
         this.#rig.append(STREAM, this.messages[id].partition, [String(id)]);
       }
-      group.pass();
-      this.#batches.push({ commit: this.#rig.journal.openCommit, group: group.id });
+      group.pass(() => {});
     }
   }
 
@@ -124,13 +118,12 @@ class World {
         which = Number(Buffer.from(batch.recordsBytes.subarray(batch.valueOffset, batch.valueOffset + batch.valueLength)).toString());
       return which < 0;
     });
-    if (!this.delayed.cancel(chosen)) return;
-    // Until its commit is durable a crash may bring it back.
-    this.messages[which].state = 'unknown';
-    this.#sent.push({ commit: this.#rig.journal.openCommit, message: { ...this.messages[which], state: 'cancelled' } });
+    const log = this.delayed.cancel(chosen);
+    if (log !== null) this.#becomes(this.messages[which], log.id, 'cancelled');
   }
 
   flush(): void {
+    this.#leads.endTurn();
     this.#rig.journal.flush();
   }
 
@@ -154,9 +147,6 @@ class World {
   async crash(): Promise<void> {
     const kept = this.#random.below(3);
     await this.#store.crash((waiting) => waiting < kept);
-    for (const { message } of this.#sent) if (message.state === 'sent') message.state = 'unknown';
-    this.#sent = [];
-    this.#batches = [];
     this.start();
   }
 
@@ -178,30 +168,14 @@ class World {
     return records;
   }
 
-  #onCommitted(commit: number): void {
-    this.delayed.onCommitted(commit);
-    for (const { message } of this.#sent.filter((sent) => sent.commit <= commit)) {
-      if (message.state === 'cancelled') this.messages[message.id].state = 'cancelled';
-      else if (message.state === 'sent') message.state = 'acknowledged';
-    }
-    this.#sent = this.#sent.filter((sent) => sent.commit > commit);
-    for (const { group } of this.#batches.filter((batch) => batch.commit <= commit)) this.#groupOf(group).settle();
-    this.#batches = this.#batches.filter((batch) => batch.commit > commit);
-  }
-
-  #onLost(commit: number): void {
-    this.delayed.onLost(commit);
-    for (const { message } of this.#sent.filter((sent) => sent.commit === commit)) {
-      if (message.state === 'sent') message.state = 'unknown';
-    }
-    this.#sent = this.#sent.filter(({ commit: its, message }) => its !== commit || message.state === 'cancelled');
-    for (const { group } of this.#batches.filter((batch) => batch.commit === commit)) this.#groupOf(group).giveBack();
-    this.#batches = this.#batches.filter((batch) => batch.commit !== commit);
-  }
-
-  #groupOf(id: number) {
-    for (const group of this.delayed.groups()) if (group.id === id) return group;
-    return assert.fail('the group is there');
+  /** The message's state is unknown until the group has committed. */
+  #becomes(message: Message, group: number, state: Message['state']): void {
+    const log = this.#rig.journal.group(group) ?? assert.fail('the group is there');
+    message.state = 'unknown';
+    const onCommitted = (): void => {
+      message.state = state;
+    };
+    this.#leads.whenCommitted(log, onCommitted, () => {});
   }
 }
 

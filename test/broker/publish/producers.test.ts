@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { forgetBatch, isInLog, isRemembered, judgeProducer, noteEpoch, noteProducer } from '../../../src/broker/publish/producers.js';
+import { forgetBatch, isInLog, judgeProducer, noteEpoch, noteProducer } from '../../../src/broker/publish/producers.js';
 import { BatchView } from '../../../src/journal/batch/batch-view.js';
 import { BatchWriter } from '../../../src/journal/batch/batch-writer.js';
 import { AT } from '../../../src/journal/batch/layout.js';
@@ -38,10 +38,8 @@ test('producers: a batch that came again while its first commit was under way is
   const batch = log.appendBatch(bytes, 0, bytes.length, 1);
   noteProducer(log, view, batch, NOW_MS);
   assert.deepEqual(judgeProducer(log, view, NOW_MS), { kind: 'again', baseOffset: batch.baseOffset });
-  assert.equal(isRemembered(log, PRODUCER, batch.baseOffset), true);
 
   forgetBatch(log, PRODUCER, batch.baseOffset);
-  assert.equal(isRemembered(log, PRODUCER, batch.baseOffset), false);
   assert.deepEqual(judgeProducer(log, view, NOW_MS), { kind: 'next' }, 'sent once more, it is heard');
 });
 

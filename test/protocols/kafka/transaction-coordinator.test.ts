@@ -1,42 +1,120 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { MARK_PARTITIONS } from '../../../src/protocols/kafka/messages/marks.js';
-import type { Route } from '../../../src/protocols/kafka/route.js';
-import { type GivenProducer, TransactionCoordinator } from '../../../src/protocols/kafka/transactions/coordinator.js';
-import { MARK } from '../../../src/protocols/kafka/transactions/marks.js';
-import type { RequestOf } from '../../../src/protocols/kafka/wire/api.js';
+import { sessionKey } from '../../../src/base/tenant-names.js';
+import { homeOfGroup } from '../../../src/broker/groups/group-offsets.js';
+import { Outboxes } from '../../../src/broker/outbox/outboxes.js';
+import { Peers } from '../../../src/broker/peers/peers.js';
+import { ERROR } from '../../../src/protocols/kafka/error-codes.js';
+import { TransactionCoordinator } from '../../../src/protocols/kafka/transactions/coordinator.js';
+import { storedTransaction } from '../../../src/protocols/kafka/transactions/transaction.js';
+import { type GivenProducer, SETTLE_OFFSETS } from '../../../src/protocols/kafka/transactions/transactional-ids.js';
+import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { ShardRig } from './shard-rig.js';
 
-/** A coordinator whose partitions answer `errorCode`, and a producer that has an id. */
-async function begin(rig: ShardRig, errorCode = 0) {
-  const marks: number[] = [];
-  const coordinator = new TransactionCoordinator(
-    rig.kafka,
-    (_route, request, { answer }) => {
-      const { mark, topics } = request as RequestOf<typeof MARK_PARTITIONS>;
-      marks.push(mark);
-      answer({ topics: topics.map(({ name }) => ({ name, partitions: [{ partitionIndex: 0, errorCode }] })) });
-    },
-    {} as Route, // No groups take part.
-  );
-  const given = new Promise<GivenProducer>((resolve) => coordinator.init('default', 'id', 60_000, null, resolve));
-  await rig.journal.settle();
-  const codes: number[] = [];
-  coordinator.addPartitions('default', 'id', await given, [['topic', [0]]], (code) => codes.push(code));
-  return { marks, codes };
+const KEY = sessionKey('default', 'id');
+const TOPICS = [['topic', [0]]] as const;
+
+/** A coordinator with a real outbox. Its partition and its consumer group only note what they hear. */
+class Scene {
+  readonly heard: string[] = [];
+  readonly rig: ShardRig;
+  readonly coordinator: TransactionCoordinator;
+  /** The targets take nothing, as on a full disk. */
+  isFull = false;
+  readonly #outbox: Outboxes;
+
+  constructor(disk: MemoryDisk = new MemoryDisk()) {
+    this.rig = new ShardRig(disk);
+    const { context, kafka } = this.rig;
+    const { journal, leadership: leads, clock, random } = context;
+    let ticket = 0;
+    const peers: Peers = new Peers({ journal, send: (_to, message) => peers.onMessage(0, message), takeTicket: () => ++ticket });
+    const outbox = new Outboxes({ leads, peers, journal, clock, random, onUnreadable: () => assert.fail('unreadable') }, journal.groups);
+    this.#outbox = outbox;
+    Object.assign(context, { outbox });
+    Object.assign(kafka.topics, {
+      find: () => ({ partitionCount: 1, records: { own: null, hasOthers: false } }),
+      logOf: () => ({ stream: 1, partition: 0 }),
+    });
+    journal.onCommitted = () => {
+      leads.onCommitted();
+      outbox.onCommitted();
+    };
+    outbox.handle<[string]>({ name: 'transaction-marks' }, ([mark]) => this.#hear(mark));
+    outbox.handle(SETTLE_OFFSETS, () => this.#hear('offsets'));
+    this.coordinator = new TransactionCoordinator(kafka);
+  }
+
+  /** Lets ticks and commits pass until the request is answered. */
+  async ask<Answer>(
+    request: (home: ReturnType<TransactionCoordinator['homeOf']>, done: (answer: Answer) => void) => void,
+  ): Promise<Answer> {
+    const answers: Answer[] = [];
+    request(this.coordinator.homeOf('default', 'id'), (answer) => answers.push(answer));
+    await this.settle();
+    assert.equal(answers.length, 1);
+    return answers[0];
+  }
+
+  async settle(): Promise<void> {
+    for (let round = 0; round < 4; round += 1) {
+      await this.rig.journal.settle();
+      this.coordinator.onTick(this.rig.context.nowMs);
+      this.#outbox.onTick();
+    }
+  }
+
+  init(): Promise<GivenProducer> {
+    return this.ask((home, done) => home.init(KEY, 60_000, null, done));
+  }
+
+  #hear(what: string): boolean {
+    if (!this.isFull) this.heard.push(what);
+    return !this.isFull;
+  }
 }
 
 test('transactions: a partition hears of one when the coordinator cannot forget it any more', async () => {
-  const rig = new ShardRig();
-  const { marks, codes } = await begin(rig);
-  assert.deepEqual([marks, codes], [[], []], 'after a crash now nobody would end it');
-  await rig.journal.settle();
-  assert.deepEqual([marks, codes], [[MARK.begin], [0]]);
+  const scene = new Scene();
+  const producer = await scene.init();
+  const codes: number[] = [];
+  scene.coordinator.homeOf('default', 'id').addPartitions(KEY, producer, TOPICS, (code) => codes.push(code));
+  assert.deepEqual([scene.heard, codes], [[], []], 'after a crash now nobody would end it');
+  await scene.settle();
+  assert.deepEqual([scene.heard, codes], [['begin'], [ERROR.none]]);
 });
 
-test('transactions: a shard that has not heard of a new topic yet is asked again, for records would be refused there', async () => {
-  const rig = new ShardRig();
-  const { codes } = await begin(rig, 3);
-  await rig.journal.settle();
-  assert.deepEqual(codes, [51]);
+test('transactions: the next one begins nowhere before a late marker has ended the last, also after a restart', async () => {
+  const disk = new MemoryDisk();
+  const first = new Scene(disk);
+  const producer = await first.init();
+  await first.ask((home, done) => home.addPartitions(KEY, producer, TOPICS, done));
+  await first.ask((home, done) => home.addGroup(KEY, producer, 'readers', done));
+  first.isFull = true;
+  assert.equal(await first.ask((home, done) => home.endTransaction(KEY, producer, true, done)), ERROR.none);
+
+  const second = new Scene(disk);
+  second.isFull = true;
+  assert.equal(await second.ask((home, done) => home.addGroup(KEY, producer, 'readers', done)), ERROR.concurrentTransactions);
+  assert.equal(await second.ask((home, done) => home.addPartitions(KEY, producer, TOPICS, done)), ERROR.concurrentTransactions);
+  second.isFull = false;
+  await second.settle();
+  assert.deepEqual(second.heard.toSorted(), ['commit', 'offsets']);
+  assert.equal(await second.ask((home, done) => home.addPartitions(KEY, producer, TOPICS, done)), ERROR.none);
+  assert.deepEqual(second.heard.slice(2), ['begin']);
+});
+
+test('transactions: a decision that format 8 stored without its markers is told once', async () => {
+  const disk = new MemoryDisk();
+  const old = new ShardRig(disk);
+  const { journal, nowMs } = old.context;
+  const times = { timeoutMs: 60_000, startedMs: nowMs, usedMs: nowMs };
+  const row = storedTransaction({ ...times, producerId: 7, epoch: 0, lastEpoch: -1, phase: 'PrepareCommit', topics: TOPICS, groups: [] });
+  journal.group(homeOfGroup(journal, KEY))?.table('transactional-id').put(KEY, row);
+  await old.journal.settle();
+  for (const expected of [['commit'], []]) {
+    const scene = new Scene(disk);
+    await scene.settle();
+    assert.deepEqual([scene.heard, scene.coordinator.find('default', 'id')?.phase], [expected, 'CompleteCommit']);
+  }
 });

@@ -1,16 +1,18 @@
 import { sessionKey } from '../../../base/tenant-names.js';
-import { isGroupId } from '../../../broker/groups/group-offsets.js';
+import type { ShardContext } from '../../../broker/context.js';
+import { homeOfGroup, isGroupId } from '../../../broker/groups/group-offsets.js';
+import type { RequestKind } from '../../../broker/peers/ports.js';
+import type { Producer } from '../../../broker/publish/transactions.js';
 import { mayUseGroup, mayUseTransaction, mayWrite } from '../../../broker/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { Coordinators } from '../groups/coordinators.js';
-import { CHECK_GROUP, SETTLE_OFFSETS } from '../messages/marks.js';
 import { ADD_OFFSETS_TO_TXN, ADD_PARTITIONS_TO_TXN, END_TXN, INIT_PRODUCER_ID, TXN_OFFSET_COMMIT } from '../messages/transactions.js';
 import { type KafkaContext, type Route, route, type Spread } from '../route.js';
 import { toGroup } from '../spreads.js';
-import { newProducerId, type TransactionCoordinator } from '../transactions/coordinator.js';
-import { type Ask, askAsNode } from '../transactions/marks.js';
+import type { TransactionCoordinator } from '../transactions/coordinator.js';
 import type { TopicPartitions } from '../transactions/transaction.js';
+import { newProducerId, SETTLE_OFFSETS } from '../transactions/transactional-ids.js';
 import { faultOfCommit, refuseOffsets, takeOffsets } from './group-offsets.js';
 import { distinctPartitions, mayByName } from './named-topics.js';
 import { describeTransactionsRoute, listTransactionsRoute } from './transaction-views.js';
@@ -20,6 +22,16 @@ import { describeTransactionsRoute, listTransactionsRoute } from './transaction-
 const NONE = -1;
 /** From this version of TxnOffsetCommit on producers know that a transaction can be aborted and begun anew (KIP-890). */
 const KNOWS_ABORTABLE = 4;
+
+interface GroupCheck {
+  readonly tenant: string;
+  readonly id: string;
+  readonly producer: Producer;
+  readonly groupId: string;
+}
+
+/** Asks the coordinator of a transaction whether it takes offsets of a consumer group. */
+const CHECK_GROUP: RequestKind<GroupCheck, ErrorCode> = { name: 'transaction-check-group', whenLeadEnds: 'unknown' };
 
 interface Ided {
   readonly transactionalId: string;
@@ -47,7 +59,7 @@ export function initRoute(coordinator: TransactionCoordinator): Route {
       else if (transactionTimeoutMs <= 0 || transactionTimeoutMs > kafka.node.settings.transactionTimeoutMsMax)
         refuse(ERROR.invalidTransactionTimeout);
       else
-        coordinator.init(client.tenantName, id, transactionTimeoutMs, current, (given) =>
+        coordinator.homeOf(client.tenantName, id).init(sessionKey(client.tenantName, id), transactionTimeoutMs, current, (given) =>
           answer({
             ...{ throttleTimeMs: 0, errorCode: fencedFrom(4, version, given.errorCode) },
             ...{ producerId: given.producerId, producerEpoch: given.epoch },
@@ -74,8 +86,7 @@ function faultsOfAdded(kafka: KafkaContext, client: Client, topics: TopicPartiti
   };
 }
 
-/** @param check of `checkGroupRoute`. */
-export function transactionRoutes(transactions: TransactionCoordinator, groups: Coordinators, ask: Ask, check: Route): readonly Route[] {
+export function transactionRoutes(transactions: TransactionCoordinator, groups: Coordinators): readonly Route[] {
   return [
     initRoute(transactions),
     route(
@@ -96,9 +107,11 @@ export function transactionRoutes(transactions: TransactionCoordinator, groups: 
         if (!mayUseTransaction(kafka.broker, client, id)) reply(() => ERROR.transactionalIdAuthorizationFailed);
         else if (hasFault) reply((name, partition) => faultOf(name, partition) || ERROR.operationNotAttempted);
         else
-          transactions.addPartitions(client.tenantName, id, { producerId, epoch }, topics, (errorCode) =>
-            reply(() => fencedFrom(2, version, errorCode)),
-          );
+          transactions
+            .homeOf(client.tenantName, id)
+            .addPartitions(sessionKey(client.tenantName, id), { producerId, epoch }, topics, (errorCode) =>
+              reply(() => fencedFrom(2, version, errorCode)),
+            );
       },
       {
         split: (request, { ofGroup }) => new Map([[ofGroup(request.v3AndBelowTransactionalId), request]]),
@@ -112,7 +125,7 @@ export function transactionRoutes(transactions: TransactionCoordinator, groups: 
         if (!mayUseTransaction(kafka.broker, client, id)) reply(ERROR.transactionalIdAuthorizationFailed);
         else if (!isGroupId(groupId)) reply(ERROR.invalidGroupId);
         else if (!mayUseGroup(kafka.broker, client, groupId)) reply(ERROR.groupAuthorizationFailed);
-        else transactions.addGroup(client.tenantName, id, { producerId, epoch }, groupId, reply);
+        else transactions.homeOf(client.tenantName, id).addGroup(sessionKey(client.tenantName, id), { producerId, epoch }, groupId, reply);
       },
       toId(),
     ),
@@ -120,25 +133,31 @@ export function transactionRoutes(transactions: TransactionCoordinator, groups: 
       END_TXN,
       ({ transactionalId: id, producerId, producerEpoch: epoch, committed }, { kafka, client, version, answer }) => {
         const reply = (errorCode: ErrorCode): void => answer({ throttleTimeMs: 0, errorCode: fencedFrom(2, version, errorCode) });
-        if (mayUseTransaction(kafka.broker, client, id)) transactions.end(client.tenantName, id, { producerId, epoch }, committed, reply);
+        if (mayUseTransaction(kafka.broker, client, id))
+          transactions
+            .homeOf(client.tenantName, id)
+            .endTransaction(sessionKey(client.tenantName, id), { producerId, epoch }, committed, reply);
         else reply(ERROR.transactionalIdAuthorizationFailed);
       },
       toId(),
     ),
-    stageRoute(groups, ask, check),
+    stageRoute(groups),
     describeTransactionsRoute(transactions),
     listTransactionsRoute(transactions),
   ];
 }
 
-/** Between shards: whether the transaction of a producer takes offsets of a group. */
-export function checkGroupRoute(transactions: TransactionCoordinator): Route {
-  return route(
-    CHECK_GROUP,
-    ({ transactionalId: id, producerId, producerEpoch: epoch, groupId }, { client, answer }) =>
-      answer({ errorCode: transactions.faultOfGroup(client.tenantName, id, { producerId, epoch }, groupId) }),
-    toId(),
+/** Serves what passes between the log groups of transactional ids and those of consumer groups. */
+export function serveTransactionalOffsets(broker: ShardContext, transactions: TransactionCoordinator, groups: Coordinators): void {
+  broker.peers.serve(CHECK_GROUP, ({ tenant, id, producer, groupId }, call) =>
+    call.answer(transactions.homeOf(tenant, id).faultOfGroup(sessionKey(tenant, id), producer, groupId)),
   );
+  broker.outbox.handle(SETTLE_OFFSETS, ([group, producerId, epoch, isCommitted]) => {
+    const isKnown = groups.has(group);
+    groups.of(group).transactions.settle(group, producerId, epoch, isCommitted, broker.nowMs);
+    if (isKnown) groups.of(group).keep(group);
+    return true;
+  });
 }
 
 /** As Kafka says it, whose groups ask the coordinator of the transaction, too. */
@@ -154,7 +173,7 @@ function faultOfStaged(errorCode: number | null, version: number): ErrorCode {
  * Offsets of a group, for the transaction of a producer: on the shard of the group. The coordinator is asked first: a request that comes when its
  * transaction is over would leave them to the next one. It tells of the end behind its answer.
  */
-function stageRoute(groups: Coordinators, ask: Ask, check: Route): Route {
+function stageRoute(groups: Coordinators): Route {
   return route(
     TXN_OFFSET_COMMIT,
     (request, { kafka, client, version, answer }) => {
@@ -176,25 +195,12 @@ function stageRoute(groups: Coordinators, ask: Ask, check: Route): Route {
       };
       if (!mayUseTransaction(kafka.broker, client, transactionalId)) refuse(ERROR.transactionalIdAuthorizationFailed);
       else if (!mayUseGroup(kafka.broker, client, groupId)) refuse(ERROR.groupAuthorizationFailed);
-      else
-        askAsNode(kafka, ask, check, CHECK_GROUP, client.tenantName, { transactionalId, producerId, producerEpoch, groupId }, (said) =>
-          stage(faultOfStaged(said?.errorCode ?? null, version)),
-        );
-    },
-    toGroup(),
-  );
-}
-
-/** Between shards: how the transaction of a producer ended, for the offsets of a group. */
-export function settleOffsetsRoute(groups: Coordinators): Route {
-  return route(
-    SETTLE_OFFSETS,
-    ({ groupId, producerId, producerEpoch, committed }, { kafka, client, answer }) => {
-      const group = sessionKey(client.tenantName, groupId);
-      const isKnown = groups.has(group);
-      groups.of(group).transactions.settle(group, producerId, producerEpoch, committed, kafka.broker.nowMs);
-      if (isKnown) groups.of(group).keep(group);
-      groups.of(group).whenCommitted((isCommitted) => answer({ errorCode: isCommitted ? ERROR.none : ERROR.coordinatorNotAvailable }));
+      else {
+        const { peers, journal } = kafka.broker;
+        const check = { tenant: client.tenantName, id: transactionalId, producer: { producerId, epoch: producerEpoch }, groupId };
+        const home = homeOfGroup(journal, sessionKey(client.tenantName, transactionalId));
+        peers.ask(CHECK_GROUP, home, check, (errorCode) => stage(faultOfStaged(errorCode, version)));
+      }
     },
     toGroup(),
   );

@@ -5,6 +5,8 @@ import { pack, unpack } from 'msgpackr';
 
     Empty, Complete... --partitions or a group are added--> Ongoing --EndTxn--> Prepare... --all have their markers--> Complete...
                                                               `--its time is over, or another producer has the id--> PrepareAbort
+
+  Since format 9 the Prepare phases are in memory only: the entry that has the markers in its outbox stores the Complete phase.
 */
 export type Phase = 'Empty' | 'Ongoing' | 'PrepareCommit' | 'PrepareAbort' | 'CompleteCommit' | 'CompleteAbort';
 

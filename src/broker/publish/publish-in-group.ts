@@ -1,0 +1,58 @@
+import { durableSiblingOf } from '../../journal/placement.js';
+import type { GroupId, GroupLog } from '../../journal/ports.js';
+import { qosOf, topicBytesOf } from '../../wire/frame/frame.js';
+import type { ShardContext } from '../context.js';
+import type { OutboxKind } from '../outbox/ports.js';
+import { retainedOf, retainFrom } from '../retained/retain.js';
+import { appendTaken } from './log-publish.js';
+import { mayAppend } from './source-group.js';
+import { routeOf, spreadWhenCommitted, takeFrame } from './spread.js';
+
+/*
+  Publishes that no client waits for and that nobody can repeat: wills, and delayed messages that are due. They are caused by an entry of
+  one log group, and reach the group of their topic through its outbox.
+*/
+
+/** @param willOf the key of the session if it is a will, otherwise null. */
+export type GroupPublish = readonly [tenant: string, frame: Uint8Array, willOf: string | null];
+
+export const PUBLISH: OutboxKind<GroupPublish> = { name: 'publish' };
+
+export function handlePublishes(context: ShardContext): void {
+  context.outbox.handle(PUBLISH, (message, log) => {
+    if (!context.knowsAllFilters) return 'soon'; // Subscribers on other shards would miss it.
+    if (!mayAppend(context.journal, message[2] !== null)) return false;
+    publishInGroup(context, log, message);
+    return true;
+  });
+}
+
+/** Returns the group on the disk that takes the messages of a topic, or null if its tenant is gone. */
+export function groupOfTopic(context: ShardContext, tenant: string, topicBytes: Uint8Array): GroupId | null {
+  const topic = context.transport.internTopic(topicBytes);
+  const log = topic < 0 ? null : routeOf(context, context.tenantOf(tenant), topic).log;
+  return log === null ? null : durableSiblingOf(log.group);
+}
+
+/**
+ * Publishes a PUBLISH of MQTT 5 with the open entry of `log`, which must be able to take records. Nobody sees the message before that entry
+ * is committed. If a change of streams has moved the topic to another group, the message is sent on.
+ */
+export function publishInGroup(context: ShardContext, log: GroupLog, message: GroupPublish): void {
+  const [name, frame, willOf] = message;
+  const tenant = context.tenantOf(name);
+  const topic = takeFrame(context, null, topicBytesOf(frame, 0), frame, 5);
+  const { log: target, routing } = routeOf(context, tenant, topic);
+  if (target === null) return; // The tenant was deleted, with all its sessions.
+  const isLogged = qosOf(frame[0]) > 0 || target.takesQos0;
+  if (isLogged && durableSiblingOf(target.group) !== log.id) {
+    context.outbox.send(log, durableSiblingOf(target.group), PUBLISH, message);
+    return;
+  }
+  if (context.run.retain === 1) {
+    const change = { topic: routing, message: retainedOf(routing, context.run, context.nowMs), orderUs: context.arrivals.next() };
+    retainFrom(context, log, change, () => {}, willOf !== null);
+  }
+  if (isLogged) appendTaken(context, tenant, topic, target);
+  else spreadWhenCommitted(context, log, name, [frame]);
+}

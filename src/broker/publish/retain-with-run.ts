@@ -1,0 +1,34 @@
+import { assert } from '../../base/assert.js';
+import { qosOf } from '../../wire/frame/frame.js';
+import type { PendingRun } from '../clients/pending-runs.js';
+import type { ShardContext } from '../context.js';
+import type { LogTarget } from '../model.js';
+import { mayRetainFrom, retainDirectly, retainedOf, retainFrom } from '../retained/retain.js';
+import { drop, settle } from './settle.js';
+import { durableLogOf } from './source-group.js';
+import { routeOf } from './spread.js';
+
+/**
+ * Retains the last message of a run that is about to be appended, in the same entry. Its acknowledgement waits for the store.
+ * @returns false if it cannot be retained. Nothing was written then, and the run must be refused.
+ */
+export function retainWithRun(context: ShardContext, pending: PendingRun, target: LogTarget): boolean {
+  const { slab, tenant, offset, length, count, version, orderUs } = pending;
+  assert(slab !== null && tenant !== null, 'a run for a log is staged, and has a tenant');
+  const { routing: topic } = routeOf(context, tenant, pending.topic);
+  const source = durableLogOf(context.journal, target.group);
+  const change = { topic, message: retainedOf(topic, { bytes: slab.bytes, offset, length, count, version }, context.nowMs), orderUs };
+  if (!mayRetainFrom(context, source, topic)) {
+    // No acknowledgement slows QoS 0 down, and nobody would send it again.
+    const isQos0 = qosOf(slab.bytes[offset]) === 0;
+    if (isQos0) retainDirectly(context, { ...change, isBestEffort: true }, () => {});
+    return isQos0;
+  }
+  pending.waits += 1;
+  pending.users += 1;
+  retainFrom(context, source, change, () => {
+    settle(context, pending);
+    drop(context, pending);
+  });
+  return true;
+}
