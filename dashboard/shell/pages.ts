@@ -9,6 +9,9 @@ import { AlarmsPage } from '../pages/alarms/alarms.js';
 import { ClientsPage } from '../pages/clients/clients.js';
 import { ClientPage } from '../pages/clients/one-client.js';
 import { SessionsPage } from '../pages/clients/sessions.js';
+import { ConsumersPage } from '../pages/consumers/consumers.js';
+import { GroupPage } from '../pages/consumers/group.js';
+import { TransactionsPage } from '../pages/consumers/transactions.js';
 import { OverviewPage } from '../pages/overview/overview.js';
 import { AuditPage } from '../pages/server/audit.js';
 import { AuthSourcesPage } from '../pages/server/auth-sources.js';
@@ -53,6 +56,8 @@ const PAGES: readonly PageEntry[] = [
   { name: 'sessions', title: t.clients.sessions, group: 'messaging', icon: 'session', list: SessionsPage, one: ClientPage },
   { name: 'topics', title: t.topics.title, group: 'messaging', icon: 'topic', list: TopicsPage, one: TopicPage },
   { name: 'streams', title: t.streams.title, group: 'streaming', icon: 'stream', list: StreamsPage, one: StreamPage },
+  { name: 'consumers', title: t.consumers.title, group: 'streaming', icon: 'consumer', list: ConsumersPage, one: GroupPage },
+  { name: 'transactions', title: t.transactions.title, group: 'streaming', icon: 'transaction', list: TransactionsPage },
   { name: 'users', title: t.users.title, group: 'access', icon: 'user', list: UsersPage, one: UserPage },
   { name: 'rules', title: t.rules.title, group: 'access', icon: 'rule', list: RulesPage },
   { name: 'bans', title: t.bans.title, group: 'access', icon: 'ban', list: BansPage },

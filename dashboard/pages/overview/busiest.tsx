@@ -1,13 +1,11 @@
 import type { JSX } from 'preact';
 import type { ClientRow } from '../../../src/admin/questions/mqtt-clients.js';
-import type { SessionRow } from '../../../src/admin/questions/mqtt-sessions.js';
 import { List, useList } from '../../parts/list.js';
-import { duration, rate, sizeRate } from '../../parts/numbers.js';
+import { rate, sizeRate } from '../../parts/numbers.js';
 import { Box } from '../../parts/page.js';
 import { linkTo } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 import { ClientLink } from '../clients/client-link.js';
-import { waitingText } from '../clients/client-session.js';
 
 const ROWS = 5;
 const AGAIN_MS = 3000;
@@ -28,28 +26,6 @@ export function BusiestClients(): JSX.Element {
           { name: t.words.client, cell: (row) => <ClientLink of={row} /> },
           { name: t.overview.messagesIn, cell: (row) => rate(row.messagesInRate), isNumber: true },
           { name: t.overview.bytesIn, cell: (row) => sizeRate(row.bytesInRate), isNumber: true },
-        ]}
-      />
-    </Box>
-  );
-}
-
-/** Whose messages wait for longest. */
-export function BusiestSessions(): JSX.Element {
-  const list = useList<SessionRow>('/mqtt/sessions', { sort: 'behindMs' }, AGAIN_MS, ROWS);
-  const behind = list.value === null ? null : { ...list.value, items: list.value.items.filter((row) => row.behindMs !== null) };
-  return (
-    <Box title={t.overview.behind} side={<a href={linkTo(['sessions'], { sort: 'behindMs' })}>{t.overview.allConsumers}</a>}>
-      <List
-        list={{ ...list, value: behind }}
-        isShort
-        caption={t.overview.behind}
-        keyOf={(row) => row.key}
-        empty={t.overview.behindNobody}
-        columns={[
-          { name: t.words.client, cell: (row) => <ClientLink of={row} /> },
-          { name: t.overview.timeBehind, cell: (row) => duration(row.behindMs), isNumber: true },
-          { name: t.overview.messagesBehind, cell: waitingText, isNumber: true },
         ]}
       />
     </Box>

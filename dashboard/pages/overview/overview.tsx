@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import type { AlarmRow } from '../../../src/admin/questions/alarms.js';
+import type { ConsumerPage } from '../../../src/admin/questions/consumers.js';
 import type { OverviewPage as NodeNow, OVERVIEW } from '../../../src/admin/questions/overview.js';
 import type { Page as Rows } from '../../../src/admin/questions/question.js';
 import type { RATES } from '../../../src/admin/questions/rates.js';
@@ -18,15 +19,17 @@ import { goTo, linkTo } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
 import { ActiveAlarm } from '../alarms/active-alarm.js';
-import { BusiestClients, BusiestSessions } from './busiest.js';
+import { BusiestClients } from './busiest.js';
 import { Disk, diskStat } from './disk.js';
 import { Drops, isRecent } from './drops.js';
+import { LaggingConsumers, lagStat } from './lag.js';
 import { resourceCharts, trafficCharts } from './node-charts.js';
 import { Shards } from './shards.js';
 
 const NOW_MS = 2000;
 const CHARTS_MS = 5000;
 const ALARMS_SHOWN = 3;
+const CONSUMERS_SHOWN = 5;
 
 /** The state of the node, with a link from each problem to its cause. */
 export function OverviewPage(): JSX.Element {
@@ -34,6 +37,7 @@ export function OverviewPage(): JSX.Element {
   const [seconds, setSeconds] = usePeriod();
   const { value: now, problem } = useAnswer<typeof OVERVIEW>('/overview', {}, { everyMs: NOW_MS });
   const history = useAnswer<typeof RATES>('/rates', { seconds }, { everyMs: CHARTS_MS });
+  const consumers = useAnswer<ConsumerPage>('/consumers', { tenant, sort: 'lag', limit: CONSUMERS_SHOWN }, { everyMs: CHARTS_MS });
   const protocols = now?.protocols.map(({ protocol }) => protocol) ?? [];
   const about = now && t.overview.about(now.node.name, now.node.version, duration(now.nowMs - now.node.startedAtMs));
   return (
@@ -41,11 +45,11 @@ export function OverviewPage(): JSX.Element {
       <ProblemNotice problem={problem ?? history.problem} />
       <Silent shards={now?.silent} />
       {isOfAll() && <ActiveAlarms />}
-      <Stats stats={statsOf(now)} />
+      <Stats stats={statsOf(now, consumers.value)} />
       <Charts charts={trafficCharts(protocols)} answer={history.value} period={seconds} onPeriod={setSeconds} />
       <div class="boxes pairs">
         <BusiestClients />
-        <BusiestSessions />
+        <LaggingConsumers consumers={consumers} />
         <Drops now={now} />
         <WhyNot />
         {now?.disk && <Disk disk={now.disk} />}
@@ -56,7 +60,7 @@ export function OverviewPage(): JSX.Element {
   );
 }
 
-function statsOf(now: NodeNow | null): Stat[] {
+function statsOf(now: NodeNow | null, consumers: ConsumerPage | null): Stat[] {
   const reasons = now?.dropReasons ?? [];
   const isDropping = now !== null && reasons.some((row) => isRecent(row, now));
   return [
@@ -73,6 +77,7 @@ function statsOf(now: NodeNow | null): Stat[] {
       about: now?.protocols.map(({ protocol, connections }) => `${count(connections)} ${protocolName(protocol)}`).join(' · '),
       link: linkToCause('clients'),
     },
+    lagStat(consumers),
     {
       label: t.overview.drops,
       value: rate(now?.rates.drops),
