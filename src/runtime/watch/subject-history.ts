@@ -51,6 +51,8 @@ export class SubjectHistory {
   #startedStep = -1;
   #sampledSecond = -1;
   #sampling: Promise<void> | null = null;
+  /** A bug in the sampler must not end the main thread. The next request fails with it instead, which logs it. */
+  #fault: unknown = null;
 
   constructor(sampler: Sampler, clock: Clock) {
     this.#sampler = sampler;
@@ -64,6 +66,9 @@ export class SubjectHistory {
 
   /** Also makes the subject a watched one. */
   read(subject: Subject, seconds: number): SeriesAnswer {
+    const fault = this.#fault;
+    this.#fault = null;
+    if (fault !== null) throw fault;
     this.want();
     const key = keyOf(subject);
     this.#watched.delete(key);
@@ -107,7 +112,7 @@ export class SubjectHistory {
       for (const key of this.#kept.keys()) if (this.#kept.size > KEPT_MAX && !this.#watched.has(key)) this.#kept.delete(key);
       this.#sampledSecond = second;
     } catch (error) {
-      if (!(error instanceof BrokerError)) throw error; // A shard that does not answer leaves a gap in the chart.
+      if (!(error instanceof BrokerError)) this.#fault = error; // A shard that does not answer only leaves a gap in the chart.
     }
   }
 

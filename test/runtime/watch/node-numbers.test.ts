@@ -31,6 +31,17 @@ test('node numbers: rates are those of the last second, over shards and protocol
   clock.advance(1500);
   numbers.tick();
   assert.deepEqual(numbers.rates, { messagesIn: 200, messagesOut: 0, bytesIn: 0, bytesOut: 2500, drops: 5 });
+  assert.deepEqual(numbers.byProtocol, [
+    { protocol: 'mqtt', messagesIn: 150, messagesOut: 0, bytesIn: 0, bytesOut: 2500 },
+    { protocol: 'kafka', messagesIn: 50, messagesOut: 0, bytesIn: 0, bytesOut: 0 },
+  ]);
+  assert.deepEqual(
+    numbers.dropReasons.map(({ reason, total, rate }) => [reason, total, rate]),
+    [
+      ['congested', 6, 3],
+      ['queue-full', 4, 2],
+    ],
+  );
   assert.deepEqual(numbers.totals, { connections: 8, sessions: 0, subscriptions: 0, retained: 0 });
   clock.advance(1000);
   numbers.tick();
@@ -38,6 +49,7 @@ test('node numbers: rates are those of the last second, over shards and protocol
   const { series, endsAtMs } = numbers.lastSeconds(4);
   assert.equal(series.messagesIn.at(-1), 0);
   assert.ok(series.messagesIn.includes(200));
+  assert.ok(series['kafka.messagesIn'].includes(50));
   assert.ok(Math.abs(endsAtMs - clock.nowMs()) <= 1000);
 });
 
@@ -56,6 +68,15 @@ test('rate history: an hour is put together to steps that end at the same places
   assert.deepEqual([stepSeconds, endsAtMs, series.drops.length], [10, 2 * FINE_SECONDS * 1000, 360]);
   // Of the first step only the last three seconds are still there.
   assert.deepEqual([series.drops[0], new Set(series.drops.slice(1))], [8, new Set([4.5])]);
+});
+
+test('rate history: a day is kept in minutes, and a long gap stays empty', () => {
+  const history = new RateHistory(['hour'], 5);
+  const isPaused = (second: number): boolean => second >= 28 * 3600 && second < 29 * 3600;
+  for (let second = 0; second < 30 * 3600; second += 5) if (!isPaused(second)) history.note(second, { hour: Math.floor(second / 3600) });
+  const { stepSeconds, endsAtMs, series } = history.read(86_400, 0);
+  assert.deepEqual([stepSeconds, endsAtMs, series.hour.length], [240, 30 * 3_600_000, 360]);
+  assert.deepEqual([series.hour[0], ...[-31, -30, -16, -15].map((at) => series.hour.at(at))], [6, 27, null, null, 29]);
 });
 
 test('busy meter: the part of the time since the last call, also after the thread was replaced', () => {
