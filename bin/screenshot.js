@@ -46,7 +46,7 @@ async function main() {
   if (!(seconds >= 0)) throw new Error('--seconds must be a number');
   if (!looks.every((look) => Object.hasOwn(LOOKS, look))) throw new Error(`--looks takes some of ${Object.keys(LOOKS).join()}`);
   if (!buildIfStale(false)) throw new Error('RMQ-1007 build failed (see above).');
-  const { DEMO_PLACES, DemoTraffic } = await import(path.join(DIST, 'test/dashboard/demo-traffic.js'));
+  const { DEMO_PASSWORD, DEMO_PLACES, DemoTraffic } = await import(path.join(DIST, 'test/dashboard/demo-traffic.js'));
   const { launchChromium } = await import(path.join(DIST, 'bench/macro/dashboard/open-pages.js'));
   const { show, tour } = await import(path.join(DIST, 'test/dashboard/tour.js'));
 
@@ -55,7 +55,7 @@ async function main() {
   try {
     await sleep(seconds * 1000);
     browser = await launchChromium();
-    const page = await signIn(browser, demo.broker.httpUrl);
+    const page = await signIn(browser, demo.broker.httpUrl, DEMO_PASSWORD);
     await show(page, '#/overview');
     if (values.all === undefined) return await takeReadmePicture(page);
     mkdirSync(values.all, { recursive: true });
@@ -66,13 +66,13 @@ async function main() {
   }
 }
 
-async function signIn(browser, url) {
+async function signIn(browser, url, password) {
   const page = await browser.newPage({ ...LOOKS.light, reducedMotion: 'reduce' });
   page.on('pageerror', (error) => process.stderr.write(`${page.url()}: ${error.stack}\n`));
   page.on('response', (answer) => answer.status() >= 400 && process.stderr.write(`${answer.status()} ${answer.url()}\n`));
   await page.goto(`${url}/dashboard/`);
   await page.getByLabel('Name').fill('admin');
-  await page.getByLabel('Password').fill('demo-password');
+  await page.getByLabel('Password').fill(password);
   await page.getByRole('button', { name: 'Sign in' }).click();
   await page.getByRole('heading', { name: 'Overview' }).waitFor();
   return page;

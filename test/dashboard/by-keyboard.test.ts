@@ -19,8 +19,12 @@ test('keyboard: one signs in, changes the password and signs out', { skip: NO_BR
   await broker.query({ verb: 'ask', question: OPERATOR_ADD.name, ask });
   context.after(() => broker.query({ verb: 'ask', question: OPERATOR_DELETE.name, ask: { name: 'kim' } }));
   const keys = new Keyboard(page);
-  const signIn = async (password: string, direction: string): Promise<void> => {
-    await keys.goTo('button', 'Sign out', direction);
+  const openAccount = async (): Promise<void> => {
+    await keys.goTo('button', /^Account/, 'Shift+Tab');
+    await keys.press('Enter');
+  };
+  const signIn = async (password: string): Promise<void> => {
+    await keys.goTo('button', 'Sign out');
     await keys.press('Enter');
     await keys.fill('Name', 'kim');
     await keys.press('Tab');
@@ -28,8 +32,10 @@ test('keyboard: one signs in, changes the password and signs out', { skip: NO_BR
     await keys.press('Enter');
     await keys.heading('Overview');
   };
-  await signIn('correct horse', 'Shift+Tab');
-  await keys.goTo('button', 'Change password', 'Shift+Tab');
+  await openAccount();
+  await signIn('correct horse');
+  await openAccount();
+  await keys.goTo('button', 'Change password');
   await keys.press('Enter');
   for (const password of ['correct horse', 'battery staple', 'battery staple']) {
     await keys.type(password);
@@ -38,7 +44,7 @@ test('keyboard: one signs in, changes the password and signs out', { skip: NO_BR
   await keys.goTo('button', 'Change password');
   await keys.press('Enter');
   await page.getByText('changed your password').waitFor();
-  await signIn('battery staple', 'Tab');
+  await signIn('battery staple');
 });
 
 test('keyboard: the client that sends most is found and banned', { skip: NO_BROWSER }, async (context) => {
@@ -83,7 +89,7 @@ test('keyboard: a user is added, with rights', { skip: NO_BROWSER }, async (cont
   await keys.type('meter');
   await keys.fill('Password', 'correct horse');
   await keys.fill('May subscribe to', 'meters/#');
-  await keys.goTo('checkbox', /^Other clients may go on/);
+  await keys.goTo('checkbox', /^Keep all topics open/);
   await keys.press('Space', 'Enter');
   await page.getByRole('link', { name: 'meter' }).waitFor();
   await keys.goTo('link', 'meter');

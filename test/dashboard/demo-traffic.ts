@@ -23,6 +23,9 @@ const KEPT: IClientOptions = { clean: false, properties: { sessionExpiryInterval
 /** Other programs may keep the machine busy, which is no reason for an alarm or for refusing clients. */
 const SETTINGS = [THREE_SHARDS, 'mqtt.overload.enabled=false', 'alarms.cpu_high=100'];
 
+/** The password of all users and operators, such as `admin`. */
+export const DEMO_PASSWORD = 'demo-password';
+
 /** Pages of single objects that exist in the demo. */
 export const DEMO_PLACES: readonly string[] = [
   '#/clients/default/gateway-hall-a',
@@ -32,6 +35,8 @@ export const DEMO_PLACES: readonly string[] = [
   '#/topics/default/orders',
   '#/streams/default/orders',
   '#/streams/default/payments',
+  '#/consumers/default/billing',
+  '#/consumers/default/ledger',
   '#/users/default/scada',
   '#/traces/sensor-001',
 ];
@@ -85,13 +90,13 @@ export class DemoTraffic {
     for (const topic of [ORDERS, PAYMENTS, CLICKS]) await this.call('POST', '/streams', topic);
     await this.call('POST', '/streams', { name: 'telemetry', partitions: 3, filters: ['plant/#'] });
     await this.call('PUT', '/tenants/acme', { quotas: { connections: 5, messagesPerSecond: 500, storageBytes: 2 ** 30, streams: 10 } });
-    await this.call('PUT', '/mqtt/users/scada', { password: 'demo-password', comment: 'Control room' });
-    await this.call('PUT', '/mqtt/users/maintenance', { password: 'demo-password', isSuperuser: true });
+    await this.call('PUT', '/mqtt/users/scada', { password: DEMO_PASSWORD, comment: 'Control room' });
+    await this.call('PUT', '/mqtt/users/maintenance', { password: DEMO_PASSWORD, isSuperuser: true });
     await this.call('PUT', '/mqtt/acl-rules/the-rest', { permission: 'allow', filter: '#', order: 1000 });
     const principal = { kind: 'client', value: 'legacy-plc' };
     await this.call('PUT', '/mqtt/acl-rules/no-commands', { permission: 'deny', principal, actions: ['publish'], filter: 'cmd/#' });
     await this.call('PUT', '/mqtt/bans/address/203.0.113.7', { reason: 'Repeated failed logins', untilMs: Date.now() + 86_400_000 });
-    await this.call('POST', '/operators', { name: 'admin', password: 'demo-password', role: 'admin' });
+    await this.call('POST', '/operators', { name: 'admin', password: DEMO_PASSWORD, role: 'admin' });
     await this.call('POST', '/tokens', { name: 'prometheus', role: 'viewer' });
     await this.call('POST', '/mqtt/traces', { name: 'sensor-001', kind: 'client', value: 'sensor-001' });
   }
@@ -102,7 +107,7 @@ export class DemoTraffic {
       await client.subscribeAsync(filter, { qos: 1 });
       return client;
     };
-    await subscribe('scada-console', 'plant/#', { username: 'scada', password: 'demo-password' });
+    await subscribe('scada-console', 'plant/#', { username: 'scada', password: DEMO_PASSWORD });
     for (const member of ['archiver-1', 'archiver-2']) await subscribe(member, '$share/archivers/plant/hall-b/#', KEPT);
     await (await subscribe('field-tablet', 'plant/hall-a/power', KEPT)).endAsync();
     for (const clientId of ['acme@meter-1', 'acme@meter-2', 'acme@portal']) await subscribe(clientId, 'meters/#');

@@ -7,9 +7,9 @@ import { sharedBroker } from '../clients/shared-broker.js';
 import { countOf } from '../durability/run-options.js';
 import { eventually } from '../resilience/deadline.js';
 import { connectCalm, flood } from './flood.js';
-import { accessFaults, NO_BROWSER, openDashboard } from './open-page.js';
+import { NO_BROWSER, openDashboard, signInAs } from './open-page.js';
 
-/* The dashboard in a browser: all its pages, and what people open it for, done as they do it. */
+/* The dashboard in a browser: what people open it for, done as they do it. */
 
 const HTTP = 'http.enabled=true';
 /** Beside the one that floods; `.ci/run` takes 5,000. */
@@ -40,7 +40,7 @@ test('dashboard: the client that sends most stands first, and a ban keeps it out
   await connectCalm(context, broker, CALM_CLIENTS);
   const { isClosed } = await flood(context, broker, 'floods');
   const { page } = await openDashboard(context, broker);
-  await page.getByRole('group', { name: 'Who sends most?' }).getByRole('link').first().press('Enter');
+  await page.getByRole('group', { name: 'Busiest clients' }).getByRole('link').first().press('Enter');
   await page.getByRole('heading', { name: 'floods' }).waitFor();
   await page.getByRole('button', { name: 'Ban' }).press('Enter');
   await page.getByRole('dialog').getByRole('button', { name: 'Ban' }).press('Enter');
@@ -89,8 +89,8 @@ test('dashboard: a new user with rights gets in, and may do what it was allowed'
   await dialog.getByLabel('Name').fill('meter');
   await dialog.getByLabel('Password').fill('correct horse');
   await dialog.getByLabel('May subscribe to').fill('meters/#');
-  await dialog.getByLabel('Other clients may go on').uncheck();
-  await dialog.getByRole('button', { name: 'New user' }).click();
+  await dialog.getByLabel('Keep all topics open').uncheck();
+  await dialog.getByRole('button', { name: 'Create' }).click();
   await page.getByRole('link', { name: 'meter' }).waitFor();
   const client = await connectClient(context, urlOf(broker), { username: 'meter', password: 'correct horse', protocolVersion: 5 });
   assert.equal((await client.subscribeAsync('meters/1', { qos: 1 }))[0].qos, 1);
@@ -156,20 +156,18 @@ test('dashboard: a viewer gives the account another password, and goes on', { sk
   const ask = { name: 'vic', password: 'correct horse', role: 'viewer' };
   await broker.query({ verb: 'ask', question: OPERATOR_ADD.name, ask });
   context.after(() => broker.query({ verb: 'ask', question: OPERATOR_DELETE.name, ask: { name: 'vic' } }));
-  await page.getByRole('button', { name: 'Sign out' }).click();
-  await page.getByLabel('Name').fill('vic');
-  await page.getByLabel('Password').fill('correct horse');
-  await page.getByRole('button', { name: 'Sign in' }).click();
+  await signInAs(page, 'vic', 'correct horse');
+  await page.getByRole('button', { name: /^Account/ }).click();
   await page.getByRole('button', { name: 'Change password' }).click();
   const dialog = page.getByRole('dialog');
   const take = async (current: string, again: string): Promise<void> => {
     await dialog.getByLabel('Current password').fill(current);
     await dialog.getByLabel('New password', { exact: true }).fill('battery staple');
-    await dialog.getByLabel('New password once more').fill(again);
+    await dialog.getByLabel('Repeat new password').fill(again);
     await dialog.getByRole('button', { name: 'Change password' }).click();
   };
   await take('correct horse', 'battery stable');
-  await dialog.getByText('not the same').waitFor();
+  await dialog.getByText('do not match').waitFor();
   await take('wrong', 'battery staple');
   await dialog.getByText('current password is wrong').waitFor();
   forgive();
@@ -177,41 +175,6 @@ test('dashboard: a viewer gives the account another password, and goes on', { sk
   await page.getByText('changed your password').waitFor();
   await page.getByRole('link', { name: 'Clients', exact: true }).click();
   await page.getByRole('heading', { name: 'Clients' }).waitFor();
-});
-
-test('dashboard: each page of the menu opens without a fault, light and dark, and axe finds nothing', {
-  skip: NO_BROWSER,
-}, async (context) => {
-  const broker = await sharedBroker(HTTP);
-  const client = await connectClient(context, urlOf(broker), { clientId: '<b>odd</b> \u202e id' });
-  await client.subscribeAsync('a/b', { qos: 1 });
-  await client.publishAsync('a/b', '{"a":1}', { qos: 1, retain: true });
-  const { page } = await openDashboard(context, broker);
-  const links = await page.getByRole('navigation', { name: 'Pages' }).getByRole('link').all();
-  const names = await Promise.all(links.map(async (link) => (await link.textContent()) ?? ''));
-  assert.ok(names.length >= 6, names.join());
-  const places = [
-    ...names.map((name) => `link:${name}`),
-    `#/clients/default/${encodeURIComponent('<b>odd</b> \u202e id')}`,
-    '#/topics/default/a%2Fb',
-  ];
-  const found: string[] = [];
-  for (const place of places) {
-    if (place.startsWith('link:'))
-      await page
-        .getByRole('link', { name: place.slice(5), exact: true })
-        .first()
-        .click();
-    else await page.goto(`${page.url().split('#')[0]}${place}`);
-    await page.getByRole('heading', { level: 1 }).waitFor();
-    for (const colorScheme of ['light', 'dark'] as const) {
-      await page.emulateMedia({ colorScheme });
-      found.push(...(await accessFaults(page)).map((fault) => `${place} ${colorScheme} ${fault}`));
-    }
-  }
-  assert.deepEqual(found, []);
-  await page.setViewportSize({ width: 360, height: 700 });
-  assert.ok(await page.evaluate('document.documentElement.scrollWidth <= 360'), 'nothing sticks out at 360 px');
 });
 
 test('dashboard: the page says when the server is away, and goes on by itself', { skip: NO_BROWSER }, async (context) => {

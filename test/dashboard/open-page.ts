@@ -35,11 +35,12 @@ export interface OpenedPage {
   forgive(): void;
 }
 
-/** Signed in by a link that works once. */
+/** Signs in with a link that works once, or else as `operator`. */
 export async function openDashboard(
   context: TestContext,
   broker: Pick<RunningNode, 'httpAddress' | 'dashboardUrl'>,
   options: BrowserContextOptions = {},
+  operator: { readonly name: string; readonly password: string } | null = null,
 ): Promise<OpenedPage> {
   // Tests run as root, where Chromium has no sandbox.
   browser ??= chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
@@ -57,15 +58,30 @@ export async function openDashboard(
     assert.deepEqual(faults, []);
   });
   await page.goto(broker.dashboardUrl());
+  if (operator !== null) await signIn(page, operator.name, operator.password);
   await page.getByRole('heading', { name: 'Overview' }).waitFor();
   return { page, forgive: () => faults.splice(0) };
 }
 
-/** Rules of accessibility that the page breaks. */
-export async function accessFaults(page: Page): Promise<string[]> {
-  await page.evaluate(AXE);
-  return await page.evaluate(async () => {
-    const { axe } = globalThis as unknown as { axe: { run(): Promise<{ violations: { id: string; nodes: { html: string }[] }[] }> } };
-    return (await axe.run()).violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`);
-  });
+/** Returns the accessibility rules that the page breaks. @param only checks these rules instead of all. */
+export async function accessFaults(page: Page, ...only: readonly string[]): Promise<string[]> {
+  if (!(await page.evaluate('"axe" in globalThis'))) await page.evaluate(AXE);
+  const options = JSON.stringify({ resultTypes: ['violations'], ...(only.length === 0 ? {} : { runOnly: only }) });
+  const faultsOf = `({ violations }) => violations.map(({ id, nodes }) => id + ': ' + nodes[0].html)`;
+  return await page.evaluate<string[]>(`axe.run(${options}).then(${faultsOf})`);
+}
+
+/** Signs out through the account menu, and signs in as this operator. */
+export async function signInAs(page: Page, name: string, password: string): Promise<void> {
+  await page.getByRole('button', { name: /^Account/ }).click();
+  await page.getByRole('button', { name: 'Sign out' }).click();
+  await signIn(page, name, password);
+}
+
+async function signIn(page: Page, name: string, password: string): Promise<void> {
+  await page.getByRole('button', { name: 'Sign in' }).waitFor();
+  await page.getByLabel('Name').fill(name);
+  await page.getByLabel('Password').fill(password);
+  await page.getByRole('button', { name: 'Sign in' }).click();
+  await page.getByRole('button', { name: `Account: ${name}` }).waitFor();
 }

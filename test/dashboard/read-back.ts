@@ -16,9 +16,9 @@ const READ = `(selector) => [...document.querySelectorAll(selector)].map((elemen
   return text.toWellFormed();
 })`;
 
-/** What no text may bring into a page: it would run, be fetched or lead away. */
+/** What no text may bring into a page: it would run, be fetched or lead away. Charts have drawings of their own, and no foreign text. */
 const INTRUDERS = `(() => {
-  const found = [...document.querySelectorAll('main :is(script, style, img, svg, iframe, object, embed, base, meta, link, form[action], [style], [srcdoc])')];
+  const found = [...document.querySelectorAll('main :is(script, style, img, svg, iframe, object, embed, base, meta, link, form[action], [style], [srcdoc]):not(.chart *)')];
   const handlers = [...document.querySelectorAll('*')].filter((element) => element.getAttributeNames().some((name) => name.startsWith('on')));
   const away = [...document.links].filter(({ href }) => !href.startsWith(location.origin + '/dashboard/#/'));
   return ['ran' in globalThis ? 'something ran' : '', ...[...found, ...handlers, ...away].map((element) => element.outerHTML.slice(0, 300))].filter(Boolean);

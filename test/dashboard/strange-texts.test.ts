@@ -134,11 +134,11 @@ test('dashboard: strange names of users, and comments on them, are shown as text
   );
   assert.deepEqual(missing, [], `with TEXTS_SEED=${SEED}`);
   await open(page, '#/audit');
-  await page.getByRole('row', { name: 'user.written' }).first().waitFor();
+  await page.getByRole('row', { name: 'Save user' }).first().waitFor();
   assert.deepEqual(await intruders(page), []);
   for (const { name } of users.slice(0, OPENED * 5)) {
     await open(page, `#/users/default/${encodeURIComponent(name)}`);
-    await page.getByText('comes in with its password').or(page.getByText('no password lets it in')).first().waitFor();
+    await page.locator('.title').getByText('No password').waitFor();
     assert.deepEqual(await intruders(page), []);
   }
 });

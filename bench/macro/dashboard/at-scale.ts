@@ -10,11 +10,14 @@ import { launchChromium, Tab } from './open-pages.js';
   The dashboard of a broker with 5,000 connections and 20,000 messages a second: how soon each page shows in Chromium, what it loads, its longest task, and
   how soon lists answer. With --minutes also the heap of an overview that stays open, after 5 minutes and at the end.
 
-    node dist/bench/macro/dashboard/at-scale.js [--sessions 100000] [--retained 1000000] [--minutes 60]
+    node dist/bench/macro/dashboard/at-scale.js [--sessions 100000] [--retained 1000000] [--groups 1000] [--minutes 60]
 */
 
 const LOAD = planOfScenario('p2p', { publishers: 200, subscribers: 200, topics: 200, idle: 4600, rate: 20_000, durationMs: 86_400_000 });
 const LISTS = [
+  'clients?sort=messagesInRate',
+  'consumers?sort=lag',
+  'streams?sort=bytes&activity=true',
   'mqtt/clients',
   'mqtt/clients?sort=messagesInRate',
   'mqtt/sessions',
@@ -47,6 +50,21 @@ async function fill({ target: { port } }: BrokerUnderTest, sessions: number, ret
   const publisher = await PlainClient.connect(port, { clientId: 'keeper', clean: true });
   await publishAll(publisher, retained, (number) => `state/${number % 1000}/${number}`, 32, 1000, true);
   await publisher.disconnect();
+}
+
+/** Consumer groups without members, each with offsets in all partitions of one stream, and lag in one of them. */
+async function addGroups({ httpUrl, token }: BrokerUnderTest, groups: number): Promise<void> {
+  if (groups === 0) return;
+  const call = async (method: string, path: string, body: object): Promise<void> => {
+    const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
+    const answer = await fetch(`${httpUrl}/api/v1/${path}`, { method, headers, body: JSON.stringify(body) });
+    const text = await answer.text();
+    if (!answer.ok) throw new Error(`${path}: ${answer.status} ${text}`);
+  };
+  await call('POST', 'streams', { name: 'invoices', partitions: 16 });
+  await call('POST', 'streams/invoices/records', { payload: 'unread' });
+  for (let group = 0; group < groups; group += 1)
+    await call('PUT', `groups/reader-${group}/offsets`, { topic: 'invoices', to: 'earliest' });
 }
 
 async function measureLists({ httpUrl, token }: BrokerUnderTest): Promise<void> {
@@ -85,11 +103,12 @@ async function measurePages(broker: BrokerUnderTest, minutes: number): Promise<v
 }
 
 const count = { type: 'string', default: '0' } as const;
-const { values } = parseArgs({ options: { sessions: count, retained: count, minutes: count } });
+const { values } = parseArgs({ options: { sessions: count, retained: count, groups: count, minutes: count } });
 const broker = await BrokerUnderTest.start();
 const end = new AbortController();
 try {
   await fill(broker, Number(values.sessions), Number(values.retained));
+  await addGroups(broker, Number(values.groups));
   let onFlowing = (): void => {};
   const flowing = new Promise<void>((resolve) => {
     onFlowing = resolve;
