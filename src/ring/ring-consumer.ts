@@ -1,7 +1,6 @@
 import { assert } from '../base/assert.js';
 import {
   capacityOf,
-  RECORD_ALIGNMENT,
   RECORD_HEADER_BYTES,
   RECORD_TYPE_PADDING,
   RING_DATA_BYTE,
@@ -10,6 +9,8 @@ import {
   RING_WAITS_CELL,
   recordBytes,
 } from './layout.js';
+
+export const NO_RECORD: number = RECORD_TYPE_PADDING;
 
 /** @param offset place of the payload in the consumer's `bytes`, a multiple of 8. Good until `release`. */
 export type OnRecord = (type: number, offset: number, length: number) => void;
@@ -47,24 +48,41 @@ export class RingConsumer {
    */
   read(recordsMax: number, bytesMax: number, onRecord: OnRecord): number {
     const start = this.#position;
-    const tail = Atomics.load(this.#cells, RING_TAIL_CELL);
-    const words = this.words;
-    const mask = this.#mask;
-    let position = start;
+    const { tail } = this;
     let records = 0;
-    while (position !== tail && records < recordsMax && ((position - start) | 0) < bytesMax) {
-      const index = position & mask;
-      const length = words[index >> 2];
-      const type = words[(index >> 2) + 1];
-      assert(length >= 0 && index + RECORD_HEADER_BYTES + length <= this.capacity, 'a record lies within its ring');
-      position = (position + recordBytes(length)) | 0;
-      this.#position = position;
-      if (type === RECORD_TYPE_PADDING) continue;
-      records += 1;
-      onRecord(type, index + RECORD_HEADER_BYTES, length);
-    }
-    assert(position % RECORD_ALIGNMENT === 0, 'records are aligned');
+    for (; records < recordsMax && ((this.#position - start) | 0) < bytesMax && this.peek(tail) !== NO_RECORD; records += 1)
+      this.readNext(onRecord);
     return records;
+  }
+
+  /** The end of what is published now. */
+  get tail(): number {
+    return Atomics.load(this.#cells, RING_TAIL_CELL);
+  }
+
+  /** Bytes that were read and not released. */
+  get bytesRead(): number {
+    return (this.#position - this.#head) | 0;
+  }
+
+  /** @param tail as it was at some time. @returns the type of the next record if it was published by then, or else NO_RECORD. */
+  peek(tail: number): number {
+    while (((tail - this.#position) | 0) > 0) {
+      const word = (this.#position & this.#mask) >> 2;
+      const type = this.words[word + 1];
+      if (type !== RECORD_TYPE_PADDING) return type;
+      this.#position = (this.#position + recordBytes(this.words[word])) | 0;
+    }
+    return NO_RECORD;
+  }
+
+  /** Reads the record that `peek` has found. */
+  readNext(onRecord: OnRecord): void {
+    const index = this.#position & this.#mask;
+    const length = this.words[index >> 2];
+    assert(length >= 0 && index + RECORD_HEADER_BYTES + length <= this.capacity, 'a record lies within its ring');
+    this.#position = (this.#position + recordBytes(length)) | 0;
+    onRecord(this.words[(index >> 2) + 1], index + RECORD_HEADER_BYTES, length);
   }
 
   /**

@@ -1,8 +1,9 @@
 import { assert } from '../../base/assert.js';
 import { type AppendRequest, type ForwardedRun, NO_GROUP, NO_PUBLISHER, NOT_LOGGED } from '../../broker/ports.js';
 import type { Appended } from '../../broker/publish/appended.js';
-import { RingConsumer } from '../../ring/ring-consumer.js';
+import { NO_RECORD, RingConsumer } from '../../ring/ring-consumer.js';
 import type { SpaceId } from '../../transport/ports.js';
+import { isLater, kindOf, type SendStamps } from './causal-order.js';
 import {
   ACCEPTED_HEAD_BYTES,
   ACCEPTED_TAG,
@@ -67,6 +68,9 @@ export class InboundLink {
   readonly #space: SpaceId;
   readonly #sink: EnvelopeSink;
   readonly #onRecord: (type: number, offset: number, length: number) => void;
+  /** The ring's tail at the last look, and at the one before. */
+  #tailSeen: number;
+  #tailSettled: number;
   #assembly: Assembly | null = null;
   /** Spaces of assembled runs, until `release`. */
   readonly #passing: SpaceId[] = [];
@@ -76,10 +80,12 @@ export class InboundLink {
   constructor(peer: number, memory: SharedArrayBuffer, spaces: Spaces, sink: EnvelopeSink) {
     this.peer = peer;
     this.#ring = new RingConsumer(memory);
+    this.#tailSeen = this.#ring.tail;
+    this.#tailSettled = this.#tailSeen;
     this.#spaces = spaces;
     this.#space = spaces.registerSpace(this.#ring.bytes);
     this.#sink = sink;
-    this.#onRecord = (type, offset, length) => this.#dispatch(type, offset, length);
+    this.#onRecord = (type, offset, length) => this.#dispatch(kindOf(type), offset, length);
   }
 
   get hasRecords(): boolean {
@@ -89,6 +95,35 @@ export class InboundLink {
   /** @returns how many records were read. Follow it by the transport's `submit`, then `release`. */
   receive(recordsMax: number, bytesMax: number): number {
     return this.#ring.read(recordsMax, bytesMax, this.#onRecord);
+  }
+
+  /** Bytes that were read in this turn. */
+  get bytesRead(): number {
+    return this.#ring.bytesRead;
+  }
+
+  /** Looks at the ring anew. @returns the type word of the next record, or NO_RECORD. */
+  look(): number {
+    this.#tailSettled = this.#tailSeen;
+    this.#tailSeen = this.#ring.tail;
+    return this.#ring.peek(this.#tailSeen);
+  }
+
+  /**
+   * Reads records that the look before the last one saw already. Whatever led to them was then visible when the other rings were looked at.
+   * @param rival the type word of the earliest record of the other rings, or NO_RECORD. Reading stops at a later one.
+   * @returns how many records were read.
+   */
+  receiveBefore(rival: number, recordsMax: number, bytesMax: number, stamps: SendStamps): number {
+    const ring = this.#ring;
+    let records = 0;
+    for (; records < recordsMax && ring.bytesRead < bytesMax; records += 1) {
+      const typeWord = ring.peek(this.#tailSettled);
+      if (typeWord === NO_RECORD || (rival !== NO_RECORD && isLater(typeWord, rival))) break;
+      stamps.onReceived(typeWord);
+      ring.readNext(this.#onRecord);
+    }
+    return records;
   }
 
   /** @returns true if the peer waits for space: ring its doorbell. */

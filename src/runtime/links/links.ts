@@ -4,6 +4,8 @@ import type { PeerMessage } from '../../broker/peer-messages.js';
 import { type AppendRequest, type ForwardedRun, NOT_LOGGED, type PeerLinks, type RunLinks } from '../../broker/ports.js';
 import { APPENDED, type Appended } from '../../broker/publish/appended.js';
 import { ringDoorbell } from '../../ring/doorbell.js';
+import { NO_RECORD } from '../../ring/ring-consumer.js';
+import { isLater, SendStamps } from './causal-order.js';
 import type { ThreadCells } from '../threads/thread-cells.js';
 import {
   APPEND_IS_FOR_OWN,
@@ -82,6 +84,7 @@ export class Links implements PeerLinks, RunLinks {
   onRunDropped: (count: number) => void = () => {};
   readonly #options: LinksOptions;
   readonly #sink: EnvelopeSink;
+  readonly #stamps: SendStamps;
   /** Rings, by shard; null for the shard itself. */
   readonly #outbound: (OutboundLink | null)[] = [];
   readonly #inbound: (InboundLink | null)[] = [];
@@ -100,6 +103,7 @@ export class Links implements PeerLinks, RunLinks {
     this.self = options.self;
     this.shardCount = options.peers.length;
     this.#options = options;
+    this.#stamps = new SendStamps(options.cells);
     this.#isHeldBack = new Uint8Array(this.shardCount);
     this.#knowsOfDrops = new Uint8Array(this.shardCount);
     this.#isStuck = new Uint8Array(this.shardCount);
@@ -191,11 +195,25 @@ export class Links implements PeerLinks, RunLinks {
     answers.count += 1;
   }
 
-  /** Hands out envelopes that came in, a bounded number. @returns how many records. */
+  /** Hands out envelopes that came in, a bounded number, in the order of their stamps. @returns how many records. */
   receive(): number {
     let records = this.#fromMain.receive(RECEIVE_RECORDS_MAX, RECEIVE_BYTES_MAX);
-    for (const link of this.#inbound) {
-      if (link !== null) records += link.receive(RECEIVE_RECORDS_MAX, RECEIVE_BYTES_MAX);
+    const recordsMax = records + RECEIVE_RECORDS_MAX * (this.shardCount - 1);
+    while (records < recordsMax) {
+      let first: InboundLink | null = null;
+      let earliest = NO_RECORD;
+      let rival = NO_RECORD;
+      for (const link of this.#inbound) {
+        const typeWord = link === null ? NO_RECORD : link.look();
+        if (typeWord === NO_RECORD) continue;
+        if (first === null || isLater(earliest, typeWord)) {
+          rival = earliest;
+          earliest = typeWord;
+          first = link;
+        } else if (rival === NO_RECORD || isLater(rival, typeWord)) rival = typeWord;
+      }
+      if (first === null || first.bytesRead >= RECEIVE_BYTES_MAX) break;
+      records += first.receiveBefore(rival, recordsMax - records, RECEIVE_BYTES_MAX, this.#stamps);
     }
     return records;
   }
@@ -227,6 +245,7 @@ export class Links implements PeerLinks, RunLinks {
         this.onLinkRelieved(peer);
       }
     }
+    this.#stamps.endTurn();
   }
 
   /** True if `receive` or `flush` would get on. The doorbell asks this before it sleeps. */
@@ -251,6 +270,7 @@ export class Links implements PeerLinks, RunLinks {
       submit();
       inbound.release();
     }
+    this.#stamps.endTurn();
     inbound.close();
     this.#droppedByReplaced += this.#outboundTo(peer).droppedMessages;
     this.#inbound[peer] = new InboundLink(peer, rings.incoming, this.#options.spaces, this.#sink);
@@ -282,7 +302,7 @@ export class Links implements PeerLinks, RunLinks {
   }
 
   #openOutbound(memory: SharedArrayBuffer): OutboundLink {
-    return new OutboundLink(memory, this.#options.arena, this.#options.limits ?? LINK_LIMITS_DEFAULT);
+    return new OutboundLink(memory, this.#options.arena, this.#options.limits ?? LINK_LIMITS_DEFAULT, this.#stamps);
   }
 
   #outboundTo(peer: ShardId): OutboundLink {

@@ -12,6 +12,7 @@ import {
   PART_TOTAL,
   PART_TYPE,
 } from './envelope.js';
+import type { SendStamps } from './causal-order.js';
 import { Outbox } from './outbox.js';
 
 export interface LinkLimits {
@@ -33,6 +34,7 @@ export class OutboundLink {
   readonly #ring: RingProducer;
   readonly #outbox = new Outbox();
   readonly #limits: LinkLimits;
+  readonly #stamps: SendStamps;
   readonly #source: Uint8Array;
   readonly #sourceWords: Int32Array;
   /** Where the record claimed last is filled in. */
@@ -43,7 +45,8 @@ export class OutboundLink {
   #hasPublished = false;
 
   /** @param source the memory most runs come from (the arena): small ones from there are copied faster. */
-  constructor(memory: SharedArrayBuffer, source: Uint8Array, limits: LinkLimits) {
+  constructor(memory: SharedArrayBuffer, source: Uint8Array, limits: LinkLimits, stamps: SendStamps) {
+    this.#stamps = stamps;
     assert(limits.bytesMax >= limits.runBytesMax, 'control messages may use what runs may not');
     this.#ring = new RingProducer(memory);
     this.#limits = limits;
@@ -149,7 +152,8 @@ export class OutboundLink {
     return hasPublished;
   }
 
-  #claim(type: number, length: number): number {
+  #claim(kind: number, length: number): number {
+    const type = this.#stamps.typeWordOf(kind);
     if (this.#outbox.isEmpty) {
       const at = this.#ring.claim(type, length);
       if (at !== NO_SPACE) {

@@ -6,7 +6,7 @@ import { DOORBELL_CELLS } from '../../ring/doorbell.js';
 
     shard:  +0 doorbell (a line pair of its own)   +32 heartbeat   +33 connections   +34 adopted   +35 must close
             +36 sheds for memory   +37 seconds in which its memory budgets were short
-    node:   +0 log level   +1 the process ends   +2 the shard, plus 1, that reads an oversize frame
+    node:   +0 log level   +1 the process ends   +2 the shard, plus 1, that reads an oversize frame   +32 send stamps (a line pair of its own)
 
   heartbeat, connections and must close are written by the shard, and read by main.
   adopted counts, modulo 2^32, the descriptors the shard took from main: what main dealt less this is still on its way.
@@ -21,6 +21,7 @@ const MEMORY_SHORTAGES = DOORBELL_CELLS + 5;
 const LOG_LEVEL = 0;
 const PROCESS_ENDS = 1;
 const OVERSIZE_READER = 2;
+const SEND_STAMPS = DOORBELL_CELLS;
 
 export class ThreadCells {
   readonly memory: SharedArrayBuffer;
@@ -44,6 +45,11 @@ export class ThreadCells {
 
   doorbellOf(shard: number): number {
     return this.#block(shard);
+  }
+
+  /** A number above all that were taken before, modulo 2^32. */
+  takeSendStamp(): number {
+    return Atomics.add(this.cells, this.#shardCount * BLOCK_CELLS + SEND_STAMPS, 1);
   }
 
   beat(shard: number): void {

@@ -248,3 +248,26 @@ test('links: everything arrives once and in order, however the two sides take tu
     { numRuns: 150 },
   );
 });
+
+test('links: a message is not overtaken by one that it led to on another shard, also when the stamps wrap around', () => {
+  const cells = ThreadCells.create(3);
+  const rings = [0, 1, 2].map(() => [0, 1, 2].map(() => createRing(RING_BYTES)));
+  const peersOf = (self: number): (PeerRings | null)[] =>
+    [0, 1, 2].map((peer) => (peer === self ? null : { incoming: rings[peer][self], outgoing: rings[self][peer] }));
+  const [watcher, ...senders] = [0, 1, 2].map((self) => openEnd(self, peersOf(self), cells));
+  const numbered = (number: number): PeerMessage => ({ kind: 'interest-remove', filter: String(number) });
+  let stamp = 2 ** 27 - 10;
+  cells.takeSendStamp = () => stamp++;
+  // Each sender tells the watcher a number, and only then lets the other one go on. All of it is within one turn of each.
+  for (let number = 0; number < 40; number += 1) {
+    const { links } = senders[number % 2];
+    links.receive();
+    links.send(0, numbered(number));
+    links.send(2 - (number % 2), numbered(number));
+  }
+  watcher.turn();
+  assert.deepEqual(
+    watcher.got.map(({ what }) => what),
+    Array.from({ length: 40 }, (_, number) => numbered(number)),
+  );
+});
