@@ -222,11 +222,19 @@ export interface StreamIndex {
   filtersOf(stream: IndexedStream): readonly string[];
 }
 
+/** Changes of one tenant's rules. A written rule replaces the rule of the same name. */
+export interface RuleChanges {
+  readonly deleted: readonly string[];
+  readonly written: readonly (readonly [name: string, rule: AccessRule])[];
+}
+
 /** The rules of all tenants on one shard. */
 export interface RightsBook {
   /** Raised by every change of a rule, or of streams that rules depend on. Rights are then compiled again. */
   readonly version: number;
   compile(identity: Identity): Rights;
+  /** @returns a `compile` for clients of the tenant, as it would be after the changes. No rule is changed. */
+  preview(tenant: string, changes: RuleChanges): (identity: Identity) => Rights;
   /** Called after `version` was raised. Set once by the broker. */
   onChanged: () => void;
 }

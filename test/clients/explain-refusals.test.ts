@@ -100,7 +100,7 @@ test('explain: of a client that is not there it says why it was refused, and whi
   const banned = await scene.explain('outside', 't');
   assert.match(
     banned.sentences[0],
-    /^Its user is banned \(a\*\) until 20.*, by tess: moves house\. `robust-ctl mqtt ban delete user-pattern a\*`/,
+    /^Its user is banned \(a\*\) until 20.*, by tess: moves house\. `robust-ctl ban delete user-pattern a\*`/,
   );
   assert.match(await refusalOf(scene, ann('outside')), /Banned/);
 });

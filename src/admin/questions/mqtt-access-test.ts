@@ -33,20 +33,20 @@ const who = z.string().max(65_535).default('');
 
 export const ACCESS_TEST: Question<AccessTestAsk, AccessTestAnswer> = {
   name: 'mqtt-acl-test',
-  summary: 'Says whether somebody may do something with a topic, stream, group or transactional id, and which rule decides',
+  summary: 'Tests whether a client may use a topic, stream, consumer group or transactional id, and names the rule that decides',
   asks: z.strictObject({
     tenant: tenantAsk,
-    user: who.describe('User; empty: none'),
-    clientId: who.describe('Client identifier; alone, and of a client that is connected: what that client is and came with counts'),
-    address: who.describe('Address of the client'),
-    action: z.enum(ACCESS_ACTION_WORDS),
+    user: who.describe('User name; anonymous by default'),
+    clientId: who.describe('Client id; without a user and address, those of the connected MQTT client with this id are used'),
+    address: who.describe('IP address of the client'),
+    action: z.enum(ACCESS_ACTION_WORDS).describe('Action to test'),
     topic: z
       .string()
       .min(1)
       .max(65_535)
       .describe('Topic, topic filter of a subscription, or name of a stream, consumer group or transactional id'),
-    qos: z.literal([0, 1, 2]).default(0),
-    retain: z.stringbool().or(z.boolean()).default(false).describe('Of a publish: with the retain flag'),
+    qos: z.literal([0, 1, 2]).default(0).describe('QoS of the publish or subscription'),
+    retain: z.stringbool().or(z.boolean()).default(false).describe('Tests a publish with the retain flag'),
   }),
   answers: z.looseObject({
     verdict: z.enum(['allow', 'deny', 'partly']),
@@ -73,7 +73,7 @@ export interface FirstRuleAnswer {
 
 export const FIRST_RULE_TEST: Question<FirstRuleAsk, FirstRuleAnswer> = {
   name: 'mqtt-acl-first-test',
-  summary: 'Says whether a new access rule would be the first of its kind, and how many connected clients it would restrict',
+  summary: 'Tests whether a new access rule would be the first of its kind, and how many connected clients it would restrict',
   asks: z.strictObject({
     tenant: tenantAsk,
     action: z.enum(ACCESS_ACTION_WORDS).default('publish').describe('An action of the rule'),

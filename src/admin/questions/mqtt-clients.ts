@@ -59,19 +59,19 @@ export interface ClientListAsk extends PageAsk {
   readonly sort: ClientSort;
 }
 
-const pattern = (what: string): z.ZodType<string> => z.string().max(65_535).default('').describe(`${what}; * and ? stand for any`);
+const pattern = (what: string): z.ZodType<string> => z.string().max(65_535).default('').describe(`${what}; * and ? are wildcards`);
 
 export const CLIENT_LIST: Question<ClientListAsk, CountedPage<ClientRow>> = {
   name: 'mqtt-client-list',
-  summary: 'Lists clients that are connected',
+  summary: 'Lists the connected MQTT clients',
   asks: z.strictObject({
     ...pageAsk,
-    match: pattern('Client identifiers'),
-    user: pattern('Users'),
-    address: pattern('Addresses'),
-    tenant: pattern('Tenants'),
-    listener: pattern('Listeners'),
-    sort: z.enum(CLIENT_SORTS).default('name').describe('The largest first; name: by tenant and client identifier'),
+    match: pattern('Only clients with this client id'),
+    user: pattern('Only clients of this user'),
+    address: pattern('Only clients from this IP address'),
+    tenant: pattern('Only clients of this tenant'),
+    listener: pattern('Only clients of this listener'),
+    sort: z.enum(CLIENT_SORTS).default('name').describe('Sorts by this value, largest first; name sorts by tenant and client id'),
   }),
   answers: countedPageOf(CLIENT_ROW),
   http: { method: 'GET', path: '/mqtt/clients' },
@@ -82,11 +82,11 @@ export interface ClientAsk {
   readonly tenant: string;
 }
 
-const clientAsk: z.ZodType<ClientAsk> = z.strictObject({ clientId: z.string().max(65_535), tenant: tenantAsk });
+const clientAsk: z.ZodType<ClientAsk> = z.strictObject({ clientId: z.string().max(65_535).describe('Client id'), tenant: tenantAsk });
 
 export const CLIENT_SHOW: Question<ClientAsk, { readonly client: ClientRow }> = {
   name: 'mqtt-client-show',
-  summary: 'Shows a client that is connected',
+  summary: 'Shows a connected MQTT client',
   asks: clientAsk,
   answers: z.looseObject({ client: CLIENT_ROW }),
   http: { method: 'GET', path: '/mqtt/clients/{clientId}' },
@@ -94,7 +94,7 @@ export const CLIENT_SHOW: Question<ClientAsk, { readonly client: ClientRow }> = 
 
 export const CLIENT_DISCONNECT: Question<ClientAsk, Done> = {
   name: 'mqtt-client-disconnect',
-  summary: 'Ends the connection of a client; its session stays as long as it may',
+  summary: 'Closes the connection of an MQTT client; its session stays until it expires',
   asks: clientAsk,
   answers: DONE,
   http: { method: 'DELETE', path: '/mqtt/clients/{clientId}' },

@@ -25,7 +25,7 @@ export interface DelayedListAsk extends PageAsk {
 
 export const DELAYED_LIST: Question<DelayedListAsk, Page<DelayedRow>> = {
   name: 'mqtt-delayed-list',
-  summary: 'Lists messages that wait to be published',
+  summary: 'Lists delayed messages that are not yet due',
   asks: z.strictObject({
     ...pageAsk,
     tenant: tenantAsk,
@@ -41,8 +41,8 @@ export interface DelayedCancelAsk {
 
 export const DELAYED_CANCEL: Question<DelayedCancelAsk, Done> = {
   name: 'mqtt-delayed-cancel',
-  summary: 'Cancels a message that waits to be published',
-  asks: z.strictObject({ id: z.string().min(1).max(64).describe('As `mqtt delayed list` shows it') }),
+  summary: 'Cancels a delayed message',
+  asks: z.strictObject({ id: z.string().min(1).max(64).describe('Id of the message, from `mqtt delayed list`') }),
   answers: DONE,
   http: { method: 'DELETE', path: '/mqtt/delayed/{id}' },
 };
@@ -54,7 +54,7 @@ export interface DelayedClearAsk {
 
 export const DELAYED_CLEAR: Question<DelayedClearAsk, { readonly cancelled: number; readonly silent: readonly number[] }> = {
   name: 'mqtt-delayed-clear',
-  summary: 'Cancels all messages that wait to be published to topics that match a filter',
+  summary: 'Cancels all delayed messages whose topics match a filter',
   asks: z.strictObject({ tenant: tenantAsk, filter: z.string().min(1).max(65_535).describe('Topic filter') }),
   answers: z.looseObject({ cancelled: z.int(), silent: z.array(z.int()) }),
   http: { method: 'DELETE', path: '/mqtt/delayed' },

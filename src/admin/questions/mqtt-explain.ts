@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { type OneClientAsk, oneClientAsk } from './clients.js';
 import { type Question, tenantAsk } from './question.js';
 
 /* Why a client does or does not get messages of a topic, and whether what it publishes there gets anywhere. */
@@ -13,7 +14,7 @@ export interface ExplainAnswer {
   /** `partly`: some of them. `later`: they wait. */
   readonly verdict: 'yes' | 'partly' | 'later' | 'no';
   readonly sentences: readonly string[];
-  /** What becomes of messages that the client publishes to the topic; null: it has no session. `later`: the broker reads them with pauses. */
+  /** What becomes of messages that the client publishes to the topic; null if the client is unknown. `later`: the broker reads them with pauses. */
   readonly publishing: { readonly verdict: ExplainAnswer['verdict']; readonly sentences: readonly string[] } | null;
   /** Of the shard that has the session; null: none has. */
   readonly shard: number | null;
@@ -28,10 +29,10 @@ const verdict = z.enum(['yes', 'partly', 'later', 'no']);
 
 export const EXPLAIN: Question<ExplainAsk, ExplainAnswer> = {
   name: 'mqtt-explain',
-  summary: 'Explains why a client does or does not get messages of a topic',
+  summary: 'Explains why a client does or does not receive the messages of a topic',
   asks: z.strictObject({
     tenant: tenantAsk,
-    clientId: z.string().min(1).max(65_535).describe('Client identifier'),
+    clientId: z.string().min(1).max(65_535).describe('Client id'),
     topic: z.string().min(1).max(65_535).describe('Topic, without wildcards'),
   }),
   answers: z.looseObject({
@@ -45,4 +46,12 @@ export const EXPLAIN: Question<ExplainAsk, ExplainAnswer> = {
     silent: z.array(z.int()),
   }),
   http: { method: 'GET', path: '/mqtt/explain' },
+};
+
+export const CLIENT_EXPLAIN: Question<OneClientAsk & ExplainAsk, ExplainAnswer> = {
+  name: 'explain',
+  summary: 'Explains why a client of any protocol does or does not receive the messages of a topic, and whether it may write there',
+  asks: z.strictObject({ ...oneClientAsk, topic: z.string().min(1).max(65_535).describe('MQTT or Kafka topic, without wildcards') }),
+  answers: EXPLAIN.answers,
+  http: { method: 'GET', path: '/explain' },
 };

@@ -32,6 +32,14 @@ export interface FollowedReceiverRow {
   readonly why: string;
 }
 
+export interface FollowedGroupRow {
+  readonly group: string;
+  readonly state: string;
+  readonly members: number;
+  /** Its lag in the whole stream, in records. */
+  readonly lag: number;
+}
+
 export interface FollowAnswer {
   /** False: the rules forbid it to the client, and nothing was published. */
   readonly isPublished: boolean;
@@ -47,20 +55,22 @@ export interface FollowAnswer {
   readonly receivers: readonly FollowedReceiverRow[];
   /** Receivers that are not shown. */
   readonly more: number;
+  /** The first consumer groups that read its stream, those with the most lag first. Each gets the message when it reaches its offset. */
+  readonly groups: readonly FollowedGroupRow[];
+  readonly moreGroups: number;
   readonly silent: readonly number[];
 }
 
 export const FOLLOW: Question<FollowAsk, FollowAnswer> = {
   name: 'mqtt-follow',
-  summary:
-    'Publishes a message and tells its way: the rule, the stream, and each receiver with its time or the reason why it did not get it',
+  summary: 'Publishes a test message and traces it: to its stream, to each subscriber, and to the consumer groups that read the stream',
   asks: z.strictObject({
     tenant: tenantAsk,
     topic: z.string().min(1).max(65_535).describe('Topic name'),
     payload: PAYLOAD.default('').describe('Text, or bytes as base64'),
-    qos: z.literal([0, 1, 2]).default(1),
-    retain: z.boolean().default(false).describe('Kept as the last message of its topic'),
-    clientId: z.string().max(65_535).default('').describe('As if this client published it: its rules apply. Empty: no rule does'),
+    qos: z.literal([0, 1, 2]).default(1).describe('QoS of the message'),
+    retain: z.boolean().default(false).describe('Keeps it as the retained message of the topic'),
+    clientId: z.string().max(65_535).default('').describe('Applies the access rules of this client; by default no rule applies'),
   }),
   answers: z.looseObject({
     isPublished: z.boolean(),
@@ -75,7 +85,12 @@ export const FOLLOW: Question<FollowAsk, FollowAnswer> = {
       }),
     ),
     more: z.int(),
+    groups: z.array(z.looseObject({ group: z.string(), state: z.string(), members: z.int(), lag: z.number() })),
+    moreGroups: z.int(),
     silent: z.array(z.int()),
   }),
   http: { method: 'POST', path: '/mqtt/follow' },
 };
+
+/** The same request under a name for all protocols. */
+export const MESSAGE_FOLLOW: Question<FollowAsk, FollowAnswer> = { ...FOLLOW, name: 'follow', http: { method: 'POST', path: '/follow' } };

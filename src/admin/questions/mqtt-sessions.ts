@@ -47,6 +47,8 @@ const sessionRow = {
 };
 
 export interface SessionPage extends SessionRow {
+  /** Messages that wait in memory; `waiting` includes them. */
+  readonly queued: number;
   readonly queuedBytes: number;
   readonly filters: readonly { readonly filter: string; readonly options: { readonly qos: number } }[];
   readonly cursors: readonly {
@@ -84,6 +86,7 @@ export const SESSION_LIST: z.ZodType<SessionList> = z.looseObject({ sessions: z.
 export const SESSION_PAGE: z.ZodType<Answer & { readonly session: SessionPage }> = z.looseObject({
   session: z.looseObject({
     ...sessionRow,
+    queued: z.int(),
     queuedBytes: z.number(),
     filters: z.array(z.looseObject({ filter: z.string(), options: z.looseObject({ qos: z.int() }) })),
     cursors: z.array(
@@ -112,18 +115,18 @@ export interface SessionAsk {
 }
 
 const sessionAsk: z.ZodType<SessionAsk> = z.strictObject({
-  clientId: z.string().max(65_535).describe('Client identifier'),
+  clientId: z.string().max(65_535).describe('Client id'),
   tenant: tenantAsk,
 });
 
 export const SESSIONS: Question<SessionsAsk, CountedPage<SessionRow>> = {
   name: 'mqtt-session-list',
-  summary: 'Lists sessions, whether their clients are there or away',
+  summary: 'Lists the MQTT sessions of online and offline clients',
   asks: z.strictObject({
     ...pageAsk,
-    match: z.string().max(65_535).default('').describe('Client identifiers; * and ? stand for any'),
-    tenant: z.string().max(65_535).default('').describe('Tenants; * and ? stand for any'),
-    sort: z.enum(SESSION_SORTS).default('name').describe('The largest first; name: by tenant and client identifier'),
+    match: z.string().max(65_535).default('').describe('Only this client id; * and ? are wildcards'),
+    tenant: z.string().max(65_535).default('').describe('Only this tenant; * and ? are wildcards'),
+    sort: z.enum(SESSION_SORTS).default('name').describe('Sorts by this value, largest first; name sorts by tenant and client id'),
   }),
   answers: countedPageOf(z.looseObject(sessionRow)),
   http: { method: 'GET', path: '/mqtt/sessions' },
@@ -131,7 +134,7 @@ export const SESSIONS: Question<SessionsAsk, CountedPage<SessionRow>> = {
 
 export const SESSION_SHOW: Question<SessionAsk, Answer & { readonly session: SessionPage }> = {
   name: 'mqtt-session-show',
-  summary: 'Shows all of one session',
+  summary: 'Shows a session with its subscriptions and backlog',
   asks: sessionAsk,
   answers: SESSION_PAGE,
   http: { method: 'GET', path: '/mqtt/sessions/{clientId}' },
@@ -139,7 +142,7 @@ export const SESSION_SHOW: Question<SessionAsk, Answer & { readonly session: Ses
 
 export const SESSION_DELETE: Question<SessionAsk, { readonly clientId: string }> = {
   name: 'mqtt-session-delete',
-  summary: 'Ends a session and its connection; what waits for it is lost',
+  summary: 'Deletes a session with its queued messages, and closes its connection',
   asks: sessionAsk,
   answers: SESSION_END,
   http: { method: 'DELETE', path: '/mqtt/sessions/{clientId}' },

@@ -31,12 +31,12 @@ const text = z.string().max(65_535).default('');
 
 export const SHARED_GROUPS: Question<SharedGroupsAsk, Page<SharedGroupRow>> = {
   name: 'mqtt-shared-list',
-  summary: 'Lists shared subscriptions, with their members and what waits for them',
+  summary: 'Lists shared subscriptions, with their members and backlog',
   asks: z.strictObject({
     ...pageAsk,
-    group: text.describe('Names of groups; * and ? stand for any'),
-    filter: text.describe('Filters like this; * and ? stand for any'),
-    tenant: text.describe('Tenants; * and ? stand for any'),
+    group: text.describe('Only this share name; * and ? are wildcards'),
+    filter: text.describe('Only topic filters with this text; * and ? are wildcards'),
+    tenant: text.describe('Only this tenant; * and ? are wildcards'),
   }),
   answers: pageOf(ROW),
   http: { method: 'GET', path: '/mqtt/shared' },

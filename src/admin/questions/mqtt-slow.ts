@@ -21,10 +21,12 @@ export interface SlowAnswer {
   readonly silent: readonly number[];
 }
 
+const limit = z.coerce.number().int().min(1).max(PAGE_MAX).default(10).describe('Maximum number of rows');
+
 export const SLOW_LIST: Question<{ readonly limit: number }, SlowAnswer> = {
   name: 'mqtt-slow-list',
-  summary: 'Lists the slowest pairs of client and topic',
-  asks: z.strictObject({ limit: z.coerce.number().int().min(1).max(PAGE_MAX).default(10).describe('At most so many') }),
+  summary: 'Lists the clients and topics with the slowest deliveries',
+  asks: z.strictObject({ limit }),
   answers: z.looseObject({
     isMeasured: z.boolean(),
     items: z.array(
@@ -36,4 +38,12 @@ export const SLOW_LIST: Question<{ readonly limit: number }, SlowAnswer> = {
     silent: z.array(z.int()),
   }),
   http: { method: 'GET', path: '/mqtt/slow-subscriptions' },
+};
+
+export const SLOW_SUBSCRIBERS: Question<{ readonly tenant: string; readonly limit: number }, SlowAnswer> = {
+  name: 'slow-subscriber-list',
+  summary: 'Lists the MQTT subscribers with the slowest deliveries, for one tenant or all',
+  asks: z.strictObject({ tenant: z.string().max(255).default('').describe('Only this tenant; all tenants by default'), limit }),
+  answers: SLOW_LIST.answers,
+  http: { method: 'GET', path: '/slow-subscribers' },
 };

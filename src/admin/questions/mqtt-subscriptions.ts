@@ -45,10 +45,10 @@ export const SUBSCRIPTION_LIST: Question<SubscriptionListAsk, Page<SubscriptionR
   summary: 'Lists subscriptions, by client and filter',
   asks: z.strictObject({
     ...pageAsk,
-    match: text.describe('Client identifiers; * and ? stand for any'),
-    filter: text.describe('Filters like this; * and ? stand for any'),
+    match: text.describe('Only this client id; * and ? are wildcards'),
+    filter: text.describe('Only topic filters with this text; * and ? are wildcards'),
     topic: text.describe('Only filters that match this topic'),
-    tenant: text.describe('Tenants; * and ? stand for any'),
+    tenant: text.describe('Only this tenant; * and ? are wildcards'),
   }),
   answers: pageOf(SUBSCRIPTION_ROW),
   http: { method: 'GET', path: '/mqtt/subscriptions' },
@@ -64,20 +64,20 @@ export interface SubscriptionAddAsk {
   readonly retainHandling: 0 | 1 | 2;
 }
 
-const clientId = z.string().max(65_535).describe('Client identifier of a session');
+const clientId = z.string().max(65_535).describe('Client id of the session');
 const filter = z.string().min(1).max(65_535).describe('Topic filter');
 
 export const SUBSCRIPTION_ADD: Question<SubscriptionAddAsk, Done> = {
   name: 'mqtt-subscription-add',
-  summary: 'Subscribes the session of a client, as if it had done so itself',
+  summary: 'Adds a subscription to the session of a client',
   asks: z.strictObject({
     clientId,
     tenant: tenantAsk,
     filter,
-    qos: z.literal([0, 1, 2]).default(1),
-    noLocal: z.boolean().default(false),
-    retainAsPublished: z.boolean().default(false),
-    retainHandling: z.literal([0, 1, 2]).default(0),
+    qos: z.literal([0, 1, 2]).default(1).describe('Maximum QoS of delivered messages'),
+    noLocal: z.boolean().default(false).describe('Does not deliver messages that the client publishes itself'),
+    retainAsPublished: z.boolean().default(false).describe('Keeps the retain flag of the publisher'),
+    retainHandling: z.literal([0, 1, 2]).default(0).describe('Sends retained messages: 0 always, 1 if the subscription is new, 2 never'),
   }),
   answers: DONE,
   http: { method: 'POST', path: '/mqtt/subscriptions' },
@@ -91,7 +91,7 @@ export interface SubscriptionRemoveAsk {
 
 export const SUBSCRIPTION_REMOVE: Question<SubscriptionRemoveAsk, Done> = {
   name: 'mqtt-subscription-remove',
-  summary: 'Takes a subscription from the session of a client',
+  summary: 'Removes a subscription from the session of a client',
   asks: z.strictObject({ clientId, tenant: tenantAsk, filter }),
   answers: DONE,
   http: { method: 'DELETE', path: '/mqtt/subscriptions' },

@@ -17,7 +17,7 @@ export interface TopicListAsk extends PageAsk {
 
 export const TOPIC_LIST: Question<TopicListAsk, Page<TopicRow>> = {
   name: 'mqtt-topic-list',
-  summary: 'Lists topics that had a message in the last hour, by name, also those that no stream stores; as many as mqtt.topics_max',
+  summary: 'Lists by name the MQTT topics that had a message in the last hour, up to mqtt.topics_max',
   asks: z.strictObject({
     ...pageAsk,
     tenant: tenantAsk,

@@ -1,7 +1,7 @@
 import type { AccessThing } from '../../base/access-actions.js';
 import { containsAddress, type IpNetwork, parseAddress, parseNetwork } from '../../base/ip-network.js';
 import { AddressTable } from '../address-table.js';
-import type { AccessRule, Identity } from '../ports.js';
+import type { AccessRule, Identity, RuleChanges } from '../ports.js';
 import { type ParsedRule, parseRule } from './parsed-rule.js';
 import { StreamNames } from './stream-names.js';
 
@@ -14,12 +14,22 @@ interface Place {
   readonly close: () => void;
 }
 
+/** What compiling the rights of a client needs from the rules of its tenant. */
+export interface TenantRules {
+  /** Whether any rule is about things of this kind, whomever it concerns. */
+  speaksOf(thing: AccessThing): boolean;
+  /** Adds to `found` the rules that are about the client, in no order. */
+  select(identity: Identity, found: ParsedRule[]): void;
+  /** See `StreamNames.ruleNaming`. */
+  ruleNaming(stream: string, isExact: boolean): string | null;
+}
+
 /**
  * The rules of one tenant, parsed once, by principal: a client's are found without looking at those of others. `select` costs what it finds.
  * A rule with an invalid address concerns no client.
  */
-export class RuleSet {
-  readonly streamNames: StreamNames = new StreamNames();
+export class RuleSet implements TenantRules {
+  readonly #streamNames = new StreamNames();
   readonly #places = new Map<string, Place>();
   /** How many rules are about each kind of thing. */
   readonly #counts = new Map<AccessThing, number>();
@@ -39,7 +49,7 @@ export class RuleSet {
     const place = parsed.isClosing ? nowhere() : this.#placeOf(rule.principal);
     place.bucket.set(name, parsed);
     this.#count(parsed.thing, 1);
-    if (parsed.thing === 'stream') this.streamNames.add(parsed);
+    if (parsed.thing === 'stream') this.#streamNames.add(parsed);
     this.#places.set(name, place);
   }
 
@@ -49,17 +59,38 @@ export class RuleSet {
     this.#places.delete(name);
     const gone = place.bucket.get(name);
     if (gone !== undefined) this.#count(gone.thing, -1);
-    if (gone?.thing === 'stream') this.streamNames.delete(gone);
+    if (gone?.thing === 'stream') this.#streamNames.delete(gone);
     place.bucket.delete(name);
     if (place.bucket.size === 0) place.close();
   }
 
-  /** Whether any rule is about things of this kind, whomever it concerns. */
+  /** A view of these rules as they would be after the changes. It copies nothing, since a tenant may have very many rules. */
+  changedBy({ deleted, written }: RuleChanges): TenantRules {
+    const added = new RuleSet();
+    for (const [name, rule] of written) added.put(name, rule);
+    const gone = new Set([...deleted, ...written.map(([name]) => name)]);
+    const goneOf = (thing: AccessThing): number =>
+      [...gone].filter((name) => this.#places.get(name)?.bucket.get(name)?.thing === thing).length;
+    return {
+      speaksOf: (thing) => added.speaksOf(thing) || (this.#counts.get(thing) ?? 0) > goneOf(thing),
+      select: (identity, found) => {
+        const present: ParsedRule[] = [];
+        this.select(identity, present);
+        for (const rule of present) if (!gone.has(rule.name)) found.push(rule);
+        added.select(identity, found);
+      },
+      ruleNaming: (stream, isExact) => added.ruleNaming(stream, isExact) ?? this.#streamNames.ruleNaming(stream, isExact, gone),
+    };
+  }
+
+  ruleNaming(stream: string, isExact: boolean): string | null {
+    return this.#streamNames.ruleNaming(stream, isExact);
+  }
+
   speaksOf(thing: AccessThing): boolean {
     return (this.#counts.get(thing) ?? 0) > 0;
   }
 
-  /** Adds to `found` the rules that are about the client, in no order. */
   select({ user, clientId, address }: Identity, found: ParsedRule[]): void {
     take(this.#any, found);
     take(this.#users.get(user), found);

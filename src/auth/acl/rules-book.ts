@@ -1,9 +1,9 @@
 import type { AccessThing } from '../../base/access-actions.js';
-import { type AccessRule, type Identity, type Rights, type RightsBook, type StreamIndex, UNLIMITED } from '../ports.js';
+import { type AccessRule, type Identity, type Rights, type RightsBook, type RuleChanges, type StreamIndex, UNLIMITED } from '../ports.js';
 import { ClientRights } from './client-rights.js';
 import { NamedRights } from './named-rights.js';
 import { byOrder, type ParsedRule, parseRule, ruleFor } from './parsed-rule.js';
-import { concerns, RuleSet } from './rule-set.js';
+import { concerns, RuleSet, type TenantRules } from './rule-set.js';
 import { StreamNames } from './stream-names.js';
 import { StreamRights } from './stream-rights.js';
 
@@ -80,8 +80,18 @@ export class RulesBook implements RightsBook {
   }
 
   compile(identity: Identity): Rights {
+    const rights = this.#compileWith(this.#tenants.get(identity.tenant), identity);
+    if (rights instanceof StreamRights) this.#dependsOnStreams = true;
+    return rights;
+  }
+
+  preview(tenant: string, changes: RuleChanges): (identity: Identity) => Rights {
+    const changed = (this.#tenants.get(tenant) ?? new RuleSet()).changedBy(changes);
+    return (identity) => this.#compileWith(changed, identity);
+  }
+
+  #compileWith(set: TenantRules | undefined, identity: Identity): Rights {
     if (identity.isSuperuser) return SUPERUSER;
-    const set = this.#tenants.get(identity.tenant);
     if (set === undefined && identity.rules === null) return UNLIMITED;
     const found: ParsedRule[] = [];
     set?.select(identity, found);
@@ -107,14 +117,13 @@ export class RulesBook implements RightsBook {
       ? new ClientRights(rules, unfit, named)
       : { ...UNLIMITED, rulingOn: (action, name) => named.rulingOn(action, name), explain: () => 'there are no rules about topics' };
     if (!speaksOf('stream')) return base;
-    this.#dependsOnStreams = true;
     const ownNames = streamNamesOf(own);
     return new StreamRights({
       tenant: identity.tenant,
       streams: this.#streams,
       base,
       specific: new ClientRights(rules.filter(isSpecific), unfit, named),
-      ruleNaming: (stream, isExact) => ownNames?.ruleNaming(stream, isExact) ?? set?.streamNames.ruleNaming(stream, isExact) ?? null,
+      ruleNaming: (stream, isExact) => ownNames?.ruleNaming(stream, isExact) ?? set?.ruleNaming(stream, isExact) ?? null,
     });
   }
 }

@@ -19,12 +19,17 @@ export class StreamNames {
     if (rules?.size === 0) table.delete(text);
   }
 
-  /** @param isExact prefixes do not count. @returns the name of one rule that names the stream; null if none does. */
-  ruleNaming(stream: string, isExact: boolean): string | null {
-    let rules = this.#exact.get(stream);
+  /**
+   * @param isExact prefixes do not count.
+   * @param ignored names of rules that do not count.
+   * @returns the name of one rule that names the stream; null if none does.
+   */
+  ruleNaming(stream: string, isExact: boolean, ignored?: ReadonlySet<string>): string | null {
+    let rule = firstOf(this.#exact.get(stream), ignored);
     if (!isExact && this.#prefixes.size > 0)
-      for (let length = stream.length; rules === undefined && length >= 0; length -= 1) rules = this.#prefixes.get(stream.slice(0, length));
-    return rules?.values().next().value ?? null;
+      for (let length = stream.length; rule === null && length >= 0; length -= 1)
+        rule = firstOf(this.#prefixes.get(stream.slice(0, length)), ignored);
+    return rule;
   }
 
   /** A placeholder can stand for any text, so its rule names every stream that begins with the text before it. */
@@ -33,4 +38,9 @@ export class StreamNames {
     if (placeholder >= 0) return [this.#prefixes, filter.slice(0, placeholder)];
     return filter.endsWith('*') ? [this.#prefixes, filter.slice(0, -1)] : [this.#exact, filter];
   }
+}
+
+function firstOf(rules: ReadonlySet<string> | undefined, ignored: ReadonlySet<string> | undefined): string | null {
+  if (rules !== undefined) for (const rule of rules) if (ignored?.has(rule) !== true) return rule;
+  return null;
 }

@@ -1,10 +1,14 @@
 import type { Identity } from '../../auth/ports.js';
 import type { ConnectionId } from '../../transport/ports.js';
 import type { Cause } from '../cause.js';
+import type { ShardContext } from '../context.js';
 import type { ConnectionMeter } from '../flow/meter.js';
+import { ClientActivity } from '../observe/client-activity.js';
+import type { PublishedTopics } from '../observe/published-topics.js';
 import type { Will } from '../sessions/will.js';
 import type { Tenant } from '../tenants/tenants.js';
 import { type PendingRun, UnacknowledgedRuns } from './pending-runs.js';
+import type { ActivityLog, ObservedConnection } from './ports.js';
 import type { Session } from './session.js';
 
 /**
@@ -14,7 +18,7 @@ import type { Session } from './session.js';
 export type Phase = 'waiting' | 'authenticating' | 'claiming' | 'connected' | 'closing';
 
 /** One network connection of a client, as the broker sees it. A session owns no sockets and no timers; this is where the two meet. */
-export abstract class Connection {
+export abstract class Connection implements ObservedConnection {
   readonly id: ConnectionId;
   /** Tag of the listener that it came by, for its gauge. */
   readonly listener: number;
@@ -49,10 +53,32 @@ export abstract class Connection {
   expiresAtMs = 0;
   /** Ticket of the session claim while `claiming`. */
   claimTicket = -1;
+  /** Null until it publishes to an MQTT topic. */
+  published: PublishedTopics | null = null;
+  /** Null unless its protocol has called `observe`. */
+  activity: ClientActivity | null = null;
+  software = '';
 
   constructor(id: ConnectionId, listener: number) {
     this.id = id;
     this.listener = listener;
+  }
+
+  abstract get protocol(): string;
+
+  get protocolVersion(): string {
+    return '';
+  }
+
+  get isOpen(): boolean {
+    return true;
+  }
+
+  /** Begins to record what the client does, for protocols whose messages the transport does not count. See ports.ts. */
+  observe({ rates, clock, nowMs }: ShardContext): ActivityLog {
+    rates.begin(this.id, clock.monotonicMs());
+    this.activity = new ClientActivity(nowMs);
+    return this.activity;
   }
 
   /** Publishes that it may have unacknowledged. */

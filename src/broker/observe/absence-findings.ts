@@ -19,10 +19,10 @@ export interface AbsenceAsk {
 const TAKEN_OVER_OFTEN = 3;
 
 const KINDS: Readonly<Record<BanVerdict['kind'], string>> = {
-  client: 'Its client identifier',
+  client: 'Its client id',
   user: 'Its user',
   address: 'Its address',
-  'client-pattern': 'Its client identifier',
+  'client-pattern': 'Its client id',
   'user-pattern': 'Its user',
 };
 
@@ -44,13 +44,13 @@ export function rivalSentences({ turnedAway }: Pick<AbsenceAsk, 'turnedAway'>, n
   const { count, firstAtMs, lastAtMs } = turnedAway;
   if (now - lastAtMs > APART_MS) return [];
   return [
-    `${counted(count, 'time')} since ${timeText(firstAtMs)} another connection took its session over: several clients use the identifier, and each needs its own.`,
+    `Another connection has taken its session over ${counted(count, 'time')} since ${timeText(firstAtMs)}: several clients use this client id, and each needs its own.`,
   ];
 }
 
 function banSentence({ kind, value, reason, untilMs, by }: BanFacts): string {
-  const until = untilMs === 0 ? 'for ever' : `until ${timeText(untilMs)}`;
+  const until = untilMs === 0 ? 'permanently' : `until ${timeText(untilMs)}`;
   const pattern = kind.endsWith('pattern') || kind === 'address' ? ` (${value})` : '';
   const why = reason === '' ? '' : `: ${reason}`;
-  return `${KINDS[kind]} is banned${pattern} ${until}${by === '' ? '' : `, by ${by}`}${why}. \`robust-ctl mqtt ban delete ${kind} ${value}\` lets it in again.`;
+  return `${KINDS[kind]} is banned${pattern} ${until}${by === '' ? '' : `, by ${by}`}${why}. \`robust-ctl ban delete ${kind} ${value}\` lifts the ban.`;
 }

@@ -47,29 +47,29 @@ function fateOf(context: ShardContext, { fromMs, topic }: FollowedMessage, follo
   if (sentUs > 0 && packetId === 0) return { outcome: 'delivered', why: '', isSettled: true };
   if (sentUs > 0)
     return { outcome: 'delivered', why: `it has not acknowledged it${silenceOf(session, context.nowMs)}`, isSettled: session.slot < 0 };
-  if (session.hasEnded) return { outcome: 'dropped', why: 'its session ended meanwhile', isSettled: true };
+  if (session.hasEnded) return { outcome: 'dropped', why: 'its session ended before the delivery', isSettled: true };
   if (session.slot >= 0 && isKeptFrom(context, session, { topic }))
     return { outcome: 'refused', why: rightsOf(context, session).explain('receive', topic, 0, false), isSettled: true };
   const dropped = dropsOf(session).find(({ lastAtMs }) => lastAtMs >= fromMs);
   if (dropped !== undefined) return { outcome: 'dropped', why: dropped.sentence, isSettled: true };
   if (session.slot < 0)
     return qos === 0
-      ? { outcome: 'away', why: 'it is away, and QoS 0 is not kept for it', isSettled: true }
-      : { outcome: 'queued', why: 'it is away, and gets it when it is back', isSettled: true };
+      ? { outcome: 'away', why: 'it is offline, and QoS 0 messages are not queued', isSettled: true }
+      : { outcome: 'queued', why: 'it is offline, and receives the message when it reconnects', isSettled: true };
   return { outcome: 'queued', why: waitOf(session, context.nowMs), isSettled: false };
 }
 
 function waitOf(session: Session, nowMs: number): string {
   const { isCongested, outbound, queue, durable } = session;
-  if (isCongested) return 'it reads slower than it is sent to';
+  if (isCongested) return 'it reads more slowly than messages arrive';
   if (outbound !== null && outbound.windowLeft === 0)
-    return `${counted(outbound.inFlight, 'message')} before it are not acknowledged${silenceOf(session, nowMs)}`;
-  if (queue !== null && !queue.isEmpty) return `${counted(queue.length, 'message')} wait for it`;
-  return durable !== null && !durable.isLive ? 'it still reads earlier messages from the log' : 'it is on its way';
+    return `${counted(outbound.inFlight, 'message')} before this one are unacknowledged${silenceOf(session, nowMs)}`;
+  if (queue !== null && !queue.isEmpty) return `${counted(queue.length, 'message')} are queued for it`;
+  return durable !== null && !durable.isLive ? 'it is still catching up with earlier messages' : 'the message is about to be sent';
 }
 
 function silenceOf({ outbound, silentSinceMs }: Session, nowMs: number): string {
   return outbound === null || outbound.inFlight === 0
     ? ''
-    : `; its client has acknowledged nothing for ${secondsText(nowMs - silentSinceMs)}`;
+    : `; the client has acknowledged nothing for ${secondsText(nowMs - silentSinceMs)}`;
 }

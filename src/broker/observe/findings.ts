@@ -33,12 +33,12 @@ const LATE_MS = 2000;
 
 export function findingsOf(ask: FindingsAsk): Findings {
   const { clientId, topic: asked, session, rewritten, log, isRetained, membersOf, now } = ask;
-  if (rewritten === '') return { verdict: 'no', sentences: [`A rule of topic rewrite refuses publishes to "${asked}".`] };
+  if (rewritten === '') return { verdict: 'no', sentences: [`A topic rewrite rule refuses publishes to "${asked}".`] };
   const topic = rewritten ?? asked;
-  const renamed = rewritten === null ? [] : [`A publish to "${asked}" becomes one to "${topic}" by a rule of topic rewrite.`];
+  const renamed = rewritten === null ? [] : [`A publish to "${asked}" becomes one to "${topic}" by a topic rewrite rule.`];
   const absence = absenceSentences(ask);
   if (session === null) {
-    const none = `There is no session of "${clientId}": it never connected, or its session ended. No messages are kept for it.`;
+    const none = `No client "${clientId}" is connected over any protocol, and it has no session, so no messages are queued for it.`;
     return { verdict: 'no', sentences: [...renamed, ...absence, none] };
   }
   const { matching, refused } = session;
@@ -49,7 +49,7 @@ export function findingsOf(ask: FindingsAsk): Findings {
   }
   const matches = matching.map(matchSentence);
   if (!session.mayReceive)
-    return { verdict: 'no', sentences: [...renamed, ...matches, `Access rules keep its messages back: ${session.rule}.`] };
+    return { verdict: 'no', sentences: [...renamed, ...matches, `Access rules withhold the messages from it: ${session.rule}.`] };
   const qosMax = Math.max(...matching.map(({ qos }) => qos));
   const state = session.state === 'connected' ? connectedFindings(session, qosMax, now) : awayFindings(session, qosMax, log);
   const some = [...matching.flatMap((subscription) => partSentences(subscription, membersOf)), ...lossSentences(session)];
@@ -69,11 +69,11 @@ function connectedFindings(session: ExplainedSession, qosMax: number, now: numbe
     );
   if (isSilent)
     sentences.push(
-      `It receives messages and acknowledges none: ${counted(inFlight, 'message')} ${inFlight === 1 ? 'is' : 'are'} unacknowledged, for ${secondsText(now - silentSinceMs)} (since ${timeText(silentSinceMs)}). It hangs, or is busy with one of them.`,
+      `It receives messages and acknowledges none: ${counted(inFlight, 'message')} ${inFlight === 1 ? 'is' : 'are'} unacknowledged, for ${secondsText(now - silentSinceMs)} (since ${timeText(silentSinceMs)}). The client is stuck, or still processing one of them.`,
     );
   if (keepAliveMs > 0 && idleMs > keepAliveMs + LATE_MS)
     sentences.push(
-      `Nothing came from it for ${secondsText(idleMs)}, though its keep-alive is ${secondsText(keepAliveMs)}: it hangs, or its network is gone. It is disconnected in ${secondsText(keepAliveMs * KEEP_ALIVE_GRACE - idleMs)}.`,
+      `Nothing came from it for ${secondsText(idleMs)}, though its keep-alive is ${secondsText(keepAliveMs)}: the client is stuck, or its network is down. It will be disconnected in ${secondsText(keepAliveMs * KEEP_ALIVE_GRACE - idleMs)}.`,
     );
   if (qosMax > 0 && room === 0)
     sentences.push(`The limit of unacknowledged messages is reached (${inFlight}): QoS 1 and 2 wait until it acknowledges some.`);
@@ -86,7 +86,7 @@ function connectedFindings(session: ExplainedSession, qosMax: number, now: numbe
 function awayFindings(session: ExplainedSession, qosMax: number, log: FindingsAsk['log']): Findings {
   const { endsAtMs, isDurable, matching, place } = session;
   const until = endsAtMs === null ? 'does not expire' : `expires at ${timeText(endsAtMs)}`;
-  const away = session.state === 'away' ? `It is offline; its session ${until}.` : 'It is just connecting.';
+  const away = session.state === 'away' ? `It is offline; its session ${until}.` : 'It is connecting right now.';
   if (qosMax === 0)
     return { verdict: 'no', sentences: [away, 'Its subscription was granted QoS 0: no messages are kept while it is offline.'] };
   const sentences = [away, 'QoS 1 and 2 messages are kept for it, QoS 0 messages are not.'];
@@ -94,7 +94,7 @@ function awayFindings(session: ExplainedSession, qosMax: number, log: FindingsAs
   else sentences.push(`They are stored in stream ${log.stream}, partition ${log.partition}.`);
   if (place !== null)
     sentences.push(
-      `It has received everything there before number ${place.next}; ${counted(place.taken, 'later message')} ${place.taken === 1 ? 'was' : 'were'} sent and not acknowledged.`,
+      `It has received everything there before sequence number ${place.next}; ${counted(place.taken, 'later message')} ${place.taken === 1 ? 'was' : 'were'} sent and not acknowledged.`,
     );
   if (matching.every(({ group }) => group !== '')) sentences.push('Other members of the shared subscription get them while it is offline.');
   return { verdict: 'later', sentences };
@@ -115,10 +115,8 @@ function matchSentence({ filter, qos }: MatchingSubscription): string {
 function refusedSentence({ name, why, lastAtMs, isAllowedNow, rule }: RefusedFilter): string {
   const asked = `It subscribed to "${name}" at ${timeText(lastAtMs)}, and that was refused`;
   if (why === 'invalid') return `${asked}: the filter is not valid here.`;
-  if (why === 'limit') return `${asked}: a limit is reached, or another client has the filter alone.`;
-  return isAllowedNow
-    ? `${asked} by the rules. Since then they changed and allow it: it has to subscribe again.`
-    : `${asked} by the rules: ${rule}.`;
+  if (why === 'limit') return `${asked}: a limit is reached, or another client has subscribed to the filter exclusively.`;
+  return isAllowedNow ? `${asked} by the rules. The rules allow it now, but it has to subscribe again.` : `${asked} by the rules: ${rule}.`;
 }
 
 /** What an option keeps from it. */

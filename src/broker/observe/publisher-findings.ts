@@ -3,7 +3,7 @@ import type { Findings } from './findings.js';
 import { counted, timeText } from './sentences.js';
 
 const PAUSES: Readonly<Record<PublisherPause, string>> = {
-  receivers: 'most receivers of its messages are slower than it',
+  receivers: 'most subscribers read more slowly than it publishes',
   disk: 'the disk has to catch up',
   shard: 'another shard has to catch up',
   rate: 'it sends more than its rate limit (mqtt.limits)',
@@ -36,9 +36,9 @@ export function publisherFindings(topic: string, facts: ExplainedPublisher): Fin
   const whom = waitsFor === null ? '' : ` The slowest is "${waitsFor}".`;
   const sentences = [
     `It may publish to "${topic}".`,
-    ...(held === '' ? [] : [`The broker reads from it with pauses: ${held}.${whom}`]),
+    ...(held === '' ? [] : [`The broker is slowing it down: ${held}.${whom}`]),
     ...some,
-    ...(isUnheard ? ['No client is subscribed to it.'] : []),
+    ...(isUnheard ? ['No MQTT client is subscribed to the topic.'] : []),
   ];
   return { verdict: here.length > 0 || some.length > past.length ? 'partly' : held === '' ? 'yes' : 'later', sentences };
 }

@@ -1,3 +1,5 @@
+import type { Identity } from '../../auth/ports.js';
+import { isSessionKey, sessionKey } from '../../base/tenant-names.js';
 import { cut, shortKey } from './short-text.js';
 
 /** Of all clients of a shard. What is older is overwritten. */
@@ -28,6 +30,11 @@ export class RecentEvents {
   note(key: string, kind: RecentKind, detail: string, atMs: number): void {
     this.#events[this.#next] = { key: shortKey(key), kind, detail: cut(detail), atMs };
     this.#next = (this.#next + 1) % EVENTS_MAX;
+  }
+
+  /** Notes an event of a client that has no session. An id with U+0000 would stand for a client of another tenant. */
+  noteClient({ tenant, clientId }: Identity, kind: RecentKind, detail: string, atMs: number): void {
+    if (!isSessionKey(clientId)) this.note(sessionKey(tenant, clientId), kind, detail, atMs);
   }
 
   /** Of one session, the newest last. */

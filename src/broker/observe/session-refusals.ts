@@ -23,11 +23,14 @@ export class SessionRefusals {
 }
 
 export class RefusedNames<Why> {
+  /** All refusals, also those whose names are forgotten. */
+  total = 0;
   /** The latest last. */
   readonly #names: Map<string, { why: Why; count: number; lastAtMs: number }> = new Map();
 
   /** Allocates for a new name alone: a client may repeat what is refused as fast as it can. */
   note(name: string, why: Why, count: number, nowMs: number): void {
+    this.total += count;
     const known = this.#names.get(name);
     if (known !== undefined) {
       known.why = why;

@@ -1,5 +1,5 @@
 import type { Identity } from '../../auth/ports.js';
-import { sessionKey } from '../../base/tenant-names.js';
+import { isSessionKey, sessionKey } from '../../base/tenant-names.js';
 import { cut, shortKey } from './short-text.js';
 
 /** Of a shard. Those that were turned away longest ago are forgotten. */
@@ -32,6 +32,7 @@ export class TurnedAwayClients {
   readonly #clients: Map<string, TurnedAway> = new Map();
 
   note(how: TurnedAway['how'], { tenant, clientId, user, address }: Stranger, why: string, nowMs: number): void {
+    if (isSessionKey(clientId)) return; // Such a Kafka client id would stand for a client of another tenant.
     const key = shortKey(sessionKey(tenant, clientId));
     const known = this.#clients.get(key);
     const isOfRow = known !== undefined && known.how === how && known.why === cut(why) && nowMs - known.lastAtMs < APART_MS;

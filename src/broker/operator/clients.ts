@@ -1,15 +1,16 @@
 import { matchesGlob } from '../../base/glob.js';
 import { sessionKey } from '../../base/tenant-names.js';
-import { type ConnectionId, TRAFFIC, TRAFFIC_CELLS } from '../../transport/ports.js';
+import { TRAFFIC } from '../../transport/ports.js';
 import { CAUSE } from '../cause.js';
-import { keepAliveMsOf, MS_PER_TICK } from '../clients/keep-alive.js';
+import { keepAliveMsOf } from '../clients/keep-alive.js';
 import { EXPIRY_NEVER, type Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { trafficOf } from './client-traffic.js';
 import { dropsNow } from './drops-now.js';
 import { FirstKeys } from './first-keys.js';
-import type { ClientFacts, ClientSort, ClientTraffic, PlaceInOrder } from './ports.js';
+import type { ClientFacts, ClientSort, PlaceInOrder } from './ports.js';
 
-/* Clients of this shard that are connected, as operators see them. */
+/* The connected MQTT clients of this shard, for the `mqtt-client-*` requests. connected-clients.ts has those of all protocols. */
 
 export interface ClientsAsk extends PlaceInOrder {
   readonly sort: ClientSort;
@@ -94,24 +95,8 @@ export function showClient(context: ShardContext, { key }: { readonly key: strin
     inFlight: session.outbound?.inFlight ?? 0,
     outputBytes: context.transport.outputBytesOf(connection.id),
     isCongested: session.isCongested,
-    ...trafficOf(context, connection.id),
+    ...trafficOf(context, connection),
     drops: dropsNow(context, session),
-  };
-}
-
-function trafficOf({ transport, rates, nowMs }: ShardContext, connection: ConnectionId): ClientTraffic {
-  const from = connection * TRAFFIC_CELLS;
-  const { traffic } = transport;
-  return {
-    messagesIn: traffic[from + TRAFFIC.messagesIn],
-    messagesOut: traffic[from + TRAFFIC.messagesOut],
-    bytesIn: traffic[from + TRAFFIC.bytesIn],
-    bytesOut: traffic[from + TRAFFIC.bytesOut],
-    messagesInRate: rates.of(connection, TRAFFIC.messagesIn),
-    messagesOutRate: rates.of(connection, TRAFFIC.messagesOut),
-    bytesInRate: rates.of(connection, TRAFFIC.bytesIn),
-    bytesOutRate: rates.of(connection, TRAFFIC.bytesOut),
-    lastActivityAtMs: nowMs - (transport.now() - transport.activity[connection]) * MS_PER_TICK,
   };
 }
 

@@ -134,7 +134,7 @@ function behindSince({ nowMs }: ShardContext, { durable, queue, outbound, silent
   return sinceMs;
 }
 
-function behindOf(context: ShardContext, session: Session): number | null {
+export function behindOf(context: ShardContext, session: Session): number | null {
   const sinceMs = behindSince(context, session);
   return sinceMs === Number.POSITIVE_INFINITY ? null : Math.max(0, context.nowMs - sinceMs);
 }

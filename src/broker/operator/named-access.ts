@@ -30,7 +30,7 @@ function sentenceOfRule({ verdict, rule }: Ruling, isAllowed: boolean, name: str
 function sentenceWithout({ verdict }: Ruling, isAllowed: boolean, action: NamedAction, name: string, { hasTopicRules }: Rights): string {
   const isOfStream = ACCESS_ACTIONS[action] === 'stream';
   if (isAllowed) {
-    if (verdict === 'open' && (!hasTopicRules || !isOfStream)) return 'there are no rules about such names';
+    if (verdict === 'open' && (!hasTopicRules || !isOfStream)) return 'there are no rules for this kind of resource';
     if (action.startsWith('describe-')) return `no rule is about seeing ${name}, but other rules let the client use it`;
     return `no rule is about ${name}, but rules allow all MQTT topics whose messages are in it`;
   }

@@ -103,3 +103,103 @@ export interface DelayedFacts {
   readonly receivedAtMs: number;
   readonly dueAtMs: number;
 }
+
+/* Clients of all protocols. */
+
+export type ConnectedSort = ClientSort | 'refused';
+
+/** Patterns with * and ? that a connection must match; an empty one matches all. */
+export interface ClientFilter {
+  /** The pattern for the client id. */
+  readonly match: string;
+  readonly protocol: string;
+  readonly user: string;
+  readonly address: string;
+  readonly tenant: string;
+  readonly listener: string;
+}
+
+/** A connected client: all connections of one protocol with the same tenant and client id. */
+export interface ClientSummary extends ClientTraffic {
+  readonly clientId: string;
+  readonly protocol: string;
+  readonly tenant: string;
+  /** The user, address, listener, version and software are those of its oldest connection. The user is empty if it is anonymous. */
+  readonly user: string;
+  readonly address: string;
+  readonly listener: string;
+  readonly protocolVersion: string;
+  readonly software: string;
+  readonly connections: number;
+  readonly hasOtherUsers: boolean;
+  readonly hasOtherAddresses: boolean;
+  /** The broker pushes messages to it. Without a session, `queued`, `inFlight` and `drops` are always 0. */
+  readonly hasSession: boolean;
+  readonly connectedAtMs: number;
+  /** Messages that wait for it in memory. */
+  readonly queued: number;
+  readonly inFlight: number;
+  /** Messages for it that were dropped. */
+  readonly drops: number;
+  /** Messages from it that were refused: MQTT publishes for any reason, and records for lack of rights. */
+  readonly refused: number;
+}
+
+export interface ConnectionFacts {
+  readonly user: string;
+  readonly address: string;
+  readonly port: number;
+  readonly listener: string;
+  readonly isEncrypted: boolean;
+  readonly software: string;
+  readonly shard: number;
+  readonly connectedAtMs: number;
+  readonly lastActivityAtMs: number;
+  /** 0 if the client has none. */
+  readonly keepAliveSeconds: number;
+  readonly messagesInRate: number;
+  readonly messagesOutRate: number;
+  /** Bytes that wait for its socket. */
+  readonly outputBytes: number;
+}
+
+export type UseAction = 'publish' | 'subscribe' | 'write-stream' | 'read-stream' | 'use-group' | 'use-transaction';
+
+/** Something that a client writes, reads or takes part in. */
+export interface ClientUse {
+  readonly action: UseAction;
+  /** The topic, topic filter, stream, consumer group or transactional id. */
+  readonly name: string;
+  /** Null unless it is a publish or a subscription. */
+  readonly qos: number | null;
+  /** Null unless it is a stream. */
+  readonly messagesRate: number | null;
+  /** Null for publishes and subscriptions. */
+  readonly lastAtMs: number | null;
+  /** What the access rules say about it now. */
+  readonly access: 'allow' | 'partly' | 'deny';
+}
+
+export interface LostUse extends Pick<ClientUse, 'action' | 'name'> {
+  /** The subscription stays, but messages of some of its topics are withheld. */
+  readonly isPartial: boolean;
+}
+
+/** A client that a change of access rules would cut off from something that it uses. */
+export interface AffectedClient extends Pick<ClientSummary, 'clientId' | 'protocol' | 'tenant' | 'user' | 'address'> {
+  /** The first few. */
+  readonly losses: readonly LostUse[];
+}
+
+/** What clients publish to a topic, per second over the last 5 to 10 seconds. */
+export interface TopicRates {
+  readonly messagesRate: number;
+  readonly bytesRate: number;
+  /** 0 if there was no message lately. */
+  readonly lastAtMs: number;
+}
+
+export interface TopicClient extends Pick<ClientSummary, 'clientId' | 'protocol'> {
+  /** Null if the rate for this topic alone is not known. */
+  readonly messagesRate: number | null;
+}

@@ -76,6 +76,7 @@ function spreadFrame(
   const topic = takeFrame(context, null, topicBytes, frame, 5);
   const route = routeOf(context, ofTenant, topic);
   const { log } = route;
+  ofTenant.routes.count(topic, 1, frame.length, context.nowMs);
   if (log === null || (qos === 0 && !log.takesQos0)) {
     const { isUnheard } = planOf(context, route);
     spread(context, null, topic, route);

@@ -2,15 +2,19 @@ import { ConsumerQuestions } from '../consumers/questions.js';
 import type { ShardContext } from '../context.js';
 import { explain } from '../observe/explain.js';
 import { testAccess } from './access.js';
+import { describeClient } from './client-details.js';
 import { disconnectClient, listClients, showClient } from './clients.js';
+import { disconnectConnections, rankClients, sumClients } from './connected-clients.js';
 import { cancelDelayed, clearDelayed, listDelayed } from './delayed.js';
 import { beginFollow, lookAtFollowed, publishFollowed } from './follow.js';
 import { publishByOperator } from './publish.js';
 import { deleteRetained, listRetained, showRetained } from './retained.js';
+import { predictRuleImpact } from './rule-impact.js';
 import { countRuledClients } from './ruled-clients.js';
 import { listSharedGroups } from './shared-groups.js';
 import { listSlow } from './slow.js';
 import { addSubscription, listSubscriptions, removeSubscription } from './subscriptions.js';
+import { describeTopic, listTopicLevel } from './topic-tree.js';
 import { listTopics } from './topics.js';
 
 /*
@@ -21,6 +25,13 @@ export class OperatorQuestions extends ConsumerQuestions {
   readonly clients: typeof listClients = listClients;
   readonly client: typeof showClient = showClient;
   readonly 'disconnect-client': typeof disconnectClient = disconnectClient;
+  readonly 'client-ranks': typeof rankClients = rankClients;
+  readonly 'client-rows': typeof sumClients = sumClients;
+  readonly 'client-details': typeof describeClient = describeClient;
+  readonly 'disconnect-connections': typeof disconnectConnections = disconnectConnections;
+  readonly 'rule-impact': typeof predictRuleImpact = predictRuleImpact;
+  readonly 'topic-level': typeof listTopicLevel = listTopicLevel;
+  readonly 'topic-use': typeof describeTopic = describeTopic;
   readonly subscriptions: typeof listSubscriptions = listSubscriptions;
   readonly 'add-subscription': typeof addSubscription = addSubscription;
   readonly 'remove-subscription': typeof removeSubscription = removeSubscription;

@@ -1,7 +1,14 @@
 import type { ShardContext } from '../context.js';
 import type { SlowSubscription } from '../observe/slow-subscriptions.js';
 
-/** The slowest subscriptions of this shard first; null: nobody measures them. */
-export function listSlow({ slow }: ShardContext, { limit }: { readonly limit: number }): readonly SlowSubscription[] | null {
-  return slow?.list(limit) ?? null;
+export interface SlowAsk {
+  readonly limit: number;
+  /** Empty for all tenants. */
+  readonly tenant: string;
+}
+
+/** The slowest subscriptions of this shard first; null if delivery times are not measured. */
+export function listSlow({ slow }: ShardContext, { limit, tenant }: SlowAsk): readonly SlowSubscription[] | null {
+  const all = slow?.list(Number.POSITIVE_INFINITY);
+  return all?.filter((entry) => tenant === '' || entry.tenant === tenant).slice(0, limit) ?? null;
 }

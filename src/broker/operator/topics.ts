@@ -1,6 +1,7 @@
 import { matchesFilter } from '../../base/filter-match.js';
 import { MS_PER_TICK } from '../clients/keep-alive.js';
 import type { ShardContext } from '../context.js';
+import type { RateCounter } from '../observe/rate-counter.js';
 import { FirstKeys } from './first-keys.js';
 
 /*
@@ -32,23 +33,33 @@ export async function listTopics(
   context: ShardContext,
   { after, limit, tenant, filter }: TopicsAsk,
 ): Promise<{ readonly topics: readonly TopicFacts[]; readonly isCut: boolean }> {
+  const first = new FirstKeys(after, limit);
+  const times = new Map<string, number>();
+  await forEachRecentTopic(context, tenant, (name, lastAtMs) => {
+    if (first.wants(name) && matchesFilter(filter, name) && first.offer(name)) times.set(name, lastAtMs);
+  });
+  return { topics: first.keys.map((topic) => ({ topic, lastAtMs: times.get(topic) ?? 0 })), isCut: first.isCut };
+}
+
+/** Visits the tenant's topics that had a message lately, in several turns if there are many. `traffic` is null if no client here published it. */
+export async function forEachRecentTopic(
+  context: ShardContext,
+  tenant: string,
+  visit: (topic: string, lastAtMs: number, traffic: RateCounter | null) => void,
+): Promise<void> {
   const { transport } = context;
   const routes = [...context.tenants.all()].find(({ name }) => name === tenant)?.routes;
-  if (routes === undefined) return { topics: [], isCut: false }; // No client of it was here.
-  const first = new FirstKeys(after, limit);
-  const lastAtMs = new Map<string, number>();
+  if (routes === undefined) return; // No client of it was here.
   const ticks = new Int32Array(TOPICS_STEP);
   const look = (from: number): number => {
     const count = transport.topicTicks(from, ticks);
     const now = transport.now();
     for (let topic = from; topic < Math.min(from + TOPICS_STEP, count); topic += 1) {
       const agoMs = (now - ticks[topic - from]) * MS_PER_TICK;
-      if (agoMs > LATELY_MS) continue;
-      const name = routes.nameOf(topic, transport.topicGenerations[topic]);
-      if (name !== null && first.wants(name) && matchesFilter(filter, name) && first.offer(name)) lastAtMs.set(name, context.nowMs - agoMs);
+      const name = agoMs > LATELY_MS ? null : routes.nameOf(topic, transport.topicGenerations[topic]);
+      if (name !== null) visit(name, context.nowMs - agoMs, routes.trafficOf(topic));
     }
     return count;
   };
   for (let from = 0; look(from) > from + TOPICS_STEP; from += TOPICS_STEP) await new Promise<void>((resolve) => context.later(resolve));
-  return { topics: first.keys.map((topic) => ({ topic, lastAtMs: lastAtMs.get(topic) ?? 0 })), isCut: first.isCut };
 }

@@ -14,6 +14,7 @@ import { SHED } from '../flow/overload.js';
 import { isShed } from '../flow/shedding.js';
 import { isKept } from '../flow/storage.js';
 import { notePublishRefused } from '../observe/note-refusals.js';
+import { PublishedTopics } from '../observe/published-topics.js';
 import type { Route } from '../ports.js';
 import { planOf } from '../routes/compile-plan.js';
 import { mayPublish } from '../sessions/rights.js';
@@ -65,10 +66,13 @@ function take(
 ): Cause {
   const run = context.run;
   const target = route.log;
+  if (connection.published === null) connection.published = new PublishedTopics(topic, route.topic, run.qos, run.retain);
+  else connection.published.note(topic, route.topic, run.qos, run.retain, context.nowMs);
   if (planOf(context, route).isSetApart) return takeSetApart(context, connection, route, tenant);
   if (!mayPublish(context, sessionOf(connection), topic, route, run))
     return refused(context, connection, route.topic, 'publisherDenied', CAUSE.notAuthorized);
   if (tenant.isStorageFull && isKept(run, target)) return refused(context, connection, route.topic, 'storageFull', CAUSE.storageFull);
+  tenant.routes.count(topic, run.count, run.length, context.nowMs);
   if (target !== null && (run.qos > 0 || target.takesQos0)) logRun(context, connection, topic, route, target, hasProperties);
   else if (run.qos === 2) passOnce(context, connection, topic, route);
   else if (run.retain === 1) passRetained(context, connection, topic, route);

@@ -27,13 +27,7 @@ const CHECKS: { readonly [K in PlainKind]: Check<K> } = {
     faultOfLength('passwordHash', value.passwordHash, PASSWORD_HASH_LENGTH_MAX) ??
     faultOfLength('comment', value.comment, COMMENT_LENGTH_MAX) ??
     faultOfScram(value.scram),
-  'acl-rule': (edit, value) =>
-    edit.faultOfTenant(value.tenant) ??
-    faultOfName('name', value.name) ??
-    faultOfPrincipal(value.principal) ??
-    faultOfActions(value) ??
-    faultOfSet('qos', value.qos) ??
-    faultOfQos(value.qos),
+  'acl-rule': (edit, value) => edit.faultOfTenant(value.tenant) ?? faultOfAclRule(value),
   ban: (edit, value) =>
     edit.faultOfTenant(value.tenant) ??
     faultOfName('value', value.value) ??
@@ -97,6 +91,17 @@ export function deletePlain<K extends PlainKind>(edit: Edit, kind: K, key: KeyBy
   if (fault !== null) return fault;
   edit.delete(kind, key);
   return edit.accept();
+}
+
+/** Checks the fields of an access rule, apart from its tenant. */
+export function faultOfAclRule(value: AclRuleValue): Refused | null {
+  return (
+    faultOfName('name', value.name) ??
+    faultOfPrincipal(value.principal) ??
+    faultOfActions(value) ??
+    faultOfSet('qos', value.qos) ??
+    faultOfQos(value.qos)
+  );
 }
 
 function faultOfScope(edit: Edit, scope: number): Refused | null {

@@ -76,6 +76,14 @@ export class KafkaConnection extends Connection implements Client {
     this.#commands = broker.commands;
   }
 
+  get protocol(): string {
+    return 'kafka';
+  }
+
+  override get isOpen(): boolean {
+    return !this.isGone;
+  }
+
   get isClosing(): boolean {
     return this.phase === 'closing';
   }
@@ -163,8 +171,9 @@ export class KafkaConnection extends Connection implements Client {
     this.#commands.close(this.id, LINGER_MS);
   }
 
-  /** Kafka has no words for it. */
-  override end(_cause: Cause, _sentence: string): void {
+  /** Kafka cannot tell the client why, so only `explain` learns the reason. */
+  override end(_cause: Cause, sentence: string): void {
+    if (this.identity !== null && !this.isClosing) this.#broker.turnedAway.note('ended', this.identity, sentence, this.#broker.nowMs);
     this.close();
   }
 

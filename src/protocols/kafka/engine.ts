@@ -15,6 +15,7 @@ import {
 } from '../../transport/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import type { ProtocolEngine } from '../ports.js';
+import { noteRequest } from './activity.js';
 import { versionsAnswer } from './answers/versions.js';
 import { budgetOf } from './api-budgets.js';
 import type { Client } from './client.js';
@@ -141,7 +142,10 @@ export class KafkaEngine implements ProtocolEngine {
     const { broker } = this.#context;
     this.#connections.delete(connection.id);
     this.#loginDeadlines.delete(connection);
-    if (connection.identity !== null) broker.authenticator.letGo(connection.id);
+    if (connection.identity !== null) {
+      broker.authenticator.letGo(connection.id);
+      broker.recentEvents.noteClient(connection.identity, 'disconnected', `Kafka, from ${connection.address}`, broker.nowMs);
+    }
     leaveQuotas(broker, connection);
     broker.connections[connection.id] = null;
     broker.counts[COUNT.connections + connection.listener] -= 1;
@@ -249,6 +253,7 @@ export class KafkaEngine implements ProtocolEngine {
     const startedMs = this.#requests.begin(key);
     const hasTags = api.isFlexible(version) && key !== API_VERSIONS.definition.key;
     const { broker } = this.#context;
+    noteRequest(connection, key, request, clientId ?? '', broker.nowMs);
     const waitMs = meterRequest(broker, connection, key, request);
     const heldBytes = key === PRODUCE.definition.key && bodyBytes > LONG_FRAME_BYTES ? bodyBytes : 0;
     broker.transport.inputBudget.hold(heldBytes); // No further long frames are read while too many wait for the disk.

@@ -175,14 +175,20 @@ function letIn(context: ShardContext, connection: KafkaConnection, identity: Ide
   const ban = context.bans.banOf(tenant, clientId, user, address, context.nowMs);
   if (ban !== null) {
     context.accessEvents.refused({ what: 'ban', why: ban.reason, tenant, clientId, user, address });
+    context.turnedAway.note('refused', identity, 'banned', context.nowMs);
     return { refusal: 'banned' };
   }
   if (before === null) {
     const itsTenant = context.tenantOf(tenant);
     const excess =
       enterByOrigin(context, connection, context.originOf(connection.id)) ?? enterByIdentity(context, connection, itsTenant, identity);
-    if (excess !== null) return { refusal: excess.sentence };
+    if (excess !== null) {
+      context.turnedAway.note('refused', identity, excess.sentence, context.nowMs);
+      return { refusal: excess.sentence };
+    }
     connection.tenant = itsTenant;
+    connection.observe(context);
+    context.recentEvents.noteClient(identity, 'connected', `Kafka, from ${address}`, context.nowMs);
   }
   context.counts[AUTHENTICATION.admitted + OF_KAFKA] += 1;
   connection.identity = identity;
@@ -203,6 +209,7 @@ function refuse(
   const { tenantName: tenant, address, id } = connection;
   context.counts[AUTHENTICATION[why] + OF_KAFKA] += 1;
   context.accessEvents.refused({ what: 'authentication', why, tenant, clientId, user, address });
+  context.turnedAway.note('refused', { tenant, clientId, user, address }, sentence, context.nowMs);
   context.log.debug('client.not-admitted', sentence, { connection: id, protocol: 'kafka', why, client: clientId, user, address });
   return { refusal };
 }

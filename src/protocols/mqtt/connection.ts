@@ -14,6 +14,8 @@ import { refusePublish } from './on-publish.js';
 import type { OutboundAliases } from './outbound-aliases.js';
 import type { MqttSession } from './session.js';
 
+const VERSION_NAMES = { 3: '3.1', 4: '3.1.1', 5: '5.0' } as const;
+
 /** The connection of one MQTT client. */
 export class MqttConnection extends Connection {
   declare session: MqttSession | null;
@@ -49,6 +51,14 @@ export class MqttConnection extends Connection {
     super(id, listener);
     this.#context = context;
     this.terms = context.terms;
+  }
+
+  get protocol(): string {
+    return 'mqtt';
+  }
+
+  override get protocolVersion(): string {
+    return VERSION_NAMES[this.version];
   }
 
   get receiveMax(): number {

@@ -105,6 +105,10 @@ class LineConnection extends Connection {
     this.#context = context;
   }
 
+  get protocol(): string {
+    return 'line';
+  }
+
   say(text: string, body: Uint8Array = NOTHING): void {
     const bytes = Buffer.concat([Buffer.alloc(LENGTH_BYTES), Buffer.from(text), body]);
     bytes.writeUInt32BE(bytes.length - LENGTH_BYTES);

@@ -1,6 +1,7 @@
 import { countRecords } from '../../../broker/flow/batch-rates.js';
 import type { ShardId } from '../../../broker/model.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
+import { KafkaConnection } from '../connection.js';
 import type { FETCH } from '../messages/records.js';
 import type { FETCH_PART } from '../messages/shards.js';
 import type { Exchange, Places, Route, Spread } from '../route.js';
@@ -46,12 +47,28 @@ export function fetchFromShards(ask: Ask, local: Route, request: Request, exchan
       if (!exchange.client.isClosing) broker.later(() => askFor(Math.ceil(untilMs - broker.clock.monotonicMs())));
       return;
     }
-    for (const { partitions } of response.responses)
-      for (const partition of partitions)
-        for (const bytes of batchesOf(partition)) broker.counts[COUNT.kafkaRecordsSent] += countRecords(bytes);
+    for (const topic of response.responses) countSent(exchange, topic);
     exchange.answer(response);
   };
   askFor(waitMs);
+}
+
+/** Counts the records of one topic of a response, for the shard and for the client. */
+function countSent(
+  { kafka, client }: Exchange<Response>,
+  { topic: name = '', topicId = '', partitions }: Response['responses'][number],
+): void {
+  const { broker, topics } = kafka;
+  let records = 0;
+  let bytes = 0;
+  for (const partition of partitions)
+    for (const batches of batchesOf(partition)) {
+      records += countRecords(batches);
+      bytes += batches.length;
+    }
+  broker.counts[COUNT.kafkaRecordsSent] += records;
+  const topic = name === '' ? topics.findById(client.tenantName, topicId) : topics.find(client.tenantName, name);
+  if (topic !== null && client instanceof KafkaConnection) client.activity?.read(topic, records, bytes, broker.nowMs);
 }
 
 /** The batches of a partition's response, in one or more pieces. */

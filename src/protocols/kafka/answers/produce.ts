@@ -1,4 +1,5 @@
 import { assert } from '../../../base/assert.js';
+import { countRecords } from '../../../broker/flow/batch-rates.js';
 import { APPENDED } from '../../../broker/publish/appended.js';
 import { BatchWindow } from '../../../broker/publish/batch-window.js';
 import { type CheckedBatch, checkBatch, type RefusedBatch, transactionalProducerOf } from '../../../broker/publish/checked-batch.js';
@@ -11,6 +12,7 @@ import { KafkaConnection } from '../connection.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { PRODUCE } from '../messages/records.js';
 import { FIND_PRODUCER } from '../messages/shards.js';
+import type { KafkaTopic } from '../ports.js';
 import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
 import type { TransactionCoordinator } from '../transactions/coordinator.js';
 import { type Ask, askAsNode } from '../transactions/marks.js';
@@ -230,7 +232,10 @@ class Produce {
     const { broker, topics } = kafka;
     const { tenantName: tenant } = client;
     const topic = topics.find(tenant, name);
-    if (topic !== null && !mayWrite(broker, client, topic)) return ERROR.topicAuthorizationFailed;
+    if (topic !== null && !mayWrite(broker, client, topic)) {
+      this.#connection.activity?.refused(topic, countRecords(bytes), broker.nowMs);
+      return ERROR.topicAuthorizationFailed;
+    }
     const isThere = topic !== null && answer.index >= 0 && answer.index < topic.partitionCount;
     const target = isThere ? topics.logOf(tenant, topic, answer.index) : null;
     if (topic === null || target === null) return ERROR.unknownTopicOrPartition;
@@ -241,7 +246,7 @@ class Produce {
     const rules = rulesOf(topic);
     const checked = checkBatch(bytes, version < ZSTD_SINCE ? { ...rules, allowsZstd: false } : rules, broker.nowMs);
     if (!(checked instanceof Promise)) {
-      this.#store(checked, target, topic.records, rules.hasAppendTime, answer);
+      this.#store(checked, target, topic, rules.hasAppendTime, answer);
       return ERROR.none;
     }
     const resume = this.#suspend();
@@ -249,20 +254,14 @@ class Produce {
       this.#producing.window.wait(() => {
         // The topic may have been deleted while the batch was compressed.
         if (topics.findById(tenant, topic.topicId) === null) this.#end(answer, ERROR.unknownTopicOrPartition);
-        else this.#store(recoded, target, topic.records, rules.hasAppendTime, answer);
+        else this.#store(recoded, target, topic, rules.hasAppendTime, answer);
         this.#producing.window.wait(resume);
       }),
     );
     return null;
   }
 
-  #store(
-    checked: CheckedBatch,
-    target: BatchRequest['target'],
-    topics: BatchRequest['topics'],
-    hasAppendTime: boolean,
-    answer: Answer,
-  ): void {
+  #store(checked: CheckedBatch, target: BatchRequest['target'], topic: KafkaTopic, hasAppendTime: boolean, answer: Answer): void {
     this.#inflatedBytesLeft -= checked.inflatedBytes;
     if (checked.fault !== null) {
       const { why } = checked;
@@ -277,7 +276,9 @@ class Produce {
     const { window } = this.#producing;
     const { bytes, recordCount, maxTimestampMs, mayRetain } = checked;
     const { length } = bytes;
+    const topics = topic.records;
     kafka.broker.counts[COUNT.kafkaRecordsReceived] += recordCount;
+    this.#connection.activity?.wrote(topic, recordCount, length, kafka.broker.nowMs);
     window.enter(length);
     this.#storingBytes += length;
     publishBatch(kafka.broker, { tenant: client.tenantName, target, bytes, recordCount, maxTimestampMs, topics, mayRetain }, (stored) => {

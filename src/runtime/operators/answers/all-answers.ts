@@ -7,6 +7,8 @@ import { ACCESS_ANSWERS } from './access-answer.js';
 import type { Answerer, AskedNode } from './answerer.js';
 import { AUDIT_ANSWERS } from './audit-answers.js';
 import { CLIENT_ANSWERS } from './client-answers.js';
+import { CLIENT_DETAILS_ANSWER } from './client-details-answer.js';
+import { CLIENT_LIST_ANSWERS } from './client-list-answers.js';
 import { CONNECTOR_ANSWERS } from './connector-answers.js';
 import { DASHBOARD_ANSWERS } from './dashboard-answers.js';
 import { DELAYED_ANSWERS } from './delayed-answers.js';
@@ -19,12 +21,14 @@ import { OVERVIEW_ANSWERS } from './overview-answers.js';
 import { RECORD_ANSWERS } from './record-answers.js';
 import { RESOURCE_ANSWERS } from './resource-answers.js';
 import { RETAINED_ANSWERS } from './retained-answers.js';
+import { RULE_TEST_ANSWERS } from './rule-test-answers.js';
 import { SESSION_ANSWERS } from './session-answers.js';
 import { SHARED_ANSWERS } from './shared-answers.js';
 import { SLOW_ANSWERS } from './slow-answer.js';
 import { STREAM_ANSWERS } from './stream-answers.js';
 import { SUBSCRIPTION_ANSWERS } from './subscription-answers.js';
 import { TOPIC_ANSWERS } from './topic-answers.js';
+import { TOPIC_TREE_ANSWERS } from './topic-tree-answers.js';
 import { USER_ANSWERS } from './user-answers.js';
 import { WATCH_ANSWERS } from './watch-answers.js';
 
@@ -37,6 +41,8 @@ const ANSWERS: readonly Answerer[] = [
   ...ABOUT_ANSWERS,
   ...CONNECTOR_ANSWERS,
   ...AUDIT_ANSWERS,
+  ...CLIENT_LIST_ANSWERS,
+  CLIENT_DETAILS_ANSWER,
   ...CLIENT_ANSWERS,
   ...EXPLAIN_ANSWERS,
   ...FOLLOW_ANSWERS,
@@ -47,10 +53,12 @@ const ANSWERS: readonly Answerer[] = [
   ...SHARED_ANSWERS,
   ...DELAYED_ANSWERS,
   ...RETAINED_ANSWERS,
+  ...TOPIC_TREE_ANSWERS,
   ...TOPIC_ANSWERS,
   ...MESSAGE_ANSWERS,
   ...USER_ANSWERS,
   ...ACCESS_ANSWERS,
+  ...RULE_TEST_ANSWERS,
   ...RESOURCE_ANSWERS,
   ...GROUP_ANSWERS,
   ...DASHBOARD_ANSWERS,
@@ -68,7 +76,7 @@ export async function answerQuestion(node: AskedNode, name: string, ask: unknown
   const known = BY_NAME.get(name);
   if (known === undefined)
     throw new BrokerError('RMQ-1036', `(there is no question "${name}")`, {
-      cure: '/api/openapi.json names those that there are (operationId)',
+      cure: '/api/openapi.json lists all operations by their operationId',
     });
   const checked = known.question.asks.safeParse(ask);
   if (!checked.success) throw new BrokerError('RMQ-1036', `(${checked.error.issues.map(issueText).join('; ')})`);

@@ -1,31 +1,42 @@
-import { EXPLAIN, type ExplainAnswer, type ExplainAsk } from '../../../admin/questions/mqtt-explain.js';
+import { CLIENT_EXPLAIN, EXPLAIN, type ExplainAnswer, type ExplainAsk } from '../../../admin/questions/mqtt-explain.js';
 import { BrokerError } from '../../../base/errors.js';
 import type { BanFacts } from '../../../broker/observe/absence-findings.js';
 import type { Explanation } from '../../../broker/observe/explain.js';
 import { findingsOf } from '../../../broker/observe/findings.js';
 import { publisherFindings } from '../../../broker/observe/publisher-findings.js';
 import type { TurnedAway } from '../../../broker/observe/turned-away.js';
+import type { StreamDefinition } from '../../../broker/streams/definition.js';
+import { heldTopics } from '../../../broker/streams/held-topics.js';
+import { isStreamName } from '../../../broker/streams/topic-name.js';
 import { isTopicName } from '../../../broker/topics/topic-syntax.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
+import { findClients } from './client-parts.js';
+import { explainStreamClient } from './explain-stream.js';
 
-async function explain(node: AskedNode, ask: ExplainAsk): Promise<ExplainAnswer> {
+/** @param protocol empty for any; a client with a session is then preferred. */
+async function explain(node: AskedNode, ask: ExplainAsk, protocol: string): Promise<ExplainAnswer> {
   if (!isTopicName(ask.topic)) throw new BrokerError('RMQ-1036', '(topic: a topic has no wildcards)');
   const { bodies, silent } = await node.askAll('explain', ask);
-  const holder = bodies.find(([, { session }]) => session !== null);
+  const wantsSession = protocol === '' || protocol === 'mqtt';
+  const holder = bodies.find(([, { session }]) => wantsSession && session !== null);
   const known = holder ?? bodies.at(0);
   if (known === undefined) throw new BrokerError('RMQ-1024', '(no shard answers)');
-  const [shard, { session, publisher, log, rewritten, now }] = known;
-  // What one shard could not be asked, the others do not know.
-  if (session === null && silent.length > 0)
-    throw new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other has a session of "${ask.clientId}")`);
+  const [shard, { log, rewritten, now }] = known;
+  const { session = null, publisher = null } = holder?.[1] ?? {};
   const explanations = bodies.map(([, explanation]) => explanation);
   const events = explanations.flatMap((explanation) => explanation.events).sort((left, right) => left.atMs - right.atMs);
+  const isRetained = explanations.some((explanation) => explanation.isRetained);
+  const common = { isRetained, events, silent };
+  const ofStreams = session === null ? await explainWithoutSession(node, ask, protocol, log?.stream ?? null) : null;
+  if (ofStreams !== null) return { ...ofStreams, ...common, shard: null, session: null };
+  // The client may be on the shard that did not answer.
+  if (session === null && silent.length > 0)
+    throw new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other has a session of "${ask.clientId}")`);
   const absence = {
     ban: banOf(node, ask.tenant, explanations),
     turnedAway: turnedAwayOf(explanations),
     connectedAtMs: session?.claimedAtMs ?? events.findLast(({ kind }) => kind === 'connected')?.atMs ?? 0,
   };
-  const isRetained = explanations.some((explanation) => explanation.isRetained);
   const stored = log === null ? null : { ...log, stream: node.catalogue.streamOfId(log.stream)?.name ?? String(log.stream) };
   const membersOf = (filter: string): number => {
     const groups = explanations.flatMap(({ shared }) => shared.filter((group) => group.filter === filter));
@@ -36,10 +47,32 @@ async function explain(node: AskedNode, ask: ExplainAsk): Promise<ExplainAnswer>
     publishing: publisher === null ? null : publisherFindings(rewritten || ask.topic, publisher),
     shard: session === null ? null : shard,
     session: session === null ? null : { ...session },
-    isRetained,
-    events,
-    silent,
+    ...common,
   };
+}
+
+/** @param routed the stream to which MQTT messages of the topic go. @returns null if no client without a session has this id. */
+async function explainWithoutSession(
+  node: AskedNode,
+  ask: ExplainAsk,
+  protocol: string,
+  routed: number | null,
+): Promise<Pick<ExplainAnswer, 'verdict' | 'sentences' | 'publishing'> | null> {
+  const { tenant, clientId, topic } = ask;
+  const stream = streamOf(node, ask, routed);
+  const held = heldTopics(stream?.name ?? topic, stream?.filters ?? []);
+  const { clients } = await findClients(node, { tenant, clientId, protocol, stream: held });
+  const client = clients.find(({ summary }) => !summary.hasSession);
+  if (client === undefined) return null;
+  const { reading, writing } = await explainStreamClient(node, ask, client, stream);
+  return { ...reading, publishing: writing };
+}
+
+/** A name that a Kafka topic can have does not stand for the catch-all stream: the caller means a topic that does not exist. */
+function streamOf({ streams }: AskedNode, { tenant, topic }: ExplainAsk, routed: number | null): StreamDefinition | null {
+  const named = streams.all.find((stream) => stream.tenant === tenant && stream.name === topic);
+  const stream = named ?? streams.all.find(({ id }) => id === routed) ?? null;
+  return named === undefined && stream?.origin === 'system' && isStreamName(topic) ? null : stream;
 }
 
 /** One shard may know the user and address of the client, and the others not. */
@@ -63,4 +96,7 @@ function turnedAwayOf(explanations: readonly Explanation[]): TurnedAway | null {
   };
 }
 
-export const EXPLAIN_ANSWERS: readonly Answerer[] = [answerer(EXPLAIN, explain)];
+export const EXPLAIN_ANSWERS: readonly Answerer[] = [
+  answerer(CLIENT_EXPLAIN, (node, { protocol, ...ask }) => explain(node, ask, protocol)),
+  answerer(EXPLAIN, (node, ask) => explain(node, ask, '')),
+];

@@ -1,12 +1,20 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { FOLLOW, type FollowAnswer, type FollowAsk, type FollowedReceiverRow } from '../../../admin/questions/mqtt-follow.js';
+import { CONSUMER_LIST } from '../../../admin/questions/consumers.js';
+import {
+  FOLLOW,
+  type FollowAnswer,
+  type FollowAsk,
+  type FollowedReceiverRow,
+  MESSAGE_FOLLOW,
+} from '../../../admin/questions/mqtt-follow.js';
 import { BrokerError } from '../../../base/errors.js';
 import type { DeliveryReport } from '../../../broker/observe/delivery-report.js';
 import type { FollowPublished } from '../../../broker/operator/follow.js';
 import { isTopicName } from '../../../broker/topics/topic-syntax.js';
 import { testAccess } from './access-answer.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
+import { askIfThere } from './client-parts.js';
 import { bytesOfPayload, REFUSALS } from './message-answers.js';
 
 /** So long receivers have time to acknowledge. */
@@ -15,14 +23,15 @@ const WAIT_MS = 3000;
 const LOOKS_MS: readonly number[] = [2, 5, 10, 25, 50];
 const LATER_LOOKS_MS = 100;
 const RECEIVERS_MAX = 300;
+const GROUPS_MAX = 20;
 const ID_MAX = 2 ** 47;
 
-const OPERATOR_RULE = 'an operator publishes: no rule applies';
+const OPERATOR_RULE = 'no access rule applies to a message from an operator';
 
 async function follow(node: AskedNode, ask: FollowAsk): Promise<FollowAnswer> {
   if (!isTopicName(ask.topic)) throw REFUSALS['bad-topic']();
   const { rule, topic, isAllowed } = await permitOf(node, ask);
-  const nothing = { rule, topic, stream: null, storedMs: null, receivers: [], more: 0, silent: [] };
+  const nothing = { rule, topic, stream: null, storedMs: null, receivers: [], more: 0, groups: [], moreGroups: 0, silent: [] };
   if (!isAllowed) return { isPublished: false, ...nothing };
   const { tenant, qos, retain } = ask;
   const payload = bytesOfPayload(ask.payload);
@@ -30,7 +39,7 @@ async function follow(node: AskedNode, ask: FollowAsk): Promise<FollowAnswer> {
   const begun = await node.askAll('follow-begin', { id, tenant, topic, payload });
   try {
     if (begun.bodies.some(([, { isFollowed }]) => !isFollowed))
-      throw new BrokerError('RMQ-1024', '(enough other messages are followed now)');
+      throw new BrokerError('RMQ-1024', '(too many messages are being followed; try again in a few seconds)');
     const owner = begun.bodies.find(([, body]) => body.owner !== null)?.[1].owner ?? null;
     const message = { ...{ tenant, topic, payload, qos, retain }, expirySeconds: 0, contentType: '', userProperties: [] };
     const published = owner === null ? await node.askAny('follow-publish', message) : await node.askOne(owner, 'follow-publish', message);
@@ -40,9 +49,19 @@ async function follow(node: AskedNode, ask: FollowAsk): Promise<FollowAnswer> {
     const rows = reports.map((report) => rowOf(report, reports, published)).sort(worstFirst);
     const more = begun.bodies.reduce((sum, [, body]) => sum + body.more, 0) + Math.max(0, rows.length - RECEIVERS_MAX);
     const receivers = rows.slice(0, RECEIVERS_MAX);
+    const stream = streamOf(node, published);
+    const { groups, moreGroups } = await groupsOf(node, tenant, stream);
     return {
-      ...{ isPublished: true, rule, topic, stream: streamOf(node, published), storedMs: published.storedMs },
-      ...{ receivers, more, silent: begun.silent },
+      isPublished: true,
+      rule,
+      topic,
+      stream,
+      storedMs: published.storedMs,
+      receivers,
+      more,
+      groups,
+      moreGroups,
+      silent: begun.silent,
     };
   } finally {
     await node.askAll('follow-look', { id, qos, isLast: true });
@@ -87,7 +106,7 @@ function rowOf(report: DeliveryReport, reports: readonly DeliveryReport[], { fro
       outcome: 'other-member',
       ms: null,
       deliveredMs: null,
-      why: `"${taker}" of the same shared subscription got it`,
+      why: `"${taker}" of the same shared subscription received it`,
     };
   }
   const since = (us: number): number | null => (us === 0 ? null : Math.max(0, us - fromUs) / 1000);
@@ -110,4 +129,14 @@ function streamOf({ catalogue }: AskedNode, { place }: FollowPublished): FollowA
   return { name: catalogue.streamOfId(stream)?.name ?? String(stream), partition, offset };
 }
 
-export const FOLLOW_ANSWERS: readonly Answerer[] = [answerer(FOLLOW, follow)];
+async function groupsOf(
+  node: AskedNode,
+  tenant: string,
+  stream: FollowAnswer['stream'],
+): Promise<Pick<FollowAnswer, 'groups' | 'moreGroups'>> {
+  const page = stream === null ? null : await askIfThere(node, CONSUMER_LIST, { tenant, stream: stream.name, limit: GROUPS_MAX });
+  const groups = (page?.items ?? []).map(({ name, state, members, lag }) => ({ group: name, state, members, lag }));
+  return { groups, moreGroups: (page?.total ?? 0) - groups.length };
+}
+
+export const FOLLOW_ANSWERS: readonly Answerer[] = [answerer(MESSAGE_FOLLOW, follow), answerer(FOLLOW, follow)];

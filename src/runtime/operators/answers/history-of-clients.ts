@@ -1,20 +1,38 @@
-import { sessionKey } from '../../../base/tenant-names.js';
-import type { SubjectSample } from '../../watch/subject-history.js';
+import type { ConnectedClient } from '../../../admin/questions/clients.js';
+import { ANY_CLIENT } from '../../../broker/operator/matching-connections.js';
+import type { Subject, SubjectSample } from '../../watch/subject-history.js';
+import type { AskedNode } from './answerer.js';
+import { readClient } from './client-details-answer.js';
+import { listClients } from './client-list-answers.js';
 import type { HistorySource } from './history-source.js';
 
+/** The clients that send most are sampled too, so that they have a history before anybody opens them. */
+const BUSIEST = 10;
+
 export const CLIENT_HISTORY: HistorySource = {
-  gauges: ['queued'],
-  counters: ['messagesIn', 'messagesOut', 'bytesIn', 'bytesOut'],
+  gauges: ['messagesIn', 'messagesOut', 'bytesIn', 'bytesOut', 'backlog'],
+  counters: [],
   async sample(node, watched) {
     const samples: SubjectSample[] = [];
-    for (const { tenant, name } of watched) {
-      const { bodies } = await node.askAll('client', { key: sessionKey(tenant, name) });
-      for (const [, facts] of bodies) {
-        if (facts === null) continue;
-        const { queued, messagesIn, messagesOut, bytesIn, bytesOut } = facts;
-        samples.push({ tenant, name, values: { queued, messagesIn, messagesOut, bytesIn, bytesOut } });
-      }
-    }
+    for (const subject of watched) samples.push(...(await sampleWatched(node, subject)));
+    const { items } = await listClients(node, { ...ANY_CLIENT, sort: 'messagesInRate', after: '', limit: BUSIEST });
+    for (const client of items)
+      if (client.messagesInRate > 0) samples.push({ tenant: client.tenant, name: client.clientId, values: ratesOf(client) });
     return samples;
   },
 };
+
+async function sampleWatched(node: AskedNode, { tenant, name }: Subject): Promise<SubjectSample[]> {
+  const { state, client, backlog } = await readClient(node, { tenant, clientId: name, protocol: '' });
+  return state === 'unknown' ? [] : [{ tenant, name, values: { ...ratesOf(client), backlog: backlog.total } }];
+}
+
+/** An offline client has rates of 0. */
+function ratesOf(client: ConnectedClient | null): SubjectSample['values'] {
+  return {
+    messagesIn: client?.messagesInRate ?? 0,
+    messagesOut: client?.messagesOutRate ?? 0,
+    bytesIn: client?.bytesInRate ?? 0,
+    bytesOut: client?.bytesOutRate ?? 0,
+  };
+}

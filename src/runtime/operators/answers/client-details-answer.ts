@@ -1,0 +1,87 @@
+import { CLIENT_DETAILS, type ClientBacklog, type ClientDetails, type OneClientAsk } from '../../../admin/questions/clients.js';
+import { SESSION_SHOW, type SessionPage } from '../../../admin/questions/mqtt-sessions.js';
+import { BrokerError } from '../../../base/errors.js';
+import type { ClientUse } from '../../../broker/operator/ports.js';
+import { type Answerer, type AskedNode, answerer } from './answerer.js';
+import { askIfThere, assignmentsOf, findClients, readGroupsOf } from './client-parts.js';
+
+/** The protocol of sessions whose clients are offline. */
+const SESSION_PROTOCOL = 'mqtt';
+const CONNECTIONS_MAX = 100;
+const USES_MAX = 500;
+const USE_ORDER: readonly ClientUse['action'][] = ['publish', 'write-stream', 'subscribe', 'read-stream', 'use-group', 'use-transaction'];
+
+export async function readClient(node: AskedNode, { tenant, clientId, protocol }: OneClientAsk): Promise<ClientDetails> {
+  const { clients, silent } = await findClients(node, { tenant, clientId, protocol: '', stream: null });
+  const found = clients.find(({ summary }) => protocol === '' || summary.protocol === protocol);
+  const mayHaveSession = found === undefined ? protocol === '' || protocol === SESSION_PROTOCOL : found.summary.hasSession;
+  // A silent shard would make the request for a session fail, although the client's connections are known.
+  const session = mayHaveSession && (found !== undefined || silent.length === 0) ? await readSession(node, tenant, clientId) : null;
+  const groups = found === undefined ? [] : await readGroupsOf(node, found, '');
+  const assignments = groups.flatMap(assignmentsOf);
+  const lag = assignments.reduce((sum, assignment) => sum + (assignment.lag ?? 0), 0);
+  const uses = found === undefined ? subscriptionsOf(session) : [...found.uses.values()];
+  return {
+    clientId,
+    tenant,
+    protocol: found?.summary.protocol ?? (session === null ? protocol : SESSION_PROTOCOL),
+    state: found !== undefined ? 'connected' : session === null ? 'unknown' : 'offline',
+    client: found?.summary ?? null,
+    connections: (found?.connections ?? []).sort((left, right) => left.connectedAtMs - right.connectedAtMs).slice(0, CONNECTIONS_MAX),
+    uses: uses.sort(byActionAndName).slice(0, USES_MAX),
+    hasMoreUses: found?.hasMoreUses === true || uses.length > USES_MAX,
+    assignments,
+    backlog: backlogOf(
+      session,
+      lag,
+      groups.some(({ isCut }) => isCut),
+    ),
+    session: session === null ? null : { expirySeconds: session.expirySeconds, endsAtMs: session.endsAtMs },
+    otherProtocols: clients.filter((client) => client !== found).map(({ summary }) => summary.protocol),
+    silent,
+  };
+}
+
+async function readSession(node: AskedNode, tenant: string, clientId: string): Promise<SessionPage | null> {
+  return (await askIfThere(node, SESSION_SHOW, { tenant, clientId }))?.session ?? null;
+}
+
+/** The rules are applied to an offline session when its client returns, so nothing is denied yet. */
+function subscriptionsOf(session: SessionPage | null): ClientUse[] {
+  return (session?.filters ?? []).map(({ filter, options }) => ({
+    action: 'subscribe',
+    name: filter,
+    qos: options.qos,
+    messagesRate: null,
+    lastAtMs: null,
+    access: 'allow',
+  }));
+}
+
+function byActionAndName(left: ClientUse, right: ClientUse): number {
+  return USE_ORDER.indexOf(left.action) - USE_ORDER.indexOf(right.action) || (left.name < right.name ? -1 : 1);
+}
+
+function backlogOf(session: SessionPage | null, lag: number, isLagCut: boolean): ClientBacklog {
+  const { waiting = 0, queued = 0, inFlight = 0, waitsMore = false, behindMs = null } = session ?? {};
+  return {
+    total: waiting + inFlight + lag,
+    isMore: waitsMore || isLagCut,
+    stored: waiting - queued,
+    queued,
+    inFlight,
+    lag,
+    oldestMs: behindMs,
+  };
+}
+
+export function clientNotFound(clientId: string, silent: readonly number[]): BrokerError {
+  if (silent.length > 0) return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; the other shards have no client "${clientId}")`);
+  return new BrokerError('RMQ-1023', `(client "${clientId}" is not connected)`, { cure: 'List the clients with `robust-ctl client list`' });
+}
+
+export const CLIENT_DETAILS_ANSWER: Answerer = answerer(CLIENT_DETAILS, async (node, { allowUnknown, ...ask }) => {
+  const details = await readClient(node, ask);
+  if (details.state === 'unknown' && !allowUnknown) throw clientNotFound(ask.clientId, details.silent);
+  return details;
+});
