@@ -1,16 +1,21 @@
 import type { JSX } from 'preact';
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
+import type { CLIENTS } from '../../src/admin/questions/clients.js';
+import type { GROUP_LIST } from '../../src/admin/questions/groups.js';
 import type { USER_LIST } from '../../src/admin/questions/mqtt-access.js';
 import type { SESSIONS } from '../../src/admin/questions/mqtt-sessions.js';
-import type { SUBSCRIPTION_LIST } from '../../src/admin/questions/mqtt-subscriptions.js';
+import type { STREAM_LIST } from '../../src/admin/questions/streams.js';
+import type { TOPIC_TREE } from '../../src/admin/questions/topics.js';
 import { get } from '../api/ask.js';
+import { protocolName } from '../parts/badge.js';
 import { ForeignText } from '../parts/foreign-text.js';
+import { rate } from '../parts/numbers.js';
 import { t } from '../texts/texts.js';
-import { ownTenant } from './operator.js';
+import { chosenTenant, ownTenant } from './operator.js';
 import { pagesNow } from './pages.js';
 import { goTo, linkTo } from './route.js';
 
-/* One field that finds clients, users, topics and pages. `/` leads to it from anywhere. */
+/* One field that finds clients, consumer groups, streams, topics, users and pages. `/` leads to it from anywhere. */
 
 interface Found {
   readonly kind: string;
@@ -49,7 +54,7 @@ export function Search(): JSX.Element {
     setFound([...pagesLike(wanted), ...alwaysThere(wanted)]);
     const timer = setTimeout(async () => {
       const known = await findAll(wanted, stop.signal);
-      if (!stop.signal.aborted) setFound([...pagesLike(wanted), ...withoutDoubles([...known, ...alwaysThere(wanted)])]);
+      if (!stop.signal.aborted) setFound([...pagesLike(wanted), ...withOffers(known, wanted)]);
     }, PAUSE_MS);
     return () => {
       clearTimeout(timer);
@@ -119,12 +124,10 @@ function pagesLike(text: string): Found[] {
   const wanted = text.toLowerCase();
   return pagesNow()
     .filter(({ title }) => title.toLowerCase().includes(wanted))
-    .map(({ name, title }) => ({
-      ...{ kind: t.search.page, text: title, about: '', link: linkTo([name]) },
-    }));
+    .map(({ name, title }) => ({ kind: t.search.page, text: title, about: '', link: linkTo([name]) }));
 }
 
-/** Who is not there has a page too: that says why. */
+/** A client that is not connected has a page too, which explains why. So has a topic without messages. */
 function alwaysThere(text: string): Found[] {
   const client = { kind: t.search.client, text, about: t.search.unknownClient, link: linkTo(['clients', ownTenant(), text]) };
   const topic = { kind: t.search.topic, text, about: t.search.openTopic, link: linkTo(['topics', ownTenant(), text]) };
@@ -134,20 +137,33 @@ function alwaysThere(text: string): Found[] {
 
 async function findAll(text: string, signal: AbortSignal): Promise<Found[]> {
   const match = `*${text}*`;
-  const [sessions, users, subscriptions] = await Promise.allSettled([
-    get<typeof SESSIONS>('/mqtt/sessions', { match, limit: OF_EACH }, signal),
-    get<typeof USER_LIST>('/mqtt/users', { prefix: text, limit: OF_EACH }, signal),
-    get<typeof SUBSCRIPTION_LIST>('/mqtt/subscriptions', { filter: match, limit: OF_EACH }, signal),
+  const scope = { tenant: chosenTenant(), limit: OF_EACH };
+  const [clients, sessions, groups, streams, topics, users] = await Promise.allSettled([
+    get<typeof CLIENTS>('/clients', { ...scope, match }, signal),
+    get<typeof SESSIONS>('/mqtt/sessions', { ...scope, match }, signal),
+    get<typeof GROUP_LIST>('/groups', { ...scope, match }, signal),
+    get<typeof STREAM_LIST>('/streams', { ...scope, match }, signal),
+    get<typeof TOPIC_TREE>('/topics', { ...scope, tenant: ownTenant(), match }, signal),
+    get<typeof USER_LIST>('/mqtt/users', { ...scope, prefix: text }, signal),
   ]);
-  return [
-    ...rowsOf(sessions).map(({ clientId, tenant, state }) => ({
-      ...{ kind: t.search.client, text: clientId, about: state, link: linkTo(['clients', tenant, clientId]) },
-    })),
-    ...rowsOf(users).map(({ name, tenant }) => ({ kind: t.search.user, text: name, about: '', link: linkTo(['users', tenant, name]) })),
-    ...rowsOf(subscriptions)
-      .filter(({ filter }) => !/[+#]|^\$share/.test(filter))
-      .map(({ filter, tenant }) => ({ kind: t.search.topic, text: filter, about: '', link: linkTo(['topics', tenant, filter]) })),
+  const found = [
+    ...rowsOf(clients).map(({ clientId, tenant, protocol }) =>
+      foundOf(t.search.client, ['clients', tenant, clientId], protocolName(protocol), { protocol }),
+    ),
+    ...rowsOf(sessions)
+      .filter(({ state }) => state === 'away')
+      .map(({ clientId, tenant }) => foundOf(t.search.client, ['clients', tenant, clientId], t.search.offline, { protocol: 'mqtt' })),
+    ...rowsOf(groups).map(({ group, tenant, state }) => foundOf(t.search.group, ['consumers', tenant, group], state)),
+    ...rowsOf(streams).map(({ name, tenant }) => foundOf(t.search.stream, ['streams', tenant, name], '')),
+    ...rowsOf(topics).map(({ topic, messagesRate }) => foundOf(t.search.topic, ['topics', ownTenant(), topic], rate(messagesRate))),
+    ...rowsOf(users).map(({ name, tenant }) => foundOf(t.search.user, ['users', tenant, name], '')),
   ];
+  return found.sort((left, right) => Number(right.text === text) - Number(left.text === text));
+}
+
+function foundOf(kind: string, path: readonly [page: string, tenant: string, name: string], about: string, query = {}): Found {
+  const [, tenant, text] = path;
+  return { kind, text, about: [tenant === 'default' ? '' : tenant, about].filter(Boolean).join(' · '), link: linkTo(path, query) };
 }
 
 /** A part that failed finds nothing; the others are shown. */
@@ -155,6 +171,7 @@ function rowsOf<Row>(answer: PromiseSettledResult<{ readonly items: readonly Row
   return answer.status === 'fulfilled' ? answer.value.items : [];
 }
 
-function withoutDoubles(rows: readonly Found[]): Found[] {
-  return [...new Map(rows.toReversed().map((row) => [row.link, row])).values()].toReversed();
+/** Appends the offers to open the text as a client or topic, unless one of that very name was found. */
+function withOffers(known: readonly Found[], text: string): Found[] {
+  return [...known, ...alwaysThere(text).filter((offer) => !known.some((row) => row.kind === offer.kind && row.text === text))];
 }

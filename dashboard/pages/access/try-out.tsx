@@ -19,7 +19,7 @@ export function TryOut({ tenant, user }: { readonly tenant: string; readonly use
   };
   return (
     <Box title={t.tryOut.title}>
-      <Form submit={t.tryOut.submit} onSubmit={onSubmit}>
+      <Form isInline submit={t.tryOut.submit} onSubmit={onSubmit}>
         {user === '' && <Field name="user" label={t.tryOut.user} />}
         <Choice name="action" label={t.rules.actions} options={Object.entries(t.tryOut.actions)} />
         <Field name="topic" label={t.tryOut.topic} required />

@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import type { ClientDetails } from '../../../src/admin/questions/clients.js';
 import { change, part } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Choice, Field, textOf } from '../../parts/form.js';
@@ -13,19 +14,17 @@ export const BAN_MS = { hour: HOUR_MS, day: 24 * HOUR_MS, week: 168 * HOUR_MS, f
 export type BanTime = keyof typeof BAN_MS;
 
 export interface ClientActionsProps {
-  readonly tenant: string;
-  readonly clientId: string;
-  readonly isConnected: boolean;
-  readonly hasSession: boolean;
+  readonly details: ClientDetails;
   readonly isBanned: boolean;
   readonly onDone: () => void;
 }
 
-export function ClientActions({ tenant, clientId, isConnected, hasSession, isBanned, onDone }: ClientActionsProps): JSX.Element {
+export function ClientActions({ details, isBanned, onDone }: ClientActionsProps): JSX.Element {
+  const { tenant, clientId, protocol, client, session } = details;
   const onDisconnect = async (): Promise<string> => {
-    const { text } = await change<{ readonly text: string }>('DELETE', `/mqtt/clients/${part(clientId, 'clientId')}`, { tenant });
+    await change('DELETE', `/clients/${part(clientId, 'clientId')}`, { tenant, protocol });
     onDone();
-    return text;
+    return '';
   };
   const onBan = async (fields: FormData): Promise<string> => {
     const time = BAN_MS[textOf(fields, 'time') as BanTime];
@@ -52,7 +51,8 @@ export function ClientActions({ tenant, clientId, isConnected, hasSession, isBan
   };
   return (
     <>
-      {isOfAll() && (
+      {/* Traces record MQTT packets. */}
+      {isOfAll() && client?.hasSession !== false && (
         <AskFirst action={t.traces.trace} about={t.traces.startAbout} onDo={onTrace}>
           <Field
             name="name"
@@ -64,8 +64,8 @@ export function ClientActions({ tenant, clientId, isConnected, hasSession, isBan
           <TraceLimits />
         </AskFirst>
       )}
-      {isConnected && <AskFirst action={t.client.disconnect} about={t.client.disconnectAbout} onDo={onDisconnect} />}
-      {hasSession && <AskFirst action={t.client.endSession} about={t.client.endSessionAbout} isDanger onDo={onEnd} />}
+      {client !== null && <AskFirst action={t.client.disconnect} about={t.client.disconnectAbout} onDo={onDisconnect} />}
+      {session !== null && <AskFirst action={t.client.endSession} about={t.client.endSessionAbout} isDanger onDo={onEnd} />}
       {isBanned ? (
         <AskFirst action={t.client.unban} about={t.client.unbanAbout} onDo={onUnban} />
       ) : (

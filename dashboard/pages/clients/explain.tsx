@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import type { ClientDetails } from '../../../src/admin/questions/clients.js';
 import type { ExplainAnswer } from '../../../src/admin/questions/mqtt-explain.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Field, Form, textOf } from '../../parts/form.js';
@@ -7,64 +8,66 @@ import { Box, State, type Tone } from '../../parts/page.js';
 import { Table } from '../../parts/table.js';
 import { replaceQuery } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
+import { isPlainTopic } from '../topics/topic-link.js';
 
 const TONES: Readonly<Record<ExplainAnswer['verdict'], Tone>> = { yes: 'good', partly: 'warning', later: 'warning', no: 'bad' };
 const EVENTS_MAX = 12;
 
 export interface ExplainProps {
-  /** Null: not known yet. */
+  /** Null until there is an answer for this topic. */
   readonly explained: ExplainAnswer | null;
-  /** Empty: nobody has asked yet. */
+  /** Empty until the operator enters one. */
   readonly topic: string;
-  /** Of its subscriptions: those without wildcards are offered. */
-  readonly filters: readonly string[];
+  /** The topics among these are suggested. */
+  readonly uses: ClientDetails['uses'];
 }
 
-/** Why the client does not get messages of a topic, and what it did last. */
-export function Explain({ explained, topic, filters }: ExplainProps): JSX.Element {
+/** Explains why the client does or does not receive the messages of a topic. */
+export function Explain({ explained, topic, uses }: ExplainProps): JSX.Element {
   const onSubmit = async (fields: FormData): Promise<string> => {
     replaceQuery({ topic: textOf(fields, 'topic') });
     return '';
   };
+  const topics = uses.filter(({ action, name }) => !action.startsWith('use-') && isPlainTopic(name)).map(({ name }) => name);
+  const publishing = explained?.publishing ?? null;
   return (
-    <div class="boxes">
-      <Box title={t.client.why}>
-        <Form submit={t.client.explain} class="line" onSubmit={onSubmit}>
-          <Field
-            name="topic"
-            label={t.client.topic}
-            required
-            defaultValue={topic}
-            suggestions={filters.filter((filter) => !/[+#]|^\$share/.test(filter))}
-          />
-        </Form>
-        {topic !== '' && explained !== null && (
-          <div class="verdict" role="status">
-            <Verdict verdict={explained.verdict} text={t.client.verdicts[explained.verdict]} sentences={explained.sentences} />
-            {explained.publishing && explained.publishing.verdict !== 'yes' && (
-              <Verdict
-                verdict={explained.publishing.verdict}
-                text={t.client.publishing[explained.publishing.verdict]}
-                sentences={explained.publishing.sentences}
-              />
-            )}
-          </div>
-        )}
-      </Box>
-      <Box title={t.client.events}>
-        <Table
-          caption={t.client.events}
-          rows={explained?.events.toReversed().slice(0, EVENTS_MAX) ?? null}
-          keyOf={({ atMs, kind, detail }) => `${atMs} ${kind} ${detail}`}
-          empty={t.client.noEvents}
-          columns={[
-            { name: t.client.time, cell: ({ atMs }) => moment(atMs) },
-            { name: t.client.event, cell: ({ kind }) => kind.replaceAll('-', ' ') },
-            { name: t.client.detail, cell: ({ detail }) => <ForeignText of={detail} /> },
-          ]}
-        />
-      </Box>
-    </div>
+    <Box title={t.client.why}>
+      <Form submit={t.client.explain} isInline onSubmit={onSubmit}>
+        <Field name="topic" label={t.client.topic} required defaultValue={topic} suggestions={[...new Set(topics)]} />
+      </Form>
+      {topic === '' && <p class="quiet">{t.client.explainAbout}</p>}
+      {explained !== null && (
+        <div class="verdict" role="status">
+          <Verdict verdict={explained.verdict} text={t.client.verdicts[explained.verdict]} sentences={explained.sentences} />
+          {publishing !== null && publishing.verdict !== 'yes' && (
+            <Verdict verdict={publishing.verdict} text={t.client.publishing[publishing.verdict]} sentences={publishing.sentences} />
+          )}
+        </div>
+      )}
+    </Box>
+  );
+}
+
+export function RecentEvents({ events }: { readonly events: ExplainAnswer['events'] | null }): JSX.Element {
+  return (
+    <Box title={t.client.events}>
+      <Table
+        caption={t.client.events}
+        rows={
+          events
+            ?.map((event, place) => ({ ...event, place }))
+            .toReversed()
+            .slice(0, EVENTS_MAX) ?? null
+        }
+        keyOf={({ place }) => String(place)}
+        empty={t.client.noEvents}
+        columns={[
+          { name: t.words.time, cell: ({ atMs }) => moment(atMs) },
+          { name: t.client.event, cell: ({ kind }) => kind.replaceAll('-', ' ') },
+          { name: t.client.detail, isWide: true, cell: ({ detail }) => <ForeignText of={detail} /> },
+        ]}
+      />
+    </Box>
   );
 }
 

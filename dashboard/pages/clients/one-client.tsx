@@ -1,81 +1,142 @@
 import type { JSX } from 'preact';
+import type { CLIENT_DETAILS, ClientDetails } from '../../../src/admin/questions/clients.js';
 import type { BANS } from '../../../src/admin/questions/mqtt-access.js';
-import type { CLIENT_LIST } from '../../../src/admin/questions/mqtt-clients.js';
-import type { EXPLAIN } from '../../../src/admin/questions/mqtt-explain.js';
-import type { SESSIONS } from '../../../src/admin/questions/mqtt-sessions.js';
-import type { SUBSCRIPTION_LIST } from '../../../src/admin/questions/mqtt-subscriptions.js';
+import type { CLIENT_EXPLAIN } from '../../../src/admin/questions/mqtt-explain.js';
+import { part } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
+import { Badge, ProtocolBadge, protocolName } from '../../parts/badge.js';
+import { type ChartPlan, History } from '../../parts/history.js';
 import { ProblemNotice } from '../../parts/notice.js';
-import { duration } from '../../parts/numbers.js';
-import { Page, Silent, State } from '../../parts/page.js';
-import type { PlaceProps } from '../../shell/route.js';
+import { count, duration, rate, sizeRate } from '../../parts/numbers.js';
+import { Page, Silent, type Tone } from '../../parts/page.js';
+import { type Stat, Stats } from '../../parts/stats.js';
+import { linkTo, type PlaceProps } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 import { ClientActions } from './client-actions.js';
-import { ClientFacts } from './client-facts.js';
-import { ClientSession } from './client-session.js';
-import { ClientSubscriptions } from './client-subscriptions.js';
-import { Explain } from './explain.js';
+import { ClientBacklog } from './client-backlog.js';
+import { ManyConnections, OneConnection } from './client-connections.js';
+import { waitingText } from './client-session.js';
+import { ClientUses } from './client-uses.js';
+import { Explain, RecentEvents } from './explain.js';
 
 const AGAIN_MS = 2000;
-/** What a client did last, and where it is, is part of each explanation, whatever its topic is. */
+/** The recent events of a client are part of every explanation, whatever its topic is. */
 const ANY_TOPIC = '-';
-const SUBSCRIPTIONS_MAX = 200;
-/** Of names of bans: longer identifiers cannot be banned. */
+/** The longest name of a ban. Longer client IDs cannot be banned. */
 const PREFIX_LENGTH_MAX = 255;
+const STATE_TONES: Readonly<Record<ClientDetails['state'], Tone>> = { connected: 'good', offline: 'warning', unknown: 'plain' };
+const CHARTS: readonly ChartPlan[] = [
+  {
+    title: t.client.messages,
+    format: rate,
+    lines: [
+      { series: 'messagesIn', name: t.client.in },
+      { series: 'messagesOut', name: t.client.out },
+    ],
+  },
+  { title: t.client.backlog, format: count, lines: [{ series: 'backlog', name: t.client.messages, colour: 'third' }] },
+];
 
-/** All about one client, whether it is connected, away or has never been here: that may be the question. */
+/** One client of any protocol. It may be offline or unknown: the page then explains why. */
 export function ClientPage({ rest, query }: PlaceProps): JSX.Element {
   const [tenant, clientId = ''] = rest;
   const topic = query.get('topic') ?? '';
+  const name = { tenant, protocol: query.get('protocol') ?? '' };
   const options = { everyMs: AGAIN_MS };
-  const explained = useAnswer<typeof EXPLAIN>('/mqtt/explain', { tenant, clientId, topic: topic || ANY_TOPIC }, options);
-  const state = explained.value?.session?.['state'];
-  // Lists, for a client that leaves is missing there, and no error. An identifier may have signs that stand for others.
-  const shown = useAnswer<typeof CLIENT_LIST>('/mqtt/clients', { tenant, match: clientId }, options);
-  const sessions = useAnswer<typeof SESSIONS>('/mqtt/sessions', { tenant, match: clientId }, options);
-  const kept = useAnswer<typeof SUBSCRIPTION_LIST>('/mqtt/subscriptions', { tenant, match: clientId, limit: SUBSCRIPTIONS_MAX }, options);
+  const shown = useAnswer<typeof CLIENT_DETAILS>(`/clients/${part(clientId, 'clientId')}`, { ...name, allowUnknown: true }, options);
+  const explained = useAnswer<typeof CLIENT_EXPLAIN>('/explain', { ...name, clientId, topic: topic || ANY_TOPIC }, options);
   const bans = useAnswer<typeof BANS.list>('/mqtt/bans', { tenant, prefix: `client\0${clientId}`.slice(0, PREFIX_LENGTH_MAX) }, options);
-  const client = shown.value?.items.find((row) => row.clientId === clientId) ?? null;
-  const session = sessions.value?.items.find((row) => row.clientId === clientId) ?? null;
-  const subscriptions = kept.value?.items.filter((row) => row.clientId === clientId) ?? [];
+  const details = shown.value;
+  const client = details?.client ?? null;
+  const isKnown = details !== null && details.state !== 'unknown';
   const isBanned = bans.value?.items.some(({ kind, value }) => kind === 'client' && value === clientId) ?? false;
   const again = (): void => {
-    explained.again();
     shown.again();
-    sessions.again();
-    kept.again();
+    explained.again();
     bans.again();
   };
-  const about = explained.value !== null && (
+  const badges = details !== null && (
     <>
-      {client !== null ? (
-        <State tone="good">{`${t.client.connected} ${t.parts.forTime(duration(Date.now() - client.connectedAtMs))}`}</State>
-      ) : state !== undefined ? (
-        <State tone="warning">{state === 'connected' ? t.client.connected : t.client.away}</State>
-      ) : (
-        <State tone="bad">{t.client.unknown}</State>
-      )}{' '}
-      {isBanned && <State tone="bad">{t.client.bannedState}</State>}
+      {isKnown && <ProtocolBadge protocol={details.protocol} />}
+      <Badge tone={STATE_TONES[details.state]}>{t.client.states[details.state]}</Badge>
+      {isBanned && <Badge tone="bad">{t.client.bannedState}</Badge>}
     </>
   );
-  const actions = (
-    <ClientActions
-      {...{ tenant, clientId, isBanned, isConnected: state === 'connected', hasSession: state !== undefined }}
-      onDone={again}
-    />
-  );
   return (
-    <Page title={clientId || t.parts.emptyText} about={about} actions={actions}>
-      <ProblemNotice problem={explained.problem} />
-      <Silent shards={explained.value?.silent} />
-      <Explain
-        explained={explained.value}
-        topic={explained.isAsking || explained.problem !== null ? '' : topic}
-        filters={subscriptions.map(({ filter }) => filter)}
-      />
-      {session !== null && (session.state === 'away' || session.behindMs !== null) && <ClientSession session={session} />}
-      {client !== null && <ClientFacts client={client} />}
-      {state !== undefined && <ClientSubscriptions subscriptions={subscriptions} />}
+    <Page
+      title={clientId || t.parts.emptyText}
+      parent={{ title: t.clients.title, link: linkTo(['clients']) }}
+      badges={badges}
+      about={details !== null && <About details={details} />}
+      actions={details !== null && <ClientActions details={details} isBanned={isBanned} onDone={again} />}
+    >
+      <ProblemNotice problem={shown.problem ?? explained.problem} />
+      <Silent shards={details?.silent} />
+      {isKnown && <Stats stats={statsOf(details)} />}
+      <div class="boxes">
+        <Explain
+          explained={explained.isAsking || explained.problem !== null || topic === '' ? null : explained.value}
+          topic={topic}
+          uses={details?.uses ?? []}
+        />
+        {isKnown && <ClientBacklog details={details} />}
+      </div>
+      {isKnown && <History kind="client" tenant={tenant} name={clientId} charts={CHARTS} />}
+      <div class="boxes">
+        {isKnown && <ClientUses details={details} />}
+        {details?.connections.length === 1 && client !== null && <OneConnection client={client} connections={details.connections} />}
+      </div>
+      {details !== null && client !== null && details.connections.length > 1 && (
+        <ManyConnections client={client} connections={details.connections} />
+      )}
+      <RecentEvents events={explained.value?.events ?? null} />
     </Page>
   );
+}
+
+function About({ details: { tenant, clientId, state, client, otherProtocols } }: { readonly details: ClientDetails }): JSX.Element {
+  return (
+    <>
+      {client !== null && `${t.client.connectedFor(duration(Date.now() - client.connectedAtMs))}. `}
+      {state === 'unknown' && `${t.client.unknownAbout} `}
+      {otherProtocols.map((protocol) => (
+        <a key={protocol} href={linkTo(['clients', tenant, clientId], { protocol })}>
+          {t.client.alsoOver(protocolName(protocol))}
+        </a>
+      ))}
+    </>
+  );
+}
+
+function statsOf({ client, backlog, session, assignments }: ClientDetails): Stat[] {
+  const isMeasured = session !== null || assignments.length > 0;
+  const oldest = backlog.oldestMs === null ? '' : t.client.oldest(duration(backlog.oldestMs));
+  const backlogStat: Stat = {
+    label: t.client.backlog,
+    value: isMeasured ? waitingText({ waiting: backlog.total, waitsMore: backlog.isMore }) : count(null),
+    about: session !== null ? oldest : isMeasured ? t.client.lagAbout : t.client.noGroup,
+  };
+  if (client === null) return [backlogStat];
+  return [
+    {
+      label: t.clients.messagesIn,
+      value: rate(client.messagesInRate),
+      about: `${sizeRate(client.bytesInRate)}, ${t.client.total(count(client.messagesIn))}`,
+    },
+    {
+      label: t.clients.messagesOut,
+      value: rate(client.messagesOutRate),
+      about: `${sizeRate(client.bytesOutRate)}, ${t.client.total(count(client.messagesOut))}`,
+    },
+    backlogStat,
+    client.hasSession
+      ? { label: t.clients.drops, value: count(client.drops), about: t.clients.dropsAbout, tone: client.drops > 0 ? 'warning' : 'plain' }
+      : { label: t.client.connections, value: count(client.connections) },
+    {
+      label: t.clients.refused,
+      value: count(client.refused),
+      about: t.clients.refusedAbout,
+      tone: client.refused > 0 ? 'warning' : 'plain',
+    },
+  ];
 }

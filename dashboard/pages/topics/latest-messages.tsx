@@ -1,5 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import type { TopicDetails } from '../../../src/admin/questions/topics.js';
+import { Empty } from '../../parts/empty.js';
 import { Tick } from '../../parts/form.js';
 import { ProblemNotice } from '../../parts/notice.js';
 import { moment } from '../../parts/numbers.js';
@@ -9,46 +11,37 @@ import { Table } from '../../parts/table.js';
 import { linkTo } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 import { useRecords } from '../streams/use-records.js';
-import { Publishers } from './publishers.js';
-import { useStreamOf } from './stream-of-topic.js';
 
 const ROWS_MAX = 10;
-/** A topic that nobody used for long is not looked for in all of the log. */
+/** The search for a topic that has long been silent gives up after this many requests. */
 const ANSWERS_MAX = 3;
 
-interface TopicProps {
-  readonly tenant: string;
-  readonly topic: string;
-}
-
-/** The latest messages of a topic, as its stream has them, and new ones as they come. */
-export function LatestMessages({ tenant, topic }: TopicProps): JSX.Element {
+/** The latest messages of a topic from its stream, and new ones as they arrive. */
+export function LatestMessages({ details }: { readonly details: TopicDetails }): JSX.Element {
+  const { tenant, topic, stream, isStream, keyIsTopic } = details;
   const [isLive, setIsLive] = useState(true);
-  const stream = useStreamOf(tenant, topic);
-  const isKey = stream?.settings.key === '{topic}';
-  const about = { key: isKey ? topic : '', search: isKey ? '' : topic };
-  const wish = stream === null ? null : { tenant, name: stream.name, partition: '', from: 'latest', ...about };
+  const search = { key: !isStream && keyIsTopic ? topic : '', search: isStream || keyIsTopic ? '' : topic };
+  const wish = stream === null ? null : { tenant, name: stream, partition: '', from: 'latest', ...search };
   const records = useRecords(wish, isLive, ANSWERS_MAX);
-  const rows = records.rows.filter((row) => row.topic === topic).slice(-ROWS_MAX);
-  const search = { ...about, from: '' };
+  const rows = records.rows.filter((row) => isStream || row.topic === topic).slice(-ROWS_MAX);
   return (
-    <Box title={t.topic.latest} side={<Tick name="live" label={t.topics.live} defaultChecked onChange={setIsLive} />}>
+    <Box title={t.topic.latest} side={<Tick name="live" label={t.topic.live} defaultChecked onChange={setIsLive} />}>
       <ProblemNotice problem={records.problem} />
       <Table
         caption={t.topic.latest}
         rows={records.isBusy && rows.length === 0 && !isLive ? null : rows.toReversed()}
-        empty={t.topic.none}
+        empty={<Empty title={t.topic.none} examples={[stream === topic ? 'kafka-produce' : 'mqtt-publish']} topic={topic} />}
         keyOf={({ partition, offset }) => `${partition} ${offset}`}
         columns={[
-          { name: t.client.time, cell: ({ timestampMs }) => moment(timestampMs) },
+          { name: t.words.time, cell: ({ timestampMs }) => moment(timestampMs) },
           {
             name: t.topic.payload,
-            cell: ({ payload, bytes, isCut }) => payload !== null && <PayloadDetails {...{ payload, bytes, isCut }} />,
+            isWide: true,
+            cell: ({ payload, bytes, isCut }) => payload !== null && <PayloadDetails payload={payload} bytes={bytes} isCut={isCut} />,
           },
         ]}
       />
-      <Publishers tenant={tenant} topic={topic} />
-      {stream !== null && <a href={linkTo(['streams', stream.tenant, stream.name], search)}>{t.topic.all(stream.name)}</a>}
+      {stream !== null && <a href={linkTo(['streams', tenant, stream], search)}>{t.topic.all(stream)}</a>}
     </Box>
   );
 }

@@ -9,3 +9,8 @@ export function TopicLink({ tenant, topic }: { readonly tenant: string; readonly
     </a>
   );
 }
+
+/** Whether a name can be opened as a topic: it is no filter with wildcards and no shared subscription. */
+export function isPlainTopic(name: string): boolean {
+  return name !== '' && !/[+#]|^\$share\//.test(name);
+}

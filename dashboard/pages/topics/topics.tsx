@@ -1,43 +1,24 @@
 import type { JSX } from 'preact';
-import type { RetainedRow } from '../../../src/admin/questions/mqtt-retained.js';
-import { FilterField } from '../../parts/form.js';
-import { List, useList } from '../../parts/list.js';
-import { moment, size } from '../../parts/numbers.js';
-import { Box, Page } from '../../parts/page.js';
+import { Page } from '../../parts/page.js';
+import { Tabs, tabOf } from '../../parts/tabs.js';
 import { ownTenant } from '../../shell/operator.js';
-import { type PlaceProps, replaceQuery } from '../../shell/route.js';
+import type { PlaceProps } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
-import { BusyTopics } from './busy-topics.js';
-import { RecentTopics } from './recent-topics.js';
-import { TopicLink } from './topic-link.js';
+import { DelayedMessages, RetainedMessages } from './kept-messages.js';
+import { TopicTree } from './topic-tree.js';
 
-/** Topics that get messages now, and those that keep one. */
+const TABS = { tree: TopicTree, retained: RetainedMessages, delayed: DelayedMessages };
+const TAB_NAMES = ['tree', 'retained', 'delayed'] as const;
+
+/** The topics of one tenant, and the messages that the broker keeps for them. */
 export function TopicsPage({ query }: PlaceProps): JSX.Element {
   const tenant = query.get('tenant') ?? ownTenant();
-  const filter = query.get('filter') ?? '';
-  const list = useList<RetainedRow>('/mqtt/retained', { tenant, filter: filter || '#' });
+  const tab = tabOf(query, TAB_NAMES);
+  const Content = TABS[tab];
   return (
-    <Page title={t.topics.title} about={t.topics.about}>
-      <div class="filters">
-        <FilterField label={t.topics.filter} value={filter} onFilter={(text) => replaceQuery({ filter: text })} />
-      </div>
-      <div class="boxes">
-        <RecentTopics tenant={tenant} filter={filter || '#'} />
-        <BusyTopics tenant={tenant} filter={filter || '#'} />
-        <Box title={t.topics.retained}>
-          <List
-            list={list}
-            caption={t.topics.retained}
-            empty={t.topics.noRetained}
-            keyOf={({ topic }) => topic}
-            columns={[
-              { name: t.topics.topic, cell: ({ topic }) => <TopicLink tenant={tenant} topic={topic} /> },
-              { name: t.topics.bytes, isNumber: true, cell: ({ bytes }) => size(bytes) },
-              { name: t.topics.since, isNumber: true, cell: ({ receivedAtMs }) => moment(receivedAtMs) },
-            ]}
-          />
-        </Box>
-      </div>
+    <Page title={t.topics.title} about={t.topics.about(tenant)}>
+      <Tabs label={t.topics.sections} current={tab} tabs={TAB_NAMES.map((name) => ({ name, title: t.topics[name] }))} />
+      <Content tenant={tenant} query={query} />
     </Page>
   );
 }

@@ -1,0 +1,96 @@
+import type { JSX } from 'preact';
+import type { DelayedRow } from '../../../src/admin/questions/mqtt-delayed.js';
+import type { RetainedRow } from '../../../src/admin/questions/mqtt-retained.js';
+import { change, part } from '../../api/ask.js';
+import { AskFirst } from '../../parts/ask-first.js';
+import { Empty } from '../../parts/empty.js';
+import { List, useList } from '../../parts/list.js';
+import { duration, moment, size } from '../../parts/numbers.js';
+import { isOfAll } from '../../shell/operator.js';
+import { t } from '../../texts/texts.js';
+import { ClientLink } from '../clients/client-link.js';
+import { QueryFilter } from '../clients/query-filter.js';
+import { TopicLink } from './topic-link.js';
+import type { TopicsTabProps } from './topic-tree.js';
+
+/* Retained and delayed messages. */
+
+const AGAIN_MS = 5000;
+
+export function RetainedMessages({ tenant, query }: TopicsTabProps): JSX.Element {
+  const filter = query.get('filter') ?? '';
+  const list = useList<RetainedRow>('/mqtt/retained', { tenant, filter }, AGAIN_MS);
+  const words = t.topics;
+  const empty = <Empty title={words.noRetained} about={words.noRetainedAbout} />;
+  return (
+    <List
+      list={list}
+      caption={words.retained}
+      filters={<QueryFilter query={query} name="filter" label={words.filter} />}
+      empty={filter === '' ? empty : t.words.noMatch}
+      keyOf={({ topic }) => topic}
+      columns={[
+        { name: words.topic, cell: ({ topic }) => <TopicLink tenant={tenant} topic={topic} /> },
+        { name: t.client.qos, isNumber: true, isExtra: true, cell: ({ qos }) => qos },
+        { name: t.words.size, isNumber: true, cell: ({ bytes }) => size(bytes) },
+        { name: words.received, isNumber: true, cell: ({ receivedAtMs }) => moment(receivedAtMs) },
+        { name: words.expires, isNumber: true, cell: ({ expiresAtMs }) => (expiresAtMs === null ? t.parts.never : moment(expiresAtMs)) },
+        {
+          name: t.words.actions,
+          isActions: true,
+          cell: ({ topic }) => <DeleteRetained tenant={tenant} topic={topic} onDone={list.again} />,
+        },
+      ]}
+    />
+  );
+}
+
+export interface DeleteRetainedProps {
+  readonly tenant: string;
+  readonly topic: string;
+  readonly onDone: () => void;
+}
+
+export function DeleteRetained({ tenant, topic, onDone }: DeleteRetainedProps): JSX.Element {
+  const onDelete = async (): Promise<string> => {
+    await change('DELETE', `/mqtt/retained/${part(topic, 'topic')}`, { tenant });
+    onDone();
+    return '';
+  };
+  return <AskFirst action={t.words.delete} about={t.topic.deleteRetainedAbout} isDanger onDo={onDelete} />;
+}
+
+export function DelayedMessages({ tenant, query }: TopicsTabProps): JSX.Element {
+  const filter = query.get('filter') ?? '';
+  const list = useList<DelayedRow>('/mqtt/delayed', { tenant, filter }, AGAIN_MS);
+  const words = t.topics;
+  const empty = <Empty title={words.noDelayed} about={words.noDelayedAbout} examples={['mqtt-publish']} topic="$delayed/60/alerts" />;
+  const onCancel = async (id: string): Promise<string> => {
+    await change('DELETE', `/mqtt/delayed/${part(id, 'id')}`);
+    list.again();
+    return '';
+  };
+  return (
+    <List
+      list={list}
+      caption={words.delayed}
+      filters={<QueryFilter query={query} name="filter" label={words.filter} />}
+      empty={filter === '' ? empty : t.words.noMatch}
+      keyOf={({ id }) => id}
+      columns={[
+        { name: words.topic, cell: ({ topic }) => <TopicLink tenant={tenant} topic={topic} /> },
+        { name: words.publisher, cell: ({ publisher }) => publisher !== '' && <ClientLink of={{ tenant, clientId: publisher }} /> },
+        { name: t.client.qos, isNumber: true, isExtra: true, cell: ({ qos }) => qos },
+        { name: t.words.size, isNumber: true, cell: ({ bytes }) => size(bytes) },
+        { name: words.received, isNumber: true, isExtra: true, cell: ({ receivedAtMs }) => moment(receivedAtMs) },
+        { name: words.due, isNumber: true, cell: ({ dueAtMs }) => words.dueIn(duration(dueAtMs - Date.now())) },
+        {
+          name: t.words.actions,
+          isActions: true,
+          // The request names no tenant, so the server refuses it to the operators of one.
+          cell: ({ id }) => isOfAll() && <AskFirst action={words.cancel} about={words.cancelAbout} isDanger onDo={() => onCancel(id)} />,
+        },
+      ]}
+    />
+  );
+}
