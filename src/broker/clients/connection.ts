@@ -1,9 +1,10 @@
 import type { Identity } from '../../auth/ports.js';
+import type { Clock } from '../../base/clock.js';
 import type { ConnectionId } from '../../transport/ports.js';
 import type { Cause } from '../cause.js';
-import type { ShardContext } from '../context.js';
 import type { ConnectionMeter } from '../flow/meter.js';
 import { ClientActivity } from '../observe/client-activity.js';
+import type { ConnectionRates } from '../observe/connection-rates.js';
 import type { PublishedTopics } from '../observe/published-topics.js';
 import type { Will } from '../sessions/will.js';
 import type { Tenant } from '../tenants/tenants.js';
@@ -75,9 +76,9 @@ export abstract class Connection implements ObservedConnection {
   }
 
   /** Begins to record what the client does, for protocols whose messages the transport does not count. See ports.ts. */
-  observe({ rates, clock, nowMs }: ShardContext): ActivityLog {
+  observe({ rates, clock }: { readonly rates: ConnectionRates; readonly clock: Clock }): ActivityLog {
     rates.begin(this.id, clock.monotonicMs());
-    this.activity = new ClientActivity(nowMs);
+    this.activity = new ClientActivity(clock.nowMs());
     return this.activity;
   }
 

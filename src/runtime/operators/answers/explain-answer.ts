@@ -26,9 +26,9 @@ async function explain(node: AskedNode, ask: ExplainAsk, protocol: string): Prom
   const explanations = bodies.map(([, explanation]) => explanation);
   const events = explanations.flatMap((explanation) => explanation.events).sort((left, right) => left.atMs - right.atMs);
   const isRetained = explanations.some((explanation) => explanation.isRetained);
-  const common = { isRetained, events, silent };
+  const facts = { isRetained, events, silent };
   const ofStreams = session === null ? await explainWithoutSession(node, ask, protocol, log?.stream ?? null) : null;
-  if (ofStreams !== null) return { ...ofStreams, ...common, shard: null, session: null };
+  if (ofStreams !== null) return { ...ofStreams, ...facts, shard: null, session: null };
   // The client may be on the shard that did not answer.
   if (session === null && silent.length > 0)
     throw new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other has a session of "${ask.clientId}")`);
@@ -47,7 +47,7 @@ async function explain(node: AskedNode, ask: ExplainAsk, protocol: string): Prom
     publishing: publisher === null ? null : publisherFindings(rewritten || ask.topic, publisher),
     shard: session === null ? null : shard,
     session: session === null ? null : { ...session },
-    ...common,
+    ...facts,
   };
 }
 
