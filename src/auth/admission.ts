@@ -110,7 +110,7 @@ export class Admission {
 
   #proven(facts: ConnectFacts, name: string, data: Uint8Array): AdmissionStep {
     const user = this.#parts.users.find(facts.tenant, name);
-    if (user === null) return { kind: 'refused', why: 'bad-credentials', sentence: 'the user was deleted meanwhile' };
+    if (user === null) return { kind: 'refused', why: 'bad-credentials', sentence: 'the user was deleted during the login' };
     const stamp = stampOf(parseStoredPassword(user.passwordHash));
     const grant: Grant = { user: name, isSuperuser: user.isSuperuser, rules: null, expiresAtMs: 0, stamp };
     return { ...admitted(facts, grant, USERS_SOURCE), data };
@@ -142,7 +142,7 @@ export class Admission {
 }
 
 const UNKNOWN = 'no authentication source knows this client';
-const UNKNOWN_IN_TENANT = `${UNKNOWN} in the tenant that it names; see tenants of the source and tenant_from of the listener`;
+const UNKNOWN_IN_TENANT = `${UNKNOWN} in the requested tenant; check the settings tenants of the source and tenant_from of the listener`;
 
 const TOO_MANY: Refused = {
   kind: 'refused',
@@ -151,9 +151,9 @@ const TOO_MANY: Refused = {
 };
 
 const SCRAM_FAULTS = {
-  malformed: 'the words of the exchange are malformed',
-  'channel-binding': 'no method that binds the channel is offered',
-  wrong: 'wrong name or password',
+  malformed: 'malformed SASL message',
+  'channel-binding': 'channel binding is not supported',
+  wrong: 'wrong user name or password',
 } as const;
 
 function admitted({ tenant, clientId, address }: ConnectFacts, grant: Grant, source: string): Admitted {

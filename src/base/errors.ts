@@ -20,38 +20,39 @@ export interface ErrorEntry {
 export const ERROR_TABLE = {
   'RMQ-1001': {
     title: 'cannot read settings',
-    cause: 'The path is wrong, or this user may not read the file.',
-    cure: 'Check the path and that this user may read the file',
+    cause: 'The path is wrong, or the user that runs the program has no permission to read the file.',
+    cure: 'Check the path and the permissions of the file',
   },
   'RMQ-1002': {
     title: 'settings are not valid',
     cause:
-      'A name is misspelt, a value has the wrong form, no unit or is out of bounds, or two values contradict each other. All mistakes are listed at once, each with file, line and column, variable or argument.',
-    cure: 'Correct them; `robust-server settings NAME` explains a setting, and `robust-server check FILE` checks a file without starting anything',
+      'A name is misspelled, a value has the wrong type, lacks a unit or is out of range, or two values contradict each other. The message lists every problem with its location: file and line, environment variable, or argument.',
+    cure: 'Correct the settings; `robust-server settings NAME` explains a setting, and `robust-server check FILE` checks a file without starting anything',
   },
   'RMQ-1003': {
     title: 'cannot listen',
-    cause: 'Another process uses the port, the address is not one of this machine, or ports below 1024 need a privilege.',
+    cause:
+      'Another process uses the port, the address does not belong to this machine, or the port is below 1024 and the process lacks the privilege.',
     cure: 'Stop the process that uses the port, or set another port (0 picks a free one)',
   },
   'RMQ-1004': {
     title: 'data directory is in use',
-    cause: 'Another broker runs with the same data_path; the message has its pid.',
+    cause: 'Another broker is running with the same data_path. The message includes its pid.',
     cure: 'Stop the other broker with `robust-server stop`, or set another data_path',
   },
   'RMQ-1005': {
     title: 'data directory cannot be used',
-    cause: 'This user may not write there, the disk is full, or a file stands where a directory should be.',
-    cure: 'Give this user the right to write there, or set another data_path',
+    cause: 'The broker has no write permission for the directory, the disk is full, or the path is a file instead of a directory.',
+    cure: 'Grant write permission for the directory, or set another data_path',
   },
   'RMQ-1006': {
     title: 'this platform is not supported',
-    cause: 'It is not Linux on x64 or arm64, or Node.js is older than 20.19.',
+    cause: 'The system is not Linux on x64 or arm64, or Node.js is older than 20.19.',
     cure: 'Use Linux on x64 or arm64 with Node 20.19 or later, 22 or 24',
   },
   'RMQ-1007': {
     title: 'build failed',
-    cause: "Dependencies are not installed, or a source file does not compile. The compiler's output stands above the message.",
+    cause: "Dependencies are not installed, or a source file does not compile. The compiler's output is printed above the message.",
     cure: 'Run `npm ci` and `npm run build`, and read its output',
   },
   'RMQ-1008': {
@@ -61,18 +62,18 @@ export const ERROR_TABLE = {
   },
   'RMQ-1009': {
     title: 'server is not running',
-    cause: 'No broker runs with this data_path.',
-    cure: 'Start it with `robust-server start`, or name the data_path that it uses',
+    cause: 'No broker is running with this data_path.',
+    cure: 'Start it with `robust-server start`, or pass the data_path of the running broker',
   },
   'RMQ-1010': {
     title: 'server did not start',
-    cause: 'The process ended, or was not ready within 30 s.',
+    cause: 'The process exited, or was not ready within 30 s.',
     cure: 'Read data_path/server.log, or start it with --foreground',
   },
   'RMQ-1011': {
     title: 'server did not stop in time',
-    cause: 'Stopping takes 30 s at most; the disk or the process hangs.',
-    cure: 'Look at its log, then end it by `kill -9` and its pid; acknowledged messages are safe in streams with flush = "commit"',
+    cause: 'A shutdown takes at most 30 s, so the disk or the process is hanging.',
+    cure: 'Check the log, then kill the process with `kill -9`; acknowledged messages are safe in streams with flush = "commit"',
   },
   'RMQ-1012': {
     title: 'listening beyond this machine needs authentication',
@@ -81,18 +82,18 @@ export const ERROR_TABLE = {
   },
   'RMQ-1013': {
     title: 'shard failed',
-    cause: 'A bug in the broker ended one of its threads. The other shards go on, and this one is started again.',
-    cure: 'Report the log lines before this one',
+    cause: 'A bug in the broker crashed one of its threads. The other shards keep running, and this one is restarted.',
+    cure: 'Please report this as a bug, with the preceding log lines',
   },
   'RMQ-1014': {
-    title: 'server cannot go on',
-    cause: 'A bug in the broker, or shards that fail again and again.',
-    cure: 'Report the log lines before this one; acknowledged messages are safe in streams with flush = "commit"',
+    title: 'server cannot continue',
+    cause: 'A bug in the broker, or shards that keep crashing.',
+    cure: 'Please report this as a bug, with the preceding log lines; acknowledged messages are safe in streams with flush = "commit"',
   },
   'RMQ-1015': {
     title: 'control socket failed',
-    cause: 'The name of data_path is too long for a socket (107 bytes), its disk has no sockets, or the server hangs.',
-    cure: 'Use a short data_path on a local disk whose user may write there',
+    cause: 'data_path is too long for a Unix socket (107 bytes), its file system does not support sockets, or the server is hanging.',
+    cure: 'Use a short, writable data_path on a local disk',
   },
   'RMQ-1016': {
     title: 'no file descriptors are left',
@@ -107,128 +108,130 @@ export const ERROR_TABLE = {
   },
   'RMQ-1018': {
     title: 'journal cannot be opened',
-    cause: 'A file of the journal is damaged, is from another version, is in use by another process, or its disk reports an error.',
-    cure: 'See which file it is, and run `robust-ctl journal verify`; you can also restore data_path from a backup',
+    cause: 'A journal file is damaged, was written by an incompatible version, is in use by another process, or its disk reports an error.',
+    cure: 'Run `robust-ctl journal verify` to check the files, or restore data_path from a backup',
   },
   'RMQ-1019': {
     title: 'disk of the journal is full',
     cause:
-      'Less than journal.free_space_min is free, or the disk refused a write. QoS 1 and 2 publishes are refused (MQTT 5: 0x97); reading goes on. On a disk without any space, persistent subscriptions are refused too, and no broker starts.',
+      'Less than journal.free_space_min is free, or the disk refused a write. QoS 1 and 2 publishes are refused (MQTT 5: 0x97); reads continue. If no space is left at all, persistent subscriptions are refused too, and the broker cannot start.',
     cure: 'Free some space or lower retention; publishes are accepted again as soon as there is space',
   },
   'RMQ-1020': {
     title: 'disk of the journal failed',
     cause:
-      'A write or flush failed, or took longer than journal.flush_deadline. It is unknown what reached the disk, so nothing more is acknowledged and the broker ends.',
-    cure: 'Look at the kernel log and the disk, then start the broker again',
+      'A write or flush failed, or took longer than journal.flush_deadline. It is unknown what reached the disk, so the broker stops acknowledging messages and exits.',
+    cure: 'Check the kernel log and the disk, then restart the broker',
   },
   'RMQ-1021': {
     title: 'journal is corrupt',
-    cause: 'A file or an entry does not match its checksum. It is set aside, never deleted, and its records are missing.',
+    cause: 'A file or an entry does not match its checksum. It is quarantined, not deleted, and its records are unavailable.',
     cure: 'Run `robust-ctl journal verify` to see what is missing, and check the disk',
   },
   'RMQ-1022': {
     title: 'invalid stream settings',
-    cause: 'Fewer partitions than before, another storage, an invalid filter or key, or a name that is taken.',
-    cure: 'Correct them; `robust-ctl stream list` shows the streams that exist',
+    cause:
+      'The change would reduce the number of partitions or change the storage type, a filter or the key is invalid, or the name is taken.',
+    cure: 'Correct the request; `robust-ctl stream list` shows the existing streams',
   },
   'RMQ-1023': {
     title: 'not found',
-    cause: 'There is no stream, session, rule or other object of this name, or it was deleted.',
-    cure: 'List what exists, for example with `robust-ctl stream list`',
+    cause: 'No stream, session, rule or other object with this name exists.',
+    cure: 'Check the name and the tenant; commands such as `robust-ctl stream list` show what exists',
   },
   'RMQ-1024': {
     title: 'shards did not answer',
-    cause: 'A shard is being restarted or was busy for more than 5 s, or the server is still starting. What that shard knows is missing.',
-    cure: 'Try again in some seconds; `robust-server status -o json` shows the state of each shard',
+    cause:
+      'A shard is being restarted or was busy for more than 5 s, or the server is still starting. The data of that shard is missing from the response.',
+    cure: 'Try again in a few seconds; `robust-server status -o json` shows the state of each shard',
   },
   'RMQ-1025': {
     title: 'not confirmed',
-    cause: 'A command that deletes something was not confirmed with y, or does not run in a terminal.',
-    cure: 'Answer y, or give --yes',
+    cause: 'A command that deletes something was not confirmed with y, or was run without a terminal.',
+    cure: 'Answer y, or pass --yes',
   },
   'RMQ-1026': {
     title: 'output cannot be written',
-    cause: 'This user may not write the file, or the disk is full.',
+    cause: 'The user has no permission to write the file, or the disk is full.',
     cure: 'Choose another file, or free some space',
   },
   'RMQ-1027': {
     title: 'metadata service failed',
     cause:
-      'Its thread ended, its files are damaged, or the disk of data_path/metadata reported an error. A failed flush is never repeated, so the node ends.',
-    cure: 'Look at the kernel log and the disk, then start the node again; if its files are damaged, let it join anew with an empty data_path',
+      'The metadata thread crashed, its files are damaged, or the disk of data_path/metadata reported an error. A failed flush is never retried, so the node exits.',
+    cure: 'Check the kernel log and the disk, then restart the node; if its files are damaged, rejoin the cluster with an empty data_path',
   },
   'RMQ-1028': {
     title: 'the cluster refuses this node',
     cause:
-      'The node was removed, belongs to another cluster, or has the number of a node with another data directory. Numbers are never reused: a node with an empty data_path is a new one.',
-    cure: 'Set its data_path aside, for no other node has its messages; with an empty one it can join: `robust-ctl cluster join <address> --token <token>`',
+      'The node was removed, belongs to another cluster, or has the id of a node with a different data directory. Ids are never reused: a node with an empty data_path is a new node.',
+    cure: 'Keep a copy of its data_path, since no other node has its messages; then join with an empty one: `robust-ctl cluster join <address> --token <token>`',
   },
   'RMQ-1029': {
     title: 'metadata service is not available',
     cause: 'There is no leader, or it did not answer in time. Without a majority of the voters metadata cannot be changed.',
-    cure: 'Try again in some seconds; if that does not help, half of the voters or more are down: `robust-ctl cluster members` on a running node shows them',
+    cure: 'Try again in a few seconds; if that does not help, half of the voters or more are down: `robust-ctl cluster members` on a running node shows them',
   },
   'RMQ-1030': {
     title: 'revision conflict',
-    cause: 'The object was changed after it was read, so its revision is not the expected one.',
-    cure: 'Read it again, and repeat the change with its new revision',
+    cause: 'The object was changed after it was read, so it no longer has the expected revision.',
+    cure: 'Read the object again, and retry with its new revision',
   },
   'RMQ-1031': {
     title: 'the change is refused',
-    cause: 'It is invalid, exceeds a limit, the name is taken, or something else depends on the object.',
-    cure: 'Correct what the message says',
+    cause: 'The change is invalid or exceeds a limit, the name is taken, or something else depends on the object.',
+    cure: 'Correct the request and try again',
   },
   'RMQ-1032': {
     title: 'not authenticated',
     cause:
       "A gRPC call had neither the cluster's token nor a client certificate of its CA, or an HTTP request other than for health and metrics had no token.",
-    cure: 'gRPC: give metadata.token or a certificate; HTTP: give http.token, or the one in data_path/secrets/http-token',
+    cure: 'For gRPC, send metadata.token or a client certificate; for HTTP, an API token, http.token or the token in data_path/secrets/http-token',
   },
   'RMQ-1033': {
     title: 'limit exceeded',
-    cause: 'A queue is full, or the request is too large. Nothing was done.',
-    cure: 'Send less, or wait for answers before you send more',
+    cause: 'A queue is full, or the request is too large. Nothing was changed.',
+    cure: 'Send smaller requests, or wait for responses before sending more',
   },
   'RMQ-1034': {
     title: 'membership change refused',
     cause:
-      'The only voter cannot leave, and a node with messages leaves only with --discard-messages. A node with streams or users of its own cannot join another cluster.',
-    cure: 'Look at `robust-ctl cluster members`, and correct what the message says',
+      'The only voter cannot leave, and a node that has messages can leave only with --discard-messages. A node with streams or users of its own cannot join another cluster.',
+    cure: 'Check the nodes with `robust-ctl cluster members`',
   },
   'RMQ-1035': {
     title: 'metadata is missing',
-    cause: 'data_path/journal has records, but data_path/metadata, which names their streams, is empty. Nothing was changed.',
-    cure: 'Restore data_path/metadata from a backup, or set data_path/journal aside and begin with an empty one',
+    cause: 'data_path/journal has records, but data_path/metadata, which defines their streams, is empty. Nothing was changed.',
+    cure: 'Restore data_path/metadata from a backup, or move data_path/journal away and start with an empty journal',
   },
   'RMQ-1036': {
     title: 'the request is not valid',
-    cause: 'A request has an unknown or missing field, or one of the wrong form. Nothing was done.',
-    cure: 'Correct what the message says',
+    cause: 'A request has an unknown or missing field, or a field with an invalid value. Nothing was changed.',
+    cure: 'Correct the request and try again',
   },
   'RMQ-1037': {
     title: 'authentication failed',
     cause:
-      'A bug ended the authentication thread. It is started again within 2 s. Waiting clients are told to try again (MQTT 5: 0x88); connected clients stay.',
-    cure: 'Report the log lines before this one',
+      'A bug crashed the authentication thread. It is restarted within 2 s. Clients that were logging in are told to retry (MQTT 5: 0x88); connected clients are not affected.',
+    cure: 'Please report this as a bug, with the preceding log lines',
   },
   'RMQ-1038': {
     title: 'certificates or keys of a listener cannot be used',
     cause:
-      'A file of a TLS listener or of grpc.tls is missing, is not PEM, has an encrypted key or one of another certificate, a line of psk_file is wrong, or the path of a socket is taken. At the start the broker ends; a running broker keeps the files it has.',
-    cure: 'Correct the file; it is read again within seconds, or at once by `robust-server reload`',
+      'A file of a TLS listener or of grpc.tls is missing or not in PEM format, the key is encrypted or does not match the certificate, a line of psk_file is invalid, or the path of a socket is taken. A starting broker exits; a running broker keeps using the previous files.',
+    cure: 'Correct the file; it is reloaded within seconds, or immediately with `robust-server reload`',
   },
   'RMQ-1039': {
     title: 'messages cannot be received',
     cause:
-      '`robust-ctl mqtt subscribe` or `robust-ctl demo` did not reach the broker, or was refused. The message has the reason code of MQTT 5.',
-    cure: 'Check address, user name and password, and the access rules: `robust-ctl mqtt acl list`',
+      '`robust-ctl mqtt subscribe` or `robust-ctl demo` did not reach the broker, or was refused. The message includes the MQTT 5 reason code.',
+    cure: 'Check the address, the credentials and the access rules (`robust-ctl acl list`)',
   },
   'RMQ-1040': {
     title: 'not allowed',
     cause:
-      'The role or the tenant of an operator or token does not allow the request, or a page of another origin made it with the cookie of a signed-in operator.',
-    cure: 'Ask an admin for another role: `robust-ctl operator list` shows who has which',
+      'The role or the tenant of an operator or token does not allow the request, or it was a cross-origin request with the cookie of a signed-in operator.',
+    cure: 'Ask an admin for another role: `robust-ctl operator list` shows the role of each operator',
   },
 } as const;
 

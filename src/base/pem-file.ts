@@ -26,7 +26,7 @@ const LABELS: Readonly<Record<PemKind, RegExp>> = {
 const WANTED: Readonly<Record<PemKind, string>> = {
   certificate: 'a certificate',
   key: 'a private key',
-  'revoked-list': 'a list of revoked certificates',
+  'revoked-list': 'a certificate revocation list',
 };
 /** A SEQUENCE of DER begins so, and one that begins with the number 3 is PKCS#12. */
 const DER_SEQUENCE = 0x30;
@@ -62,12 +62,12 @@ export function checkPair(cert: PemFile, key: PemFile): void {
   if (place >= 0)
     throw new BrokerError(
       'RMQ-1038',
-      `(${cert.setting} = "${cert.path}": its certificate ${place + 2} is the one of the key; put that first, and those of the authorities behind it)`,
+      `(${cert.setting} = "${cert.path}": certificate ${place + 2} in the file matches the key; put it first, followed by the CA certificates)`,
     );
   throw new BrokerError(
     'RMQ-1038',
-    `(${key.setting} = "${key.path}": it is the key of another certificate than ${cert.setting} = "${cert.path}"; ` +
-      `these two must print the same: openssl pkey -in ${key.path} -pubout and openssl x509 -in ${cert.path} -noout -pubkey)`,
+    `(${key.setting} = "${key.path}": the key does not match the certificate in ${cert.setting} = "${cert.path}"; ` +
+      `these two commands must print the same key: openssl pkey -in ${key.path} -pubout and openssl x509 -in ${cert.path} -noout -pubkey)`,
   );
 }
 
@@ -77,32 +77,32 @@ function parsed<T>({ setting, path }: PemFile, parse: () => T): T {
     return parse();
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    throw new BrokerError('RMQ-1038', `(${setting} = "${path}": it is damaged: ${why})`, { cause: error });
+    throw new BrokerError('RMQ-1038', `(${setting} = "${path}": the file is damaged: ${why})`, { cause: error });
   }
 }
 
 function faultOfText(text: string, kind: PemKind, path: string): string | null {
   const isEncrypted = /-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED/m.test(text);
   if (kind === 'key' && isEncrypted)
-    return `it is encrypted; write it without a password: openssl pkey -in ${path} -out ${renamed(path, '.plain.key')}`;
+    return `the key is encrypted; decrypt it: openssl pkey -in ${path} -out ${renamed(path, '.plain.key')}`;
   if (blocksOf(text, kind).length > 0) return null;
   const other = (['certificate', 'key', 'revoked-list'] as const).find((candidate) => blocksOf(text, candidate).length > 0);
-  if (other === 'certificate' && kind === 'key') return 'it is a certificate, and no private key: are cert and key swapped?';
-  if (other === 'key' && kind === 'certificate') return 'it is a private key, and no certificate: are cert and key swapped?';
-  if (other !== undefined) return `it is ${WANTED[other]}, and not ${WANTED[kind]}`;
+  if (other === 'certificate' && kind === 'key') return 'the file is a certificate, not a private key; are cert and key swapped?';
+  if (other === 'key' && kind === 'certificate') return 'the file is a private key, not a certificate; are cert and key swapped?';
+  if (other !== undefined) return `the file is ${WANTED[other]}, not ${WANTED[kind]}`;
   if (text.includes('-----BEGIN PKCS7-----'))
-    return `it is PKCS#7; write it as PEM: openssl pkcs7 -print_certs -in ${path} -out ${renamed(path, '.pem')}`;
-  if (text.trim() === '') return 'it is empty';
-  return `there is not ${WANTED[kind]} in it: a line like -----BEGIN ${kind === 'key' ? 'PRIVATE KEY' : kind === 'certificate' ? 'CERTIFICATE' : 'X509 CRL'}----- is missing`;
+    return `the file is PKCS#7; convert it to PEM: openssl pkcs7 -print_certs -in ${path} -out ${renamed(path, '.pem')}`;
+  if (text.trim() === '') return 'the file is empty';
+  return `the file does not contain ${WANTED[kind]}: a line like -----BEGIN ${kind === 'key' ? 'PRIVATE KEY' : kind === 'certificate' ? 'CERTIFICATE' : 'X509 CRL'}----- is missing`;
 }
 
 function faultOfDer(bytes: Buffer, kind: PemKind, path: string): string {
   if (bytes.subarray(0, HEADER_BYTES_MAX).includes(PKCS12_VERSION) && !isDerKey(bytes)) {
     const part = kind === 'key' ? '-nocerts -nodes' : '-nokeys';
-    return `it is PKCS#12 (.p12, .pfx); take out of it what is wanted: openssl pkcs12 -in ${path} ${part} -out ${renamed(path, kind === 'key' ? '.key' : '.pem')}`;
+    return `the file is PKCS#12 (.p12, .pfx); extract it as PEM: openssl pkcs12 -in ${path} ${part} -out ${renamed(path, kind === 'key' ? '.key' : '.pem')}`;
   }
   const program = kind === 'key' ? 'pkey' : kind === 'certificate' ? 'x509' : 'crl';
-  return `it is DER, and not PEM; write it as PEM: openssl ${program} -inform DER -in ${path} -out ${renamed(path, kind === 'key' ? '.pem.key' : '.pem')}`;
+  return `the file is DER; convert it to PEM: openssl ${program} -inform DER -in ${path} -out ${renamed(path, kind === 'key' ? '.pem.key' : '.pem')}`;
 }
 
 function isDerKey(key: Buffer): boolean {

@@ -58,7 +58,7 @@ function firstMessage(child: ChildProcess, logPath: string): Promise<StartMessag
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => {
       child.kill('SIGKILL');
-      reject(new BrokerError('RMQ-1010', `within ${READY_DEADLINE_MS} ms and was ended`, { cure: `Read ${logPath}` }));
+      reject(new BrokerError('RMQ-1010', `within ${READY_DEADLINE_MS} ms and was killed`, { cure: `Read ${logPath}` }));
     }, READY_DEADLINE_MS);
     child.on('error', (error) => reject(new BrokerError('RMQ-1010', `(${error.message})`, { cause: error })));
     child.on('message', (content) => {
@@ -69,7 +69,7 @@ function firstMessage(child: ChildProcess, logPath: string): Promise<StartMessag
     });
     child.on('exit', (code, signal) => {
       clearTimeout(timer);
-      reject(new BrokerError('RMQ-1010', `(it ended with ${signal ?? code})`, { cure: `Read ${logPath}` })); // Without effect if it was ready before.
+      reject(new BrokerError('RMQ-1010', `(the process exited with ${signal ?? code})`, { cure: `Read ${logPath}` })); // Without effect if it was ready before.
     });
   });
 }
@@ -92,5 +92,5 @@ export async function stopRunning(dataPath: string): Promise<number | null> {
 }
 
 export function notRunning(dataPath: string): BrokerError {
-  return new BrokerError('RMQ-1009', `(no broker has ${dataPath})`);
+  return new BrokerError('RMQ-1009', `(no broker is using ${dataPath})`);
 }

@@ -38,7 +38,7 @@ export function banner(facts: BannerFacts): string {
     ...loaded.warnings.map(({ where, what }) => `  Warning   ${where === '' ? '' : `${where}: `}${what}`),
     `  Engines   transport ${node.transportKind}${settings.mqtt.ws.enabled ? `, WebSocket ${node.webSocketEngine}` : ''}`,
     `  ${reachNote(node.listeners, settings)}`,
-    ...tryLines(node.listeners),
+    ...tryLines(node.listeners, settings, node.certificates.authorityPath),
     `Ready in ${(facts.readyMs / 1000).toFixed(2)} s. ${facts.howToStop}.`,
   ];
   return `${lines.join('\n')}\n`;
@@ -60,20 +60,28 @@ function reachNote(listeners: readonly RunningListener[], { auth, security }: Se
   if (far.length === 0) return 'Local only: other machines cannot connect.';
   const open = far.filter(({ name }) => takesAnonymous(auth, security.profile, name)).map(({ name }) => name);
   if (open.length === 0) return 'Other machines can connect, and must log in.';
-  return `OPEN TO EVERYBODY: other machines can connect without a login (${open.join(', ')}).`;
+  return `OPEN TO EVERYONE: other machines can connect without a login (${open.join(', ')}).`;
 }
 
-/** Debian's clients for TCP, which need no installation of ours; mqtt.js where there is WebSocket alone. */
-function tryLines(listeners: readonly RunningListener[]): string[] {
-  const tcp = listeners.find((listener) => listener.name === 'mqtt.tcp');
-  const first = tcp ?? listeners[0];
+/** Listeners in the order of how easy they are to try. */
+const SCHEMES = ['mqtt', 'ws', 'mqtts', 'wss'];
+
+/** Commands for the MQTT listener that is easiest to try: Mosquitto's clients, or MQTT.js for WebSocket. */
+function tryLines(listeners: readonly RunningListener[], { auth, security }: Settings, authorityPath: string): string[] {
+  const [first] = SCHEMES.flatMap((scheme) => listeners.filter(({ url }) => url.startsWith(`${scheme}://`)));
   if (first === undefined) return [];
-  if (tcp === undefined) {
-    const at = `-l ws -h ${reachable(first.host)} -p ${first.port} --path ${new URL(first.url).pathname}`;
-    return ['', 'Try it:', `  npx mqtt sub ${at} -t 'demo/#' -v`, `  npx mqtt pub ${at} -t demo/hello -m hi`, ''];
-  }
-  const at = `-h ${reachable(tcp.host)} -p ${tcp.port}`;
-  return ['', 'Try it:', `  mosquitto_sub ${at} -t 'demo/#' -v`, `  mosquitto_pub ${at} -t demo/hello -m hi`, ''];
+  const [scheme] = first.url.split(':');
+  const isWebSocket = scheme.startsWith('ws');
+  const trust = authorityPath === '' ? 'CA_FILE' : shownPath(authorityPath);
+  const at = [
+    ...(isWebSocket ? [`-l ${scheme}`] : []),
+    `-h ${reachable(first.host)} -p ${first.port}`,
+    ...(isWebSocket ? [`--path ${new URL(first.url).pathname}`] : []),
+    ...(scheme === 'mqtts' || scheme === 'wss' ? [`${isWebSocket ? '--ca' : '--cafile'} ${trust}`] : []),
+    ...(takesAnonymous(auth, security.profile, first.name) ? [] : ['-u USER -P PASSWORD']),
+  ].join(' ');
+  const [sub, pub] = isWebSocket ? ['npx mqtt sub', 'npx mqtt pub'] : ['mosquitto_sub', 'mosquitto_pub'];
+  return ['', 'Try it:', `  ${sub} ${at} -t 'demo/#' -v`, `  ${pub} ${at} -t demo/hello -m hi`, ''];
 }
 
 /** An address to connect to: "all addresses" is none. */

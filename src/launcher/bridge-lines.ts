@@ -27,7 +27,7 @@ export function bridgeLines(node: unknown): readonly string[] {
       const lost = Object.entries(dropped).reduce((sum, [why, count]) => sum + (why === HARMLESS ? 0 : count), 0);
       const parts = [
         `${name}  ${state}, ${sent} out, ${received} in`,
-        ...(held === 0 ? [] : [`${held} refused for now`]),
+        ...(held === 0 ? [] : [`${held} held for retry`]),
         ...(lost === 0 ? [] : [`${lost} dropped`]),
       ];
       const words = [...(state === 'running' || lastFault === '' ? [] : [lastFault]), ...(lastDropped === '' ? [] : [lastDropped])];

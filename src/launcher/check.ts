@@ -92,7 +92,9 @@ async function changesIn(input: SettingsInput, running: StatusReport, settings: 
   // A broker of an older version: what it says of its settings is compared here, and all of it needs the restart to this version.
   return Object.entries(running.settings).flatMap(([path, { value: before }]): WouldChange[] => {
     const after = shownSetting(path, settingAt(settings, path));
-    return JSON.stringify(before) === JSON.stringify(after) ? [] : [{ path, before, after, why: 'is of an older version' }];
+    return JSON.stringify(before) === JSON.stringify(after)
+      ? []
+      : [{ path, before, after, why: 'needs the restart that upgrades the running server' }];
   });
 }
 
@@ -105,15 +107,15 @@ function textOf({ problems, warnings, dataPath, running, changes }: CheckReport,
       .map(({ path, before, after, why }) => `  ${path}: ${shown(before)} -> ${shown(after)}${why === '' ? '' : ` (it ${why})`}`);
   const sections: readonly (readonly [string, readonly string[]])[] = [
     [`${name}: ${problems.length === 1 ? '1 problem' : `${problems.length} problems`}`, list(problems)],
-    ['Read, and maybe not as it was meant:', list(warnings)],
-    [`The server that runs (pid ${running}) takes over by \`reload\`:`, changed(true)],
-    [`The server that runs (pid ${running}) needs a restart for:`, changed(false)],
+    ['Warnings:', list(warnings)],
+    [`\`reload\` would apply these changes to the running server (pid ${running}):`, changed(true)],
+    [`These changes need a restart of the running server (pid ${running}):`, changed(false)],
   ];
   const lines = sections.flatMap(([title, below]) => (below.length === 0 ? [] : [title, ...below]));
-  if (problems.length === 0) lines.unshift(`${name}: nothing is wrong`);
-  if (running === null && dataPath !== null) lines.push(`No server runs on ${dataPath}.`);
+  if (problems.length === 0) lines.unshift(`${name}: OK`);
+  if (running === null && dataPath !== null) lines.push(`No server is running on ${dataPath}.`);
   if (running !== null && changes.length === 0 && problems.length === 0)
-    lines.push(`The server that runs (pid ${running}) has these settings.`);
+    lines.push(`The running server (pid ${running}) already has these settings.`);
   return `${lines.join('\n')}\n`;
 }
 

@@ -51,29 +51,30 @@ const PAGES: readonly VerbPage[] = [
   },
   {
     verb: 'stop',
-    summary: 'Disconnect clients, write what is queued, and stop the server',
+    summary: 'Disconnect clients, flush pending writes, and stop the server',
     examples: ['stop', 'stop config/server.toml', 'stop --set data_path=/var/lib/robustmq'],
   },
   {
     verb: 'restart',
-    summary: 'Stop the server if it runs, then start it',
+    summary: 'Stop the server if it is running, then start it',
     examples: ['restart', 'restart config/server.toml', 'restart --set runtime.shards=4'],
   },
   {
     verb: 'status',
-    summary: 'Show whether the server runs, where it listens and who is connected',
+    summary: 'Show whether the server is running, its listeners and its connections',
     examples: ['status', 'status -o json', 'status --set data_path=/var/lib/robustmq'],
   },
   {
     verb: 'reload',
-    summary: 'Apply changed settings, and name those that need a restart',
+    summary: 'Apply changed settings, and list those that need a restart',
     details: 'A file given here replaces the previous one; --set applies until the next reload',
     examples: ['reload', 'reload config/server.toml', 'reload --set log.level=debug'],
   },
   {
     verb: 'check',
     summary: 'Check settings, and show what they would change in the running server',
-    details: 'Also checks the files and ports that they name. Nothing is started or changed. Exits with 1 if something is wrong',
+    details:
+      'Also checks the files and ports that the settings refer to. Nothing is started or changed. Exits with 1 if something is wrong',
     examples: ['check config/server.toml', 'check config/server.toml -o json', 'check --set mqtt.tcp.port=1884'],
   },
 ];
@@ -103,7 +104,7 @@ export function parseCommandLine(args: readonly string[], version: string): Comm
       .summary(summary)
       .description(details === undefined ? summary : `${summary}. ${details}`)
       .argument('[config]', 'settings file; default: built-in settings')
-      .addOption(new Option('--set <section.key=value>', 'one setting; may be repeated').argParser(appendTo))
+      .addOption(new Option('--set <section.key=value>', 'override a setting; may be repeated').argParser(appendTo))
       .addHelpText('after', examplesText(examples));
     if (verb === 'start') command.option('-f, --foreground', 'stay in the foreground and log to standard output', false);
     if (verb === 'status' || verb === 'check') command.addOption(outputOption());
@@ -120,7 +121,7 @@ export function parseCommandLine(args: readonly string[], version: string): Comm
   program
     .command('settings')
     .summary('Explain settings: type, default, and whether a change needs a restart')
-    .description('Explain settings whose name or explanation has all of the words; without words all of them')
+    .description('Explain settings whose name or description contains all of the words; without words, explain all settings')
     .argument('[word...]', 'part of a name, or a word')
     .addOption(outputOption())
     .addHelpText('after', examplesText(['settings mqtt.tls', 'settings certificate', 'settings -o json']))
@@ -144,7 +145,7 @@ export function isCommandLine(parsed: CommandLine | CommandLineEnd): parsed is C
 }
 
 function outputOption(): Option {
-  return new Option('-o, --output <form>', 'table, or json for programs').choices(['table', 'json']).default('table');
+  return new Option('-o, --output <form>', 'output format').choices(['table', 'json']).default('table');
 }
 
 function appendTo(value: string, previous: readonly string[] | undefined): readonly string[] {

@@ -17,13 +17,13 @@ export function askControl(dataPath: string, request: ControlRequest, timeoutMs:
       reject(error);
       socket.destroy();
     };
-    const timer = setTimeout(() => fail(new BrokerError('RMQ-1015', `at ${path}: no answer within ${timeoutMs} ms`)), timeoutMs);
+    const timer = setTimeout(() => fail(new BrokerError('RMQ-1015', `at ${path}: no response within ${timeoutMs} ms`)), timeoutMs);
     socket.on('data', (chunk) => {
       try {
         const line = buffer.push(String(chunk));
         if (line === null) return;
         const answer = parseLine(line, CONTROL_ANSWER);
-        if (answer === null) throw new BrokerError('RMQ-1015', `at ${path}: the answer is not understood`);
+        if (answer === null) throw new BrokerError('RMQ-1015', `at ${path}: the response has an unexpected format`);
         if (!answer.ok) throw new RemoteError(answer.code, answer.error);
         resolve({ body: answer.body });
         socket.destroy();
@@ -38,7 +38,7 @@ export function askControl(dataPath: string, request: ControlRequest, timeoutMs:
     });
     socket.on('close', () => {
       clearTimeout(timer);
-      reject(new BrokerError('RMQ-1015', `at ${path}: closed without an answer`)); // Without effect if it was settled before.
+      reject(new BrokerError('RMQ-1015', `at ${path}: closed without a response`)); // Without effect if it was settled before.
     });
   });
 }

@@ -83,7 +83,9 @@ function serve(socket: Socket, verbs: ControlVerbs): void {
       socket.setTimeout(ANSWER_MS_MAX);
       const request = parseLine(line, CONTROL_REQUEST);
       if (request === null)
-        throw new BrokerError('RMQ-1015', '(the request is not understood)', { cure: 'Use the robust-ctl of the server' });
+        throw new BrokerError('RMQ-1015', '(the request has an unexpected format)', {
+          cure: 'Use the robust-ctl that has the same version as the server',
+        });
       Promise.resolve(bodyOf(request, verbs)).then(
         (body) => answer(socket, { ok: true, body: body ?? null }),
         (error) => refuse(socket, error),

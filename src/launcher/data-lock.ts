@@ -114,7 +114,7 @@ export function makeDataDirectory(dataPath: string): void {
 export function cannotBeUsed(path: string, error: unknown): BrokerError {
   const code = systemCodeOf(error);
   const isFull = code === 'ENOSPC' || code === 'EDQUOT';
-  return new BrokerError('RMQ-1005', `${path}: ${code}`, { cause: error, ...(isFull ? { cure: 'Make room on its disk' } : {}) });
+  return new BrokerError('RMQ-1005', `${path}: ${code}`, { cause: error, ...(isFull ? { cure: 'Free some disk space' } : {}) });
 }
 
 function pidPathOf(dataPath: string): string {
@@ -140,7 +140,7 @@ function listenOn(server: Server, dataPath: string, cure?: string): Promise<void
   return new Promise((resolve, reject) => {
     server.on('error', (error) => {
       if (systemCodeOf(error) === 'EADDRINUSE') reject(inUse(dataPath, cure));
-      else reject(new BrokerError('RMQ-1005', `${dataPath}: it cannot be locked (${systemCodeOf(error)})`, { cause: error }));
+      else reject(new BrokerError('RMQ-1005', `${dataPath}: the directory cannot be locked (${systemCodeOf(error)})`, { cause: error }));
     });
     server.listen(name ?? '', () => resolve());
   });

@@ -75,7 +75,7 @@ async function serveHere(input: SettingsInput, startNode: StartNode): Promise<nu
     version: PRODUCT_VERSION,
     startNode,
     isTerminal,
-    howToStop: hasStarter ? '`robust-server stop` ends it' : 'Ctrl-C to stop',
+    howToStop: hasStarter ? 'Stop it with `robust-server stop`' : 'Ctrl-C to stop',
     startedAtMs: performance.timeOrigin,
     onReady: (text) => {
       if (isTerminal) process.stdout.write(text);
@@ -121,12 +121,12 @@ async function reload(input: SettingsInput): Promise<number> {
       return change === undefined ? path : changeText(change);
     });
   const lines = [
-    ...(applied.length > 0 ? [`taken over: ${shown(applied).join(', ')}`] : []),
-    ...(needRestart.length > 0 ? [`changed, and in force after a restart: ${shown(needRestart).join(', ')}`] : []),
-    ...refused.map((line) => `not taken over, the old ones stay in force: ${line}`),
+    ...(applied.length > 0 ? [`applied: ${shown(applied).join(', ')}`] : []),
+    ...(needRestart.length > 0 ? [`needs a restart: ${shown(needRestart).join(', ')}`] : []),
+    ...refused.map((line) => `not applied, the previous ones stay in use: ${line}`),
   ];
   if (lines.length === 0) lines.push('nothing changed');
-  if (otherFile !== '') lines.push(`settings are read from ${otherFile} from now on; name it, too, when you start the server again`);
+  if (otherFile !== '') lines.push(`settings are read from ${otherFile} from now on; pass the same file when you restart the server`);
   process.stdout.write(`${lines.join('\n')}\n`);
   const warnings = other.config === null ? [] : (examineSettings(input).loaded?.warnings ?? []); // Of its own file the server's log has them.
   for (const { where, what } of warnings) process.stderr.write(`${where === '' ? '' : `${where}: `}${what}\n`);

@@ -145,7 +145,7 @@ export class ServerProcess {
 
   /** Something that nobody can recover from: end in order as far as that goes, and say so by the exit code. */
   #fail(error: unknown): void {
-    this.#log.fatal('server.failed', 'the server cannot go on', { error: new BrokerError('RMQ-1014', '', { cause: error }) });
+    this.#log.fatal('server.failed', 'the server cannot continue', { error: new BrokerError('RMQ-1014', '', { cause: error }) });
     this.#exitCode = EXIT.failure;
     this.#beginStop('failure');
   }
@@ -154,17 +154,21 @@ export class ServerProcess {
   #listenToSignals(): () => void {
     const onStop = (signal: NodeJS.Signals): void => {
       if (this.#state === 'stopping') {
-        this.#log.warn('server.forced', 'told to stop a second time: ending without waiting', { signal });
+        this.#log.warn('server.forced', 'received a second stop signal; exiting immediately', { signal });
         this.#lock.release();
         process.exit(EXIT.failure); // The node closes on `exit` what must not be open when threads end.
       }
       this.#beginStop(signal);
     };
     const onReload = (): void => {
-      this.#reload('SIGHUP').catch((error: unknown) => this.#log.error('settings.refused', 'the settings stay as they were', { error }));
+      this.#reload('SIGHUP').catch((error: unknown) =>
+        this.#log.error('settings.refused', 'reload failed; the previous settings stay in use', { error }),
+      );
     };
     const onBug = (error: unknown): void => {
-      this.#log.fatal('server.crashed', 'a bug in this program ends it', { error: new BrokerError('RMQ-1014', '', { cause: error }) });
+      this.#log.fatal('server.crashed', 'the server is exiting because of an internal error', {
+        error: new BrokerError('RMQ-1014', '', { cause: error }),
+      });
       this.#lock.release();
       process.exit(EXIT.failure);
     };
@@ -233,7 +237,7 @@ export class ServerProcess {
       else refused.push(`${listener}: ${fault.line}`);
     }
     const report = { applied, needRestart: this.#waiting.map(({ path }) => path), refused, changes: changes.map(shownChange), otherFile };
-    this.#log.info('settings.reloaded', 'settings read again', report);
+    this.#log.info('settings.reloaded', 'settings reloaded', report);
     return report;
   }
 

@@ -6,7 +6,7 @@ export function listSettings(words: readonly string[], output: 'table' | 'json')
   const wanted = words.map((word) => word.toLowerCase());
   const facts = settingFacts().filter(({ path, meaning }) => wanted.every((word) => `${path} ${meaning}`.toLowerCase().includes(word)));
   if (facts.length === 0) {
-    process.stderr.write('No setting has these words. `robust-server settings` shows all.\n');
+    process.stderr.write('No setting matches. `robust-server settings` lists all settings.\n');
     return EXIT.failure;
   }
   process.stdout.write(output === 'json' ? `${JSON.stringify(facts, null, 2)}\n` : facts.map(settingText).join('\n'));

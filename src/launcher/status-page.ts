@@ -92,7 +92,7 @@ export function statusTable(report: StatusReport, isColored: boolean): string {
   const listeners = report.listeners.map((listener) => `${listener.name}  ${listener.url}`);
   const scheme = report.settings['http.tls.enabled']?.value === true ? 'https' : 'http';
   table.push(
-    ['State', unwell.length === 0 ? report.state : `${report.state}, but not well`],
+    ['State', unwell.length === 0 ? report.state : `${report.state}, but unhealthy`],
     ...unwell.map((sentence) => ['', sentence]),
     ['Pid', String(report.pid)],
     ['Uptime', uptimeText(report.uptimeMs)],

@@ -67,7 +67,7 @@ export function takeMembershipStep(node: LeadingNode, driver: CatalogueDriver, {
     case 'change': {
       const change = { transition: 'auto', changes: [{ type: step.type, node: step.node }], context: new Uint8Array(0) } as const;
       const why = driver.changeConfiguration(change, () => {}) ?? '';
-      log.info('metadata.membership', 'the members of the cluster change', { change: step.type, node: step.node, why });
+      log.info('metadata.membership', 'the cluster membership is changing', { change: step.type, node: step.node, why });
       return;
     }
     case 'activate': {
@@ -116,11 +116,13 @@ function hasCaughtUp(node: NodeId, status: RaftStatus): boolean {
 /** What is gone with a node that leaves, in words; null: nothing. Messages are on the node that took them, and nowhere else. */
 export function lossByLeaving({ name, roles }: ResourceRecord<'node'>): string | null {
   if (!roles.includes('journal')) return null;
-  return `messages, retained messages and sessions that node ${name} has are on no other node, and go with it`;
+  return `the messages, retained messages and sessions of node ${name} exist on no other node and would be lost`;
 }
 
 /** Why this node may not leave, in words; null if it may. */
 export function faultOfLeaving(node: NodeId, configuration: ConfigurationState): string | null {
   const others = configuration.voters.filter((id) => id !== node);
-  return configuration.voters.includes(node) && others.length === 0 ? 'it is the only voter: there is nobody to keep the metadata' : null;
+  return configuration.voters.includes(node) && others.length === 0
+    ? 'the only voter cannot leave, because no other node would keep the metadata'
+    : null;
 }

@@ -249,10 +249,14 @@ export class MetadataNode {
     if (term !== this.#termSeen) this.#termChanges += 1;
     this.#termSeen = term;
     const isSelf = leader === this.#identity.nodeId;
-    this.#options.log.info('metadata.leader', leader === 0 ? 'nobody leads' : isSelf ? 'this node leads' : 'another node leads', {
-      leader,
-      term: this.#driver.term,
-    });
+    this.#options.log.info(
+      'metadata.leader',
+      leader === 0 ? 'no leader elected' : isSelf ? 'this node is the leader' : 'another node is the leader',
+      {
+        leader,
+        term: this.#driver.term,
+      },
+    );
     if (leader !== 0) setImmediate(() => this.requests.onLeader()); // Not within the driver's turn.
   }
 
@@ -269,7 +273,11 @@ export class MetadataNode {
    * it only has the address of somebody who was here.
    */
   #onRefused(peer: NodeId, refusal: Refusal): void {
-    this.#options.log.warn('metadata.refused', 'another node refuses this one', { peer, code: refusal.code, text: refusal.text });
+    this.#options.log.warn('metadata.refused', 'another node refused the connection from this node', {
+      peer,
+      code: refusal.code,
+      text: refusal.text,
+    });
     if ((refusal.code !== 'identity' && refusal.code !== 'removed') || this.#isStopped) return;
     this.onFatal(new BrokerError('RMQ-1028', `(node ${peer}: ${refusal.text})`));
   }

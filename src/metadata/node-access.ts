@@ -91,7 +91,7 @@ export class NodeAccess implements MetadataAccess {
 
   leave(id: number, deadlineMs: number, done: (answer: ClusterAnswer) => void): void {
     const node = this.#find(id);
-    const fault = node === null ? `there is no node ${id}` : this.node.faultOfLeaving(id);
+    const fault = node === null ? `node ${id} does not exist` : this.node.faultOfLeaving(id);
     if (node === null || fault !== null) {
       done({ kind: 'refused', why: fault ?? '' });
       return;
@@ -104,7 +104,7 @@ export class NodeAccess implements MetadataAccess {
 
   transfer(to: number, deadlineMs: number, done: (answer: ClusterAnswer) => void): void {
     if (!this.status().voters.includes(to)) {
-      done({ kind: 'refused', why: `node ${to} has no vote` });
+      done({ kind: 'refused', why: `node ${to} is not a voter` });
       return;
     }
     this.node.requests.transfer(to, deadlineMs, (hasBegun) => {
@@ -116,7 +116,7 @@ export class NodeAccess implements MetadataAccess {
   promote(id: number, deadlineMs: number, done: (answer: ClusterAnswer) => void): void {
     const node = this.#find(id);
     if (node === null) {
-      done({ kind: 'refused', why: `there is no node ${id}` });
+      done({ kind: 'refused', why: `node ${id} does not exist` });
       return;
     }
     const roles = node.roles.includes('meta') ? node.roles : (['meta', ...node.roles] as const);
@@ -150,7 +150,7 @@ export class NodeAccess implements MetadataAccess {
       }
       const outcome: CommandOutcome | undefined = answer.result[0];
       if (outcome?.isOk === true) done({ kind: 'accepted', id: outcome.id });
-      else done({ kind: 'refused', why: outcome?.detail ?? 'it has no outcome' });
+      else done({ kind: 'refused', why: outcome?.detail ?? 'the command returned no result' });
     });
   }
 

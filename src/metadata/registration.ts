@@ -56,7 +56,7 @@ export class Registration {
       if (answer.kind !== 'applied') return; // The next tick tries again.
       const [outcome] = answer.result;
       if (outcome?.isOk === false && outcome.code !== 'conflict')
-        this.#log.warn('metadata.not-registered', 'the catalogue refuses the registration of this node', { why: outcome.detail });
+        this.#log.warn('metadata.not-registered', 'the cluster refused to register this node', { why: outcome.detail });
     });
   }
 }

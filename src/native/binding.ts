@@ -186,7 +186,7 @@ const FUNCTIONS = [
 
 /** The addon, or why there is none. Loading it again gives the same. */
 export function loadNative(): NativeBinding | NativeUnavailable {
-  if (process.platform !== 'linux') return { unavailable: `The native data plane needs Linux, this is ${process.platform}` };
+  if (process.platform !== 'linux') return { unavailable: `The native data plane needs Linux, but the platform is ${process.platform}` };
   const here = fileURLToPath(import.meta.url);
   const path = findBinary(dirname(here));
   if (path === null) return { unavailable: 'The native data plane is not built: run `node native-bindings/build.mjs`' };
@@ -194,9 +194,9 @@ export function loadNative(): NativeBinding | NativeUnavailable {
   try {
     loaded = createRequire(here)(path);
   } catch (error) {
-    return { unavailable: `The native data plane does not load: ${error instanceof Error ? error.message : String(error)}` };
+    return { unavailable: `The native data plane failed to load: ${error instanceof Error ? error.message : String(error)}` };
   }
-  return isBinding(loaded) ? loaded : { unavailable: `The native data plane at ${path} is another version` };
+  return isBinding(loaded) ? loaded : { unavailable: `The native data plane at ${path} was built for a different version` };
 }
 
 /** @throws BrokerError if a number that TypeScript uses is another one in C++, or missing there. */

@@ -16,7 +16,7 @@ export function isOfEarlierMembership(core: RaftCore, message: Message, progress
 
 export function onAppendResponse(core: RaftCore, message: Message, progress: Progress): void {
   if (message.index > core.log.lastIndex && !message.isReject) {
-    core.options.report.warn('ignores an answer about entries that are not there', {
+    core.options.report.warn('ignoring a response about unknown entries', {
       node: core.id,
       from: message.from,
       index: message.index,

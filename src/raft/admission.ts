@@ -43,7 +43,7 @@ export function takeProposal(core: RaftCore, message: Message): boolean {
       core.pendingChangeIndex = first + at;
       return entry;
     }
-    core.options.report.warn('refuses a change of configuration', { node: core.id, from: message.from, why });
+    core.options.report.warn('refused a configuration change', { node: core.id, from: message.from, why });
     return { type: 'normal', data: NO_BYTES };
   });
   if (!appendOwn(core, entries)) {

@@ -16,7 +16,7 @@ export const TRANSFER_CONTEXT: Uint8Array = Uint8Array.from('transfer', (charact
 export function maybeCampaign(core: RaftCore, kind: CampaignKind): void {
   const why = whyNotCampaign(core);
   if (why === null) campaign(core, kind);
-  else core.options.report.info('does not campaign', { node: core.id, term: core.term, why });
+  else core.options.report.info('not starting an election', { node: core.id, term: core.term, why });
 }
 
 export function electionKind(core: RaftCore): CampaignKind {
@@ -24,8 +24,8 @@ export function electionKind(core: RaftCore): CampaignKind {
 }
 
 function whyNotCampaign(core: RaftCore): string | null {
-  if (core.role === 'leader') return 'it leads';
-  if (!core.isPromotable) return 'it is no voter';
+  if (core.role === 'leader') return 'already the leader';
+  if (!core.isPromotable) return 'not a voter';
   if (!core.mayVote) return 'its log has lost entries';
   if (hasUnappliedChange(core)) return 'a committed change of configuration is not applied';
   return null;
@@ -84,7 +84,7 @@ export function onVoteRequest(core: RaftCore, message: Message): void {
   const isFree = core.vote === from || (core.vote === 0 && core.leader === 0) || (isPre && term > core.term);
   const isGranted = isFree && core.log.isUpToDate(message.logTerm, message.index);
   const response = isPre ? 'pre-vote-response' : 'vote-response';
-  core.options.report.info(isGranted ? 'grants a vote' : 'refuses a vote', { node: core.id, to: from, type, term });
+  core.options.report.info(isGranted ? 'granted a vote' : 'refused a vote', { node: core.id, to: from, type, term });
   if (!isGranted) {
     core.send({ type: response, to: from, term: core.term, isReject: true, context: encodeCommit(core) });
     return;

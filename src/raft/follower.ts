@@ -96,7 +96,7 @@ export function onSnapshot(core: RaftCore, message: Message): void {
   if (snapshot === null) return;
   const isRestored = maybeRestore(core, snapshot);
   const index = isRestored ? core.log.lastIndex : core.log.committed;
-  core.options.report.info(isRestored ? 'restores a snapshot' : 'ignores a snapshot', {
+  core.options.report.info(isRestored ? 'restoring a snapshot' : 'ignoring a snapshot', {
     node: core.id,
     index: snapshot.index,
     commit: index,

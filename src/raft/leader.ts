@@ -33,7 +33,7 @@ export function stepLeader(core: RaftCore, message: Message): StepOutcome {
 /** Without a majority there may be another leader: it stops being one. */
 export function checkQuorum(core: RaftCore): void {
   if (!core.members.isQuorumActive()) {
-    core.options.report.warn('steps down: no majority was heard of', { node: core.id, term: core.term });
+    core.options.report.warn('stepping down: lost contact with the majority', { node: core.id, term: core.term });
     becomeFollower(core, core.term, NO_NODE);
   }
   for (const node of core.members.ids) {

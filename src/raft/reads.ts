@@ -54,5 +54,5 @@ function answer(core: RaftCore, request: Message, index: LogIndex): void {
 }
 
 function reportDropped(core: RaftCore): void {
-  core.options.report.warn('drops a read: too many wait', { node: core.id, max: READS_WAITING_MAX });
+  core.options.report.warn('dropped a read: too many are pending', { node: core.id, max: READS_WAITING_MAX });
 }

@@ -53,7 +53,7 @@ function maybeSendSnapshot(core: RaftCore, node: NodeId, progress: Progress): bo
   if (snapshot === null) return false;
   assert(snapshot.index > 0, 'a compacted log has a snapshot');
   progress.becomeSnapshot(snapshot.index);
-  core.options.report.info('sends a snapshot', { node: core.id, to: node, index: snapshot.index, term: snapshot.term });
+  core.options.report.info('sending a snapshot', { node: core.id, to: node, index: snapshot.index, term: snapshot.term });
   core.send({ type: 'snapshot', to: node, snapshot, membership: progress.membership });
   return true;
 }

@@ -50,7 +50,7 @@ export function step(core: RaftCore, message: Message): StepOutcome {
   // A log that has lost entries must not help anybody into office; no answer is the only one that helps nobody.
   if ((type === 'vote' || type === 'pre-vote') && !core.mayVote) return 'taken';
   if (type === 'append' && !isWellFormed(message)) {
-    core.options.report.warn('ignores entries out of order', { node: core.id, from: message.from });
+    core.options.report.warn('ignoring out-of-order entries', { node: core.id, from: message.from });
     return 'taken';
   }
   if (term > core.term && !mayGoOn(core, message)) return 'taken';

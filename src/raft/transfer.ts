@@ -13,7 +13,7 @@ export function onTransferRequest(core: RaftCore, message: Message, progress: Pr
   if (progress.isLearner || core.transferee === to) return;
   core.transferee = NO_NODE;
   if (to === core.id) return;
-  core.options.report.info('hands over leadership', { node: core.id, to, term: core.term });
+  core.options.report.info('transferring leadership', { node: core.id, to, term: core.term });
   core.electionElapsed = 0;
   core.transferee = to;
   if (progress.match === core.log.lastIndex) sendTimeoutNow(core, to);

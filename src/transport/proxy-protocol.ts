@@ -39,7 +39,7 @@ export function parseProxyHeader(bytes: Uint8Array, versions: ProxyVersions): Pr
   if (bytes.length === 0) return 'more';
   if (versions !== 'v1' && startsAlike(bytes, V2_START)) return parseV2(bytes);
   if (versions !== 'v2' && startsAlike(bytes, V1_START)) return parseV1(bytes);
-  return { fault: 'it does not begin with a header of the PROXY protocol' };
+  return { fault: 'the connection does not begin with a PROXY protocol header' };
 }
 
 function startsAlike(bytes: Uint8Array, start: Uint8Array): boolean {
@@ -50,18 +50,18 @@ function startsAlike(bytes: Uint8Array, start: Uint8Array): boolean {
 
 function parseV1(bytes: Uint8Array): ProxyHeader {
   const end = bytes.subarray(0, V1_BYTES_MAX).indexOf(0x0a);
-  if (end < 0) return bytes.length < V1_BYTES_MAX ? 'more' : { fault: 'its line does not end' };
-  if (bytes[end - 1] !== 0x0d) return { fault: 'its line does not end with CR LF' };
+  if (end < 0) return bytes.length < V1_BYTES_MAX ? 'more' : { fault: 'the header line does not end' };
+  if (bytes[end - 1] !== 0x0d) return { fault: 'the header line does not end with CR LF' };
   const [, family, source, target, sourcePort, targetPort, ...rest] = Buffer.from(bytes.subarray(0, end - 1))
     .toString('latin1')
     .split(' ');
   const length = end + 1;
   if (family === 'UNKNOWN') return { length, source: null };
   const isAddress = family === 'TCP4' ? isIPv4 : family === 'TCP6' ? isIPv6 : null;
-  if (isAddress === null) return { fault: 'it has no such family' };
+  if (isAddress === null) return { fault: 'unknown address family' };
   const port = portOf(sourcePort);
   const isGood = rest.length === 0 && isAddress(source ?? '') && isAddress(target ?? '') && port >= 0 && portOf(targetPort) >= 0;
-  return isGood ? { length, source: { address: source, port } } : { fault: 'its addresses are not good' };
+  return isGood ? { length, source: { address: source, port } } : { fault: 'invalid addresses' };
 }
 
 function portOf(text: string | undefined): number {
@@ -75,17 +75,17 @@ function parseV2(bytes: Uint8Array): ProxyHeader {
   const kind = head[13];
   const body = head.readUInt16BE(14);
   const length = V2_HEAD_BYTES + body;
-  if (command !== COMMAND_LOCAL && command !== COMMAND_PROXY) return { fault: 'it has no such version or command' };
-  if (body > V2_BODY_BYTES_MAX) return { fault: 'it is too long' };
+  if (command !== COMMAND_LOCAL && command !== COMMAND_PROXY) return { fault: 'unknown version or command' };
+  if (body > V2_BODY_BYTES_MAX) return { fault: 'the header is too long' };
   if (bytes.length < length) return 'more';
   if (command === COMMAND_LOCAL) return { length, source: null };
   const addresses = head.subarray(V2_HEAD_BYTES, length);
   if (kind === STREAM_IPV4) {
-    if (addresses.length < V4_BYTES) return { fault: 'its addresses are cut short' };
+    if (addresses.length < V4_BYTES) return { fault: 'the addresses are truncated' };
     return { length, source: { address: addresses.subarray(0, 4).join('.'), port: addresses.readUInt16BE(8) } };
   }
   if (kind === STREAM_IPV6) {
-    if (addresses.length < V6_BYTES) return { fault: 'its addresses are cut short' };
+    if (addresses.length < V6_BYTES) return { fault: 'the addresses are truncated' };
     return { length, source: { address: ipv6Text(addresses.subarray(0, 16)), port: addresses.readUInt16BE(32) } };
   }
   return { length, source: null }; // Unix sockets, datagrams, unspecified: nobody that we could name.

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 
 /** What a late socket is destroyed with, where that was asked for. */
-export const NOT_IN_TIME: Error = new Error('it was not through in time');
+export const NOT_IN_TIME: Error = new Error('the handshake timed out');
 
 interface Deadline {
   readonly atMs: number;

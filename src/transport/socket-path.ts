@@ -6,7 +6,7 @@ import { BrokerError } from '../base/errors.js';
 export async function claimSocketPath(path: string): Promise<void> {
   const found = lstatSync(path, { throwIfNoEntry: false });
   if (found === undefined) return;
-  if (!found.isSocket()) throw new BrokerError('RMQ-1003', `on ${path}: there is something that is no socket`);
+  if (!found.isSocket()) throw new BrokerError('RMQ-1003', `on ${path}: the path exists and is not a socket`);
   const isInUse = await new Promise<boolean>((resolve) => {
     const socket = connect(path);
     socket.once('connect', () => {

@@ -140,10 +140,10 @@ test('access: a ban ends who is there and keeps out who comes, until it is over 
 test('access: an address that is none is refused in words, for a rule and for a ban', async () => {
   await withSharedNode(async (node) => {
     const operator = new Operator(node);
-    await assert.rejects(operator.ban('address', '10.0.0.0/33'), /RMQ-1031.*no address and no network/);
+    await assert.rejects(operator.ban('address', '10.0.0.0/33'), /RMQ-1031.*neither an IP address nor a network/);
     await assert.rejects(
       operator.allow('one', 'a', { principal: { kind: 'address', value: 'home' } }),
-      /RMQ-1031.*no address and no network/,
+      /RMQ-1031.*neither an IP address nor a network/,
     );
     assert.deepEqual((await operator.ask(BANS.list, {})).items, []);
   });

@@ -93,7 +93,7 @@ test('robust-ctl: a stream is made, filled, looked at in both forms, exported an
   const { definition } = await read(broker, 'stream', 'describe', 'sites');
   assert.deepEqual([definition.settings.retention.timeMs, definition.takesQos0, definition.partitions], [90 * 86_400_000, false, 4]);
   assert.equal((await run(broker, 'stream', 'change', 'sites')).code, 2, 'it has to say what');
-  assert.match(again.err, /^RMQ-1022 .*"sites": a stream of this name already exists/);
+  assert.match(again.err, /^RMQ-1022 .*"sites": a stream with this name already exists/);
   await publishSome(context, broker);
 
   assert.match(await said(broker, 'stream', 'list'), /^NAME .*\n(?:.*\n)*sites +4 +31 .* site\/# +command\n$/);
@@ -154,7 +154,7 @@ test('robust-ctl: a stream is made, filled, looked at in both forms, exported an
   assert.equal(await said(broker, 'stream', 'delete', 'sites', '--yes'), 'deleted stream "sites" and its 31 records\n');
   assert.match((await run(broker, 'stream', 'describe', 'sites')).err, /^RMQ-1023 not found \(stream "sites"\)/);
   assert.equal(await said(broker, 'stream', 'delete', 'sites', '--yes', '--if-exists'), 'stream "sites" does not exist\n');
-  assert.match((await run(broker, 'stream', 'delete', 'mqtt', '--yes')).err, /^RMQ-1022 .*of the system/);
+  assert.match((await run(broker, 'stream', 'delete', 'mqtt', '--yes')).err, /^RMQ-1022 .*built-in stream cannot be deleted/);
 });
 
 test('robust-ctl: an export of many pages has every record, however long', async (context) => {
@@ -353,7 +353,7 @@ test('robust-ctl: acl test says whether somebody may do something, and which rul
   await connectClient(context, broker.url, { clientId: 'c1', protocolVersion: 5 });
   assert.equal((await test('c1', 'publish', 'c1/x')).isOfSession, true);
   const text = await said(broker, 'mqtt', 'acl', 'test', '-', 'publish', 's/1');
-  const unfit = "1 do not fit the client's name (own)";
+  const unfit = "1 cannot be applied to the client's name (own)";
   assert.equal(
     text,
     `deny (no rule)\npublishing to site/1: denied, because no rule allows it; ${unfit}\nThe rules were checked against site/1.\n`,

@@ -48,7 +48,7 @@ test('banner: holds the addresses, the engines, where things are, and commands t
 
 test('banner: an open server says so, and names an address that can be connected to', () => {
   const text = bannerOf([{ ...TCP, host: '0.0.0.0' }], 4);
-  assert.match(text, /OPEN TO EVERYBODY/);
+  assert.match(text, /OPEN TO EVERYONE/);
   assert.match(text, /4 shards/);
   assert.match(text, /mosquitto_sub -h 127\.0\.0\.1 -p 1883/);
 });
@@ -61,13 +61,20 @@ test('banner: where names are checked it says so, and names the listeners where 
   assert.match(bannerOf(far, 1, 'auth.anonymous=false'), /must log in/);
   assert.match(
     bannerOf(far, 1, 'auth.anonymous=false', 'auth.listeners=[{"name":"mqtt.ws","anonymous":true}]'),
-    /OPEN TO EVERYBODY.*\(mqtt\.ws\)/,
+    /OPEN TO EVERYONE.*\(mqtt\.ws\)/,
   );
 });
 
 test('banner: Kafka has a line of its own', () => {
   const text = bannerOf([TCP, { ...TCP, name: 'kafka.tcp', port: 9092, url: 'kafka://127.0.0.1:9092' }]);
   assert.match(text, /MQTT {6}mqtt:\/\/127\.0\.0\.1:1883\n {2}Kafka {5}kafka:\/\/127\.0\.0\.1:9092\n/);
+});
+
+test('banner: the commands for a TLS listener trust a CA, and log in where anonymous clients are refused', () => {
+  const tls = { ...TCP, name: 'mqtt.tls', port: 8883, url: 'mqtts://127.0.0.1:8883' };
+  const kafka = { ...TCP, name: 'kafka.tcp', port: 9092, url: 'kafka://127.0.0.1:9092' };
+  assert.match(bannerOf([kafka, tls], 1, 'auth.anonymous=false'), /mosquitto_sub -h \S+ -p 8883 --cafile \S+ -u USER -P PASSWORD -t /);
+  assert.doesNotMatch(bannerOf([kafka]), /Try it/);
 });
 
 test('banner: with WebSocket alone the commands use it', () => {
@@ -118,7 +125,7 @@ test('status: a node that is ready and refuses publishes says so, and why', () =
     { name: 'journal', isWell: false, sentence },
   ];
   const table = statusTable({ ...REPORT, node: { checks } }, false);
-  assert.match(table, /ready, but not well/);
+  assert.match(table, /ready, but unhealthy/);
   assert.ok(table.includes(sentence) && !table.includes('all shards serve'));
 });
 

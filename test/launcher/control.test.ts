@@ -65,7 +65,7 @@ test('control: a question carries its arguments, checked, and its answer may tak
   for (const request of wrong) {
     const socket = connect(controlPathOf(directory)).setEncoding('utf8');
     socket.write(`${JSON.stringify(request)}\n`);
-    assert.match(String((await once(socket, 'data'))[0]), /"RMQ-1015 .*not understood/);
+    assert.match(String((await once(socket, 'data'))[0]), /"RMQ-1015 .*unexpected format/);
     socket.destroy();
   }
   server.close();
@@ -89,7 +89,7 @@ test('control: nobody there is null; somebody who does not answer is an error', 
   const mute = createServer(() => {});
   mute.listen(controlPathOf(directory));
   await once(mute, 'listening');
-  await assert.rejects(askControl(directory, { verb: 'status' }, 30), /RMQ-1015 .*no answer within 30 ms/);
+  await assert.rejects(askControl(directory, { verb: 'status' }, 30), /RMQ-1015 .*no response within 30 ms/);
   mute.close();
 });
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { auditEntries, auditTable } from '../../src/launcher/ctl/audit-rows.js';
+import { auditTable } from '../../src/launcher/ctl/audit-rows.js';
+import { auditEntries } from '../../src/telemetry/audit/audit-entries.js';
 
 const T = '2026-03-01T12:00:00.000Z';
 

@@ -54,7 +54,7 @@ test('server: starts in the background, is found by status and reload, bars a se
   const at = ['--set', 'data_path=bg'];
   const started = await run('start', ...at, '--set', 'runtime.shards=3');
   assert.equal(started.code, 0, started.err);
-  assert.match(started.out, /3 shards[\s\S]*Ready in .*`robust-server stop` ends it\.\n$/);
+  assert.match(started.out, /3 shards[\s\S]*Ready in .*Stop it with `robust-server stop`\.\n$/);
   const pid = Number(readFileSync(join(directory, 'bg', 'server.pid'), 'utf8'));
 
   const [status, second, reload] = await Promise.all([run('status', ...at, '-o', 'json'), run('start', ...at), run('reload', ...at)]);
@@ -148,7 +148,7 @@ test('server: a file elsewhere names the broker beside it; check compares, reloa
     run('status', own, '-o', 'json'),
   ]);
   assert.deepEqual([same.code, changed.code, wrong.code, status.code], [0, 0, 1, 0], same.out + changed.out + wrong.out);
-  assert.match(same.out, /nothing is wrong[\s\S]*\(pid \d+\) has these settings/);
+  assert.match(same.out, /: OK[\s\S]*\(pid \d+\) already has these settings/);
   const report = JSON.parse(changed.out);
   assert.deepEqual([report.isGood, report.running, report.problems], [true, server.child.pid, []]);
   const ofLevel = report.changes.find(({ path }: { path: string }) => path === 'log.level');
@@ -158,17 +158,17 @@ test('server: a file elsewhere names the broker beside it; check compares, reloa
   for (const part of [
     /3 problems/,
     /bad\.toml:2:1: mqtt\.session_expiry_max = 3600 has no unit/,
-    /bad\.toml:3:1: mqtt\.tls\.cert = .*no such file/,
+    /bad\.toml:3:1: mqtt\.tls\.cert = .*does not exist/,
   ])
     assert.match(wrong.out, part);
 
   const refused = await run('reload', bad);
   assert.match(refused.err, /^RMQ-1002 .*has no unit/);
   const taken = await run('reload', other);
-  assert.match(taken.out, /^taken over: log\.level[\s\S]*settings are read from .*other\.toml from now on/);
+  assert.match(taken.out, /^applied: log\.level[\s\S]*settings are read from .*other\.toml from now on/);
   assert.match(taken.err, /^\S*other\.toml:3:1: mqtt\.connect_timeout = 10000 is read as 10 s; write "10s"\n$/);
-  assert.match((await run('reload', '--set', 'log.level=warn', '--set', 'data_path=etc/data')).out, /^taken over: log\.level/);
-  assert.match((await run('reload', '--set', 'data_path=etc/data')).out, /^taken over: log\.level/, '--set held until the next reload');
+  assert.match((await run('reload', '--set', 'log.level=warn', '--set', 'data_path=etc/data')).out, /^applied: log\.level/);
+  assert.match((await run('reload', '--set', 'data_path=etc/data')).out, /^applied: log\.level/, '--set held until the next reload');
   server.child.kill('SIGTERM');
   assert.equal((await server.ended).code, 0);
 });

@@ -46,7 +46,7 @@ test('going on alone: the last of two nodes keeps what the cluster knew, and nob
   const before = await statusOf(second);
   await assert.rejects(second.query({ verb: 'cluster-join', address: second.grpcAddress, token: TOKEN }), /RMQ-1034 .*is this node itself/);
   assert.deepEqual(await statusOf(second), before, 'nothing came of it');
-  await assert.rejects(second.query({ verb: 'cluster-begin-anew' }), /a cluster of one already/);
+  await assert.rejects(second.query({ verb: 'cluster-begin-anew' }), /already a single-node cluster/);
 
   await second.query({ verb: 'cluster-join', address: first.grpcAddress, token: TOKEN });
   await eventually('both vote', async () => (await statusOf(second)).voters.length === 2, DEADLINE_MS);

@@ -26,7 +26,7 @@ test('roles: a node with meta alone keeps the metadata, and serves no clients', 
     const status = await node.query({ verb: 'cluster-status' });
     assert.ok('role' in status && 'voters' in status);
     assert.deepEqual([status.role, status.voters], ['leader', [1]]);
-    await assert.rejects(node.query({ verb: 'stream-list' }), /RMQ-1024 .*role meta alone/);
+    await assert.rejects(node.query({ verb: 'stream-list' }), /RMQ-1024 .*only the role meta/);
     const asked = await failureOf(openClient(context, node.grpcAddress), MqttService.listTraces, { pageSize: 0, pageToken: '' });
     assert.deepEqual([asked.status, asked.code], [callStatus.UNAVAILABLE, 'RMQ-1024']);
 
@@ -34,8 +34,8 @@ test('roles: a node with meta alone keeps the metadata, and serves no clients', 
     assert.match(JSON.stringify(await ask('cluster-show')), /"isLeader":true/);
     assert.match(JSON.stringify(await ask('node-show')), /"roles":\["meta"\].*"shards":\[\]/);
     assert.match(JSON.stringify(await ask('mqtt-tenant-list')), /"name":"default"/);
-    await assert.rejects(ask('mqtt-client-list'), /RMQ-1024 .*role meta alone/);
-    await assert.rejects(ask('mqtt-ban-put'), /RMQ-1024 .*role meta alone/, 'it has no audit log to note a change in');
+    await assert.rejects(ask('mqtt-client-list'), /RMQ-1024 .*only the role meta/);
+    await assert.rejects(ask('mqtt-ban-put'), /RMQ-1024 .*only the role meta/, 'it has no audit log to note a change in');
 
     const get = (path: string): Promise<Response> => fetch(`http://${node.httpAddress}${path}`);
     await eventually('it is ready', () => get('/health/ready').then(({ ok }) => ok), READY_MS_MAX);

@@ -31,6 +31,8 @@ const userRow: z.ZodType<Kept<UserRow>> = z.looseObject({
 export interface UserPutAsk extends UserKey, Expecting {
   /** Empty: no password lets the user in. */
   readonly password: string | null;
+  /** A hash that another program made, instead of `password`. */
+  readonly passwordHash: string | null;
   readonly isSuperuser: boolean | null;
   readonly comment: string | null;
   /** `create`: there must be none yet. `change`: there must be one. */
@@ -38,7 +40,11 @@ export interface UserPutAsk extends UserKey, Expecting {
 }
 
 const users: ResourceQuestions<UserRow, UserKey> = resourceQuestions<UserRow, UserKey>({
-  ...{ noun: 'user', plural: 'users', path: '/mqtt/users', keyPath: '/{name}' },
+  noun: 'user',
+  plural: 'users',
+  path: '/users',
+  formerPath: '/mqtt/users',
+  keyPath: '/{name}',
   value: { tenant: tenantAsk, name, isSuperuser: z.boolean(), comment, hasPassword: z.boolean() },
   key: { tenant: tenantAsk, name },
 });
@@ -52,13 +58,19 @@ export const USER_PUT: Question<UserPutAsk, Done> = {
     tenant: tenantAsk,
     name,
     password: z.string().max(4096).nullable().default(null).describe('Empty: password login is disabled; null: unchanged'),
+    passwordHash: z
+      .string()
+      .max(4096)
+      .nullable()
+      .default(null)
+      .describe('Instead of password: a hash of mosquitto_passwd, or a bcrypt, Argon2 or PBKDF2 hash'),
     isSuperuser: z.boolean().nullable().default(null).describe('Exempt from all access rules; null: unchanged'),
     comment: z.string().max(1024).nullable().default(null).describe('Free-text comment; null: unchanged'),
     when: z.enum(['create', 'change', 'any']).default('any').describe('create: fail if the user exists; change: fail if it does not'),
     expected: z.int().min(0).nullable().default(null).describe('Fail unless the user has this revision'),
   }),
   answers: DONE,
-  http: { method: 'PUT', path: '/mqtt/users/{name}' },
+  http: { method: 'PUT', path: '/users/{name}', formerPath: '/mqtt/users/{name}' },
 };
 
 export const USER_DELETE: Question<UserKey & Expecting, Done> = users.delete;
@@ -66,7 +78,11 @@ export const USER_DELETE: Question<UserKey & Expecting, Done> = users.delete;
 export type AclRule = StoredAclRule;
 
 export const ACL_RULES: ResourceQuestions<AclRule, UserKey> = resourceQuestions<AclRule, UserKey>({
-  ...{ noun: 'acl-rule', plural: 'access rules', path: '/mqtt/acl-rules', keyPath: '/{name}' },
+  noun: 'acl-rule',
+  plural: 'access rules',
+  path: '/acl-rules',
+  formerPath: '/mqtt/acl-rules',
+  keyPath: '/{name}',
   order: 'by tenant, in evaluation order',
   value: {
     tenant: tenantAsk,
@@ -108,7 +124,11 @@ const kind = z.enum(['client', 'user', 'address', 'client-pattern', 'user-patter
 const value = z.string().min(1).max(255).describe('Client identifier, user, address or network, or a pattern with * and ?');
 
 export const BANS: ResourceQuestions<Ban, BanKey> = resourceQuestions<Ban, BanKey>({
-  ...{ noun: 'ban', plural: 'bans', path: '/mqtt/bans', keyPath: '/{kind}/{value}' },
+  noun: 'ban',
+  plural: 'bans',
+  path: '/bans',
+  formerPath: '/mqtt/bans',
+  keyPath: '/{kind}/{value}',
   value: {
     tenant: tenantAsk,
     kind,

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question } from './question.js';
+import { DONE, type Done, type HttpPlace, type Page, type PageAsk, pageAsk, pageOf, type Question } from './question.js';
 
 /*
   Resources of the catalogue: lists, and what is written and deleted whole. Every kind is asked for alike. What a value must be like beyond its
@@ -35,6 +35,8 @@ export interface ResourcePlan<V extends object, K extends object> {
   /** Of the list; one resource is below it, by `keyPath`: `/{name}`. */
   readonly path: string;
   readonly keyPath: string;
+  /** The path under which the list was released, if it has moved since. */
+  readonly formerPath?: string;
   /** How the list is sorted, in words; without it by tenant and name. */
   readonly order?: string;
   readonly value: Readonly<Record<keyof V, z.ZodType>>;
@@ -47,6 +49,8 @@ const expected = z.int().min(0).nullable().default(null).describe('Fail unless t
 export function resourceQuestions<V extends object, K extends object>(plan: ResourcePlan<V, K>): ResourceQuestions<V, K> {
   const one = `${/^[aeiou]/.test(plan.plural) ? 'an' : 'a'} ${plan.plural.replace(/s$/, '')}`;
   const { noun, plural, path, keyPath, order = 'by tenant and name' } = plan;
+  const at = (method: HttpPlace['method'], below: string): HttpPlace =>
+    plan.formerPath === undefined ? { method, path: path + below } : { method, path: path + below, formerPath: plan.formerPath + below };
   // The compiler does not follow a record of forms to the object they make; the test of the catalogue has an example of each kind.
   const asksPut: z.ZodType<unknown> = z.strictObject({ ...plan.value, expected });
   const asksDelete: z.ZodType<unknown> = z.strictObject({ ...plan.key, expected });
@@ -61,21 +65,21 @@ export function resourceQuestions<V extends object, K extends object>(plan: Reso
         prefix: z.string().max(255).default('').describe('Only names with this prefix'),
       }),
       answers: pageOf(row as z.ZodType<Kept<V>>),
-      http: { method: 'GET', path },
+      http: at('GET', ''),
     },
     put: {
       name: `mqtt-${noun}-put`,
       summary: `Creates or replaces ${one}`,
       asks: asksPut as z.ZodType<V & Expecting>,
       answers: DONE,
-      http: { method: 'PUT', path: path + keyPath },
+      http: at('PUT', keyPath),
     },
     delete: {
       name: `mqtt-${noun}-delete`,
       summary: `Deletes ${one}`,
       asks: asksDelete as z.ZodType<K & Expecting>,
       answers: DONE,
-      http: { method: 'DELETE', path: path + keyPath },
+      http: at('DELETE', keyPath),
     },
   };
 }

@@ -88,7 +88,7 @@ export class ClientRights implements Rights {
     if (action === 'subscribe') return `${what}: ${this.#inWords(topic, qos)}`;
     const rule = action === 'publish' ? this.#ruleOfPublish(topic, qos, isRetained) : this.#ruleOfReceive(topic);
     if (rule !== undefined) return `${what}: ${sentenceOf(rule)}`;
-    const left = this.#unfit.length === 0 ? '' : `; ${this.#unfit.length} do not fit the client's name (${this.#unfit[0].name})`;
+    const left = this.#unfit.length === 0 ? '' : `; ${this.#unfit.length} cannot be applied to the client's name (${this.#unfit[0].name})`;
     return `${what}: denied, because no rule allows it${left}`;
   }
 

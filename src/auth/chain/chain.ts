@@ -75,7 +75,7 @@ export class Chain {
   }
 
   async #faultOf(stored: StoredPassword | null, { password, address }: ConnectFacts, attempt: Attempt | undefined): Promise<string | null> {
-    if (stored === null) return 'no password lets this user in';
+    if (stored === null) return 'password login is disabled for this user';
     if (password === null) return 'no password was given';
     return (await this.#checker.check(stored, password, { address, attempt })) ? null : 'wrong password';
   }

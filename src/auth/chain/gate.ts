@@ -44,7 +44,7 @@ export class Gate {
 
   /** Rejects with TooBusy, also when the asker's attempt is over before its turn, or as the task does. */
   async run<T>(asker: Asker, task: () => Promise<T>): Promise<T> {
-    if (asker.attempt?.isOver === true) throw new TooBusy('the client has gone');
+    if (asker.attempt?.isOver === true) throw new TooBusy('the client has disconnected');
     if (this.#active < this.#limit) this.#active += 1;
     else await this.#turnOf(asker);
     try {
@@ -77,7 +77,7 @@ export class Gate {
       if (attempt !== undefined)
         attempt.onOver = () => {
           this.#line.remove(party, waiting);
-          reject(new TooBusy('the client has gone'));
+          reject(new TooBusy('the client has disconnected'));
         };
       this.#line.push(party, waiting, attempt?.sinceMs ?? this.#patience?.nowMs() ?? 0);
       this.#shorten();

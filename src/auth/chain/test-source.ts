@@ -45,15 +45,15 @@ async function outcomeOf(
   facts: ConnectFacts,
   checker: PasswordChecker,
 ): Promise<Pick<SourceTested, 'outcome' | 'text'>> {
-  if (judgement.kind === 'allowed') return { outcome: 'allowed', text: 'the source lets the user in' };
+  if (judgement.kind === 'allowed') return { outcome: 'allowed', text: 'the source accepts the user' };
   if (judgement.kind === 'denied') return { outcome: 'denied', text: withoutSecrets(judgement.sentence, facts) };
   if (judgement.kind === 'ignored') return { outcome: 'unknown', text: 'the source does not know the user' };
   const { password: stored } = judgement;
-  if (stored === null) return { outcome: 'found', text: 'the source has the user, but no password lets it in' };
-  if (facts.password === null) return { outcome: 'found', text: 'the source has the user, with a password' };
+  if (stored === null) return { outcome: 'found', text: 'the user exists, but password login is disabled' };
+  if (facts.password === null) return { outcome: 'found', text: 'the user exists and has a password' };
   try {
     const isRight = await checker.check(stored, facts.password, { address: '' });
-    return isRight ? { outcome: 'right', text: 'the password is right' } : { outcome: 'wrong', text: 'the password is wrong' };
+    return isRight ? { outcome: 'right', text: 'the password is correct' } : { outcome: 'wrong', text: 'the password is wrong' };
   } catch (error) {
     return { outcome: 'failed', text: describeError(error) };
   }

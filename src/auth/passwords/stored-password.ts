@@ -78,6 +78,19 @@ export function parseStoredPassword(text: string): StoredPassword | null {
   return parseArgon2(text) ?? parseBcrypt(text) ?? parsePbkdf2(text) ?? parseMosquitto(text) ?? parseScram(text);
 }
 
+const UNSUPPORTED: readonly (readonly [RegExp, string])[] = [
+  [/^\$(?:apr1|1)\$/, 'MD5 hashes, the default of htpasswd, are not supported; use bcrypt (htpasswd -B)'],
+  [/^\{SHA\}/, 'unsalted SHA-1 hashes (htpasswd -s) are not supported; use bcrypt (htpasswd -B)'],
+  [/^\$[56y]\$/, 'crypt(3) hashes are not supported; use bcrypt (htpasswd -B)'],
+  [/^(?:\$(?:argon2|2[aby]\$|pbkdf2|7\$)|SCRAM-)/, 'the hash is malformed, or its cost is above the limit'],
+];
+
+/** Explains why `parseStoredPassword` refuses a text, without quoting it: it may be a password in clear. */
+export function whyUnsupported(text: string): string {
+  const known = UNSUPPORTED.find(([start]) => start.test(text));
+  return known?.[1] ?? 'unknown hash format; if the file has plain passwords, hash them with mosquitto_passwd -U';
+}
+
 /**
  * A password in the columns of a table or the fields of a document.
  * @param salt as text; hex or base64 are not looked for, since a salt is bytes of the text in the schemas there are.

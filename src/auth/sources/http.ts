@@ -85,11 +85,11 @@ export class HttpSource implements Source {
         return { kind: 'allowed', grant: this.#grantOf({}, facts) };
       case 401:
       case 403:
-        return denied(`the server answers ${statusCode}`);
+        return denied(`the server responded with status ${statusCode}`);
       case 404:
         return IGNORED;
       default:
-        throw new (OUTAGES.has(statusCode) ? SourceOutage : SourceFault)(`the server answers ${statusCode}`);
+        throw new (OUTAGES.has(statusCode) ? SourceOutage : SourceFault)(`the server responded with status ${statusCode}`);
     }
   }
 
@@ -119,7 +119,7 @@ export class HttpSource implements Source {
       case 'allow':
         return { kind: 'allowed', grant: this.#grantOf(answer, facts) };
       case 'deny':
-        return denied('the server denies it');
+        return denied('the server denied the login');
       case 'ignore':
         return IGNORED;
       default:

@@ -91,9 +91,9 @@ export class RemoteKeys {
         headers: { accept: 'application/json, application/jwk-set+json' },
       });
       const text = await body.text();
-      if (statusCode !== 200) throw new Error(`the server answers ${statusCode}`);
+      if (statusCode !== 200) throw new Error(`the server responded with status ${statusCode}`);
       const answer: unknown = JSON.parse(text);
-      if (!isKeySet(answer)) throw new Error('the answer is no set of keys');
+      if (!isKeySet(answer)) throw new Error('the response is not a JSON Web Key Set');
       this.#keyOf = createLocalJWKSet(answer);
       this.#fetchedMs = this.#clock.monotonicMs();
       this.#nextFetchMs = this.#fetchedMs + Math.min(COOLDOWN_MS, jwks_refresh);

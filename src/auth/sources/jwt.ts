@@ -63,13 +63,13 @@ export class Jwt implements Source {
     try {
       claims = (await jwtVerify(token, this.#keyOf, { ...this.#options, currentDate: new Date(this.#clock.nowMs()) })).payload;
     } catch (error) {
-      if (FAULTS_OF_TOKENS.some((kind) => error instanceof kind)) return denied(error instanceof Error ? error.message : 'a bad token');
+      if (FAULTS_OF_TOKENS.some((kind) => error instanceof kind)) return denied(error instanceof Error ? error.message : 'invalid token');
       throw error;
     }
     for (const [name, template] of this.#claims)
-      if (String(claims[name] ?? '') !== template.fill(facts)) return denied(`the claim ${name} is another`);
+      if (String(claims[name] ?? '') !== template.fill(facts)) return denied(`the claim ${name} does not have the required value`);
     const user = this.#userOf(claims, facts);
-    if (user === null) return denied(`the claim ${this.#settings.user_claim} is missing, or not the user name that was given`);
+    if (user === null) return denied(`the claim ${this.#settings.user_claim} is missing or does not match the user name`);
     return { kind: 'allowed', grant: this.#grantOf(claims, user) };
   }
 

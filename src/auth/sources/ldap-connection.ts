@@ -44,7 +44,7 @@ export class LdapServer {
     try {
       if (dn !== '') await client.bind(dn, password);
     } catch (cause) {
-      if (cause instanceof ResultCodeError) throw new SourceOutage(`the directory refuses bind_dn (${cause.message})`, { cause });
+      if (cause instanceof ResultCodeError) throw new SourceOutage(`the directory refused bind_dn (${cause.message})`, { cause });
       throw cause;
     }
     return client;
@@ -55,7 +55,7 @@ export class LdapServer {
 export function refusalOf(error: unknown): string {
   const answer = faultOf(error);
   if (!(answer instanceof SourceFault) || !(error instanceof ResultCodeError) || ABOUT_US.has(error.code)) throw answer;
-  return `the directory refuses it (${error.message})`;
+  return `the directory refused the request (${error.message})`;
 }
 
 /** An answer of the directory as others know it; anything else as it is. */

@@ -64,7 +64,7 @@ function ruleOf(row: unknown, order: number): AccessRule {
   const action = String(field('action') ?? 'all');
   const actions = ACTIONS.get(action) ?? (isAccessAction(action) ? [action] : undefined);
   if (actions === undefined)
-    throw new SourceFault('action of a rule must be publish, subscribe, all, or one about streams, groups or transactions');
+    throw new SourceFault('action of a rule must be publish, subscribe, all, or an action for streams, groups or transactions');
   const topic = field('topic');
   const isName = thingOf(actions) !== 'topic';
   if (typeof topic !== 'string' || !(isName ? topic !== '' : isFilter(topic)))

@@ -1,7 +1,8 @@
 import { readFile, stat } from 'node:fs/promises';
-import { isReadable, textOf } from '../../base/file-text.js';
+import { textOf } from '../../base/file-text.js';
 import type { Logger } from '../../base/logger.js';
-import { parseStoredPassword, type StoredPassword } from '../passwords/stored-password.js';
+import { passwordLines } from '../../base/password-lines.js';
+import { parseStoredPassword, type StoredPassword, whyUnsupported } from '../passwords/stored-password.js';
 import type { ConnectFacts } from '../ports.js';
 import type { Account, AccountStore } from './account-source.js';
 import { SourceOutage } from './source.js';
@@ -60,27 +61,25 @@ export class PasswordFile implements AccountStore {
       const hasRested = mark === this.#seen || this.#passwords === null;
       this.#seen = mark;
       if (mark === this.#mark || !hasRested) return;
-      if (size > FILE_BYTES_MAX) throw new SourceOutage(`it has ${size} bytes; ${FILE_BYTES_MAX} are allowed`);
+      if (size > FILE_BYTES_MAX) throw new SourceOutage(`the file has ${size} bytes; the limit is ${FILE_BYTES_MAX}`);
       this.#take(textOf(await readFile(this.#path)));
       this.#mark = mark;
     } catch (error) {
       if (this.#mark === 'failed') return; // Said already.
       this.#mark = 'failed';
-      this.#log.error('auth.file', 'a password file cannot be read; the users read before stay valid', { path: this.#path, error });
+      this.#log.error('auth.file', 'a password file cannot be read; the previously loaded users stay valid', { path: this.#path, error });
     }
   }
 
   #take(text: string): void {
     const passwords = new Map<string, StoredPassword | null>();
     let unreadable = 0;
-    for (const [index, written] of text.split(/\r\n|\r|\n/).entries()) {
-      const line = written.trim();
-      if (line === '' || line.startsWith('#')) continue;
-      const colon = line.indexOf(':');
-      const name = line.slice(0, Math.max(0, colon)).trimEnd();
-      const password = name !== '' && isReadable(line) ? parseStoredPassword(line.slice(colon + 1).trimStart()) : null;
-      if (password === null && unreadable++ === 0)
-        this.#log.warn('auth.file-line', 'a line of a password file is invalid and is ignored', { path: this.#path, line: index + 1 });
+    for (const { line, name, hash, fault } of passwordLines(text)) {
+      const password = fault === null ? parseStoredPassword(hash) : null;
+      if (password === null && unreadable++ === 0) {
+        const cause = fault ?? whyUnsupported(hash);
+        this.#log.warn('auth.file-line', `a line of a password file is invalid and is ignored: ${cause}`, { path: this.#path, line });
+      }
       if (name !== '') passwords.set(name, password);
     }
     if (passwords.size === 0) this.#log.warn('auth.file-empty', 'a password file has no valid users', { path: this.#path });

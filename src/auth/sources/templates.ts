@@ -29,7 +29,7 @@ export class Template {
     const places: Placeholder[] = [];
     let from = 0;
     for (const match of text.matchAll(PLACEHOLDER)) {
-      if (!isPlaceholder(match[1])) throw new RangeError(`there is no placeholder ${match[0]}; there are ${NAMES.join(', ')}`);
+      if (!isPlaceholder(match[1])) throw new RangeError(`unknown placeholder ${match[0]}; the placeholders are ${NAMES.join(', ')}`);
       texts.push(text.slice(from, match.index));
       places.push(match[1]);
       from = match.index + match[0].length;

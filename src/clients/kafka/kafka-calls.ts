@@ -65,7 +65,7 @@ export class KafkaCalls {
     socket.on('data', (bytes) => this.#take(bytes));
     socket.on('timeout', () => fail('does not answer'));
     socket.on('error', ({ message }) => fail(message));
-    socket.on('close', () => fail('closed the connection: it may want a login, or another version'));
+    socket.on('close', () => fail('closed the connection: it may require a login or another protocol version'));
   }
 
   /** @throws KafkaCallFailure. */

@@ -158,7 +158,7 @@ export class Bridge {
       else if (nowMs - this.#localSinceMs > RECOUNT_MS) this.#leaveHere();
       else if (this.#isLocalReady) this.#connectThere();
     } else if (this.#state === 'connecting' && nowMs - this.#nextMs > CONNECT_MS_MAX)
-      this.#breakOff({ why: 'the other broker: there was no answer in time', byPeer: false });
+      this.#breakOff({ why: 'the remote broker: the request timed out', byPeer: false });
     this.#remote?.onTick(nowMs);
     this.#local?.onTick(nowMs);
     this.#outward.onTick();
@@ -231,7 +231,7 @@ export class Bridge {
     this.#clientId = properties?.assignedClientIdentifier ?? this.#clientId;
     this.#subscribeThere(remote);
     this.#become('running');
-    this.#options.log.info('bridge.running', 'the bridge carries messages', { bridge: this.#options.name });
+    this.#options.log.info('bridge.running', 'the bridge is connected and forwarding messages', { bridge: this.#options.name });
     this.#outward.begin(remote);
   }
 
@@ -244,11 +244,15 @@ export class Bridge {
     const available = wanted.filter(isThere);
     if (available.length > 0) remote.subscribe(available, this.#nowMs);
     const missing = wanted.filter((subscription) => !isThere(subscription)).map(({ filter }) => filter);
-    if (missing.length > 0) this.#warn('bridge.refused', `the other broker has no such subscriptions: ${missing.slice(0, 10).join(', ')}`);
+    if (missing.length > 0) this.#warn('bridge.refused', `the remote broker lacks these subscriptions: ${missing.slice(0, 10).join(', ')}`);
     if (wanted.length > 0 && sessionExpirySeconds >= 0 && sessionExpirySeconds < SESSION_SECONDS)
-      this.#options.log.info('bridge.session', `the other broker keeps what comes in for ${sessionExpirySeconds} s when the line is gone`, {
-        bridge: this.#options.name,
-      });
+      this.#options.log.info(
+        'bridge.session',
+        `the remote broker keeps the session of the bridge for ${sessionExpirySeconds} s after a disconnect`,
+        {
+          bridge: this.#options.name,
+        },
+      );
   }
 
   #connectPacket(version: 4 | 5, clientId: string): IConnectPacket {
@@ -274,12 +278,12 @@ export class Bridge {
         if (refused === 0) return;
         this.#warn(
           'bridge.refused',
-          `${side === 'remote' ? 'the other broker' : 'this broker'} refuses ${refused} of ${codes.length} subscriptions`,
+          `${side === 'remote' ? 'the remote broker' : 'this broker'} refused ${refused} of ${codes.length} subscriptions`,
         );
       },
       onDrained: () => (side === 'remote' ? this.#outward : this.#inward).onDrained(),
       onEnd: ({ why, byPeer }) => {
-        if (side === 'remote') this.#breakOff({ why: `the other broker: ${why}`, byPeer });
+        if (side === 'remote') this.#breakOff({ why: `the remote broker: ${why}`, byPeer });
         else this.#onLocalEnd({ why: `this broker: ${why}`, byPeer });
       },
     };
@@ -321,7 +325,7 @@ export class Bridge {
         if (this.#nowMs - this.#toldMs >= TELL_MS) {
           this.#toldMs = this.#nowMs;
           const { topic } = letter.message;
-          this.#options.log.warn('bridge.dropped', `a message is given up: ${words}`, { bridge: this.#options.name, topic, isOut });
+          this.#options.log.warn('bridge.dropped', `a message was dropped: ${words}`, { bridge: this.#options.name, topic, isOut });
         }
         acknowledge(letter, NOT_TAKEN); // Whoever sent it counts it as refused.
       },
@@ -381,6 +385,6 @@ export class Bridge {
     const remote = this.#remote;
     this.#remote = null;
     remote?.leave();
-    log.warn('bridge.broken', `the bridge is interrupted: ${why}`, { bridge: name, retryMs: pauseMs });
+    log.warn('bridge.broken', `the bridge is disconnected: ${why}`, { bridge: name, retryMs: pauseMs });
   }
 }

@@ -180,7 +180,7 @@ export class Passage {
     if (verdict === 'guilty') {
       this.#queue.shift();
       this.#blame.onGivenUp({ topic, packetId: letter.packetId });
-      this.#giveUp(letter, 'refused', 'the connection ended at it again and again, and others were taken');
+      this.#giveUp(letter, 'refused', 'the connection closed each time it was sent, while other messages were accepted');
       return true;
     }
     if (verdict === 'last' && !isTried && qos > 0) {
@@ -210,7 +210,7 @@ export class Passage {
     if (sending === 'congested') this.#isCongested = true;
     if (sending === 'too-large') {
       this.#forget(letter);
-      this.#giveUp(letter, 'too-large', 'it is longer than the other side takes, with what the bridge adds');
+      this.#giveUp(letter, 'too-large', 'with the properties that the bridge adds, it exceeds the maximum packet size of the receiver');
     } else if (!isAnswered) this.#handOver(letter);
   }
 
@@ -224,7 +224,7 @@ export class Passage {
     else {
       if (code < FAILED_FROM) this.#taken += 1;
       if (code < FAILED_FROM) this.#handOver(letter);
-      else this.#giveUp(letter, 'refused', `the other side refuses it with code ${code}`);
+      else this.#giveUp(letter, 'refused', `the receiver refused it with code ${code}`);
       this.#letPass(letter);
     }
     this.#work();

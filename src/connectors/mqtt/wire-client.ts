@@ -80,7 +80,7 @@ export class WireClient {
     this.#events = events;
     this.#parser = parser({ protocolVersion: version });
     this.#parser.on('packet', (packet: Packet) => this.#onPacket(packet));
-    this.#parser.on('error', (error: Error) => this.end(`it sent what is no MQTT: ${error.message}`));
+    this.#parser.on('error', (error: Error) => this.end(`invalid MQTT packet: ${error.message}`));
   }
 
   /** Of CONNACK; 0: it has let us in, or has not answered. */
@@ -111,7 +111,7 @@ export class WireClient {
     try {
       this.#parser.parse(Buffer.from(bytes));
     } catch (error) {
-      this.end(`it sent what is no MQTT: ${error instanceof Error ? error.message : String(error)}`);
+      this.end(`invalid MQTT packet: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
 
@@ -183,7 +183,7 @@ export class WireClient {
     const waiting = this.#carrier.waiting();
     if (this.#isPaused || waiting < this.#waitingLast) this.#heardMs = nowMs; // It is not its silence, or the line is at work.
     this.#waitingLast = waiting;
-    if (nowMs - this.#heardMs > this.#silenceMsMax) this.end('nothing was heard of it for one and a half times the keep-alive');
+    if (nowMs - this.#heardMs > this.#silenceMsMax) this.end('keep-alive timeout');
     else if (nowMs - this.#spokeMs > this.#pingMs || (nowMs - this.#heardMs > this.#pingMs && this.#pings.length === 0)) this.#ping(nowMs);
   }
 
@@ -228,11 +228,11 @@ export class WireClient {
         return;
       case 'disconnect': {
         const code = packet.reasonCode ?? 0;
-        this.end(`it ends the connection with code ${code}${wordsOf(packet)}`, !OF_OTHER_CAUSE.has(code));
+        this.end(`disconnected with code ${code}${wordsOf(packet)}`, !OF_OTHER_CAUSE.has(code));
         return;
       }
       default:
-        this.end(`it sent a packet that nobody asked for: ${packet.cmd}`);
+        this.end(`unexpected packet: ${packet.cmd}`);
     }
   }
 
@@ -240,7 +240,7 @@ export class WireClient {
     const code = this.#version === 5 ? (packet.reasonCode ?? 0) : (packet.returnCode ?? 0);
     if (code !== 0) {
       this.#refusal = code;
-      this.end(`it refuses the connection with code ${code}${wordsOf(packet)}`);
+      this.end(`connection refused with code ${code}${wordsOf(packet)}`);
       return;
     }
     this.#offer = offerOf(packet);
@@ -289,7 +289,7 @@ export class WireClient {
 /** What the broker says beside a code. */
 function wordsOf({ properties }: { readonly properties?: { readonly reasonString?: string; readonly serverReference?: string } }): string {
   const { reasonString = '', serverReference = '' } = properties ?? {};
-  const words = [reasonString, serverReference === '' ? '' : `it names another server: ${serverReference}`].filter((part) => part !== '');
+  const words = [reasonString, serverReference === '' ? '' : `redirected to: ${serverReference}`].filter((part) => part !== '');
   return words.length === 0 ? '' : ` (${words.join('; ')})`;
 }
 

@@ -3,9 +3,10 @@ import { join } from 'node:path';
 import { Option } from 'commander';
 import { AUDIT_LIST } from '../../admin/questions/audit.js';
 import { BrokerError } from '../../base/errors.js';
+import { auditEntries } from '../../telemetry/audit/audit-entries.js';
 import { latestAudit, verifyAudit } from '../../telemetry/audit/audit-log.js';
 import { EXIT } from '../command-line.js';
-import { auditEntries, auditTable } from './audit-rows.js';
+import { auditTable } from './audit-rows.js';
 import { json, numberText } from './columns.js';
 import { type RunCall, type VerbGroup, verb, wholeNumber } from './verb.js';
 

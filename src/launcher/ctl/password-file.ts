@@ -3,17 +3,24 @@ import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import { isReadable, textOf } from '../../base/file-text.js';
 
 /** @param path - is standard input. @throws BrokerError RMQ-1001. */
-export function firstLine(path: string): string {
-  const place = path === '-' ? 0 : path; // Descriptor 0: standard input.
-  const shownPath = path === '-' ? 'standard input' : path;
-  let line: string;
+export function fileText(path: string): string {
   try {
-    line = textOf(readFileSync(place)).split(/\r\n|\r|\n/, 1)[0];
+    return textOf(readFileSync(path === '-' ? 0 : path)); // Descriptor 0: standard input.
   } catch (error) {
-    throw new BrokerError('RMQ-1001', `from ${shownPath}: ${systemCodeOf(error)}`, { cause: error });
+    throw new BrokerError('RMQ-1001', `from ${shownPath(path)}: ${systemCodeOf(error)}`, { cause: error });
   }
+}
+
+function shownPath(path: string): string {
+  return path === '-' ? 'standard input' : path;
+}
+
+/** @param path - is standard input. @throws BrokerError RMQ-1001. */
+export function firstLine(path: string): string {
+  const [line] = fileText(path).split(/\r\n|\r|\n/, 1);
   // A password with other letters than were typed would let nobody in.
-  if (!isReadable(line)) throw new BrokerError('RMQ-1001', `from ${shownPath}: the file is not UTF-8`, { cure: 'Save the file as UTF-8' });
+  if (!isReadable(line))
+    throw new BrokerError('RMQ-1001', `from ${shownPath(path)}: the file is not UTF-8`, { cure: 'Save the file as UTF-8' });
   return line;
 }
 

@@ -10,7 +10,7 @@ import { faultOfControls, faultOfLength, faultOfName, faultOfRange } from './syn
 export function initialiseCluster(edit: Edit, { id, name, tokenHash, firstVoters }: Command<'initialise-cluster'>): CommandOutcome {
   const current = edit.tables.get('cluster', {});
   if (current !== null)
-    return current.id === id ? edit.acceptUnchanged() : refuse('exists', `this is the cluster ${current.id}`, current.revision);
+    return current.id === id ? edit.acceptUnchanged() : refuse('exists', `the cluster already has the id ${current.id}`, current.revision);
   const fault = faultOfName('id', id) ?? faultOfCluster(name, tokenHash) ?? faultOfRange('firstVoters', firstVoters, 1, FIRST_VOTERS_MAX);
   if (fault !== null) return fault;
   edit.counters.nodeIdNext = Math.max(edit.counters.nodeIdNext, firstVoters + 1);
@@ -29,22 +29,18 @@ export function changeCluster(edit: Edit, { name, tokenHash, expected }: Command
 
 export function registerNode(edit: Edit, { id, uuid, name, address, roles, version }: Command<'register-node'>): CommandOutcome {
   const { tables, counters } = edit;
-  if (id >= counters.nodeIdNext) return refuse('invalid', `id: ${id} is that of no first voter`);
+  if (id >= counters.nodeIdNext) return refuse('invalid', `id: ${id} is not the id of an initial voter`);
   const holder = id === 0 ? null : tables.get('node', { id });
   if (holder !== null && holder.uuid !== uuid)
     return refuse(
       'in-use',
-      `node ${id} is another one, with the UUID ${holder.uuid}; a machine with an empty disk joins as a new node`,
+      `node id ${id} belongs to the node with the UUID ${holder.uuid}; a machine with an empty disk joins as a new node`,
       holder.revision,
     );
   const known = tables.capture('node').find((node) => node.uuid === uuid);
   if (known !== undefined) {
     if (known.state !== 'removed') return edit.acceptUnchanged(known.id);
-    return refuse(
-      'in-use',
-      `node ${known.id} with this UUID was removed; a machine joins again with an empty data directory`,
-      known.revision,
-    );
+    return refuse('in-use', `node ${known.id} with this UUID was removed; to join again, use an empty data directory`, known.revision);
   }
   const node: NodeValue = {
     id: id === 0 ? counters.nodeIdNext : id,
@@ -65,11 +61,11 @@ export function registerNode(edit: Edit, { id, uuid, name, address, roles, versi
 
 export function changeNode(edit: Edit, { id, name, address, roles, version, state, expected }: Command<'change-node'>): CommandOutcome {
   const current = edit.tables.get('node', { id });
-  if (current === null || current.state === 'removed') return refuse('not-found', `there is no node ${id}`, current?.revision);
+  if (current === null || current.state === 'removed') return refuse('not-found', `node ${id} does not exist`, current?.revision);
   const changed: NodeValue = { ...current, name, address, roles, version, state };
   const fault = faultOfNode(changed) ?? faultOfExpected(current, expected);
   if (fault !== null) return fault;
-  if (state === 'joining' && current.state !== 'joining') return refuse('invalid', `state: it is ${current.state}`, current.revision);
+  if (state === 'joining' && current.state !== 'joining') return refuse('invalid', `state: the node is ${current.state}`, current.revision);
   edit.put('node', changed);
   return edit.accept();
 }
@@ -78,11 +74,11 @@ export function changeNode(edit: Edit, { id, name, address, roles, version, stat
 export function removeNode(edit: Edit, { id, expected }: Command<'remove-node'>): CommandOutcome {
   const { tables } = edit;
   const current = tables.get('node', { id });
-  if (current === null || current.state === 'removed') return refuse('not-found', `there is no node ${id}`, current?.revision);
+  if (current === null || current.state === 'removed') return refuse('not-found', `node ${id} does not exist`, current?.revision);
   const fault = faultOfExpected(current, expected);
   if (fault !== null) return fault;
   const placed = tables.capture('placement').find(({ replicas }) => replicas.includes(id));
-  if (placed !== undefined) return refuse('in-use', `group ${placed.group} of the journal has a replica on it`, current.revision);
+  if (placed !== undefined) return refuse('in-use', `log group ${placed.group} has a replica on the node`, current.revision);
   if (tables.get('shape', { node: id }) !== null) edit.delete('shape', { node: id });
   for (const setting of tables.between('setting', settingsOfNode(id))) edit.delete('setting', setting);
   edit.put('node', { ...current, state: 'removed' });
@@ -97,7 +93,7 @@ export function beginAnew(edit: Edit, { id, node }: Command<'begin-anew'>): Comm
   if (cluster.id === id) return edit.acceptUnchanged();
   const fault = faultOfName('id', id);
   if (fault !== null) return fault;
-  if (tables.get('node', { id: node }) === null) return refuse('not-found', `there is no node ${node}`);
+  if (tables.get('node', { id: node }) === null) return refuse('not-found', `node ${node} does not exist`);
   for (const placement of tables.capture('placement')) {
     const replicas = placement.replicas.filter((replica) => replica === node);
     if (replicas.length === 0) edit.delete('placement', placement);
@@ -123,6 +119,6 @@ function faultOfNode({ name, address, roles, version }: NodeValue): Refused | nu
     faultOfLength('address', address, ADDRESS_LENGTH_MAX) ??
     faultOfControls('address', address) ??
     faultOfName('version', version) ??
-    (new Set(roles).size !== roles.length ? refuse('invalid', 'roles: one is named twice') : null)
+    (new Set(roles).size !== roles.length ? refuse('invalid', 'roles: contains a duplicate') : null)
   );
 }

@@ -15,7 +15,7 @@ export function commitOffsets(edit: Edit, command: Command<'commit-offsets'>): C
     const fault = edit.faultOfTenant(tenant) ?? faultOfName('group', group) ?? edit.faultOfCount('group', 1);
     if (fault !== null) return fault;
   } else if (generation > 0 && generation < known.generation)
-    return refuse('conflict', `generation ${known.generation} of the group has committed`, known.revision);
+    return refuse('conflict', `generation ${known.generation} of the consumer group has already committed`, known.revision);
   const fault = faultOfOffsets(edit, command) ?? faultOfRoom(edit, command);
   if (fault !== null) return fault;
 
@@ -28,7 +28,7 @@ export function commitOffsets(edit: Edit, command: Command<'commit-offsets'>): C
 export function deleteGroup(edit: Edit, { key, expected }: Command<'delete-group'>): CommandOutcome {
   const { tables } = edit;
   const current = tables.get('group', key);
-  if (current === null) return refuse('not-found', `there is no group "${key.name}"`);
+  if (current === null) return refuse('not-found', `consumer group "${key.name}" does not exist`);
   const fault = faultOfExpected(current, expected);
   if (fault !== null) return fault;
   for (const offset of tables.between('offset', keyRange(key.tenant, key.name))) edit.delete('offset', offset);
@@ -37,7 +37,7 @@ export function deleteGroup(edit: Edit, { key, expected }: Command<'delete-group
 }
 
 function faultOfOffsets(edit: Edit, { tenant, offsets }: Command<'commit-offsets'>): Refused | null {
-  if (offsets.length === 0) return refuse('invalid', 'offsets: there is none');
+  if (offsets.length === 0) return refuse('invalid', 'offsets: must not be empty');
   if (offsets.length > OFFSETS_PER_COMMIT_MAX) return refuse('limit', `offsets: at most ${OFFSETS_PER_COMMIT_MAX} in one command`);
   for (const position of offsets) {
     const fault = faultOfPosition(edit, tenant, position);
@@ -48,7 +48,7 @@ function faultOfOffsets(edit: Edit, { tenant, offsets }: Command<'commit-offsets
 
 function faultOfPosition({ tables }: Edit, tenant: string, { stream, partition, metadata }: OffsetPosition): Refused | null {
   const definition = tables.streamOfId(stream);
-  if (definition === null || definition.tenant !== tenant) return refuse('not-found', `the tenant has no stream with the number ${stream}`);
+  if (definition === null || definition.tenant !== tenant) return refuse('not-found', `the tenant has no stream with the id ${stream}`);
   if (partition >= definition.partitions) return refuse('not-found', `stream ${stream} has no partition ${partition}`);
   return faultOfLength('metadata', metadata, OFFSET_METADATA_LENGTH_MAX);
 }

@@ -15,8 +15,8 @@ export function putShape(edit: Edit, { value, expected }: Command<'put-shape'>):
   if (fault !== null) return fault;
   if (current !== null) {
     if (value.groups !== current.groups || value.groupLanes !== current.groupLanes)
-      return refuse('invalid', 'groups and groupLanes say where partitions are: they stay as they are', current.revision);
-    if (value.lanes < current.lanes) return refuse('invalid', 'lanes cannot become fewer', current.revision);
+      return refuse('invalid', 'groups and groupLanes determine where partitions are stored and cannot be changed', current.revision);
+    if (value.lanes < current.lanes) return refuse('invalid', 'the number of lanes cannot be reduced', current.revision);
   }
   edit.put('shape', value);
   return edit.accept();
@@ -31,7 +31,7 @@ export function placeGroup(edit: Edit, { value, expected }: Command<'place-group
 
 export function unplaceGroup(edit: Edit, { key, expected }: Command<'unplace-group'>): CommandOutcome {
   const current = edit.tables.get('placement', key);
-  if (current === null) return refuse('not-found', `group ${key.group} has no place`);
+  if (current === null) return refuse('not-found', `log group ${key.group} has no placement`);
   const fault = faultOfExpected(current, expected);
   if (fault !== null) return fault;
   edit.delete('placement', key);
@@ -48,19 +48,19 @@ function faultOfShape({ groups, groupLanes, lanes }: ShapeValue): Refused | null
 
 function faultOfPlacement(edit: Edit, { group, replicas, leader }: PlacementValue): Refused | null {
   if (replicas.length === 0 || replicas.length > REPLICAS_MAX) return refuse('invalid', `replicas: 1 to ${REPLICAS_MAX}`);
-  if (new Set(replicas).size !== replicas.length) return refuse('invalid', 'replicas: a node is named twice');
+  if (new Set(replicas).size !== replicas.length) return refuse('invalid', 'replicas: contains a node twice');
   for (const id of replicas) {
     const fault = faultOfNode(edit, id);
     if (fault !== null) return fault;
     const shape = edit.tables.get('shape', { node: id });
-    if (shape === null || !isGroup(group, shape)) return refuse('not-found', `the journal of node ${id} has no group ${group}`);
+    if (shape === null || !isGroup(group, shape)) return refuse('not-found', `the journal of node ${id} has no log group ${group}`);
   }
-  return leader === 0 || replicas.includes(leader) ? null : refuse('invalid', `leader: node ${leader} is none of the replicas`);
+  return leader === 0 || replicas.includes(leader) ? null : refuse('invalid', `leader: node ${leader} is not one of the replicas`);
 }
 
 function faultOfNode(edit: Edit, id: number): Refused | null {
   const node = edit.tables.get('node', { id });
-  return node === null || node.state === 'removed' ? refuse('not-found', `there is no node ${id}`) : null;
+  return node === null || node.state === 'removed' ? refuse('not-found', `node ${id} does not exist`) : null;
 }
 
 function isGroup(group: number, { groups, lanes }: ShapeValue): boolean {

@@ -19,9 +19,9 @@ export function createStream(edit: Edit, { stream }: Command<'create-stream'>): 
   const current = edit.tables.get('stream', stream);
   const fault = faultOfStream(edit, stream);
   if (fault !== null) return fault;
-  if (current !== null) return refuse('exists', `there is a stream "${stream.name}" already`, current.revision);
+  if (current !== null) return refuse('exists', `stream "${stream.name}" already exists`, current.revision);
   if (stream.origin === 'system' && !SYSTEM_STREAMS.includes(stream.name))
-    return refuse('invalid', `origin: "${stream.name}" is none of the system`);
+    return refuse('invalid', `origin: "${stream.name}" is not a built-in stream`);
   const full = edit.faultOfCount('stream', 1) ?? faultOfQuota(edit, stream.tenant) ?? faultOfIds(edit, stream);
   if (full !== null) return full;
   const id = takeId(edit, stream);
@@ -33,7 +33,7 @@ export function changeStream(edit: Edit, { stream, expected }: Command<'change-s
   const current = edit.tables.get('stream', stream);
   const fault = faultOfStream(edit, stream);
   if (fault !== null) return fault;
-  if (current === null) return refuse('not-found', `there is no stream "${stream.name}"`);
+  if (current === null) return refuse('not-found', `stream "${stream.name}" does not exist`);
   const refused = faultOfExpected(current, expected) ?? faultOfChange(current, stream);
   if (refused !== null) return refused;
   edit.put('stream', { ...stream, id: current.id, origin: current.origin === 'system' ? 'system' : stream.origin });
@@ -43,11 +43,12 @@ export function changeStream(edit: Edit, { stream, expected }: Command<'change-s
 export function deleteStream(edit: Edit, { key, expected }: Command<'delete-stream'>): CommandOutcome {
   const { tables } = edit;
   const current = tables.get('stream', key);
-  if (current === null) return refuse('not-found', `there is no stream "${key.name}"`);
+  if (current === null) return refuse('not-found', `stream "${key.name}" does not exist`);
   const fault = faultOfExpected(current, expected) ?? edit.faultOfCount('deleted-stream', 1);
   if (fault !== null) return fault;
-  if (current.origin === 'system') return refuse('in-use', 'it is one of the system', current.revision);
-  if (current.origin === 'settings') return refuse('in-use', 'the settings name it: take it out there first', current.revision);
+  if (current.origin === 'system') return refuse('in-use', 'a built-in stream cannot be deleted', current.revision);
+  if (current.origin === 'settings')
+    return refuse('in-use', 'the stream is defined in the settings file; remove it there first', current.revision);
   for (const offset of tables.between('offset', keyRange(key.tenant))) if (offset.stream === current.id) edit.delete('offset', offset);
   edit.delete('stream', key);
   edit.put('deleted-stream', { id: current.id, deletedAtMs: edit.atMs });
@@ -58,7 +59,7 @@ export function deleteStream(edit: Edit, { key, expected }: Command<'delete-stre
 export function importStreams(edit: Edit, command: Command<'import'>): CommandOutcome {
   const { tables, counters } = edit;
   const { streams, deleted, streamIdNext, memoryStreamIdNext } = command;
-  if (tables.count('stream') > 0 || tables.count('deleted-stream') > 0) return refuse('exists', 'there are streams already');
+  if (tables.count('stream') > 0 || tables.count('deleted-stream') > 0) return refuse('exists', 'streams already exist');
   const fault =
     edit.faultOfCount('stream', streams.length) ?? edit.faultOfCount('deleted-stream', deleted.length) ?? faultOfImport(command);
   if (fault !== null) return fault;
@@ -71,14 +72,14 @@ export function importStreams(edit: Edit, command: Command<'import'>): CommandOu
 
 function faultOfImport({ streams, deleted, streamIdNext, memoryStreamIdNext }: Command<'import'>): Refused | null {
   if (streamIdNext > MEMORY_STREAMS_FROM || memoryStreamIdNext < MEMORY_STREAMS_FROM || memoryStreamIdNext > MEMORY_STREAMS_TO)
-    return refuse('invalid', 'the next number of a stream is out of its range');
+    return refuse('invalid', 'the next stream id is out of range');
   const isGivenOut = (id: number): boolean => id >= 1 && id < (id >= MEMORY_STREAMS_FROM ? memoryStreamIdNext : streamIdNext);
   const ids = [...streams.map(({ id }) => id), ...deleted];
-  if (!ids.every(isGivenOut)) return refuse('invalid', 'a stream has a number that was not given out yet');
-  if (new Set(ids).size !== ids.length) return refuse('invalid', 'two streams have the same number');
+  if (!ids.every(isGivenOut)) return refuse('invalid', 'a stream has an id that has not been assigned yet');
+  if (new Set(ids).size !== ids.length) return refuse('invalid', 'two streams have the same id');
   if (new Set(streams.map(({ name }) => name)).size !== streams.length) return refuse('invalid', 'two streams have the same name');
   if (streams.some(({ id, storage }) => id >= MEMORY_STREAMS_FROM !== (storage === 'memory')))
-    return refuse('invalid', 'a stream has a number of the other storage');
+    return refuse('invalid', 'a stream has an id that belongs to the other storage type');
   for (const { name, partitions } of streams) {
     const fault = faultOfStreamName(name) ?? faultOfRange('partitions', partitions, 1, PARTITIONS_MAX);
     if (fault !== null) return fault;
@@ -99,7 +100,7 @@ function faultOfStream(edit: Edit, stream: StreamWish): Refused | null {
 
 function faultOfFilters(filters: readonly string[]): Refused | null {
   if (filters.length > STREAM_FILTERS_MAX)
-    return refuse('limit', `filters: there are ${filters.length}; ${STREAM_FILTERS_MAX} are allowed`);
+    return refuse('limit', `filters: has ${filters.length} entries; the limit is ${STREAM_FILTERS_MAX}`);
   for (const filter of filters) {
     const fault = faultOfBinding(filter);
     if (fault !== null) return fault;
@@ -110,31 +111,32 @@ function faultOfFilters(filters: readonly string[]): Refused | null {
 /** What each value may be alone, but not together. */
 function faultOfSettings({ storage, settings, key }: StreamWish): Refused | null {
   if (storage === 'memory' && settings.flush === 'commit')
-    return refuse('invalid', 'storage "memory" has nothing to flush: flush is "none" or "interval"');
+    return refuse('invalid', 'storage "memory" has nothing to flush: flush must be "none" or "interval"');
   if (storage === 'lmdb' && settings.flush === 'none') return refuse('invalid', 'flush "none" needs storage "memory"');
-  if (settings.isCompacted && !key.includes('{')) return refuse('invalid', 'compacted with the same key for all, it keeps one record');
+  if (settings.isCompacted && !key.includes('{')) return refuse('invalid', 'compaction with a constant key would keep only one record');
   return null;
 }
 
 function faultOfChange(current: ResourceRecord<'stream'>, wish: StreamWish): Refused | null {
   const { revision, storage, partitions, origin, settings } = current;
-  if (wish.storage !== storage) return refuse('invalid', `its storage is ${storage}, for good`, revision);
-  if (wish.partitions < partitions) return refuse('invalid', `it has ${partitions} partitions, and they cannot become fewer`, revision);
+  if (wish.storage !== storage) return refuse('invalid', `the storage is ${storage} and cannot be changed`, revision);
+  if (wish.partitions < partitions)
+    return refuse('invalid', `the stream has ${partitions} partitions, and their number cannot be reduced`, revision);
   if (origin === 'system' && wish.settings.isCompacted !== settings.isCompacted)
-    return refuse('invalid', `it is one of the system, and ${settings.isCompacted ? '' : 'not '}compacted`, revision);
-  if (wish.origin === 'system' && origin !== 'system') return refuse('invalid', 'origin: it is none of the system', revision);
+    return refuse('invalid', `the stream is built in, and must stay ${settings.isCompacted ? 'compacted' : 'uncompacted'}`, revision);
+  if (wish.origin === 'system' && origin !== 'system') return refuse('invalid', 'origin: the stream is not built in', revision);
   return null;
 }
 
 function faultOfQuota(edit: Edit, tenant: string): Refused | null {
   const max = edit.tables.get('tenant', { name: tenant })?.quotas.streams ?? 0;
   if (max === 0 || edit.tables.countIn('stream', tenant) < max) return null;
-  return refuse('limit', `the tenant "${tenant}" may have ${max} streams`);
+  return refuse('limit', `the tenant "${tenant}" has reached its quota of ${max} streams`);
 }
 
 function faultOfIds({ counters }: Edit, { storage }: StreamWish): Refused | null {
   const isLeft = storage === 'memory' ? counters.memoryStreamIdNext < MEMORY_STREAMS_TO : counters.streamIdNext < MEMORY_STREAMS_FROM;
-  return isLeft ? null : refuse('limit', 'all numbers for streams of this storage were given out');
+  return isLeft ? null : refuse('limit', 'no stream ids are left for this storage type');
 }
 
 function takeId({ counters }: Edit, { storage }: StreamWish): number {

@@ -8,6 +8,15 @@ import { faultOfLength, faultOfName } from './syntax.js';
 /** They name a tenant, and are not in it. */
 const OPERATOR_KINDS = ['operator', 'api-token'] as const;
 
+/** Kinds whose names users do not know. */
+const NOUNS: Readonly<Record<string, string>> = {
+  'acl-rule': 'access rule',
+  'api-token': 'API token',
+  'auto-subscription': 'auto-subscription',
+  group: 'consumer group',
+  'retained-settings': 'retained-message setting',
+};
+
 export function putTenant(edit: Edit, { value, expected }: Command<'put-tenant'>): CommandOutcome {
   const current = edit.tables.get('tenant', value);
   const fault =
@@ -23,22 +32,22 @@ export function putTenant(edit: Edit, { value, expected }: Command<'put-tenant'>
 export function deleteTenant(edit: Edit, { key, expected }: Command<'delete-tenant'>): CommandOutcome {
   const { tables } = edit;
   const current = tables.get('tenant', key);
-  if (current === null) return refuse('not-found', `there is no tenant "${key.name}"`);
+  if (current === null) return refuse('not-found', `tenant "${key.name}" does not exist`);
   const fault = faultOfExpected(current, expected) ?? edit.faultOfCount('deleted-stream', systemStreamsOf(edit, key.name).length);
   if (fault !== null) return fault;
-  if (key.name === TENANT_DEFAULT) return refuse('in-use', `the tenant "${TENANT_DEFAULT}" is always there`, current.revision);
+  if (key.name === TENANT_DEFAULT) return refuse('in-use', `the tenant "${TENANT_DEFAULT}" cannot be deleted`, current.revision);
   const content = contentOf(edit, key.name);
-  if (content !== '') return refuse('in-use', `there is something in it: ${content}`, current.revision);
+  if (content !== '') return refuse('in-use', `the tenant still has ${content}`, current.revision);
   return deleteWhole(edit, key.name);
 }
 
 export function clearTenant(edit: Edit, { key, expected }: Command<'clear-tenant'>): CommandOutcome {
   const { tables } = edit;
   const current = tables.get('tenant', key);
-  if (current === null) return refuse('not-found', `there is no tenant "${key.name}"`);
+  if (current === null) return refuse('not-found', `tenant "${key.name}" does not exist`);
   const fault = faultOfExpected(current, expected) ?? edit.faultOfCount('deleted-stream', tables.countIn('stream', key.name));
   if (fault !== null) return fault;
-  if (key.name === TENANT_DEFAULT) return refuse('in-use', `the tenant "${TENANT_DEFAULT}" is always there`, current.revision);
+  if (key.name === TENANT_DEFAULT) return refuse('in-use', `the tenant "${TENANT_DEFAULT}" cannot be deleted`, current.revision);
   return deleteWhole(edit, key.name);
 }
 
@@ -66,8 +75,8 @@ function contentOf(edit: Edit, tenant: string): string {
   const without = { 'schema-subject': edit.tables.countIn('schema-subject', tenant), stream: systemStreamsOf(edit, tenant).length };
   const goWithIt: ReadonlyMap<string, number> = new Map(Object.entries(without));
   const ofKinds = TENANT_KINDS.map((kind) => ({ kind, count: edit.tables.countIn(kind, tenant) - (goWithIt.get(kind) ?? 0) }));
-  return [...ofKinds, ...OPERATOR_KINDS.map((kind) => ({ kind, count: operatorsOf(edit, kind, tenant).length }))]
+  const parts = [...ofKinds, ...OPERATOR_KINDS.map((kind) => ({ kind, count: operatorsOf(edit, kind, tenant).length }))]
     .filter(({ count }) => count > 0)
-    .map(({ kind, count }) => `${kind} ${count}`)
-    .join(', ');
+    .map(({ kind, count }) => `${count} ${NOUNS[kind] ?? kind.replaceAll('-', ' ')}${count === 1 ? '' : 's'}`);
+  return parts.join(', ').replace(/, (?=[^,]*$)/, ' and ');
 }

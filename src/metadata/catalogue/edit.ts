@@ -77,14 +77,14 @@ export class Edit {
   /** @returns null if the tenant is there. */
   faultOfTenant(name: string): Refused | null {
     if (this.tables.get('tenant', { name }) !== null) return null;
-    return refuse('not-found', `there is no tenant "${name}"`);
+    return refuse('not-found', `tenant "${name}" does not exist`);
   }
 
   /** @returns null if there is room for `added` more records. */
   faultOfCount(kind: ResourceKind, added: number): Refused | null {
     const max = RECORDS_MAX[kind];
     if (this.tables.count(kind) + added <= max) return null;
-    return refuse('limit', `there are at most ${max} records of the kind ${kind}`);
+    return refuse('limit', `the limit of ${max} objects of the kind ${kind} is reached`);
   }
 
   #note<K extends ResourceKind>(change: ChangeOf<K>): void {
@@ -100,10 +100,10 @@ export function refuse(code: RefusalCode, detail: string, currentRevision = 0): 
 /** Compare-and-set. @returns null if `current` is what was expected. */
 export function faultOfExpected(current: Revised | null, expected: Expected): Refused | null {
   if (expected === null) return null;
-  if (current === null) return expected === 0 ? null : refuse('not-found', 'it is not there');
-  if (expected === 0) return refuse('exists', 'it is there already', current.revision);
+  if (current === null) return expected === 0 ? null : refuse('not-found', 'does not exist');
+  if (expected === 0) return refuse('exists', 'already exists', current.revision);
   if (current.revision === expected) return null;
-  return refuse('conflict', `it has revision ${current.revision}, not ${expected}`, current.revision);
+  return refuse('conflict', `the current revision is ${current.revision}, not ${expected}`, current.revision);
 }
 
 /** Of a catalogue in which nobody wrote anything. */

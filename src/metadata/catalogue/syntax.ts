@@ -17,7 +17,7 @@ const HASH = 0x23;
 const PLUS = 0x2b;
 
 export function faultOfLength(field: string, text: string, max: number): Refused | null {
-  return text.length <= max ? null : refuse('limit', `${field} has ${text.length} characters; ${max} are allowed`);
+  return text.length <= max ? null : refuse('limit', `${field} has ${text.length} characters; the limit is ${max}`);
 }
 
 /** Not empty, and without control characters: U+0000 separates the parts of keys. */
@@ -33,30 +33,39 @@ export function faultOfControls(field: string, text: string): Refused | null {
 }
 
 export function faultOfRange(field: string, value: number, from: number, to: number): Refused | null {
-  return value >= from && value <= to ? null : refuse('invalid', `${field} is ${value}; it is from ${from} to ${to}`);
+  return value >= from && value <= to ? null : refuse('invalid', `${field} is ${value}; it must be from ${from} to ${to}`);
 }
 
 export function faultOfStreamName(text: string): Refused | null {
   if (LEGAL_STREAM_NAME.test(text) && text !== '.' && text !== '..') return null;
-  return refuse('invalid', 'name: this is no name for a stream: letters, digits, . _ - (at most 249)');
+  return refuse('invalid', 'name: a stream name must consist of at most 249 letters, digits, dots, underscores and hyphens');
 }
 
 /** An address, or a network as 10.0.0.0/8. */
 export function faultOfNetwork(field: string, text: string): Refused | null {
   if (parseNetwork(text) !== null) return null;
-  return refuse('invalid', `${field}: ${JSON.stringify(text.slice(0, NAME_LENGTH_MAX))} is no address and no network, such as 10.0.0.0/8`);
+  return refuse(
+    'invalid',
+    `${field}: ${JSON.stringify(text.slice(0, NAME_LENGTH_MAX))} is neither an IP address nor a network such as 10.0.0.0/8`,
+  );
 }
 
 /** A topic filter, MQTT 5.0 §4.7. */
 export function faultOfFilter(field: string, text: string): Refused | null {
   const fault = faultOfLength(field, text, FILTER_LENGTH_MAX);
   if (fault !== null) return fault;
-  return isFilter(text) ? null : refuse('invalid', `${field}: ${JSON.stringify(text.slice(0, NAME_LENGTH_MAX))} is no topic filter`);
+  return isFilter(text)
+    ? null
+    : refuse('invalid', `${field}: ${JSON.stringify(text.slice(0, NAME_LENGTH_MAX))} is not a valid topic filter`);
 }
 
 /** A filter that a stream can be bound to: not a shared one. */
 export function faultOfBinding(text: string): Refused | null {
-  if (text.startsWith(SHARE_PREFIX)) return refuse('invalid', `filters: ${JSON.stringify(text.slice(0, NAME_LENGTH_MAX))} is a shared one`);
+  if (text.startsWith(SHARE_PREFIX))
+    return refuse(
+      'invalid',
+      `filters: ${JSON.stringify(text.slice(0, NAME_LENGTH_MAX))} is a shared subscription, which is not allowed here`,
+    );
   return faultOfFilter('filters', text);
 }
 
@@ -65,8 +74,8 @@ export function faultOfTemplate(text: string): Refused | null {
   const fault = faultOfLength('key', text, KEY_TEMPLATE_LENGTH_MAX);
   if (fault !== null) return fault;
   for (const [whole, name] of text.matchAll(TEMPLATE_PART))
-    if (!TEMPLATE_NAME.test(name)) return refuse('invalid', `key: ${whole} is not known: there are {topic} and {level:N}`);
-  return /[{}]/.test(text.replace(TEMPLATE_PART, '')) ? refuse('invalid', 'key: a brace has no partner') : null;
+    if (!TEMPLATE_NAME.test(name)) return refuse('invalid', `key: unknown placeholder ${whole}; use {topic} and {level:N}`);
+  return /[{}]/.test(text.replace(TEMPLATE_PART, '')) ? refuse('invalid', 'key: unbalanced braces') : null;
 }
 
 /** JSON as of RFC 8259, which does not change. */
@@ -77,7 +86,7 @@ export function faultOfJson(field: string, text: string, max: number = JSON_LENG
     JSON.parse(text);
     return null;
   } catch {
-    return refuse('invalid', `${field} is no JSON`); // Where and why is told differently by each engine, and would make states differ.
+    return refuse('invalid', `${field} is not valid JSON`); // Where and why is told differently by each engine, and would make states differ.
   }
 }
 

@@ -224,7 +224,8 @@ export class MetadataSession {
       const answer = caller.kind === 'command' ? outcomes[command++] : records[read++];
       if (caller.isOver) continue;
       this.#waiting -= 1;
-      if (error !== null || answer === undefined) caller.reject(error ?? new BrokerError('RMQ-1029', '(the node did not answer all)'));
+      if (error !== null || answer === undefined)
+        caller.reject(error ?? new BrokerError('RMQ-1029', '(the node did not answer every request)'));
       else if (caller.kind === 'command' && 'refusal' in answer) caller.resolve(answer);
       else if (caller.kind === 'read' && 'resource' in answer) caller.resolve(answer);
     }
@@ -284,7 +285,7 @@ export class MetadataSession {
     if (caller.isOver || caller.deadlineMs > nowMs) return;
     caller.isOver = true;
     this.#waiting -= 1;
-    caller.reject(new BrokerError('RMQ-1029', '(there was no answer in time; it may have been done)'));
+    caller.reject(new BrokerError('RMQ-1029', '(timed out; the change may have been applied)'));
   }
 }
 
@@ -297,10 +298,10 @@ function errorOf(failure: SessionFailure, detail: string): BrokerError | null {
     case SessionFailure.NONE:
       return null;
     case SessionFailure.BUSY:
-      return new BrokerError('RMQ-1033', '(the leader has too many requests under way)');
+      return new BrokerError('RMQ-1033', '(the leader has too many pending requests)');
     case SessionFailure.INVALID:
       return new BrokerError('RMQ-1031', `(${detail})`);
     default:
-      return new BrokerError('RMQ-1029', '(nobody leads; nothing was done)');
+      return new BrokerError('RMQ-1029', '(no metadata leader; the change was not applied)');
   }
 }

@@ -48,7 +48,7 @@ export function join(access: MetadataAccess, node: JoiningNode, { deadlineMs, by
     const onAnswer = (answer: JoinAnswer): void => {
       if (answer.kind === 'joined') resolve(answer);
       else if (answer.kind === 'refused') reject(clusterRefuses(answer.why));
-      else if (answer.kind === 'denied') reject(notAuthenticated('the token is not that of the cluster'));
+      else if (answer.kind === 'denied') reject(notAuthenticated('invalid cluster token'));
       else reject(requestFailure(answer));
     };
     access.join(node, deadlineMs, onAnswer, by);

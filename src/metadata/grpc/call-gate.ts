@@ -112,7 +112,8 @@ export class CallGate {
       setImmediate(() => {
         throw error; // Out of the promise that caught it.
       });
-    } else if (!(error instanceof CallFailure)) this.#options.log.error('grpc.failed', 'a call failed by a fault of ours', { error });
+    } else if (!(error instanceof CallFailure))
+      this.#options.log.error('grpc.failed', 'a gRPC call failed with an internal error', { error });
     return statusOf(error);
   }
 
@@ -120,7 +121,7 @@ export class CallGate {
     // The request is asked for within the promise, so that one that is not well is a failure like others.
     const run = async (request: Checked<Q>, facts: CallFacts): Promise<A> => verb(requestOf(request), facts);
     return (call, callback) => {
-      const refusal = this.#faultOf(call, isOpen()) ?? (this.#calls >= CALLS_MAX ? tooMuch('too many calls are under way') : null);
+      const refusal = this.#faultOf(call, isOpen()) ?? (this.#calls >= CALLS_MAX ? tooMuch('too many pending calls') : null);
       if (refusal !== null) {
         callback(statusOf(refusal));
         return;
@@ -128,7 +129,7 @@ export class CallGate {
       const deadlineMs = this.#deadlineMsOf(call);
       const end = this.#begin();
       const timer = setTimeout(() => {
-        if (end()) callback({ code: status.DEADLINE_EXCEEDED, details: 'there was no answer in time; it may have been done' });
+        if (end()) callback({ code: status.DEADLINE_EXCEEDED, details: 'timed out; the change may have been applied' });
       }, deadlineMs);
       call.on('cancelled', () => {
         clearTimeout(timer);
@@ -168,10 +169,10 @@ export class CallGate {
   #faultOfCaller(call: AnyCall): CallFailure | null {
     const { token, asksForCertificates } = this.#options;
     if (asksForCertificates && call.getAuthContext().sslPeerCertificate !== undefined) return null; // It is a verified one.
-    if (token === '') return asksForCertificates ? notAuthenticated('no certificate of the cluster was shown') : null;
+    if (token === '') return asksForCertificates ? notAuthenticated('a client certificate of the cluster is required') : null;
     const given = tokenOf(call.metadata);
-    if (given === '') return notAuthenticated('no token was given');
-    return timingSafeEqual(hashOf(given), this.#tokenHash) ? null : notAuthenticated('the token is not that of the cluster');
+    if (given === '') return notAuthenticated('a token is required');
+    return timingSafeEqual(hashOf(given), this.#tokenHash) ? null : notAuthenticated('invalid cluster token');
   }
 
   #deadlineMsOf(call: AnyCall): number {

@@ -70,5 +70,5 @@ function recordOf(access: MetadataAccess, { kind, key }: KindedKey): RecordMessa
 
 async function maybeFreshen(access: MetadataAccess, consistency: Consistency, deadlineMs: number): Promise<void> {
   if (consistency === Consistency.LINEARIZABLE) await freshen(access, deadlineMs);
-  else if (consistency !== Consistency.LOCAL) throw invalidRequest('the consistency is unknown');
+  else if (consistency !== Consistency.LOCAL) throw invalidRequest('unknown consistency level');
 }

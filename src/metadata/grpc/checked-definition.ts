@@ -16,11 +16,11 @@ export function checkedDefinition(definition: Definition): Definition {
 
 function checked<Q>(parse: (bytes: Buffer) => Q): (bytes: Buffer) => Checked<Q> {
   return (bytes) => {
-    if (bytes.length > REQUEST_BYTES_MAX) return tooMuch(`a request has at most ${REQUEST_BYTES_MAX} bytes`);
+    if (bytes.length > REQUEST_BYTES_MAX) return tooMuch(`a request can have at most ${REQUEST_BYTES_MAX} bytes`);
     try {
       return parse(bytes);
     } catch (error) {
-      return invalidRequest(error instanceof Error ? error.message : 'it is not well-formed'); // Whatever the decoder finds wrong.
+      return invalidRequest(error instanceof Error ? error.message : 'the request is malformed'); // Whatever the decoder finds wrong.
     }
   };
 }

@@ -34,7 +34,7 @@ export function clusterCalls(access: MetadataAccess, gate: CallGate): ClusterSer
     leave: gate.always(async ({ nodeId, discardMessages }, facts) => {
       const node = access.reader.get('node', { id: nodeId });
       const loss = node === null || discardMessages ? null : lossByLeaving(node);
-      if (loss !== null) throw clusterRefuses(`${loss}: discard_messages says that they may`);
+      if (loss !== null) throw clusterRefuses(`${loss}; set discard_messages to accept this`);
       await change(access, 'leave', nodeId, facts);
       return {};
     }),

@@ -130,7 +130,7 @@ export function commandFromWire({ command }: CommandMessage): Command {
 /** @param requestId empty: it is applied each time. @throws CallFailure */
 export function envelopeOf(command: Command, requestId: Uint8Array): CommandEnvelope {
   if (requestId.length === 0) return { command, requestId: null };
-  if (requestId.length !== REQUEST_ID_BYTES) throw invalidRequest('a request id has 16 bytes, or none');
+  if (requestId.length !== REQUEST_ID_BYTES) throw invalidRequest('a request id must be empty or have 16 bytes');
   return { command, requestId };
 }
 

@@ -79,7 +79,7 @@ export class CommandSession {
     this.#underWay += length;
     this.#pace();
     if (length > BATCH_LENGTH_MAX) {
-      batch.failure = { kind: 'invalid', why: `a batch has at most ${BATCH_LENGTH_MAX} commands and reads` };
+      batch.failure = { kind: 'invalid', why: `a batch can have at most ${BATCH_LENGTH_MAX} commands and reads` };
       this.#onPart(batch);
       return;
     }

@@ -39,7 +39,7 @@ export function invalidRequest(why: string): CallFailure {
 }
 
 export function notFound(what: string): CallFailure {
-  return failure(status.NOT_FOUND, 'RMQ-1031', `${what} is not there`);
+  return failure(status.NOT_FOUND, 'RMQ-1031', `${what} does not exist`);
 }
 
 export function notAuthenticated(why: string): CallFailure {
@@ -55,21 +55,21 @@ export function clusterRefuses(why: string): CallFailure {
 }
 
 export function shuttingDown(): CallFailure {
-  return failure(status.UNAVAILABLE, 'RMQ-1029', 'the node stops');
+  return failure(status.UNAVAILABLE, 'RMQ-1029', 'the node is shutting down');
 }
 
 export function starting(): CallFailure {
-  return failure(status.UNAVAILABLE, 'RMQ-1029', 'the node does not have the catalogue yet');
+  return failure(status.UNAVAILABLE, 'RMQ-1029', 'the node has not loaded the metadata yet');
 }
 
 export function requestFailure(answer: RequestFailure): CallFailure {
   switch (answer.kind) {
     case 'no-leader':
-      return failure(status.UNAVAILABLE, 'RMQ-1029', 'nobody leads; nothing was done');
+      return failure(status.UNAVAILABLE, 'RMQ-1029', 'no metadata leader; the change was not applied');
     case 'busy':
-      return failure(status.RESOURCE_EXHAUSTED, 'RMQ-1033', 'the leader has too many requests under way');
+      return failure(status.RESOURCE_EXHAUSTED, 'RMQ-1033', 'the leader has too many pending requests');
     case 'unknown':
-      return failure(status.UNKNOWN, 'RMQ-1029', 'there was no answer of the leader; it may have been done');
+      return failure(status.UNKNOWN, 'RMQ-1029', 'the leader did not respond; the change may have been applied');
     case 'invalid':
       return invalidRequest(answer.why);
   }
@@ -108,7 +108,7 @@ export function brokerFailure(error: BrokerError): CallFailure {
 /** @param error of a call; anything but a CallFailure is our bug, of which strangers are told nothing. */
 export function statusOf(error: unknown): Pick<CallError, 'code' | 'details' | 'metadata'> {
   if (!(error instanceof CallFailure))
-    return { code: status.INTERNAL, details: 'the node failed; its log says how', metadata: new Metadata() };
+    return { code: status.INTERNAL, details: 'internal error; see the log of the node', metadata: new Metadata() };
   const { code: errorCode, cure, message } = error.error;
   const metadata = new Metadata();
   metadata.set(CODE_KEY, errorCode);

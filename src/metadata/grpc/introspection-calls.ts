@@ -53,6 +53,6 @@ export class IntrospectionCalls {
 function unavailable(error: unknown): { readonly code: status; readonly details: string } {
   return {
     code: status.UNAVAILABLE,
-    details: `this part of the server does not load: ${error instanceof Error ? error.message : String(error)}`,
+    details: `this part of the server failed to load: ${error instanceof Error ? error.message : String(error)}`,
   };
 }

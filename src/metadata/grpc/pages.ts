@@ -58,6 +58,6 @@ function tokenOf(key: string): string {
 
 function keyOfToken(token: string): string {
   const bytes = Buffer.from(token, 'base64url');
-  if (bytes.toString('base64url') !== token) throw invalidRequest('the page token is none of ours');
+  if (bytes.toString('base64url') !== token) throw invalidRequest('invalid page token');
   return bytes.toString();
 }

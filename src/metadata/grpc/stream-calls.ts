@@ -55,7 +55,7 @@ function rowOf(stream: ResourceRecord<'stream'>): StreamRow {
 
 /** What is wished, and for the rest what it would be otherwise. */
 function merge(otherwise: StreamDefaults, wish: WishMessage | undefined): StreamDefaults {
-  if (wish === undefined) throw invalidRequest('no wish is given');
+  if (wish === undefined) throw invalidRequest('the stream definition (wish) is missing');
   const { retention, ...settings } = otherwise.settings;
   return {
     partitions: wish.partitions ?? otherwise.partitions,

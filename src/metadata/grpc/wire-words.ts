@@ -78,7 +78,7 @@ export const ACL_ACTION: Words<AclRuleValue['actions'][number], resources.AclAct
   'describe-transaction': resources.AclAction.DESCRIBE_TRANSACTION,
 });
 
-export const ACL_RETAIN: Words<AclRuleValue['retain'], resources.AclRetain> = words('which retain flag a rule is about', {
+export const ACL_RETAIN: Words<AclRuleValue['retain'], resources.AclRetain> = words('the retain condition of a rule', {
   any: resources.AclRetain.ANY,
   retained: resources.AclRetain.RETAINED,
   plain: resources.AclRetain.PLAIN,

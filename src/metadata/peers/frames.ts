@@ -69,7 +69,7 @@ export function decodeHello(bytes: Uint8Array): Hello | null {
   const reader = new WireReader(bytes, 1, bytes.length);
   if (readWhole(reader) !== PROTOCOL_VERSION) return null;
   const nodeId = readWhole(reader);
-  if (nodeId === NO_NODE) throw new WireViolation('a node without a number');
+  if (nodeId === NO_NODE) throw new WireViolation('a node has no id');
   return { nodeId, clusterId: readText(reader), uuid: readText(reader) };
 }
 

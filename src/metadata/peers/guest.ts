@@ -105,7 +105,7 @@ export class Guest {
       else this.#onFrame(this.#hello.nodeId, bytes);
     } catch (error) {
       if (!(error instanceof WireViolation)) throw error;
-      this.#owner.log.warn('metadata.bad-frame', 'a node sent what cannot be understood', {
+      this.#owner.log.warn('metadata.bad-frame', 'a node sent an invalid frame', {
         peer: this.nodeId,
         why: error.message,
       });
@@ -114,10 +114,9 @@ export class Guest {
   }
 
   #greet(bytes: Buffer): void {
-    if (bytes[0] !== FRAME.hello) throw new WireViolation('a stream begins with a hello');
+    if (bytes[0] !== FRAME.hello) throw new WireViolation('the first frame must be a hello');
     const hello = decodeHello(bytes);
-    const refusal: Refusal | null =
-      hello === null ? { code: 'version', text: 'another version of the protocol' } : this.#owner.admit(hello);
+    const refusal: Refusal | null = hello === null ? { code: 'version', text: 'incompatible protocol version' } : this.#owner.admit(hello);
     if (refusal !== null) {
       this.#refuse(refusal);
       return;
@@ -137,7 +136,8 @@ export class Guest {
       case FRAME.messages: {
         const messages = decodeMessages(bytes.subarray(1));
         for (const message of messages)
-          if (message.from !== from || message.to !== this.#owner.self.nodeId) throw new WireViolation('a message of or to another node');
+          if (message.from !== from || message.to !== this.#owner.self.nodeId)
+            throw new WireViolation('a message has the wrong sender or recipient');
         this.#owner.onMessages(from, messages);
         return;
       }

@@ -14,10 +14,10 @@ export function refusalOf(
   const known = reader.get('node', { id: nodeId });
   if (known === null) {
     const mayBe = voters.includes(nodeId) || learners.includes(nodeId) || reader.get('cluster', {}) === null;
-    return mayBe ? null : { code: 'unknown', text: `there is no node ${nodeId}` };
+    return mayBe ? null : { code: 'unknown', text: `node ${nodeId} does not exist` };
   }
   if (known.state === 'removed') return { code: 'removed', text: `node ${nodeId} was removed from the cluster` };
-  if (known.uuid !== uuid) return { code: 'identity', text: `node ${nodeId} is the one with the UUID ${known.uuid}` };
+  if (known.uuid !== uuid) return { code: 'identity', text: `node id ${nodeId} belongs to the node with the UUID ${known.uuid}` };
   return null;
 }
 

@@ -46,13 +46,13 @@ export class PeerAcceptor implements GuestHost {
     const guest = new Guest(stream, this.#owner, this);
     // gRPC tells of a certificate only if it was verified.
     if (this.#demandsCertificate && stream.getAuthContext().sslPeerCertificate === undefined) {
-      this.#owner.log.warn('metadata.no-certificate', 'a node came without a certificate', { from: stream.getPeer() });
-      guest.turnAway(status.UNAUTHENTICATED, 'nodes show a certificate');
+      this.#owner.log.warn('metadata.no-certificate', 'a node connected without a certificate', { from: stream.getPeer() });
+      guest.turnAway(status.UNAUTHENTICATED, 'nodes must present a certificate');
       return;
     }
     if (this.#guests.size >= GUESTS_MAX) this.#makeRoom();
     if (this.#guests.size >= GUESTS_MAX) {
-      guest.turnAway(status.RESOURCE_EXHAUSTED, 'too many nodes are here');
+      guest.turnAway(status.RESOURCE_EXHAUSTED, 'too many connections from nodes');
       return;
     }
     this.#guests.add(guest);

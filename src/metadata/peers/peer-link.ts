@@ -161,7 +161,7 @@ export class PeerLink {
     }
     this.#silentMs += passedMs;
     this.#sincePingMs += passedMs;
-    if (this.#silentMs > SILENCE_MS_MAX) this.#break('it is silent');
+    if (this.#silentMs > SILENCE_MS_MAX) this.#break('the node does not respond');
     else if (this.#phase === 'open' && this.#sincePingMs >= PING_MS) {
       this.#sincePingMs = 0;
       this.#pings.push(PING); // If the one before still waits, that one will do.
@@ -191,7 +191,7 @@ export class PeerLink {
       if (stream === this.#stream) this.#break(why);
     };
     stream.on('error', (error) => onEnd(error.message));
-    stream.on('end', () => onEnd('it ended the stream'));
+    stream.on('end', () => onEnd('the node closed the stream'));
     stream.write(encodeHello(this.#owner.self));
   }
 
@@ -200,9 +200,9 @@ export class PeerLink {
     try {
       return new Client(this.address, this.credentials, CHANNEL_OPTIONS);
     } catch (error) {
-      this.#owner.log.warn('metadata.bad-address', 'another node cannot be reached at such an address', { peer: this.#peer, error });
+      this.#owner.log.warn('metadata.bad-address', 'another node has an invalid address', { peer: this.#peer, error });
       this.#backoffMs = BACKOFF_MS_MAX;
-      this.#break('it has no address');
+      this.#break('the node has no address');
       return null;
     }
   }
@@ -236,22 +236,22 @@ export class PeerLink {
       case FRAME.pong:
         return;
       default:
-        throw new WireViolation('a frame that does not belong here');
+        throw new WireViolation('unexpected frame');
     }
   }
 
   #onWelcome({ nodeId, uuid }: { readonly nodeId: NodeId; readonly uuid: string }): void {
-    if (this.#phase !== 'greeting') throw new WireViolation('a welcome that nobody waits for');
+    if (this.#phase !== 'greeting') throw new WireViolation('unexpected welcome frame');
     const { self } = this.#owner;
     const refusal = nodeId === this.#peer ? this.#owner.admit({ clusterId: self.clusterId, nodeId, uuid }) : null;
     if (nodeId !== this.#peer || refusal !== null) {
-      this.#owner.log.warn('metadata.stranger', 'who answers is not the node that is meant', {
+      this.#owner.log.warn('metadata.stranger', 'a different node than expected answered at this address', {
         peer: this.#peer,
         address: this.address,
         answered: nodeId,
       });
       this.#backoffMs = BACKOFF_MS_MAX;
-      this.#break('it is another node');
+      this.#break('a different node answered');
       return;
     }
     this.#phase = 'open';
@@ -262,7 +262,7 @@ export class PeerLink {
 
   #onRefusal(refusal: Refusal): void {
     this.#backoffMs = BACKOFF_MS_MAX;
-    this.#break(`it refuses this node: ${refusal.text}`);
+    this.#break(`the node refused the connection: ${refusal.text}`);
     this.#owner.onRefused(this.#peer, refusal);
   }
 
@@ -295,7 +295,7 @@ export class PeerLink {
     this.#backoffMs = Math.min(BACKOFF_MS_MAX, this.#backoffMs * 2);
     this.#drop();
     if (!wasOpen) return;
-    this.#owner.log.debug('metadata.disconnected', 'the connection to another node broke', { peer: this.#peer, why });
+    this.#owner.log.debug('metadata.disconnected', 'lost the connection to another node', { peer: this.#peer, why });
     this.#owner.onUnreachable(this.#peer);
   }
 

@@ -20,7 +20,8 @@ export function readIdentity(table: StateTableStore): NodeIdentity | null {
   } catch (cause) {
     throw new StoreError('corrupt', 'the identity of the node cannot be read', { cause });
   }
-  if (!isIdentity(identity)) throw new StoreError('corrupt', 'the identity of the node is not what this version wrote');
+  if (!isIdentity(identity))
+    throw new StoreError('corrupt', 'the identity of the node is damaged or was written by an incompatible version');
   return identity;
 }
 

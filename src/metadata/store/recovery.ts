@@ -58,7 +58,7 @@ function readState(table: StateTableStore): HardState {
   const row = table.get(rowKey(ROW.state, 0, 0));
   if (row === null) return EMPTY_HARD_STATE;
   const state = decodeState(row);
-  if (state === null) throw new StoreError('corrupt', 'the hard state of the metadata log is of another version');
+  if (state === null) throw new StoreError('corrupt', 'the hard state of the metadata log was written by an incompatible version');
   return state;
 }
 

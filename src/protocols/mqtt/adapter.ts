@@ -128,7 +128,7 @@ export class MqttEngine implements ProtocolEngine, Protocol {
       return;
     }
     if (connection.phase !== 'connected') {
-      endConnection(context, connection, REASON.unspecifiedError, 'no CONNECT in time');
+      endConnection(context, connection, REASON.unspecifiedError, 'timed out waiting for CONNECT');
       return;
     }
     const due = context.transport.activity[id] + connection.silenceTicksMax;
@@ -137,7 +137,7 @@ export class MqttEngine implements ProtocolEngine, Protocol {
       return;
     }
     context.counts[COUNT.keepAliveExpired] += 1;
-    endConnection(context, connection, REASON.keepAliveTimeout, 'nothing heard for one and a half times the keep-alive');
+    endConnection(context, connection, REASON.keepAliveTimeout, 'keep-alive timeout');
   }
 }
 

@@ -88,7 +88,7 @@ export function beginExchange(
   if (!context.shard.authenticator.methodsOf(facts.listener).includes(method)) {
     done({
       identity: null,
-      refusal: { reasonCode: REASON.badAuthenticationMethod, sentence: 'this method of authentication is not offered' },
+      refusal: { reasonCode: REASON.badAuthenticationMethod, sentence: 'the authentication method is not supported' },
     });
     return;
   }

@@ -84,7 +84,7 @@ function requestsFor(context: MqttContext, session: MqttSession, rules: readonly
     left -= 1;
     if (refusal === 0) requests.push(requestOf(context, session, fields, 0));
     else if (context.log.isEnabled('debug'))
-      context.log.debug('mqtt.auto-subscription-refused', 'a client may not have one of the auto-subscriptions', {
+      context.log.debug('mqtt.auto-subscription-refused', 'an auto-subscription was refused for a client', {
         ...{ client: session.clientId, tenant: session.tenant, name: rule.name, filter, refusal },
       });
   }

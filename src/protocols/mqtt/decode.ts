@@ -65,7 +65,7 @@ export function decodePacket(bytes: Uint8Array, offset: number, length: number, 
 function decodeFrame(reader: WireReader, offset: number, version: ProtocolVersion): ClientPacket {
   const firstByte = reader.readU8();
   const remaining = reader.readVarint();
-  if (remaining !== reader.remaining) throw malformed('the remaining length is not that of the frame');
+  if (remaining !== reader.remaining) throw malformed('the remaining length does not match the frame');
   const type = firstByte >> 4;
   checkFlags(type, firstByte & 0x0f, version);
   switch (type) {
@@ -93,7 +93,7 @@ function decodeFrame(reader: WireReader, offset: number, version: ProtocolVersio
     case PACKET.reserved:
       throw malformed('the packet type is reserved');
     case PACKET.publish:
-      throw protocolError('PUBLISH has no place here');
+      throw protocolError('unexpected PUBLISH');
     default:
       throw protocolError('only a server may send this packet');
   }
@@ -105,7 +105,7 @@ function checkFlags(type: number, flags: number, version: ProtocolVersion): void
   const hasQos1 = type === PACKET.pubrel || type === PACKET.subscribe || type === PACKET.unsubscribe;
   const flagsWanted = hasQos1 ? 0x02 : 0x00;
   if (flags === flagsWanted || (version === 3 && hasQos1 && flags === 0x0a)) return;
-  throw malformed('reserved flags of the first byte are not as they must be');
+  throw malformed('invalid reserved flags in the fixed header');
 }
 
 function decodeConnect(reader: WireReader, offset: number): ConnectPacket {
@@ -114,7 +114,7 @@ function decodeConnect(reader: WireReader, offset: number): ConnectPacket {
   frame[outline.flagsOffset - offset] = outline.flags;
   frame[outline.flagsOffset - offset - 1] = outline.version;
   const packet = parseFrame(frame, outline.version);
-  if (packet.cmd !== 'connect') throw malformed('mqtt-packet reads another packet');
+  if (packet.cmd !== 'connect') throw malformed('the packet decodes to an unexpected type');
   const properties = packet.properties;
   return {
     type: 'connect',
@@ -173,7 +173,7 @@ function propertiesForPublish(bytes: Uint8Array, will: PropertyScan): Uint8Array
 function decodeSubscribe(reader: WireReader, offset: number, version: ProtocolVersion): SubscribePacket {
   checkSubscribe(reader, version);
   const packet = parseFrame(copyFrame(reader, offset), version);
-  if (packet.cmd !== 'subscribe') throw malformed('mqtt-packet reads another packet');
+  if (packet.cmd !== 'subscribe') throw malformed('the packet decodes to an unexpected type');
   return {
     type: 'subscribe',
     packetId: packet.messageId ?? 0,
@@ -185,7 +185,7 @@ function decodeSubscribe(reader: WireReader, offset: number, version: ProtocolVe
 function subscriptionOf(fields: ISubscribePacket['subscriptions'][number]): SubscriptionFields {
   const check = checkFilter(fields.topic, NO_LEVEL_LIMIT);
   if (check === 'malformed') throw malformed('a topic filter is malformed');
-  if (check === 'shared' && fields.nl === true) throw protocolError('a shared subscription has no local'); // MQTT-3.8.3-4
+  if (check === 'shared' && fields.nl === true) throw protocolError('No Local is not allowed on a shared subscription'); // MQTT-3.8.3-4
   return {
     filter: fullFilter(fields.topic),
     qos: fields.qos,
@@ -202,7 +202,7 @@ function retainHandlingOf(value: number | undefined): 0 | 1 | 2 {
 function decodeUnsubscribe(reader: WireReader, offset: number, version: ProtocolVersion): UnsubscribePacket {
   checkUnsubscribe(reader, version);
   const packet = parseFrame(copyFrame(reader, offset), version);
-  if (packet.cmd !== 'unsubscribe') throw malformed('mqtt-packet reads another packet');
+  if (packet.cmd !== 'unsubscribe') throw malformed('the packet decodes to an unexpected type');
   for (const filter of packet.unsubscriptions) {
     if (checkFilter(filter, NO_LEVEL_LIMIT) === 'malformed') throw malformed('a topic filter is malformed');
   }
@@ -212,7 +212,7 @@ function decodeUnsubscribe(reader: WireReader, offset: number, version: Protocol
 function decodeAuth(reader: WireReader, offset: number, version: ProtocolVersion): AuthPacket {
   checkAuth(reader, version);
   const packet = parseFrame(copyFrame(reader, offset), version);
-  if (packet.cmd !== 'auth') throw malformed('mqtt-packet reads another packet');
+  if (packet.cmd !== 'auth') throw malformed('the packet decodes to an unexpected type');
   return {
     type: 'auth',
     reasonCode: packet.reasonCode,
@@ -230,7 +230,7 @@ function decodeAck(reader: WireReader, version: ProtocolVersion, type: AckPacket
   if (version === 5 && reader.remaining > 0) {
     reasonCode = reader.readU8();
     const isKnown = type === 'puback' || type === 'pubrec' ? RECEIPT_CODES.has(reasonCode) : RELEASE_CODES.has(reasonCode);
-    if (!isKnown) throw protocolError('an acknowledgement has a reason code that is not its own'); // MQTT-3.4.2-1
+    if (!isKnown) throw protocolError('an acknowledgement has an invalid reason code'); // MQTT-3.4.2-1
     if (reader.remaining > 0) readProperties(reader, PACKET[type]);
   }
   checkEnd(reader);
@@ -298,7 +298,7 @@ function parseFrame(frame: Buffer, version: ProtocolVersion): Packet {
     isRefused = true;
   });
   frames.parse(frame);
-  if (packets.length !== 1 || isRefused) throw malformed('mqtt-packet refuses the packet');
+  if (packets.length !== 1 || isRefused) throw malformed('the packet is malformed');
   return packets[0];
 }
 

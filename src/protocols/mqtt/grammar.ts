@@ -131,7 +131,7 @@ function skipClientId(reader: WireReader, version: ProtocolVersion): void {
 export function checkSubscribe(reader: WireReader, version: ProtocolVersion): void {
   checkPacketId(reader);
   if (version === 5) readProperties(reader, PACKET.subscribe);
-  if (reader.remaining === 0) throw protocolError('there is no subscription'); // MQTT-3.8.3-2
+  if (reader.remaining === 0) throw protocolError('SUBSCRIBE has no topic filter'); // MQTT-3.8.3-2
   while (reader.remaining > 0) {
     skipName(reader);
     const options = reader.readU8();
@@ -147,7 +147,7 @@ export function checkSubscribe(reader: WireReader, version: ProtocolVersion): vo
 export function checkUnsubscribe(reader: WireReader, version: ProtocolVersion): void {
   checkPacketId(reader);
   if (version === 5) readProperties(reader, PACKET.unsubscribe);
-  if (reader.remaining === 0) throw protocolError('there is no filter to unsubscribe'); // MQTT-3.10.3-2
+  if (reader.remaining === 0) throw protocolError('UNSUBSCRIBE has no topic filter'); // MQTT-3.10.3-2
   while (reader.remaining > 0) skipName(reader);
 }
 

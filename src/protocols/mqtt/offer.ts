@@ -70,7 +70,7 @@ export function termsOf({ receiveMax, topicAliasMax, offer }: MqttLimits): MqttT
 export function refusesFlags(context: MqttContext, connection: MqttConnection, flags: number): boolean {
   const reasonCode = connection.terms.publishRefusals[flags];
   if (reasonCode === 0) return false;
-  const what = reasonCode === REASON.qosNotSupported ? 'a QoS above the maximum' : 'RETAIN, and nothing is retained here';
+  const what = reasonCode === REASON.qosNotSupported ? 'a QoS above the maximum' : 'the retain flag, but retained messages are disabled';
   endConnection(context, connection, reasonCode, `a PUBLISH has ${what}`);
   return true;
 }

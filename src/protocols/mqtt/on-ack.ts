@@ -34,7 +34,7 @@ export function onAcks(context: MqttContext, connection: MqttConnection, firstBy
       onPubrels(context, connection, session, firstPacketId, count);
       break;
     default:
-      endConnection(context, connection, REASON.protocolError, 'an acknowledgement of no known type');
+      endConnection(context, connection, REASON.protocolError, 'unknown acknowledgement type');
   }
 }
 
@@ -120,7 +120,7 @@ function onPubrec(context: MqttContext, connection: MqttConnection, session: Mqt
  * the connection sends it again (§4.13.1, MQTT-4.4.0-1).
  */
 function refuseKind(context: MqttContext, connection: MqttConnection): void {
-  refuseViolation(context, connection, protocolError('an acknowledgement of another kind than the message asks for'));
+  refuseViolation(context, connection, protocolError('the acknowledgement does not match the QoS of the message'));
 }
 
 /** PUBREL: the client knows that we have the message; its packet id is free again (MQTT-4.3.3-11). */

@@ -16,16 +16,16 @@ export function onAuth(context: MqttContext, connection: MqttConnection, packet:
     return;
   }
   if (packet.authenticationMethod !== connection.authenticationMethod) {
-    endConnection(context, connection, REASON.protocolError, 'AUTH with another method than CONNECT'); // MQTT-4.12.0-5
+    endConnection(context, connection, REASON.protocolError, 'AUTH uses a different method than CONNECT'); // MQTT-4.12.0-5
     return;
   }
   if (packet.reasonCode === REASON.continueAuthentication) {
     if (!continueExchange(connection, packet.authenticationData))
-      endConnection(context, connection, REASON.protocolError, 'AUTH that nobody asked for');
+      endConnection(context, connection, REASON.protocolError, 'unexpected AUTH');
     return;
   }
   if (connection.phase !== 'connected' || connection.exchange !== null) {
-    endConnection(context, connection, REASON.protocolError, 'a second authentication while one is under way');
+    endConnection(context, connection, REASON.protocolError, 'a second authentication while one is in progress');
     return;
   }
   authenticateAnew(context, connection, packet);
@@ -44,7 +44,7 @@ function authenticateAnew(context: MqttContext, connection: MqttConnection, pack
       return;
     }
     if (outcome.identity.user !== identity.user) {
-      endConnection(context, connection, REASON.notAuthorized, 'authenticated anew as another user');
+      endConnection(context, connection, REASON.notAuthorized, 're-authenticated as a different user');
       return;
     }
     takeIdentity(context.shard, connection, session, outcome.identity);

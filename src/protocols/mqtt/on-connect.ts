@@ -96,8 +96,7 @@ export function onConnect(context: MqttContext, connection: MqttConnection, pack
 
 /** Why nobody is let in now; null: clients are. */
 function excuseOf(context: MqttContext): Refusal | null {
-  if (context.shard.overload.level >= SHED.connections)
-    return { reasonCode: REASON.serverBusy, sentence: 'the server has more to do than it can' };
+  if (context.shard.overload.level >= SHED.connections) return { reasonCode: REASON.serverBusy, sentence: 'the server is overloaded' };
   if (context.isDraining) return { reasonCode: REASON.serverShuttingDown, sentence: 'the server is shutting down' };
   return null;
 }
@@ -111,7 +110,7 @@ function refusalOf(context: MqttContext, packet: ConnectPacket): Refusal | null 
     return { reasonCode: REASON.clientIdentifierNotValid, sentence: 'the client identifier is too long' };
   }
   const ofWill = packet.will === null ? 0 : willRefusal(context.limits.offer, packet.will);
-  if (ofWill !== 0) return { reasonCode: ofWill, sentence: 'the will could not be published as it is' };
+  if (ofWill !== 0) return { reasonCode: ofWill, sentence: 'the will message is not acceptable' };
   return null;
 }
 
@@ -138,7 +137,7 @@ function enter(context: MqttContext, connection: MqttConnection, packet: Connect
   const { rewrites } = tenant;
   const will = packet.will === null || rewrites === null ? packet.will : rewriteWill(rewrites, packet.will, identity);
   if (will === null && packet.will !== null) {
-    refuseConnect(context, connection, REASON.topicNameInvalid, 'a rule of topic rewrite refuses the topic of the will');
+    refuseConnect(context, connection, REASON.topicNameInvalid, 'a topic rewrite rule rejects the will topic');
     return;
   }
   connection.will = will;
@@ -150,7 +149,7 @@ function enter(context: MqttContext, connection: MqttConnection, packet: Connect
   }
   context.silence.cancel(connection.id);
   claimSession(context.shard, connection, sessionKey(entrant.tenant, entrant.clientId), identity, packet.cleanStart, (outcome) => {
-    if (outcome === REFUSED) refuseConnect(context, connection, REASON.notAuthorized, 'the session is that of another user');
+    if (outcome === REFUSED) refuseConnect(context, connection, REASON.notAuthorized, 'the session belongs to another user');
     else onClaimed(context, connection, packet, entrant, outcome);
   });
 }
@@ -185,7 +184,7 @@ function onClaimed(
   }
   if (existing === null && !mayOpenSession(context.shard, context.shard.tenantOf(entrant.tenant))) {
     context.shard.broker.directory.release(key);
-    refuseConnect(context, connection, REASON.quotaExceeded, 'the tenant has as many sessions as it may');
+    refuseConnect(context, connection, REASON.quotaExceeded, 'the tenant has reached its quota of sessions');
     return;
   }
   const session = existing ?? new MqttSession(key, context);
@@ -255,7 +254,7 @@ function admit(
     maxBytes,
   });
   if (connack.length === 0) {
-    closeConnection(context, connection, false, 'it takes no packet as long as a CONNACK'); // The client takes no packet as long as a CONNACK.
+    closeConnection(context, connection, false, 'the Maximum Packet Size of the client is too small for CONNACK'); // The client takes no packet as long as a CONNACK.
     return;
   }
   say(context, connection, connack);

@@ -10,7 +10,7 @@ export function onDisconnect(context: MqttContext, connection: MqttConnection, p
   const session = connection.session;
   if (session !== null && packet.sessionExpirySeconds >= 0) {
     if (session.expirySeconds === 0 && packet.sessionExpirySeconds > 0) {
-      endConnection(context, connection, REASON.protocolError, 'DISCONNECT may not give a session an expiry that had none'); // §3.14.2.2.2
+      endConnection(context, connection, REASON.protocolError, 'DISCONNECT must not set a session expiry interval if it was 0 in CONNECT'); // §3.14.2.2.2
       return;
     }
     const maximum = context.limits.sessionExpiryMaxSeconds;

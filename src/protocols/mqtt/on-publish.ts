@@ -60,7 +60,7 @@ export function refusePublish(context: MqttContext, connection: MqttConnection, 
       connection,
       reasonForCause(cause),
       cause === CAUSE.storageFull
-        ? 'the tenant stores as much as it may'
+        ? 'the storage quota of the tenant is used up'
         : 'the topic has a non-character, or is not a valid $delayed topic',
     );
   else onPublishRefused(context, connection, cause === CAUSE.notAuthorized ? context.limits.offer.denialCode : reasonForCause(cause));

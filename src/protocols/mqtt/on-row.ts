@@ -26,7 +26,8 @@ export function onPing(context: MqttContext, connection: MqttConnection): void {
 
 /** Other than AUTH and DISCONNECT a client says nothing before it is let in (MQTT-3.1.2-30). */
 export function onEarly(context: MqttContext, connection: MqttConnection): void {
-  if (connection.phase === 'authenticating') endConnection(context, connection, REASON.protocolError, 'the client is not let in yet');
+  if (connection.phase === 'authenticating')
+    endConnection(context, connection, REASON.protocolError, 'a packet arrived before the login was complete');
 }
 
 /** A frame without a kind of its own: decoded by the grammar, then the session switch. */
@@ -98,7 +99,7 @@ function onPacket(context: MqttContext, connection: MqttConnection, packet: Clie
 export function onFault(context: MqttContext, connection: MqttConnection, fault: number): void {
   if (connection.phase === 'closing') return;
   context.counts[COUNT.violations] += 1;
-  endConnection(context, connection, reasonForFault(fault), 'the transport could not cut a packet');
+  endConnection(context, connection, reasonForFault(fault), 'invalid packet framing');
 }
 
 export function onCongested(connection: MqttConnection): void {

@@ -180,11 +180,11 @@ export class RaftDriver<Result> {
   /** @returns why not, in words; null if it is on its way, and then `done` is told. */
   changeConfiguration(change: ConfigurationChange, done: ProposalDone<Result>): string | null {
     const node = this.#running();
-    if (node === null) return 'the node does not run';
+    if (node === null) return 'the node is not running';
     const outcome = node.proposeChange(change);
     if (outcome.kind === 'refused') return outcome.why;
-    if (outcome.kind === 'not-leader') return 'this node does not lead';
-    if (outcome.kind === 'busy') return 'too many proposals are under way';
+    if (outcome.kind === 'not-leader') return 'this node is not the leader';
+    if (outcome.kind === 'busy') return 'too many pending proposals';
     this.#proposals.add(outcome.index, outcome.term, done);
     this.#wantTurn();
     return null;

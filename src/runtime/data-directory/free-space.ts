@@ -23,5 +23,5 @@ export function mibText(bytes: number): string {
 /** What status, health and alarms say of it. */
 export function fullDiskText(directory: string, free: number | null, freeSpaceMin: number): string {
   const room = free === null ? '' : ` (${mibText(free)} are free, ${mibText(freeSpaceMin)} are needed)`;
-  return `RMQ-1019 the disk of ${directory} is full${room}: publishes are refused until there is room`;
+  return `RMQ-1019 the disk of ${directory} is full${room}: publishes are refused until space is freed`;
 }

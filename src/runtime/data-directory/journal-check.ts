@@ -34,7 +34,10 @@ export function lanesOnDisk(dataPath: string): string[] {
     return names.sort((a, b) => Number(LANE.exec(a)?.[1]) - Number(LANE.exec(b)?.[1]));
   } catch (error) {
     if (error instanceof BrokerError) throw error;
-    throw new BrokerError('RMQ-1018', `at ${path}: ${systemCodeOf(error)}`, { cause: error, cure: 'Name the data_path of the broker' });
+    throw new BrokerError('RMQ-1018', `at ${path}: ${systemCodeOf(error)}`, {
+      cause: error,
+      cure: 'Pass the data_path of the broker with --data-path',
+    });
   }
 }
 

@@ -18,8 +18,8 @@ export function readJsonFile<T>(path: string, schema: z.ZodType<T, unknown>): T 
   try {
     return schema.parse(JSON.parse(text));
   } catch (error) {
-    const cure = 'Use the version that wrote it, or bring the file back from a copy';
-    throw new BrokerError('RMQ-1018', `at ${path}: it is not what this version wrote`, { cause: error, cure });
+    const cure = 'Use the version that wrote it, or restore the file from a backup';
+    throw new BrokerError('RMQ-1018', `at ${path}: the file is damaged or was written by an incompatible version`, { cause: error, cure });
   }
 }
 

@@ -10,7 +10,8 @@ export function dashboardUrl(http: HttpPort): string {
 
 /** A link that signs in once. @throws BrokerError RMQ-1023 without an HTTP port. */
 export function dashboardLink(http: HttpPort | null, links: SignInLinks): DashboardLink {
-  if (http === null) throw new BrokerError('RMQ-1023', '(the dashboard: there is no HTTP port)', { cure: 'Set http.enabled' });
+  if (http === null)
+    throw new BrokerError('RMQ-1023', '(the dashboard needs the HTTP listener, which is disabled)', { cure: 'Set http.enabled = true' });
   const { key, endsAtMs } = links.make();
   return { url: `${dashboardUrl(http)}#/link/${key}`, endsAtMs };
 }

@@ -14,7 +14,7 @@ export function withConnectionsThatFit(settings: Settings, log: Logger, descript
   const wanted = settings.mqtt.connections_max;
   const fit = descriptors === null ? wanted : Math.max(1, descriptors - settings.runtime.descriptors_reserved);
   if (wanted <= fit) return settings;
-  log.info('process.few-descriptors', 'mqtt.connections_max is lowered: the limit of open files allows no more', {
+  log.info('process.few-descriptors', 'mqtt.connections_max was lowered to fit the limit of open files', {
     connectionsMax: fit,
     descriptors,
     reserved: settings.runtime.descriptors_reserved,

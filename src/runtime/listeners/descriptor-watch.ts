@@ -36,7 +36,10 @@ export class DescriptorWatch {
       if (this.#isShort) return;
       this.#isShort = true;
       const error = new BrokerError('RMQ-1016', `with ${connections} connections`);
-      this.#log.warn('listener.descriptors-used-up', 'new connections wait until others close', { connections, error });
+      this.#log.warn('listener.descriptors-used-up', 'out of file descriptors; new connections wait until others close', {
+        connections,
+        error,
+      });
       return;
     }
     if (!this.#isShort) return;

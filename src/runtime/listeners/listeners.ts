@@ -179,7 +179,7 @@ export class Listeners {
     for (const bound of gone) this.#closeBound(bound);
     for (const { name, url, host, port } of opened.map(({ shown }) => shown))
       this.#log.info('listener.ready', `listening on ${url}`, { name, url, host, port });
-    for (const { shown } of gone) this.#log.info('listener.closed', `${shown.url} takes no more connections`, { name: shown.name });
+    for (const { shown } of gone) this.#log.info('listener.closed', `${shown.url} no longer accepts connections`, { name: shown.name });
     // In a turn of its own: the shards have been told by then.
     setImmediate(() => {
       for (const { definition } of opened) this.#arrivals.release(definition.tag, true);
@@ -331,7 +331,7 @@ function renamed(definition: ListenerDefinition, error: unknown): unknown {
   const why = error.message.slice(error.message.indexOf(where) + where.length);
   const cure =
     kind === 'unix'
-      ? `Stop the process that has it, or set another socket in ${name}`
+      ? `Stop the process that uses the socket, or set another socket in ${name}`
       : `Stop the process that uses the port, or set ${pathOfListener(definition, 'port')} (0 picks a free one)`;
   return new BrokerError('RMQ-1003', `${where} (${name.replace('.', ' ')})${why}`, { cause: error, cure });
 }

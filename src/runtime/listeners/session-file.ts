@@ -42,7 +42,11 @@ export class SessionFile implements SessionStore {
         await writeFile(temporary, text, { mode: 0o600, flush: true });
         renameDurably(temporary, this.#path); // A power cut must not bring back a session that was signed out.
       } catch (error) {
-        this.#log.warn('http.sessions-lost', 'who is signed in to the dashboard is not kept over a restart', { error });
+        this.#log.warn(
+          'http.sessions-lost',
+          'dashboard sessions cannot be saved or restored; operators must sign in again after a restart',
+          { error },
+        );
       }
     }
     this.#isWriting = false;

@@ -73,7 +73,7 @@ export class AuthSupervisor {
     this.#shardCount = handOver.settings.runtime.shards;
     this.#thread = new SupervisedThread({
       name: 'auth',
-      what: 'the thread of authentication',
+      what: 'the authentication thread',
       rules: RULES,
       clock,
       log,
@@ -219,7 +219,7 @@ export class AuthSupervisor {
 
   /** @returns its death, if another takes its place. */
   #onExit({ isExpected, exitCode, lastWords }: ThreadExit): BrokerError | null {
-    for (const { reject } of this.#tests.values()) reject(new BrokerError('RMQ-1024', '(authentication is being started again)'));
+    for (const { reject } of this.#tests.values()) reject(new BrokerError('RMQ-1024', '(the authentication thread is restarting)'));
     this.#tests.clear();
     if (isExpected) return null;
     for (let shard = 0; shard < this.#shardCount; shard += 1) this.#options.postToShard(shard, { kind: 'auth', port: null }, []);

@@ -80,7 +80,7 @@ export class FlappingBans {
     if (known !== null && (known.untilMs === 0 || known.untilMs > nowMs)) return;
     const reason = `more than ${connects} connects in ${windowMs / 1000} s`;
     const value = { tenant, kind: 'client', value: clientId, untilMs: nowMs + banMs, reason, by: BY_FLAPPING } as const;
-    log.info('client.flapping', 'a client connects too often and is banned', { tenant, client: clientId, untilMs: value.untilMs });
+    log.info('client.flapping', 'banned a client for reconnecting too often', { tenant, client: clientId, untilMs: value.untilMs });
     await this.#propose([{ kind: 'put-ban', value, expected: known?.revision ?? 0 }]);
   }
 
@@ -115,7 +115,7 @@ export class FlappingBans {
     try {
       await this.#parts.propose(commands);
     } catch (error) {
-      this.#parts.log.warn('ban.unwritten', 'bans of clients that connect too often were not written', { error: describeError(error) });
+      this.#parts.log.warn('ban.unwritten', 'bans of flapping clients could not be saved', { error: describeError(error) });
     }
   }
 }

@@ -42,7 +42,7 @@ export class MetadataLink {
   onDelta: (bytes: Uint8Array) => void = () => {};
   /** What gRPC asks about MQTT. @throws BrokerError. */
   onMqttCall: (call: MqttCall) => Promise<Uint8Array> = () =>
-    Promise.reject(new BrokerError('RMQ-1024', '(this node has the role meta alone, or starts; ask one with the role broker)'));
+    Promise.reject(new BrokerError('RMQ-1024', '(this node is still starting or has only the role meta; use a node with the role broker)'));
   /** Changes that came by gRPC on this node, with their callers. */
   onChanged: (changes: readonly WitnessedChange[]) => void = () => {};
   /** Called once when the node cannot go on. */
@@ -112,7 +112,7 @@ export class MetadataLink {
     if (answer.kind === 'invalid') throw new BrokerError('RMQ-1031', `(${answer.why})`);
     throw new BrokerError(
       'RMQ-1029',
-      answer.kind === 'unknown' ? '(the change may have been made; look before you try again)' : `(${answer.kind})`,
+      answer.kind === 'unknown' ? '(the change may have been applied; check before you retry)' : `(${answer.kind})`,
     );
   }
 
@@ -141,7 +141,7 @@ export class MetadataLink {
   }
 
   #register(open: Open): number {
-    if (!this.#thread.isRunning) throw new BrokerError('RMQ-1029', '(the metadata thread is being started again)');
+    if (!this.#thread.isRunning) throw new BrokerError('RMQ-1029', '(the metadata thread is restarting)');
     this.#ticketLast += 1;
     this.#open.set(this.#ticketLast, open);
     return this.#ticketLast;
@@ -209,10 +209,10 @@ export class MetadataLink {
   /** @returns its death, if another takes its place. */
   #onExit({ exitCode, isExpected, lastWords, failedStarts }: ThreadExit): BrokerError | null {
     for (const open of [...this.#open.values()])
-      open.onFault(new BrokerError('RMQ-1029', '(the metadata thread ended before it answered)'));
+      open.onFault(new BrokerError('RMQ-1029', '(the metadata thread exited before it responded)'));
     this.#open.clear();
     if (isExpected || this.#isFatal) return null;
-    const error = new BrokerError('RMQ-1027', `(its thread ended with exit code ${exitCode})`, { cause: lastWords });
+    const error = new BrokerError('RMQ-1027', `(its thread exited with code ${exitCode})`, { cause: lastWords });
     if (this.#hasServed && failedStarts < FAILED_STARTS_MAX) return error;
     this.#becomeFatal(error);
     return null;

@@ -32,7 +32,7 @@ export class MetadataOnlyNode {
   readonly listeners: readonly never[] = [];
   readonly shardCount = 0;
   readonly transportKind = 'node';
-  readonly webSocketEngine = 'none, this node has not the role broker';
+  readonly webSocketEngine = 'none, this node does not have the role broker';
   onFatal: (error: unknown) => void = () => {};
   readonly #metadata: MetadataLink;
   readonly #timer: NodeJS.Timeout;

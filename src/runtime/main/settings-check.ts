@@ -36,10 +36,10 @@ function faultsOfFiles(settings: Settings): WorldFault[] {
   return namedFilesIn(settings).flatMap(({ at, path }): WorldFault[] => {
     try {
       accessSync(path, constants.R_OK);
-      return statSync(path).isFile() ? [] : [[at, `${at} = "${path}": it is no file`]];
+      return statSync(path).isFile() ? [] : [[at, `${at} = "${path}": not a regular file`]];
     } catch (error) {
       const code = systemCodeOf(error);
-      const what = code === 'ENOENT' ? 'there is no such file' : code === 'EACCES' ? 'this user may not read it' : code;
+      const what = code === 'ENOENT' ? 'the file does not exist' : code === 'EACCES' ? 'no permission to read the file' : code;
       return [[at, `${at} = "${path}": ${what}`]];
     }
   });
@@ -57,9 +57,9 @@ function faultsOfData(dataPath: string): WorldFault[] {
   while (!existsSync(there) && dirname(there) !== there) there = dirname(there);
   try {
     accessSync(there, constants.W_OK | constants.X_OK);
-    return statSync(there).isDirectory() ? [] : [['data_path', `data_path = "${dataPath}": ${there} is no directory`]];
+    return statSync(there).isDirectory() ? [] : [['data_path', `data_path = "${dataPath}": ${there} is not a directory`]];
   } catch (error) {
-    return [['data_path', `data_path = "${dataPath}": this user may not write to ${there} (${systemCodeOf(error)})`]];
+    return [['data_path', `data_path = "${dataPath}": no permission to write to ${there} (${systemCodeOf(error)})`]];
   }
 }
 
@@ -71,7 +71,7 @@ function faultsOfPorts(settings: Settings, running: number | null): WorldFault[]
   if (grpc.enabled) ports.push({ path: 'grpc.port', host: grpc.host, port: grpc.port });
   if (http.enabled) ports.push({ path: 'http.port', host: http.host, port: http.port });
   return ports.flatMap(({ path, host, port }): WorldFault[] => {
-    if (!isOfThisMachine(host)) return [[path, `${path.replace(/port$/, 'host')} = "${host}" is no address of this machine`]];
+    if (!isOfThisMachine(host)) return [[path, `${path.replace(/port$/, 'host')} = "${host}" is not an address of this machine`]];
     if (port === 0 || !isPortTaken(host, port)) return [];
     const owner = portOwner(port);
     if (running !== null && (owner === running || owner === null)) return []; // Whose it is cannot be seen: most likely its own.

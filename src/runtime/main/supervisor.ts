@@ -230,7 +230,9 @@ export class Supervisor {
         this.onChangeCatalogue(notice.changes, (faults) => shard.thread.post({ kind: 'catalogue-changed', ticket: notice.ticket, faults }));
         return;
       case 'peer-stuck':
-        this.#shards[notice.peer].thread.fail('stuck', 'does not read what another sends it, and is ended', { by: shard.number });
+        this.#shards[notice.peer].thread.fail('stuck', 'has stopped reading messages from another shard and is terminated', {
+          by: shard.number,
+        });
         return;
       case 'journal-failed':
         // What is on the disk is not known: only a new start can tell.
@@ -241,7 +243,7 @@ export class Supervisor {
   #becomeServing(shard: Shard): void {
     const startMs = shard.thread.becomeServing();
     if (startMs === null) return;
-    this.#options.log.debug('shard.serving', 'a shard serves', { shard: shard.number, startMs });
+    this.#options.log.debug('shard.serving', 'a shard is ready', { shard: shard.number, startMs });
     if (this.areAllServing) {
       this.#hasStarted = true;
       this.postToAll({ kind: 'all-serving' });
@@ -258,7 +260,7 @@ export class Supervisor {
     const isReplaced = this.#hasStarted && !this.#isEnding;
     if (isReplaced) this.#clearPlaceOf(number);
     else if (!this.#isEnding) this.#becomeFatal(error);
-    else if (!isExpected) log.error('shard.died', 'a shard died while the node stops', { shard: number, error });
+    else if (!isExpected) log.error('shard.died', 'a shard crashed during shutdown', { shard: number, error });
     if (isReplaced && failedStarts >= FAILED_STARTS_MAX) this.#becomeFatal(error);
     this.onChange();
     return isReplaced ? error : null;

@@ -12,7 +12,7 @@ export function chooseTransport(settings: Settings, log: Logger): TransportKind 
   if ('unavailable' in native) {
     if (wanted === 'native') throw new BrokerError('RMQ-1008', `(${native.unavailable})`);
     if (wanted === 'auto')
-      log.warn('transport.fallback', 'the native transport is not available, node:net takes its place', { why: native.unavailable });
+      log.warn('transport.fallback', 'the native transport is not available; falling back to node:net', { why: native.unavailable });
     return 'node';
   }
   native.raiseDescriptorLimit(); // Where it is not there Node has done so.

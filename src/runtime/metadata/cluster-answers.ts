@@ -25,15 +25,15 @@ export async function answerCluster(
       const node = findNode(access, question.node);
       const { id, name } = node;
       const loss = question.discardsMessages ? null : lossByLeaving(node);
-      if (loss !== null) throw new BrokerError('RMQ-1034', `(${loss})`, { cure: 'Say --discard-messages if they may go' });
+      if (loss !== null) throw new BrokerError('RMQ-1034', `(${loss})`, { cure: 'Pass --discard-messages to accept the loss' });
       const isDone = succeeded(await new Promise<ClusterAnswer>((resolve) => access.leave(id, ANSWER_MS_MAX, resolve)));
-      return { text: isDone ? `node ${name} (${id}) has left` : `node ${name} (${id}) is leaving: the leader goes on with it` };
+      return { text: isDone ? `node ${name} (${id}) has left` : `node ${name} (${id}) is leaving; the leader will complete the removal` };
     }
     case 'cluster-transfer': {
       const { id, name } = findNode(access, question.node);
       const isDone = succeeded(await new Promise<ClusterAnswer>((resolve) => access.transfer(id, ANSWER_MS_MAX, resolve)));
-      if (!isDone) throw new BrokerError('RMQ-1034', `(${name} did not take over in time)`);
-      return { text: `node ${name} (${id}) leads` };
+      if (!isDone) throw new BrokerError('RMQ-1034', `(${name} did not become the leader in time)`);
+      return { text: `node ${name} (${id}) is now the leader` };
     }
   }
 }
@@ -43,7 +43,7 @@ function findNode(access: NodeAccess, wanted: string): ResourceRecord<'node'> {
   const nodes = access.reader.list('node', { limit: NODES_MAX }).filter(({ state }) => state !== 'removed');
   const found = nodes.find(({ id, name }) => String(id) === wanted || name === wanted);
   if (found === undefined)
-    throw new BrokerError('RMQ-1023', `(node "${wanted}")`, { cure: 'Look for it with `robust-ctl cluster members`' });
+    throw new BrokerError('RMQ-1023', `(node "${wanted}")`, { cure: 'List the nodes with `robust-ctl cluster members`' });
   return found;
 }
 

@@ -26,5 +26,5 @@ function faultOfEnd(untilMs: number, nowMs: number): string | null {
   if (untilMs === 0 || untilMs > nowMs) return null;
   const isSeconds = untilMs < nowMs / 100 && untilMs * 1000 > nowMs;
   const when = untilMs < MS_MAX ? new Date(untilMs).toISOString() : String(untilMs);
-  return `it would be over already, at ${when}${isSeconds ? '; the time is in milliseconds' : ''}`;
+  return `the end time is in the past: ${when}${isSeconds ? '; the time is in milliseconds' : ''}`;
 }

@@ -193,7 +193,7 @@ export class MetadataHost {
       if (refused?.isOk !== false) return;
       this.#post({
         kind: 'fatal',
-        fault: faultOf(new BrokerError('RMQ-1027', `(the first commands are refused: ${refused.detail})`), 'RMQ-1027'),
+        fault: faultOf(new BrokerError('RMQ-1027', `(the initial metadata was refused: ${refused.detail})`), 'RMQ-1027'),
       });
     });
   }
@@ -261,7 +261,7 @@ export class MetadataHost {
     await this.#parts.store.foundAnew({ kind: 'goes-on-alone', identity, state: this.#node.captureAll() });
     this.#take(buildNode(this.#parts, this.#handOver, new Map()));
     this.#begin();
-    return { text: `this node is the cluster ${identity.clusterId} of one now; others can join it` };
+    return { text: `this node is now the only member of cluster ${identity.clusterId}; other nodes can join it` };
   }
 
   /** This node's own metadata go; it gets those of the cluster. */
@@ -276,7 +276,9 @@ export class MetadataHost {
     await this.#parts.store.foundAnew({ kind: 'joins', identity: joined.identity });
     this.#take(buildNode(this.#parts, this.#handOver, joined.peers));
     this.#begin();
-    return { text: `joined cluster ${joined.identity.clusterId} as node ${joined.identity.nodeId}; it votes as soon as it has caught up` };
+    return {
+      text: `joined cluster ${joined.identity.clusterId} as node ${joined.identity.nodeId}; it becomes a voter as soon as it has caught up`,
+    };
   }
 
   async #stop(): Promise<void> {

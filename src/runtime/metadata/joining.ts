@@ -46,22 +46,22 @@ export interface Joined {
 
 /** Why this node may not give up its own metadata, in words; null if there is nothing to lose. */
 export function faultOfJoining(node: MetadataNode): string | null {
-  if (!node.isAlone) return 'this node is in a cluster with others: let it leave first';
-  if (node.address === '') return 'grpc.enabled is false, and nodes of a cluster need it';
+  if (!node.isAlone) return 'this node is already in a cluster with other nodes; it must leave first';
+  if (node.address === '') return 'cluster nodes need grpc.enabled = true';
   const { reader } = node;
   const [stream] = reader.list('stream', { limit: STREAMS_MAX }).filter(({ origin }) => origin !== 'system');
   if (stream !== undefined)
-    return `it has the stream "${stream.name}", and its records would be taken for those of another: start it with an empty data_path`;
-  if (reader.count('tenant') > 1) return 'it has tenants of its own: start it with an empty data_path';
+    return `this node has the stream "${stream.name}", whose records would be mistaken for those of another stream; start it with an empty data_path`;
+  if (reader.count('tenant') > 1) return 'this node has its own tenants; start it with an empty data_path';
   const kind = OWN_KINDS.find((it) => reader.count(it) > 0);
-  return kind === undefined ? null : `it has records of the kind ${kind} of its own: start it with an empty data_path`;
+  return kind === undefined ? null : `this node has its own objects of the kind ${kind}; start it with an empty data_path`;
 }
 
 /** Why this node may not go on without the others, in words; null if they are lost as far as it can see. */
 export function faultOfGoingOnAlone(node: MetadataNode): string | null {
-  if (node.isAlone) return 'this node is a cluster of one already';
+  if (node.isAlone) return 'this node is already a single-node cluster';
   if (node.leader !== 0)
-    return 'the cluster has a leader, so most of its voters are there: take out those that are lost by `cluster leave`';
+    return 'the cluster has a leader, so a majority of its voters is available; remove lost nodes with `cluster leave`';
   return null;
 }
 
@@ -77,8 +77,8 @@ export async function askToJoin({ address, token, self, ownClusterId, tls, clock
   try {
     const there = await client.call(ClusterService.status, {});
     if (there.clusterId === ownClusterId)
-      throw new BrokerError('RMQ-1034', `(${address} is this node itself, or one of its cluster)`, {
-        cure: 'Name a node of the cluster that this one is to join',
+      throw new BrokerError('RMQ-1034', `(${address} is this node itself, or a member of its cluster)`, {
+        cure: 'Pass the address of a node in the cluster to join',
       });
     const uuid = randomUUID();
     const call: JoinCall = {

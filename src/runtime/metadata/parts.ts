@@ -81,7 +81,7 @@ function foundingOf(nodeName: string, metadata: MetadataSettings, hasLegacy: boo
   if (peers.length < 2) return { kind: 'first-voters', identity: { clusterId: randomUUID(), nodeId: 1, uuid }, voters: [1] };
   if (hasLegacy)
     throw new BrokerError('RMQ-1034', '(this data directory has streams of its own, and metadata.peers names other nodes)', {
-      cure: 'Start this node alone first, then let the others join it: `robust-ctl cluster join`',
+      cure: 'Start this node alone first, then run `robust-ctl cluster join` on the other nodes',
     });
   const named = createHash('sha256')
     .update(`robustmq\n${metadata.peers.toSorted().join('\n')}\n${metadata.token}`)

@@ -70,8 +70,8 @@ export class OperatorPasswords {
     }
     if (this.#failed.onFailure(key, this.#clock.monotonicMs()))
       this.#log.warn('http.back-off', 'too many wrong passwords for an operator from an address; attempts are delayed', { name, address });
-    throw new BrokerError('RMQ-1032', '(name or password is wrong)', {
-      cure: '`robust-ctl operator list` on the server shows who there is, and `robust-ctl dashboard` prints a link that signs in',
+    throw new BrokerError('RMQ-1032', '(wrong name or password)', {
+      cure: 'On the server, `robust-ctl operator list` lists the accounts, and `robust-ctl dashboard` prints a sign-in link',
     });
   }
 
@@ -84,7 +84,7 @@ export class OperatorPasswords {
       return await this.#pool.verify(stored, Buffer.from(password), { address });
     } catch (error) {
       if (!(error instanceof TooBusy)) throw error;
-      throw new BrokerError('RMQ-1033', '(too many people sign in at once)', { cause: error, cure: 'Try again in some seconds' });
+      throw new BrokerError('RMQ-1033', '(too many concurrent sign-ins)', { cause: error, cure: 'Try again in a few seconds' });
     }
   }
 

@@ -61,5 +61,5 @@ export class ShardPoll {
 }
 
 export function noShards(): BrokerError {
-  return new BrokerError('RMQ-1024', '(this node has the role meta alone; ask one with the role broker)');
+  return new BrokerError('RMQ-1024', '(this node has only the role meta; use a node with the role broker)');
 }

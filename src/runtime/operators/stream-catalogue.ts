@@ -60,7 +60,7 @@ export class StreamCatalogue {
     const [fault] = faultsOfStream(wanted);
     if (fault !== undefined) throw refusal(wanted.name, fault);
     checkBindings(wanted);
-    if (this.find(wanted.name, tenant) !== undefined) throw refusal(wanted.name, 'a stream of this name already exists');
+    if (this.find(wanted.name, tenant) !== undefined) throw refusal(wanted.name, 'a stream with this name already exists');
     if (wanted.name === RETAINED) throw refusal(wanted.name, 'the name is reserved');
     const exceeded = this.allowance().take(tenant, 0, wanted.partitions);
     if (exceeded !== null) throw refusal(wanted.name, exceeded);
@@ -97,7 +97,7 @@ export class StreamCatalogue {
   async #alter(name: string, changes: StreamChanges, tenant: string): Promise<StreamDefinition> {
     const stream = this.find(name, tenant);
     if (stream === undefined) throw new BrokerError('RMQ-1023', `(stream "${name}")`);
-    if (stream.origin === 'settings') throw refusal(name, 'the settings file says what it is like');
+    if (stream.origin === 'settings') throw refusal(name, 'the stream is defined in the settings file; change it there');
     const said = Object.fromEntries(Object.entries(changes).filter(([, value]) => value !== undefined));
     const wanted: StreamSettings = { ...settingsOf(stream), ...said };
     const fault = faultsOfStream(wanted).at(0) ?? this.allowance().take(tenant, stream.partitions, wanted.partitions);
@@ -135,7 +135,7 @@ export class StreamCatalogue {
     const known = this.find(wanted.name);
     const wish = wishOf(wanted, known?.origin === 'system' ? 'system' : 'settings');
     if (known === undefined) return { kind: 'create-stream', stream: wish };
-    if (known.name === RETAINED && !wanted.compact) throw refusal(wanted.name, 'it is compacted: write compact = true');
+    if (known.name === RETAINED && !wanted.compact) throw refusal(wanted.name, 'the stream is compacted; set compact = true');
     const { id: _, ...current } = known;
     if (isSame(current, wish)) return null;
     return { kind: 'change-stream', stream: wish, expected: null };

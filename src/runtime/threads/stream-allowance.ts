@@ -45,7 +45,8 @@ export class StreamAllowance {
       if (this.#streams.length + this.#addedStreamsOfNode >= streamsMax) return `the node has reached journal.streams_max (${streamsMax})`;
       const quota = this.#catalogue.reader.get('tenant', { name: tenant })?.quotas.streams ?? 0;
       const added = (this.#addedStreams.get(tenant) ?? 0) + 1;
-      if (quota > 0 && (totals.streamsByTenant.get(tenant) ?? 0) + added > quota) return `the tenant "${tenant}" may have ${quota} streams`;
+      if (quota > 0 && (totals.streamsByTenant.get(tenant) ?? 0) + added > quota)
+        return `the tenant "${tenant}" has reached its quota of ${quota} streams`;
       this.#addedStreams.set(tenant, added);
       this.#addedStreamsOfNode += 1;
     }

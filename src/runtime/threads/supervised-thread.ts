@@ -146,7 +146,7 @@ export class SupervisedThread<Order, Notice extends { readonly kind: string }> {
     const isSilent = this.#silence.isSilent(nowMs);
     if (this.#phase === 'waiting' && nowMs >= this.#restartAtMs) this.start();
     else if (isSilent && (this.#phase === 'serving' || this.#phase === 'starting'))
-      this.fail('hung', 'does not answer and is ended', { silentMs: this.#silence.silenceMsMax });
+      this.fail('hung', 'does not respond and is terminated', { silentMs: this.#silence.silenceMsMax });
     if (nowMs < this.#exitByMs) return;
     this.#exitByMs = Number.POSITIVE_INFINITY;
     this.#options.onUnstoppable?.();
@@ -212,7 +212,7 @@ export class SupervisedThread<Order, Notice extends { readonly kind: string }> {
     if (error === null) return;
     this.#deathsInRow = livedMs < rules.stableMs ? this.#deathsInRow + 1 : 1;
     const delayMs = rules.restartMs[Math.min(this.#deathsInRow, rules.restartMs.length) - 1];
-    log.error(`${name}.died`, `${what} died and is replaced`, { delayMs, error });
+    log.error(`${name}.died`, `${what} crashed and is being restarted`, { delayMs, error });
     this.restarts += 1;
     this.#phase = 'waiting';
     this.#restartAtMs = clock.monotonicMs() + delayMs;

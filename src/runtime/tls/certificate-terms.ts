@@ -39,22 +39,22 @@ export function termsOf(listener: string, { cert, ca, crl = '', byServerName = [
 }
 
 const OUTCOME: Readonly<Record<TermKind, string>> = {
-  certificate: 'clients that verify it do not connect',
-  chain: 'clients that verify it do not connect',
-  authority: 'clients with a certificate of it are refused',
-  'revoked-list': 'clients with a certificate of its authority are refused, revoked or not',
+  certificate: 'clients that verify it cannot connect',
+  chain: 'clients that verify it cannot connect',
+  authority: 'clients with a certificate from this CA are refused',
+  'revoked-list': 'all clients with a certificate from its CA are refused, revoked or not',
 };
 const WHAT: Readonly<Record<TermKind, string>> = {
   certificate: 'a certificate',
-  chain: 'the certificate of an authority in the chain',
-  authority: 'the certificate of an authority',
-  'revoked-list': 'a list of revoked certificates',
+  chain: 'a CA certificate in the chain',
+  authority: 'a CA certificate',
+  'revoked-list': 'a certificate revocation list',
 };
 
 /** In words, if it is not good now; null: it is. */
 export function faultOfTerm({ kind, notBeforeMs, notAfterMs }: CertificateTerm, nowMs: number): string | null {
-  if (notAfterMs <= nowMs) return `${WHAT[kind]} ended at ${new Date(notAfterMs).toISOString()}: ${OUTCOME[kind]}`;
-  if (notBeforeMs > nowMs) return `${WHAT[kind]} is good from ${new Date(notBeforeMs).toISOString()} on: until then ${OUTCOME[kind]}`;
+  if (notAfterMs <= nowMs) return `${WHAT[kind]} expired at ${new Date(notAfterMs).toISOString()}: ${OUTCOME[kind]}`;
+  if (notBeforeMs > nowMs) return `${WHAT[kind]} is not valid before ${new Date(notBeforeMs).toISOString()}: until then ${OUTCOME[kind]}`;
   return null;
 }
 
@@ -82,5 +82,8 @@ export function warnOf(terms: readonly CertificateTerm[], nowMs: number, log: Lo
   const listed = new Set(terms.flatMap(({ kind, name }) => (kind === 'revoked-list' ? [name] : [])));
   for (const { kind, listener, name } of terms)
     if (kind === 'authority' && listed.size > 0 && !listed.has(name))
-      log.warn('tls.no-list', 'crl has no list of this authority: clients with a certificate of it are refused', { listener, name });
+      log.warn('tls.no-list', 'crl has no revocation list for this CA: clients with a certificate from this CA are refused', {
+        listener,
+        name,
+      });
 }

@@ -22,7 +22,7 @@ export interface PeerFiles extends KeyPair {
 export function readMaterial(definition: ListenerDefinition, development: KeyPair | null): TlsMaterial {
   const { name, cert, key, ca, crl, psk_file, sni } = definition;
   const own = cert === '' ? development : readPair(name, { cert, key });
-  if (own === null) throw new BrokerError('RMQ-1038', `(${name}: the development authority has made none yet)`);
+  if (own === null) throw new BrokerError('RMQ-1038', `(${name}: the development CA has not issued a certificate yet)`);
   return {
     ...own,
     ca: readOptional(`${name}.ca`, ca, 'certificate'),

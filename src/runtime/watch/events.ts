@@ -134,14 +134,16 @@ export class Events {
 
   #ofFilter(tenant: string, filter: string): EventChannel {
     if (checkFilter(filter, Number.MAX_SAFE_INTEGER) !== 'ok')
-      throw new BrokerError('RMQ-1036', '(filter: not a valid topic filter, or a shared one)');
+      throw new BrokerError('RMQ-1036', '(filter: must be a valid topic filter and not a shared subscription)');
     const ofMessages = [...this.#channels.values()].filter(({ tap }) => tap !== null);
     const known = ofMessages.find(({ tap }) => tap?.tenant === tenant && tap.filter === filter);
     if (known !== undefined) return known;
     if (ofMessages.length >= FILTERS_MAX) {
       const unused = ofMessages.find(({ listeners }) => listeners.size === 0)?.tap ?? null;
       if (unused === null)
-        throw new BrokerError('RMQ-1033', `(${FILTERS_MAX} filters are listened to)`, { cure: 'End one of their listeners' });
+        throw new BrokerError('RMQ-1033', `(event streams already use ${FILTERS_MAX} filters)`, {
+          cure: 'Close one of these event streams',
+        });
       this.#close(unused.number);
     }
     this.#tapLast += 1;

@@ -79,7 +79,7 @@ export class Traces {
   /** @throws BrokerError RMQ-1023. */
   stop(name: string, nowMs: number): void {
     const running = this.#running.get(name);
-    if (running === undefined) throw new BrokerError('RMQ-1023', `(there is no trace "${name}" that runs)`, { cure: CURE });
+    if (running === undefined) throw new BrokerError('RMQ-1023', `(trace "${name}" is not running)`, { cure: CURE });
     this.#end(running, 'it was stopped', nowMs);
   }
 
@@ -95,13 +95,14 @@ export class Traces {
         // Whole lines, as far as there is room.
         const room = Buffer.from(text).subarray(0, left);
         this.#write(running, room.subarray(0, room.lastIndexOf(0x0a) + 1).toString(), nowMs);
-        if (this.#running.has(name)) this.#end(running, 'its size is reached', nowMs);
+        if (this.#running.has(name)) this.#end(running, 'the size limit was reached', nowMs);
       }
     }
   }
 
   tick(nowMs: number): void {
-    for (const running of [...this.#running.values()]) if (running.endsAtMs <= nowMs) this.#end(running, 'its time is over', nowMs);
+    for (const running of [...this.#running.values()])
+      if (running.endsAtMs <= nowMs) this.#end(running, 'the time limit was reached', nowMs);
   }
 
   /** The process goes on to its end. */
@@ -133,15 +134,15 @@ export class Traces {
         closeSync(descriptor);
       }
     } catch (cause) {
-      throw new BrokerError('RMQ-1023', `(there is no trace "${name}")`, { cause, cure: CURE });
+      throw new BrokerError('RMQ-1023', `(trace "${name}" does not exist)`, { cause, cure: CURE });
     }
     return { bytes: page.subarray(0, length), next: length < PAGE_BYTES ? -1 : offset + length };
   }
 
   /** @throws BrokerError RMQ-1023, RMQ-1031. */
   delete(name: string): void {
-    if (this.#running.has(name)) throw new BrokerError('RMQ-1031', `(the trace "${name}" runs: stop it first)`);
-    if (!this.#files().includes(name)) throw new BrokerError('RMQ-1023', `(there is no trace "${name}")`, { cure: CURE });
+    if (this.#running.has(name)) throw new BrokerError('RMQ-1031', `(the trace "${name}" is running; stop it first)`);
+    if (!this.#files().includes(name)) throw new BrokerError('RMQ-1023', `(trace "${name}" does not exist)`, { cure: CURE });
     rmSync(this.#pathOf(name), { force: true });
   }
 
@@ -154,7 +155,7 @@ export class Traces {
 
   #end(running: Running, why: string, nowMs: number): void {
     const { name } = running.order;
-    const lost = running.lost === 0 ? '' : `, ${running.lost} packets found no room`;
+    const lost = running.lost === 0 ? '' : `, ${running.lost} packets were not recorded`;
     const note = `# ${new Date(nowMs).toISOString()} end: ${why}${lost}\n`;
     this.#running.delete(name);
     try {
@@ -163,7 +164,7 @@ export class Traces {
       this.#log.warn('trace.cut', 'the end of a trace could not be written', { name, error });
     }
     closeSync(running.descriptor);
-    this.#log.info('trace.ended', 'a trace of packets ended', { name, why, bytes: running.bytes, lost: running.lost });
+    this.#log.info('trace.ended', 'a packet trace ended', { name, why, bytes: running.bytes, lost: running.lost });
     this.#tell(this.specs);
   }
 
@@ -190,4 +191,4 @@ export class Traces {
   }
 }
 
-const CURE = 'Look for the name with `robust-ctl mqtt trace list`';
+const CURE = 'List the traces with `robust-ctl mqtt trace list`';

@@ -50,7 +50,7 @@ export function adoptLongCommits(lane: EarlierLane): void {
     const segments = [...new Set(finished.map(({ segment }) => segment))];
     ahead.adopt(new Map(segments.map((id) => [id, missingOf(id, placesIn(id))])), last);
   } catch (cause) {
-    throw new StoreError('io-error', `cannot read what was committed last to ${directory}: ${String(cause)}`, { cause });
+    throw new StoreError('io-error', `cannot read the last commit in ${directory}: ${String(cause)}`, { cause });
   }
 }
 

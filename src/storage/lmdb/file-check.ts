@@ -78,7 +78,7 @@ export class LmdbFile {
       if (isEntryKey(key) || isRemovedMark(key) || Buffer.compare(key, SEALED_MARK) === 0) return;
       if (!isFooterKey(key)) throw corrupt(this.path, 'has a key of an unknown kind');
     }
-    if (!isWhole(key, node.value())) throw corrupt(this.path, `a ${this.role === 'segment' ? 'footer' : 'row'} is not what was written`);
+    if (!isWhole(key, node.value())) throw corrupt(this.path, `a ${this.role === 'segment' ? 'footer' : 'row'} fails its checksum`);
   }
 
   /** A list: count u64, then page numbers, each u64. 0 is an unused place; a negative one says how many pages the next one begins. */
@@ -86,7 +86,7 @@ export class LmdbFile {
     const numbers = Buffer.from(list.buffer, list.byteOffset, list.length);
     if (numbers.length < 8 || numbers.length % 8 !== 0) throw corrupt(this.path, 'has a free list of an odd length');
     const count = Number(numbers.readBigInt64LE(0));
-    if (count < 0 || count > numbers.length / 8 - 1) throw corrupt(this.path, 'has a free list that is longer than its place');
+    if (count < 0 || count > numbers.length / 8 - 1) throw corrupt(this.path, 'has a free list that exceeds its page');
     let run = 1;
     for (let i = 1; i <= count; i += 1) {
       const number = Number(numbers.readBigInt64LE(i * 8));
@@ -95,7 +95,7 @@ export class LmdbFile {
         run = -number;
         continue;
       }
-      if (!trees.isKnown(number) || !trees.isKnown(number + run - 1)) throw corrupt(this.path, 'has a free page that it does not have');
+      if (!trees.isKnown(number) || !trees.isKnown(number + run - 1)) throw corrupt(this.path, 'lists a free page outside the file');
       for (let page = number; page < number + run; page += 1) {
         if (trees.isUsed(page) || isFree[page] === 1) throw corrupt(this.path, `has page ${page} in its free list and in use`);
         isFree[page] = 1;

@@ -52,21 +52,21 @@ export interface FileMeta extends MetaPage {
 export function corrupt(path: string, what: string): StoreError {
   return new StoreError(
     'corrupt',
-    `${what} (${path}). The file is not as it was written: keep it, and run \`robust-ctl journal verify\` while the server is stopped`,
+    `${what} (${path}). The file is damaged: keep it, and run \`robust-ctl journal verify\` while the server is stopped`,
   );
 }
 
 /** @returns what is wrong with it, or the meta page. */
 function parseMeta(page: Buffer, pageNumber: bigint): MetaPage | string {
-  if (page.readBigUInt64LE(0) !== pageNumber || (page.readUInt16LE(18) & PAGE_FLAG_META) === 0) return 'is no meta page';
-  if (page.readUInt32LE(24) !== MAGIC) return 'has not the magic number';
-  if ((page.readUInt32LE(28) & 0xffff) !== DATA_VERSION) return 'has another data version';
+  if (page.readBigUInt64LE(0) !== pageNumber || (page.readUInt16LE(18) & PAGE_FLAG_META) === 0) return 'is not a meta page';
+  if (page.readUInt32LE(24) !== MAGIC) return 'has the wrong magic number';
+  if ((page.readUInt32LE(28) & 0xffff) !== DATA_VERSION) return 'has an unsupported data version';
   const pageBytes = page.readUInt32LE(FREE_LIST_AT);
-  if (pageBytes < PAGE_BYTES_MIN || pageBytes > PAGE_BYTES_MAX || (pageBytes & (pageBytes - 1)) !== 0) return 'has no page size';
+  if (pageBytes < PAGE_BYTES_MIN || pageBytes > PAGE_BYTES_MAX || (pageBytes & (pageBytes - 1)) !== 0) return 'has an invalid page size';
   const transaction = page.readBigUInt64LE(152);
-  if (transaction !== 0n && (transaction & 1n) !== pageNumber) return 'has a transaction of the other page';
+  if (transaction !== 0n && (transaction & 1n) !== pageNumber) return 'has a transaction id that belongs to the other meta page';
   const lastPage = page.readBigUInt64LE(144);
-  if (lastPage > BigInt(Number.MAX_SAFE_INTEGER) / BigInt(pageBytes)) return 'counts more pages than any disk has';
+  if (lastPage > BigInt(Number.MAX_SAFE_INTEGER) / BigInt(pageBytes)) return 'has an impossible page count';
   for (const at of [FREE_LIST_AT, MAIN_TABLE_AT]) {
     const root = page.readBigUInt64LE(at + 40);
     const depth = page.readUInt16LE(at + 6);
@@ -74,8 +74,8 @@ function parseMeta(page: Buffer, pageNumber: bigint): MetaPage | string {
     if (isEmpty ? depth !== 0 : root < 2n || root > lastPage || depth === 0 || depth > TREE_DEPTH_MAX) return 'has a root out of range';
     let pages = 0n;
     for (const field of [8, 16, 24]) pages += page.readBigUInt64LE(at + field);
-    if (pages > lastPage) return 'counts more pages than there are';
-    if ((page.readUInt16LE(at + 4) & FLAGS_OF_ORDER) !== (at === FREE_LIST_AT ? FLAG_INTEGER_KEY : 0)) return 'has keys in another order';
+    if (pages > lastPage) return 'counts more pages than the file has';
+    if ((page.readUInt16LE(at + 4) & FLAGS_OF_ORDER) !== (at === FREE_LIST_AT ? FLAG_INTEGER_KEY : 0)) return 'has an unexpected key order';
   }
   return { pageBytes, transaction, lastPage: Number(lastPage), free: rootAt(page, FREE_LIST_AT), main: rootAt(page, MAIN_TABLE_AT) };
 }
@@ -98,7 +98,7 @@ export function readMeta(path: string, file: number, isGrowing: boolean): FileMe
   const { size } = fstatSync(file);
   if (size === 0) return null;
   const first = readAt(file, 0, META_BYTES);
-  if (first === null) throw corrupt(path, `${size} bytes are no LMDB file`);
+  if (first === null) throw corrupt(path, `${size} bytes are too few for an LMDB file`);
   const zero = parseMeta(first, 0n);
   if (typeof zero === 'string') throw corrupt(path, `page 0 ${zero}`);
   const second = readAt(file, zero.pageBytes, META_BYTES);
@@ -108,7 +108,7 @@ export function readMeta(path: string, file: number, isGrowing: boolean): FileMe
   if (one.pageBytes !== zero.pageBytes) throw corrupt(path, 'has two page sizes');
   const distance = one.transaction - zero.transaction;
   const isFresh = distance === 0n && one.transaction === 0n;
-  if (!isFresh && distance !== 1n && distance !== -1n) throw corrupt(path, 'has a meta page of another time');
+  if (!isFresh && distance !== 1n && distance !== -1n) throw corrupt(path, 'has an outdated meta page');
   const [latest, older] = one.transaction > zero.transaction ? [one, zero] : [zero, one];
   // A transaction number that is wrong by two would make the last commit look like the one before it.
   if (older.lastPage > latest.lastPage) throw corrupt(path, 'shrank, which an LMDB file never does');

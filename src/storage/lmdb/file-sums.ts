@@ -77,5 +77,5 @@ export function differenceOf(stored: FileSums, found: FileSums): string | null {
   for (let i = 0; i < stored.pieces.length; i += 1) if (stored.pieces[i] !== found.pieces[i]) wrong.push(i);
   if (wrong.length === 0) return null;
   const some = wrong.slice(0, 8).join(', ');
-  return `${wrong.length} of ${stored.pieces.length} MiB are not what was sealed: number ${some}${wrong.length > 8 ? ', ...' : ''}`;
+  return `${wrong.length} of ${stored.pieces.length} MiB fail their checksum: block ${some}${wrong.length > 8 ? ', ...' : ''}`;
 }

@@ -22,7 +22,7 @@ export class GrowingFile {
   /** @throws StoreError corrupt. */
   mustBeWhole(): void {
     const { bytes } = this;
-    if (bytes < this.#seen) throw corrupt(this.path, `was cut short to ${bytes} of ${this.#seen} bytes`);
+    if (bytes < this.#seen) throw corrupt(this.path, `was truncated to ${bytes} of ${this.#seen} bytes`);
     this.#seen = bytes;
   }
 }

@@ -289,7 +289,7 @@ export class LmdbSegment implements WritableSegment {
   }
 
   #whole(key: Uint8Array, stored: Uint8Array): Uint8Array {
-    if (!isWhole(key, stored)) throw corrupt(this.#options.file.path, 'a footer is not what was written');
+    if (!isWhole(key, stored)) throw corrupt(this.#options.file.path, 'a footer fails its checksum');
     return contentOf(stored);
   }
 }

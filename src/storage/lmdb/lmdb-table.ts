@@ -64,6 +64,6 @@ export class LmdbTable implements StateTableStore {
 }
 
 function checked(key: Uint8Array, stored: Uint8Array): Uint8Array {
-  if (!isWhole(key, stored)) throw new StoreError('corrupt', 'a row of the table is not what was written');
+  if (!isWhole(key, stored)) throw new StoreError('corrupt', 'a row of the table fails its checksum');
   return contentOf(stored);
 }

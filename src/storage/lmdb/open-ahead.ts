@@ -28,7 +28,7 @@ export function openAhead(options: WriteAheadLogOptions, names: Set<string>, log
     copyFileSync(path, copyPath);
     flushPath(copyPath);
     names.add(copy);
-    log.error('journal.log-corrupt', 'a part of the write-ahead log is not what was written: its records are missing', {
+    log.error('journal.log-corrupt', 'a part of the write-ahead log is damaged; its records are missing', {
       code: 'RMQ-1021',
       copy,
     });

@@ -73,7 +73,7 @@ export class PageTrees {
       const count = this.#checkHead(page, number, depth === 1 ? PAGE_FLAG_LEAF : PAGE_FLAG_BRANCH);
       const at = this.#nodeAt(page, number, count - 1);
       const keyEnd = at + NODE_BYTES + page.readUInt16LE(at + 6);
-      if (keyEnd > page.length) throw this.#bad(number, 'a key leads out of it');
+      if (keyEnd > page.length) throw this.#bad(number, 'a key extends beyond the page');
       if (depth === 1) return new Uint8Array(page.subarray(at + NODE_BYTES, keyEnd));
       number = childOf(page, at);
     }
@@ -113,7 +113,7 @@ export class PageTrees {
         continue;
       }
       const keyLength = page.readUInt16LE(at + 6);
-      if (at + NODE_BYTES + keyLength > page.length) throw this.#bad(number, 'a key leads out of it');
+      if (at + NODE_BYTES + keyLength > page.length) throw this.#bad(number, 'a key extends beyond the page');
       if (i > 0 && !walk.enter(page.subarray(at + NODE_BYTES, at + NODE_BYTES + keyLength)))
         throw this.#bad(number, 'keys are out of order');
       if (!this.#descend(childOf(page, at), depth - 1, walk)) return false;
@@ -127,13 +127,13 @@ export class PageTrees {
     const length = page.readUInt32LE(at);
     const keyEnd = at + NODE_BYTES + page.readUInt16LE(at + 6);
     if (flags !== 0 && flags !== NODE_FLAG_OVERFLOW) throw this.#bad(number, 'a node is of an unknown kind');
-    if (keyEnd + (flags === 0 ? length : OVERFLOW_BYTES) > page.length) throw this.#bad(number, 'a node leads out of it');
+    if (keyEnd + (flags === 0 ? length : OVERFLOW_BYTES) > page.length) throw this.#bad(number, 'a node extends beyond the page');
     let overflow = 0;
     if (flags !== 0) {
       overflow = this.#pageNumber(page, keyEnd);
       const pages = this.#pageNumber(page, keyEnd + 16);
       if (pages < Math.floor((HEADER_BYTES - 1 + length) / page.length) + 1) throw this.#bad(number, 'a value has too few pages');
-      if (!this.#isInside(overflow) || !this.#isInside(overflow + pages - 1)) throw this.#bad(number, 'a value leads out of the file');
+      if (!this.#isInside(overflow) || !this.#isInside(overflow + pages - 1)) throw this.#bad(number, 'a value extends beyond the file');
       this.#checkOverflow(page, keyEnd, overflow);
       for (let i = 0; i < pages; i += 1) this.#use(overflow + i);
     }
@@ -142,14 +142,14 @@ export class PageTrees {
   }
 
   #read(number: number, depth: number): Buffer {
-    if (!this.#isInside(number)) throw this.#bad(number, 'it is not in the file');
+    if (!this.#isInside(number)) throw this.#bad(number, 'beyond the end of the file');
     this.#use(number);
     let page = this.#levels[depth];
     if (page === undefined) {
       page = Buffer.alloc(this.#meta.pageBytes);
       this.#levels[depth] = page;
     }
-    if (readSync(this.#file, page, 0, page.length, number * page.length) !== page.length) throw this.#bad(number, 'it is cut short');
+    if (readSync(this.#file, page, 0, page.length, number * page.length) !== page.length) throw this.#bad(number, 'truncated');
     return page;
   }
 
@@ -158,25 +158,23 @@ export class PageTrees {
     const lower = page.readUInt16LE(20);
     const upper = page.readUInt16LE(22);
     this.#checkIdentity(page, number, kind);
-    if (lower === 0 || lower % 2 !== 0 || lower > upper || upper + HEADER_BYTES > page.length)
-      throw this.#bad(number, 'its bounds are wrong');
+    if (lower === 0 || lower % 2 !== 0 || lower > upper || upper + HEADER_BYTES > page.length) throw this.#bad(number, 'invalid bounds');
     return lower / 2;
   }
 
   /** A page that seems to be of a later transaction would be written in place, where the map is read-only. */
   #checkIdentity(head: Buffer, number: number, kind: number): void {
-    if (this.#pageNumber(head, 0) !== number || head.readUInt16LE(18) !== kind)
-      throw this.#bad(number, 'it is not the page that was meant');
-    if (head.readBigUInt64LE(8) > this.#meta.transaction) throw this.#bad(number, 'it is of a transaction that has not been');
+    if (this.#pageNumber(head, 0) !== number || head.readUInt16LE(18) !== kind) throw this.#bad(number, 'unexpected page number or type');
+    if (head.readBigUInt64LE(8) > this.#meta.transaction) throw this.#bad(number, 'belongs to a transaction that was never committed');
   }
 
   #checkOverflow(page: Buffer, at: number, number: number): void {
     const head = this.#overflowHead;
-    if (readSync(this.#file, head, 0, HEADER_BYTES, number * page.length) !== HEADER_BYTES) throw this.#bad(number, 'it is cut short');
+    if (readSync(this.#file, head, 0, HEADER_BYTES, number * page.length) !== HEADER_BYTES) throw this.#bad(number, 'truncated');
     this.#checkIdentity(head, number, PAGE_FLAG_OVERFLOW);
     // The node repeats number, transaction and length of what it points to.
     if (head.compare(page, at, at + 16, 0, 16) !== 0 || head.readUInt32LE(20) !== page.readUInt32LE(at + 16))
-      throw this.#bad(number, 'it is not the value that was meant');
+      throw this.#bad(number, 'unexpected overflow page');
   }
 
   #nodeAt(page: Buffer, number: number, i: number): number {
@@ -186,7 +184,7 @@ export class PageTrees {
   }
 
   #use(number: number): void {
-    if (this.#used[number] === 1) throw this.#bad(number, 'it is used twice');
+    if (this.#used[number] === 1) throw this.#bad(number, 'referenced twice');
     this.#used[number] = 1;
   }
 

@@ -64,7 +64,7 @@ export class AuditLog {
     // What is wrong stays as it is; the chain goes on behind it, in a file of its own.
     this.#number += 1;
     this.#bytes = 0;
-    options.log.error('audit.damaged', 'the audit log is not what was written', { path, ...fault });
+    options.log.error('audit.damaged', 'the audit log was modified or is damaged', { path, ...fault });
     this.record('audit.damaged', { file: path, ...fault });
   }
 

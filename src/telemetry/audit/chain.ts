@@ -63,14 +63,14 @@ function linkOf(line: string, before: AuditLink | null): AuditLink | string {
   try {
     parsed = JSON.parse(line);
   } catch {
-    return 'it is no JSON: it was changed, or not written to its end';
+    return 'invalid JSON: the line was modified or is incomplete';
   }
-  if (typeof parsed !== 'object' || parsed === null) return 'it is no record';
+  if (typeof parsed !== 'object' || parsed === null) return 'not an audit record';
   const { hash, ...body } = parsed as Readonly<Record<string, unknown>>;
-  if (typeof hash !== 'string' || typeof body.seq !== 'number') return 'it has no place in the chain';
-  if (hashOf(JSON.stringify(body)) !== hash) return 'it is not what was written';
-  if (before !== null && body.previous !== before.hash) return 'the line before it is another one, or is missing';
-  if (before !== null && body.seq !== before.seq + 1) return 'its number does not follow';
+  if (typeof hash !== 'string' || typeof body.seq !== 'number') return 'the fields of the hash chain are missing';
+  if (hashOf(JSON.stringify(body)) !== hash) return 'hash mismatch: the record was modified';
+  if (before !== null && body.previous !== before.hash) return 'the previous line was replaced or removed';
+  if (before !== null && body.seq !== before.seq + 1) return 'the sequence number is out of order';
   return { seq: body.seq, hash };
 }
 

@@ -66,7 +66,7 @@ function reasonOf(errno: number, port: number): string {
     const owner = portOwner(port);
     return owner === null ? 'the port is in use' : `in use by pid ${owner}`;
   }
-  if (errno === constants.errno.EACCES) return 'this user may not use the port';
+  if (errno === constants.errno.EACCES) return 'no permission to use the port';
   if (errno === constants.errno.EADDRNOTAVAIL) return 'this machine does not have the address';
   if (errno === constants.errno.EINVAL) return 'this is not an address';
   return nameOf(errno);

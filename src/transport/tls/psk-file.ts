@@ -23,13 +23,14 @@ export function parsePskFile(text: string, where: string): ReadonlyMap<string, U
 
 function addKey(keys: Map<string, Uint8Array>, line: string): string {
   const colon = line.lastIndexOf(':');
-  if (colon < 1) return 'has the form identity:key';
+  if (colon < 1) return 'expected identity:key';
   const identity = line.slice(0, colon);
-  if (!isReadable(identity)) return 'it is not UTF-8';
+  if (!isReadable(identity)) return 'the line is not UTF-8';
   const digits = line.slice(colon + 1);
   if (Buffer.byteLength(identity) > IDENTITY_BYTES_MAX) return 'the identity is too long';
-  if (!/^(?:[0-9A-Fa-f]{2})+$/.test(digits) || digits.length > 2 * KEY_BYTES_MAX) return 'the key is an even number of hexadecimal digits';
-  if (keys.has(identity)) return 'the identity is there twice';
+  if (!/^(?:[0-9A-Fa-f]{2})+$/.test(digits) || digits.length > 2 * KEY_BYTES_MAX)
+    return 'the key must be an even number of hexadecimal digits';
+  if (keys.has(identity)) return 'duplicate identity';
   if (keys.size === KEYS_MAX) return 'too many keys';
   keys.set(identity, Buffer.from(digits, 'hex'));
   return '';

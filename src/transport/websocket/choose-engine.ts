@@ -14,7 +14,7 @@ export interface WsEngineChoice {
  * @param setting `mqtt.ws.engine`. `auto` takes uWebSockets.js where its binary is the one that was checked.
  */
 export async function chooseWsEngine(setting: 'auto' | 'uws' | 'ws'): Promise<WsEngineChoice> {
-  if (setting === 'ws') return { kind: 'ws', reason: 'ws, as mqtt.ws.engine says' };
+  if (setting === 'ws') return { kind: 'ws', reason: 'ws, as set by mqtt.ws.engine' };
   const finding = await loadUws();
   if ('module' in finding) return { kind: 'uws', reason: 'uWebSockets.js (uws-pack 20.0.8), checksum verified' };
   if (setting === 'uws') throw new BrokerError('RMQ-1017', `(mqtt.ws.engine = "uws"): ${finding.unusable}`);

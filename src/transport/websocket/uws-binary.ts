@@ -60,12 +60,12 @@ export async function loadUws(): Promise<UwsFinding> {
   const binary = `${process.platform}_${process.arch}_${process.versions.modules}`;
   const here = fileURLToPath(import.meta.url);
   const path = findBinary(dirname(here), `uws_${binary}.node`);
-  if (path === null) return { unusable: `there is no binary of uWebSockets.js for ${binary} that was checked` };
+  if (path === null) return { unusable: `there is no verified binary of uWebSockets.js for ${binary}` };
   try {
     const module: unknown = createRequire(here)(path);
-    return isUwsModule(module) ? { module } : { unusable: 'uWebSockets.js does not export what it should' };
+    return isUwsModule(module) ? { module } : { unusable: 'uWebSockets.js lacks the expected exports' };
   } catch (error) {
-    return { unusable: `uWebSockets.js does not load: ${firstLine(error)}` };
+    return { unusable: `uWebSockets.js failed to load: ${firstLine(error)}` };
   }
 }
 

@@ -130,7 +130,7 @@ function route(app: UwsApp, options: WsEngineOptions, onOpen: OnWebSocket, socke
       response.writeStatus('426 Upgrade Required').writeHeader('Upgrade', 'websocket').end('MQTT over WebSocket.');
     });
   }
-  app.any('/*', (response) => answer(response, '404 Not Found', 'Nothing here.'));
+  app.any('/*', (response) => answer(response, '404 Not Found', 'Not found.'));
 }
 
 /** All lines of that name (RFC 9110 §5.3): `getHeader` has one alone. */
@@ -181,7 +181,7 @@ class UwsWsSocket implements CarrierSocket {
   }
 
   refuseText(): void {
-    if (!this.isGone) this.#uws.end(WS_CLOSE.unsupported, 'MQTT is binary');
+    if (!this.isGone) this.#uws.end(WS_CLOSE.unsupported, 'MQTT needs binary frames');
   }
 
   peer(): PeerFacts {

@@ -100,7 +100,7 @@ function route(server: Server, options: WsEngineOptions, onOpen: OnWebSocket, so
   server.on('request', (request, response) => {
     const isPath = pathOf(request.url ?? '') === path;
     response.writeHead(isPath ? 426 : 404, isPath ? { upgrade: 'websocket', connection: 'close' } : { connection: 'close' });
-    response.end(isPath ? 'MQTT over WebSocket.' : 'Nothing here.');
+    response.end(isPath ? 'MQTT over WebSocket.' : 'Not found.');
   });
   server.on('upgrade', (request, stream, head) => {
     stream.on('error', () => stream.destroy());
@@ -123,7 +123,7 @@ function adopt(ws: WebSocket, peer: () => PeerFacts, onOpen: OnWebSocket, socket
     if (!socket.isOpen) return;
     assert(Buffer.isBuffer(data), 'ws gives one buffer per message');
     if (isBinary) socket.carried?.onBytes(data);
-    else ws.close(WS_CLOSE.unsupported, 'MQTT is binary');
+    else ws.close(WS_CLOSE.unsupported, 'MQTT needs binary frames');
   });
   ws.on('close', (code) => {
     socket.isOpen = false;

@@ -64,11 +64,11 @@ function readPublish(reader: WireReader, version: ProtocolVersion, view: Publish
   const firstByte = reader.readU8();
   const qos = (firstByte >> PUBLISH_QOS_SHIFT) & 3;
   if (qos === 3) throw malformed('a PUBLISH has QoS 3'); // MQTT-3.3.1-4
-  if (reader.readVarint() !== reader.remaining) throw malformed('the remaining length is not that of the frame');
+  if (reader.readVarint() !== reader.remaining) throw malformed('the remaining length does not match the frame');
   view.qos = qos as 0 | 1 | 2;
   view.isDuplicate = (firstByte & PUBLISH_DUPLICATE) !== 0;
   view.isRetained = (firstByte & PUBLISH_RETAIN) !== 0;
-  if (qos === 0 && view.isDuplicate) throw malformed('a PUBLISH with QoS 0 says it is a duplicate'); // MQTT-3.3.1-2
+  if (qos === 0 && view.isDuplicate) throw malformed('a PUBLISH with QoS 0 has the DUP flag'); // MQTT-3.3.1-2
   view.topicLength = reader.readU16();
   view.topicOffset = reader.skip(view.topicLength);
   view.packetId = qos === 0 ? 0 : reader.readU16();
@@ -76,7 +76,7 @@ function readPublish(reader: WireReader, version: ProtocolVersion, view: Publish
   if (version === 5) view.properties.read(reader, PACKET.publish);
   else view.properties.clear();
   readPropertyValues(view);
-  if (view.topicLength === 0 && view.topicAlias === 0) throw protocolError('there is neither a topic nor an alias for one'); // §3.3.2.1
+  if (view.topicLength === 0 && view.topicAlias === 0) throw protocolError('a PUBLISH has neither a topic nor a topic alias'); // §3.3.2.1
   view.payloadLength = reader.remaining;
   view.payloadOffset = reader.position;
 }

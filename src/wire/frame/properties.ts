@@ -133,14 +133,14 @@ export class PropertyScan {
 
   #readOne(reader: WireReader, place: number): void {
     const identifier = reader.readVarint();
-    if (identifier > IDENTIFIER_MAX || FORMS[identifier] === 0) throw malformed('no such property exists');
+    if (identifier > IDENTIFIER_MAX || FORMS[identifier] === 0) throw malformed('unknown property');
     // §2.2.2.2: a property of another packet type makes the packet malformed.
     if (((PLACES[identifier] >>> place) & 1) === 0) throw malformed('a property does not belong in this packet');
     const isRepeated = this.has(identifier);
     this.#readValue(reader, identifier);
     if (identifier === PROPERTY.userProperty) return;
     // A client's subscription identifier is refused in PUBLISH (§3.3.4-6), so no packet that we read may repeat it.
-    if (isRepeated) throw protocolError('a property is there twice');
+    if (isRepeated) throw protocolError('duplicate property');
     if (identifier < 32) this.#seenLow |= 1 << identifier;
     else this.#seenHigh |= 1 << (identifier & 31);
     const rule = RULES[identifier];

@@ -178,7 +178,11 @@ test('http: the description names every question with its fields, and each has a
     (path) => Object.values(path),
   );
   const asked = QUESTIONS.filter(({ http }) => http !== null).map(({ name }) => name);
-  assert.deepEqual(operations.map(({ operationId }) => operationId).sort(), [...asked, EVENTS_READ.name].sort());
+  for (const noun of ['users', 'acl-rules', 'bans']) {
+    const { operationId: _, ...current } = paths[`/api/v1/${noun}`].get;
+    assert.deepEqual(paths[`/api/v1/mqtt/${noun}`].get, { ...current, deprecated: true }, 'the former path is described alike');
+  }
+  assert.deepEqual(operations.flatMap(({ operationId }) => operationId ?? []).sort(), [...asked, EVENTS_READ.name].sort());
   for (const { operationId, summary } of operations) assert.ok(summary.length > 10 && !summary.endsWith('.'), operationId);
   const list = paths['/api/v1/mqtt/clients'].get;
   assert.deepEqual(list.parameters.map(({ name }: { name: string }) => name).sort(), [

@@ -48,7 +48,7 @@ test('event stream: for who reads nothing messages are left out, at most 1 MB wa
   assert.equal(stream.fault, null);
   nowMs = 21_000;
   stream.tick();
-  assert.equal(stream.fault, 'it reads nothing');
+  assert.equal(stream.fault, 'the client stopped reading');
   assert.ok(response.destroyed);
 });
 
@@ -60,7 +60,7 @@ test('event stream: an alarm is never left out: who has no room for it is cut of
     assert.ok(response.writableLength <= WAITING_BYTES_MAX);
     await new Promise((resolve) => setImmediate(resolve));
   }
-  assert.equal(stream.fault, 'it does not keep up');
+  assert.equal(stream.fault, 'the client reads too slowly');
 });
 
 test('event stream: who reads again hears how many were left out', async (context) => {

@@ -163,7 +163,7 @@ test('rules: a name that is no level makes an allowing rule match nothing, and a
     for (const topic of ['d/a/b', 'd/x', 'd', 'd/#/x', 'a'])
       assert.equal(allowing.mayPublish(topic, 0, false), false, `${JSON.stringify(clientId)} ${topic}`);
     assert.equal(allowing.maySubscribe('d/#', 0), 'no');
-    assert.match(allowing.explain('publish', 'd/a', 0, false), /do not fit/);
+    assert.match(allowing.explain('publish', 'd/a', 0, false), /cannot be applied/);
     const denying = rightsOf({ a: rule(`d/${CLIENT_ID}/#`, { permission: 'deny' }), b: rule('#', { order: 1 }) }, { clientId });
     assert.equal(denying.mayPublish('d/a/b', 0, false), false);
     assert.equal(denying.mayPublish('e', 0, false), true);

@@ -64,5 +64,5 @@ test('templates: values stand where they belong, and are never read as places ag
     '\\${password}',
   );
   assert.deepEqual(new TemplateTable({ u: '${username}', x: 'fixed' }).fill(facts), { u: '${password}', x: 'fixed' });
-  assert.throws(() => new Template('${user}'), /there is no placeholder \$\{user\}/);
+  assert.throws(() => new Template('${user}'), /unknown placeholder \$\{user\}/);
 });

@@ -113,7 +113,7 @@ test('bridge: does not subscribe to what the other side does not have', () => {
   const { bridge, far, near } = runBridge({ wildcardSubscriptionAvailable: false });
   assert.equal(far.count('subscribe'), 0);
   assert.equal(near.count('subscribe'), 1);
-  assert.match(bridge.report().lastFault, /no such subscriptions: in\/#/);
+  assert.match(bridge.report().lastFault, /lacks these subscriptions: in\/#/);
 });
 
 test('bridge: an identifier that the other side gave it is its own from then on', () => {

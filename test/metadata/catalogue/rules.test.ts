@@ -61,13 +61,13 @@ test('rules: compare-and-set holds for every kind that has it', () => {
 test('rules: a record that must be there and is not is told apart from one that changed', () => {
   const machine = new Machine();
   refusals(machine, [
-    [{ ...SAMPLES['put-user'], expected: 5 }, 'not-found', /not there/],
+    [{ ...SAMPLES['put-user'], expected: 5 }, 'not-found', /does not exist/],
     [SAMPLES['delete-user'], 'not-found', /not there/],
     [SAMPLES['change-cluster'], 'not-found', /no cluster/],
-    [SAMPLES['change-stream'], 'not-found', /no stream "events"/],
-    [SAMPLES['delete-group'], 'not-found', /no group "billing"/],
+    [SAMPLES['change-stream'], 'not-found', /stream "events" does not exist/],
+    [SAMPLES['delete-group'], 'not-found', /group "billing" does not exist/],
     [SAMPLES['delete-schema'], 'not-found', /no version 1/],
-    [SAMPLES['unplace-group'], 'not-found', /has no place/],
+    [SAMPLES['unplace-group'], 'not-found', /has no placement/],
   ]);
 });
 
@@ -89,7 +89,7 @@ test('rules: nothing is put into a tenant that is not there', () => {
   ];
   refusals(
     machine,
-    plain.map((command) => [command, 'not-found', /no tenant "nobody"/]),
+    plain.map((command) => [command, 'not-found', /tenant "nobody" does not exist/]),
   );
 });
 
@@ -102,9 +102,9 @@ test('tenants: one with something in it cannot be deleted, and says what; the de
   machine.accept({ ...SAMPLES['put-schema'], schema: { ...SAMPLES['put-schema'].schema, ...acme } });
   machine.accept({ ...SAMPLES['put-retained-settings'], value: { ...SAMPLES['put-retained-settings'].value, ...acme } });
   refusals(machine, [
-    [SAMPLES['delete-tenant'], 'in-use', /: user 2, retained-settings 1, schema 1$/],
-    [{ kind: 'delete-tenant', key: { name: T }, expected: null }, 'in-use', /always there/],
-    [{ kind: 'delete-tenant', key: { name: 'x' }, expected: null }, 'not-found', /no tenant "x"/],
+    [SAMPLES['delete-tenant'], 'in-use', /still has 2 users, 1 retained-message setting and 1 schema$/],
+    [{ kind: 'delete-tenant', key: { name: T }, expected: null }, 'in-use', /cannot be deleted/],
+    [{ kind: 'delete-tenant', key: { name: 'x' }, expected: null }, 'not-found', /tenant "x" does not exist/],
   ]);
   for (const name of [SAMPLES['put-user'].value.name, 'second'])
     machine.accept({ kind: 'delete-user', key: { ...acme, name }, expected: null });
@@ -125,7 +125,7 @@ test('tenants: one that is cleared takes with it whatever has its name, and noth
   }
   machine.accept(SAMPLES['put-operator']);
   machine.accept(SAMPLES['put-api-token']);
-  refusals(machine, [[{ kind: 'clear-tenant', key: { name: T }, expected: null }, 'in-use', /always there/]]);
+  refusals(machine, [[{ kind: 'clear-tenant', key: { name: T }, expected: null }, 'in-use', /cannot be deleted/]]);
   machine.accept(SAMPLES['clear-tenant']);
   const { reader } = machine.catalogue;
   assert.deepEqual([reader.count('operator'), reader.count('api-token')], [1, 0], 'the token was of this tenant alone');
@@ -139,7 +139,7 @@ test('nodes: who begins anew is alone in another cluster, and the others are gon
   machine.accept(SAMPLES['register-node']);
   machine.accept({ ...SAMPLES['register-node'], id: 2, uuid: 'second' });
   machine.accept({ ...SAMPLES['put-shape'], value: { ...SAMPLES['put-shape'].value, node: 2 } });
-  refusals(machine, [[{ kind: 'begin-anew', id: 'another', node: 7 }, 'not-found', /no node 7/]]);
+  refusals(machine, [[{ kind: 'begin-anew', id: 'another', node: 7 }, 'not-found', /node 7 does not exist/]]);
   machine.accept(SAMPLES['begin-anew']);
   const { reader } = machine.catalogue;
   assert.equal(reader.get('cluster', {})?.id, 'another');
@@ -172,10 +172,10 @@ test('nodes: numbers and UUIDs are never used again, and removal is for good', (
   machine.accept({ ...SAMPLES['change-node'], id: 1 });
   refusals(machine, [
     [register('u2'), 'in-use', /node 2 with this UUID was removed/],
-    [{ kind: 'remove-node', id: 2, expected: null }, 'not-found', /no node 2/],
-    [{ ...SAMPLES['change-node'], id: 2 }, 'not-found', /no node 2/],
-    [{ ...SAMPLES['change-node'], state: 'joining' }, 'invalid', /it is active/],
-    [{ ...SAMPLES['change-node'], roles: ['meta', 'meta'] }, 'invalid', /named twice/],
+    [{ kind: 'remove-node', id: 2, expected: null }, 'not-found', /node 2 does not exist/],
+    [{ ...SAMPLES['change-node'], id: 2 }, 'not-found', /node 2 does not exist/],
+    [{ ...SAMPLES['change-node'], state: 'joining' }, 'invalid', /the node is active/],
+    [{ ...SAMPLES['change-node'], roles: ['meta', 'meta'] }, 'invalid', /contains a duplicate/],
     [{ kind: 'put-setting', value: { scope: 2, key: 'k', value: '1' }, expected: null }, 'not-found', /no node 2/],
   ]);
   assert.equal(machine.accept(register('u3')).id, 3);
@@ -193,7 +193,7 @@ test('nodes: there are at most 10,000, with those that were removed', () => {
   machine.index = 1;
   const register = (uuid: string): Command => ({ ...SAMPLES['register-node'], id: 0, uuid });
   assert.equal(machine.accept(register('new')).id, 10_000);
-  refusals(machine, [[register('newer'), 'limit', /at most 10000 records of the kind node/]]);
+  refusals(machine, [[register('newer'), 'limit', /limit of 10000 objects of the kind node/]]);
   assert.equal(machine.accept(register('u1')).id, 1);
 });
 
@@ -206,8 +206,8 @@ test('nodes: a first voter registers with the number it has, and another disk do
   assert.equal(machine.accept(register('new', 0)).id, 4, 'numbers that are allocated come after those of first voters');
   assert.equal(machine.accept(register('u1', 1)).id, 1);
   refusals(machine, [
-    [register('wiped', 3), 'in-use', /node 3 is another one/],
-    [register('u9', 9), 'invalid', /no first voter/],
+    [register('wiped', 3), 'in-use', /node id 3 belongs to the node with/],
+    [register('u9', 9), 'invalid', /not the id of an initial voter/],
   ]);
 });
 
@@ -215,7 +215,7 @@ test('cluster: it is initialised once, and again with the same id changes nothin
   const machine = new Machine();
   const first = machine.accept(SAMPLES['initialise-cluster']);
   assert.deepEqual(machine.accept(SAMPLES['initialise-cluster']), first);
-  refusals(machine, [[{ ...SAMPLES['initialise-cluster'], id: 'other' }, 'exists', /this is the cluster/]]);
+  refusals(machine, [[{ ...SAMPLES['initialise-cluster'], id: 'other' }, 'exists', /the cluster already has the id/]]);
   machine.accept(SAMPLES['change-cluster']);
   const cluster = machine.catalogue.reader.get('cluster', {});
   assert.deepEqual([cluster?.id, cluster?.name, cluster?.createdAtMs], [SAMPLES['initialise-cluster'].id, 'plant 2', machine.atMs]);
@@ -234,12 +234,12 @@ test('placement: the shape stays but for its lanes, and replicas are nodes that 
     expected: null,
   });
   refusals(machine, [
-    [place(0, [1]), 'not-found', /no node 1/],
-    [shape(16, 2, 2), 'not-found', /no node 1/],
+    [place(0, [1]), 'not-found', /node 1 does not exist/],
+    [shape(16, 2, 2), 'not-found', /node 1 does not exist/],
   ]);
   machine.accept({ ...SAMPLES['register-node'], id: 0 });
   refusals(machine, [
-    [place(0, [1]), 'not-found', /no group 0/],
+    [place(0, [1]), 'not-found', /no log group 0/],
     [shape(0, 1, 1), 'invalid', /groups is 0/],
     [shape(16, 4, 3), 'invalid', /lanes is 3/],
   ]);
@@ -247,16 +247,16 @@ test('placement: the shape stays but for its lanes, and replicas are nodes that 
   machine.accept(shape(16, 2, 4));
   for (const group of [0, 15, 0x4000, 0x400f, 0x8003]) machine.accept(place(group, [1], 1));
   refusals(machine, [
-    [shape(17, 2, 4), 'invalid', /stay as they are/],
-    [shape(16, 2, 3), 'invalid', /cannot become fewer/],
-    [place(16, [1]), 'not-found', /no group 16/],
-    [place(0x4010, [1]), 'not-found', /no group/],
-    [place(0x8004, [1]), 'not-found', /no group/],
+    [shape(17, 2, 4), 'invalid', /cannot be changed/],
+    [shape(16, 2, 3), 'invalid', /cannot be reduced/],
+    [place(16, [1]), 'not-found', /no log group 16/],
+    [place(0x4010, [1]), 'not-found', /no log group/],
+    [place(0x8004, [1]), 'not-found', /no log group/],
     [place(0, []), 'invalid', /1 to 15/],
-    [place(0, [1, 1]), 'invalid', /named twice/],
-    [place(0, [1, 2]), 'not-found', /no node 2/],
-    [place(0, [1], 2), 'invalid', /none of the replicas/],
-    [SAMPLES['remove-node'], 'in-use', /group 0 of the journal/],
+    [place(0, [1, 1]), 'invalid', /contains a node twice/],
+    [place(0, [1, 2]), 'not-found', /node 2 does not exist/],
+    [place(0, [1], 2), 'invalid', /not one of the replicas/],
+    [SAMPLES['remove-node'], 'in-use', /log group 0 has a replica/],
   ]);
 });
 
@@ -272,10 +272,10 @@ test('schemas: versions go on after the newest was deleted, and never change', (
   assert.equal(subject?.versionLast, 3);
   assert.equal(machine.accept({ ...put, expected: subject?.revision ?? 0 }).id, 4);
   refusals(machine, [
-    [{ ...put, expected: subject?.revision ?? 0 }, 'conflict', /it has revision/],
-    [{ ...put, schema: { ...put.schema, text: '{' } }, 'invalid', /no JSON/],
+    [{ ...put, expected: subject?.revision ?? 0 }, 'conflict', /the current revision is/],
+    [{ ...put, schema: { ...put.schema, text: '{' } }, 'invalid', /not valid JSON/],
     [{ ...put, schema: { ...put.schema, text: '' } }, 'invalid', /empty/],
-    [{ ...put, schema: { ...put.schema, type: 'protobuf', text: 'x'.repeat(65_537) } }, 'limit', /65536 are allowed/],
+    [{ ...put, schema: { ...put.schema, type: 'protobuf', text: 'x'.repeat(65_537) } }, 'limit', /the limit is 65536/],
   ]);
 });
 
@@ -294,11 +294,11 @@ test('rules: fields that are too long, empty or malformed are refused, each with
   refusals(machine, [
     [user({ name: '' }), 'invalid', /name is empty/],
     [user({ name: 'a\u0000b' }), 'invalid', /name has a control character/],
-    [user({ name: 'x'.repeat(256) }), 'limit', /name has 256 characters; 255 are allowed/],
+    [user({ name: 'x'.repeat(256) }), 'limit', /name has 256 characters; the limit is 255/],
     [user({ comment: 'x'.repeat(1025) }), 'limit', /comment/],
     [user({ passwordHash: 'x'.repeat(1025) }), 'limit', /passwordHash/],
-    [acl({ filter: 'a/#/b' }), 'invalid', /no topic filter/],
-    [acl({ filter: '' }), 'invalid', /no topic filter/],
+    [acl({ filter: 'a/#/b' }), 'invalid', /not a valid topic filter/],
+    [acl({ filter: '' }), 'invalid', /not a valid topic filter/],
     [acl({ filter: 'x'.repeat(65_536) }), 'limit', /filter/],
     [acl({ actions: [] }), 'invalid', /actions/],
     [acl({ actions: ['publish', 'use-group'] }), 'invalid', /publish and use-group need rules of their own/],
@@ -308,7 +308,7 @@ test('rules: fields that are too long, empty or malformed are refused, each with
     [acl({ qos: [3] }), 'invalid', /qos is 3/],
     [acl({ principal: { kind: 'any', value: 'x' } }), 'invalid', /principal/],
     [acl({ principal: { kind: 'user', value: '' } }), 'invalid', /principal is empty/],
-    [connector('{"a":}'), 'invalid', /settings is no JSON/],
+    [connector('{"a":}'), 'invalid', /settings is not valid JSON/],
     [connector(JSON.stringify('x'.repeat(65_535))), 'limit', /settings has 65537/],
     [subscription({ qos: 3 }), 'invalid', /qos is 3/],
     [subscription({ retainHandling: 3 }), 'invalid', /retainHandling is 3/],

@@ -73,15 +73,15 @@ test('streams: partitions never become fewer, the storage and the compaction of 
   machine.accept(create('mqtt.retained', { origin: 'system', settings: compacted }));
   machine.accept(change('a', { partitions: 9 }));
   refusals(machine, [
-    [change('a', { partitions: 8 }), 'invalid', /it has 9 partitions, and they cannot become fewer/],
-    [change('a', { ...MEMORY, partitions: 9 }), 'invalid', /its storage is lmdb, for good/],
-    [change('a', { origin: 'system', partitions: 9 }), 'invalid', /none of the system/],
+    [change('a', { partitions: 8 }), 'invalid', /has 9 partitions, and their number cannot be reduced/],
+    [change('a', { ...MEMORY, partitions: 9 }), 'invalid', /storage is lmdb and cannot be changed/],
+    [change('a', { origin: 'system', partitions: 9 }), 'invalid', /is not built in/],
     [change('mqtt.retained', {}), 'invalid', /compacted/],
-    [create('a'), 'exists', /a stream "a" already/],
-    [create('z', { origin: 'system' }), 'invalid', /none of the system/],
-    [remove('s'), 'in-use', /the settings name it/],
-    [remove('mqtt.retained'), 'in-use', /one of the system/],
-    [remove('z'), 'not-found', /no stream "z"/],
+    [create('a'), 'exists', /stream "a" already exists/],
+    [create('z', { origin: 'system' }), 'invalid', /is not a built-in stream/],
+    [remove('s'), 'in-use', /defined in the settings file/],
+    [remove('mqtt.retained'), 'in-use', /built-in stream cannot be deleted/],
+    [remove('z'), 'not-found', /stream "z" does not exist/],
   ]);
   machine.accept(change('mqtt.retained', { settings: compacted, partitions: 32, origin: 'settings' }));
   assert.equal(machine.catalogue.reader.get('stream', { tenant: T, name: 'mqtt.retained' })?.origin, 'system');
@@ -93,21 +93,21 @@ test('streams: names, keys, filters and settings that make no sense are refused'
   const machine = new Machine();
   const { settings } = streamWish('x');
   refusals(machine, [
-    [create(''), 'invalid', /no name for a stream/],
-    [create('..'), 'invalid', /no name for a stream/],
-    [create('a/b'), 'invalid', /no name for a stream/],
-    [create('x'.repeat(250)), 'invalid', /no name for a stream/],
+    [create(''), 'invalid', /a stream name must consist of/],
+    [create('..'), 'invalid', /a stream name must consist of/],
+    [create('a/b'), 'invalid', /a stream name must consist of/],
+    [create('x'.repeat(250)), 'invalid', /a stream name must consist of/],
     [create('a', { partitions: 0 }), 'invalid', /partitions is 0/],
     [create('a', { partitions: 100_001 }), 'invalid', /partitions is 100001/],
-    [create('a', { key: '{client}' }), 'invalid', /\{client\} is not known/],
-    [create('a', { key: 'x}' }), 'invalid', /no partner/],
+    [create('a', { key: '{client}' }), 'invalid', /unknown placeholder \{client\}/],
+    [create('a', { key: 'x}' }), 'invalid', /unbalanced braces/],
     [create('a', { key: 'x'.repeat(1025) }), 'limit', /key/],
-    [create('a', { filters: ['ok', 'a#'] }), 'invalid', /"a#" is no topic filter/],
+    [create('a', { filters: ['ok', 'a#'] }), 'invalid', /"a#" is not a valid topic filter/],
     [create('a', { filters: ['$share/g/a'] }), 'invalid', /shared/],
-    [create('a', { filters: Array.from({ length: 10_001 }, () => 'a') }), 'limit', /10000 are allowed/],
+    [create('a', { filters: Array.from({ length: 10_001 }, () => 'a') }), 'limit', /the limit is 10000/],
     [create('a', { storage: 'memory' }), 'invalid', /nothing to flush/],
     [create('a', { settings: { ...settings, flush: 'none' } }), 'invalid', /needs storage "memory"/],
-    [create('a', { settings: { ...settings, isCompacted: true }, key: 'same' }), 'invalid', /keeps one record/],
+    [create('a', { settings: { ...settings, isCompacted: true }, key: 'same' }), 'invalid', /keep only one record/],
   ]);
 });
 
@@ -116,7 +116,7 @@ test('streams: the quota of a tenant bounds them', () => {
   machine.accept({ kind: 'put-tenant', value: { name: T, quotas: { ...NO_QUOTAS, streams: 2 }, comment: '' }, expected: null });
   machine.accept(create('a'));
   machine.accept(create('b'));
-  refusals(machine, [[create('c'), 'limit', /may have 2 streams/]]);
+  refusals(machine, [[create('c'), 'limit', /quota of 2 streams/]]);
   machine.accept(remove('a'));
   machine.accept(create('c'));
 });
@@ -137,13 +137,13 @@ test('import: takes over numbers, counters and what was deleted, once', () => {
   };
   const twice = [...command.streams, { ...stream, id: 2 }];
   refusals(machine, [
-    [{ ...command, streamIdNext: 1 }, 'invalid', /not given out yet/],
-    [{ ...command, memoryStreamIdNext: 5 }, 'invalid', /out of its range/],
-    [{ ...command, deleted: [1] }, 'invalid', /the same number/],
-    [{ ...command, deleted: [0] }, 'invalid', /not given out yet/],
+    [{ ...command, streamIdNext: 1 }, 'invalid', /not been assigned yet/],
+    [{ ...command, memoryStreamIdNext: 5 }, 'invalid', /out of range/],
+    [{ ...command, deleted: [1] }, 'invalid', /the same id/],
+    [{ ...command, deleted: [0] }, 'invalid', /not been assigned yet/],
     [{ ...command, streams: twice }, 'invalid', /the same name/],
-    [{ ...command, streams: [{ ...memory, id: 2 }] }, 'invalid', /of the other storage/],
-    [{ ...command, streams: [{ ...stream, id: 2, name: '?' }] }, 'invalid', /no name for a stream/],
+    [{ ...command, streams: [{ ...memory, id: 2 }] }, 'invalid', /to the other storage type/],
+    [{ ...command, streams: [{ ...stream, id: 2, name: '?' }] }, 'invalid', /a stream name must consist of/],
   ]);
   machine.accept(command);
   refusals(machine, [[command, 'exists', /streams already/]]);
@@ -160,8 +160,8 @@ test('offsets: all of a commit or nothing, and only of streams and partitions th
   machine.accept({ kind: 'put-tenant', value: { name: 'other', quotas: NO_QUOTAS, comment: '' }, expected: null });
   machine.accept(create('theirs', { tenant: 'other' }));
   refusals(machine, [
-    [commit([]), 'invalid', /there is none/],
-    [commit([{}, { stream: 3 }]), 'not-found', /no stream with the number 3/],
+    [commit([]), 'invalid', /must not be empty/],
+    [commit([{}, { stream: 3 }]), 'not-found', /no stream with the id 3/],
     [commit([{ stream: 2 }]), 'not-found', /the tenant has no stream/],
     [commit([{}, { partition: 4 }]), 'not-found', /no partition 4/],
     [commit([{ metadata: 'x'.repeat(4097) }]), 'limit', /metadata/],

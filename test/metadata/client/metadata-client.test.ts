@@ -90,7 +90,7 @@ test('metadata client: an error of the node is one of ours, with its code and cu
     isCode('RMQ-1030', /^RMQ-1030 revision conflict \(.*\)$/),
   );
   const key = { key: { $case: 'user', value: { tenant: '', name: 'b' } } } as const;
-  await assert.rejects(client.call(catalogue.get, { key, consistency: Consistency.LOCAL }), isCode('RMQ-1031', /is not there/));
+  await assert.rejects(client.call(catalogue.get, { key, consistency: Consistency.LOCAL }), isCode('RMQ-1031', /does not exist/));
 });
 
 test('metadata client: gives up at the deadline', async (context) => {
@@ -125,6 +125,6 @@ test('metadata client: shows its certificate where the node wants one', async (c
   await connect(context, [local], { tls: { ca, own } }).call(catalogue.put, PUT);
   await assert.rejects(
     connect(context, [local], { tls: { ca, own: null } }).call(catalogue.put, PUT, 20_000),
-    isCode('RMQ-1032', /no token was given/),
+    isCode('RMQ-1032', /a token is required/),
   );
 });

@@ -37,7 +37,7 @@ test('settings check: a port of somebody else is named with its owner, one of th
   assert.deepEqual(await faultsOf([at], process.pid), {});
   assert.deepEqual(await faultsOf([at, 'mqtt.tcp.host=127.0.0.2']), {}, 'the same port of another address');
   assert.match((await faultsOf([at, 'mqtt.tcp.host=0.0.0.0', 'auth.anonymous=false']))['mqtt.tcp.port'], /in use/);
-  assert.match((await faultsOf(['mqtt.ws.host=192.0.2.7', 'auth.anonymous=false']))['mqtt.ws.port'], /no address of this machine/);
+  assert.match((await faultsOf(['mqtt.ws.host=192.0.2.7', 'auth.anonymous=false']))['mqtt.ws.port'], /not an address of this machine/);
   server.close();
 });
 
@@ -56,17 +56,17 @@ test('settings check: files that are missing, no files, or not what they should 
     `mqtt.listeners=${JSON.stringify([{ name: 'pumps', kind: 'tls', psk_file: path('keys.txt') }])}`,
     `auth.sources=${JSON.stringify([source('a', 'staff.txt'), source('b', 'none.txt')])}`,
   ]);
-  assert.match(faults['mqtt.tls.cert'], /^mqtt\.tls\.cert = ".*none\.pem": there is no such file$/);
-  assert.match(faults['mqtt.tls.key'], /it is no file$/);
+  assert.match(faults['mqtt.tls.cert'], /^mqtt\.tls\.cert = ".*none\.pem": the file does not exist$/);
+  assert.match(faults['mqtt.tls.key'], /not a regular file$/);
   assert.match(faults['mqtt.wss.cert'], /^mqtt\.wss/);
   assert.match(faults['mqtt.listeners.0.cert'], /keys\.txt:1/);
   assert.match(faults['auth.sources.0.path'], /staff\.txt", line 1: /);
-  assert.match(faults['auth.sources.1.path'], /there is no such file$/);
+  assert.match(faults['auth.sources.1.path'], /the file does not exist$/);
   assert.equal(Object.keys(faults).length, 6, JSON.stringify(faults));
   rmSync(path('folder'), { recursive: true });
 });
 
 test('settings check: a data directory that cannot be made is named with what is in its way', async () => {
   writeFileSync(join(folder, 'file'), '');
-  assert.match((await faultsOf([`data_path=${join(folder, 'file', 'data')}`])).data_path, /file is no directory|may not write/);
+  assert.match((await faultsOf([`data_path=${join(folder, 'file', 'data')}`])).data_path, /file is not a directory|no permission to write/);
 });

@@ -90,7 +90,7 @@ test('witnessed access: a ban that would be over already is refused, and one in 
     return JSON.stringify(answer);
   };
   for (const untilMs of [0, NOW_MS + 1, Number.MAX_SAFE_INTEGER]) assert.match(outcomeOf(untilMs), /unknown/, `${untilMs} is proposed`);
-  assert.match(outcomeOf(NOW_MS), /"invalid","why":"it would be over already, at 2026-05-01T12:00:00.000Z"/);
+  assert.match(outcomeOf(NOW_MS), /"invalid","why":"the end time is in the past: 2026-05-01T12:00:00.000Z"/);
   assert.match(outcomeOf(1), /1970/);
   assert.match(outcomeOf(NOW_MS / 1000 + 3600), /the time is in milliseconds/);
 });

@@ -42,7 +42,7 @@ test('streams: a change says one thing, and the rest stays', async () => {
   const retention = { ...settings.retention, timeMs: 90 * 86_400_000 };
   assert.deepEqual(changed, { ...made, partitions: 4, settings: { ...settings, retention } });
   assert.deepEqual(copy.find('orders'), changed);
-  await assert.rejects(streams.alter('orders', { partitions: 3 }), /RMQ-1022 .*cannot become fewer/);
+  await assert.rejects(streams.alter('orders', { partitions: 3 }), /RMQ-1022 .*cannot be reduced/);
   await assert.rejects(streams.alter('orders', { flush: 'none' }), /RMQ-1022 .*needs storage/);
   await assert.rejects(streams.alter('orders', { filters: ['a/#/b'] }), /RMQ-1022 .*not a valid topic filter/);
   await assert.rejects(streams.alter('others', { partitions: 3 }), /RMQ-1023/);
@@ -52,12 +52,12 @@ test('streams: what cannot be made or deleted is refused, and nothing changes', 
   const { streams, copy, deltas } = new OneCatalogue();
   await streams.takeSettings([stream({ name: 'configured' })]);
   const before = deltas.length;
-  await assert.rejects(streams.create(stream({ name: 'mqtt' })), /RMQ-1022 .*a stream of this name already exists/);
+  await assert.rejects(streams.create(stream({ name: 'mqtt' })), /RMQ-1022 .*a stream with this name already exists/);
   await assert.rejects(streams.create(stream({ name: 'x', filters: ['a/#/b'] })), /RMQ-1022 .*not a valid topic filter/);
   await assert.rejects(streams.create(stream({ name: 'x', key: '{level}' })), /RMQ-1022 .*key/);
   await assert.rejects(streams.create(stream({ name: 'x', storage: 'memory' })), /RMQ-1022 .*nothing to flush/);
-  await assert.rejects(streams.delete('mqtt'), /RMQ-1022 .*of the system/);
-  await assert.rejects(streams.delete('configured'), /RMQ-1022 .*the settings name it/);
+  await assert.rejects(streams.delete('mqtt'), /RMQ-1022 .*built-in stream cannot be deleted/);
+  await assert.rejects(streams.delete('configured'), /RMQ-1022 .*defined in the settings file/);
   await assert.rejects(streams.delete('x'), /RMQ-1023 not found \(stream "x"\)/);
   assert.equal(deltas.length, before);
   assert.equal(copy.streams.length, 3);
@@ -70,7 +70,7 @@ test('streams: settings that say the same again change nothing, and a stream tha
   const before = deltas.length;
   await streams.takeSettings([wanted]);
   assert.equal(deltas.length, before);
-  await assert.rejects(streams.takeSettings([{ ...wanted, partitions: 1 }]), /RMQ-1022 .*cannot become fewer/);
+  await assert.rejects(streams.takeSettings([{ ...wanted, partitions: 1 }]), /RMQ-1022 .*cannot be reduced/);
   await streams.takeSettings([]);
   const found = copy.find('configured');
   assert.deepEqual([found?.origin, found?.filters], ['command', []]);

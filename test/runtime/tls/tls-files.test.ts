@@ -60,8 +60,8 @@ test('tls files: one that OpenSSL does not take is refused with its setting, its
     ['server.pem', 'server.p12', 'key', /is PKCS#12.*: openssl pkcs12 -in \S+server\.p12 -nocerts -nodes -out \S+server\.key/],
     ['server.key', 'server.pem', 'cert', /is a private key.*swapped/],
     ['server.pem', 'other.pem', 'key', /is a certificate.*swapped/],
-    ['server.pem', 'other.key', 'key', /is the key of another certificate than \S+ = "\S+server\.pem".*openssl pkey/],
-    ['behind.pem', 'server.key', 'cert', /its certificate 2 is the one of the key; put that first/],
+    ['server.pem', 'other.key', 'key', /key does not match the certificate in \S+ = "\S+server\.pem".*openssl pkey/],
+    ['behind.pem', 'server.key', 'cert', /certificate 2 in the file matches the key; put it first/],
     ['empty.pem', 'server.key', 'cert', /is empty/],
     ['damaged.pem', 'server.key', 'cert', /is damaged/],
     ['none.pem', 'server.key', 'cert', /ENOENT/],
@@ -82,7 +82,7 @@ test('tls files: one that OpenSSL does not take is refused with its setting, its
   assert.throws(() => read('mqtt.tls', { ...good, ca: at('cert.der') }), /mqtt\.tls\.ca = .*is DER/);
   assert.throws(
     () => read('mqtt.tls', { ...good, ca: at('ca.pem'), crl: at('ca.pem') }),
-    /mqtt\.tls\.crl = .*it is a certificate, and not a list/,
+    /mqtt\.tls\.crl = .*is a certificate, not a certificate revocation list/,
   );
 });
 
@@ -121,7 +121,7 @@ test('tls files: what has ended, or is not good yet, is told; the end of everyth
   const old = read('mqtt.tls', { ...good, crl: at('old.crl') }, log).expiries.at(-1);
   assert.deepEqual([old?.notBeforeMs, old?.notAfterMs], [Date.UTC(2020, 0, 1), Date.UTC(2020, 1, 1)]);
   const [{ event, sentence }] = log.records.splice(0);
-  assert.match(`${event} ${sentence}`, /tls\.not-valid a list of revoked certificates ended at 2020-02-01.*are refused, revoked or not/);
+  assert.match(`${event} ${sentence}`, /tls\.not-valid a certificate revocation list expired at 2020-02-01.*are refused, revoked or not/);
 
   const others = new TestAuthority('others');
   others.revoke();

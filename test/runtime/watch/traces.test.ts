@@ -28,7 +28,7 @@ test('traces: one that is full keeps whole lines, says why it ended, and the sha
   const lines = textOf(traces, 't').split('\n');
   assert.match(lines[0], /^# .* trace of the client "c"$/);
   assert.deepEqual(lines.slice(1, 4), ['first', 'second', 'x'.repeat(100)]);
-  assert.match(lines[4], /^# .* end: its size is reached, 3 packets found no room$/);
+  assert.match(lines[4], /^# .* end: the size limit was reached, 3 packets were not recorded$/);
   assert.deepEqual(told, [['t'], []]);
 });
 
@@ -41,7 +41,7 @@ test('traces: one ends by its time or by hand, stays until it is deleted, and it
   assert.notEqual(traces.list()[0].running, null);
   traces.tick(1000);
   assert.equal(traces.list()[0].running, null);
-  assert.match(textOf(traces, 't'), /its time is over/);
+  assert.match(textOf(traces, 't'), /the time limit was reached/);
   traces.start({ ...ORDER, name: 'u' }, 0);
   traces.stop('u', 5);
   assert.match(textOf(traces, 'u'), /it was stopped/);

@@ -4,6 +4,7 @@ import { type PasswordFlag, passwordFile, passwordFor } from '../new-password.js
 import { tellDone } from '../pages.js';
 import { questionVerb } from '../question-verb.js';
 import { type RunCall, type TenantFlag, tenant, type VerbGroup, verb } from '../verb.js';
+import { USER_IMPORT } from './user-import.js';
 
 interface AddFlags extends TenantFlag, PasswordFlag {
   readonly superuser?: boolean;
@@ -46,6 +47,10 @@ export const USERS: VerbGroup = {
     verb<TenantFlag & PasswordFlag>({
       verb: 'passwd',
       summary: 'Change the password of a user; prompts for the new one',
+      description:
+        'Change the password of a user. Clients that are connected as this user are disconnected immediately. To rotate a password without ' +
+        'an interruption, add a second user with the same rules, move the clients to it, and delete the first. ' +
+        'A persistent MQTT session stays with the user that opened it: use a new client id, or delete the session',
       args: ['<name>'],
       options: [tenant(), passwordFile()],
       examples: ['user passwd alice', 'user passwd alice --password-file -', 'user passwd alice --tenant acme'],
@@ -64,6 +69,7 @@ export const USERS: VerbGroup = {
       run: (call, [name, answer], flags) =>
         putUser(call, { name, tenant: flags.tenant, password: null, when: 'change', isSuperuser: answer === 'yes', comment: null }),
     }),
+    USER_IMPORT,
     questionVerb('user delete', USER_DELETE, {
       confirm: ({ name }) => `Delete user "${name}"?`,
       examples: ['user delete alice', 'user delete alice --yes', 'user delete alice --tenant acme --yes -o json'],
@@ -88,5 +94,5 @@ interface UserWish {
 }
 
 function putUser(call: RunCall, wish: UserWish): Promise<number> {
-  return tellDone(call, USER_PUT, { ...wish, expected: null });
+  return tellDone(call, USER_PUT, { ...wish, passwordHash: null, expected: null });
 }

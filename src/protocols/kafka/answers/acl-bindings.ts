@@ -51,7 +51,7 @@ const OPERATIONS: Readonly<Record<Exclude<AccessThing, 'topic'>, ReadonlyMap<num
 };
 
 const CLUSTER_IS_REFUSED =
-  'rules are about topics, groups and transactional ids: only superusers change the cluster, and idempotent producers need no rule of their own';
+  'ACLs apply only to topics, groups and transactional ids: cluster operations need a superuser, and idempotent producers need no ACL';
 const ORDER_DENY = 0;
 const ORDER_ALLOW = 1_000_000;
 const USER = 'User:';
@@ -74,14 +74,14 @@ export function ruleOf(tenant: string, binding: Binding): StoredAclRule | string
   const thing = THINGS.get(binding.resourceType);
   if (thing === undefined) return CLUSTER_IS_REFUSED;
   const filter = filterOf(binding);
-  if (filter === null) return 'the name of a resource is no name here, or the pattern is neither literal nor prefixed';
+  if (filter === null) return 'the resource name is invalid, or the pattern type is neither literal nor prefixed';
   const principal = principalOf(binding);
   if (typeof principal === 'string') return principal;
   const isOfConfigs = binding.operation === DESCRIBE_CONFIGS && thing !== 'transaction';
   const action = OPERATIONS[thing].get(isOfConfigs ? DESCRIBE : binding.operation);
-  if (action === undefined && binding.operation !== ALL) return `there is no such operation on a ${thing}`;
+  if (action === undefined && binding.operation !== ALL) return `the operation does not apply to a ${thing}`;
   if (isOfConfigs && binding.permissionType === DENY) return 'DescribeConfigs cannot be denied by itself, because Describe includes it';
-  if (binding.permissionType !== ALLOW && binding.permissionType !== DENY) return 'a rule allows or denies';
+  if (binding.permissionType !== ALLOW && binding.permissionType !== DENY) return 'the permission type must be allow or deny';
   const permission = binding.permissionType === ALLOW ? 'allow' : 'deny';
   const rule: Omit<StoredAclRule, 'name'> = {
     ...{ tenant, order: permission === 'allow' ? ORDER_ALLOW : ORDER_DENY, permission, principal },
@@ -124,8 +124,8 @@ function filterOf({ resourceName: name, patternType }: Binding): string | null {
 }
 
 function principalOf({ principal, host }: Binding): StoredAclRule['principal'] | string {
-  if (!principal.startsWith(USER) || principal === USER) return 'a principal is User: and a name, or User:*';
+  if (!principal.startsWith(USER) || principal === USER) return 'the principal must be User:<name> or User:*';
   const name = principal.slice(USER.length);
   if (host === EVERY) return name === EVERY ? { kind: 'any', value: '' } : { kind: 'user', value: name };
-  return name === EVERY ? { kind: 'address', value: host } : 'a rule is about a user or an address, not about both';
+  return name === EVERY ? { kind: 'address', value: host } : 'an ACL can name a user or a host, but not both';
 }

@@ -14,7 +14,7 @@ import { closingRulesFor, obsoleteClosingRules } from './closing-rules.js';
 /** Patterns of any kind that a resource of this name is under. */
 const MATCH = 2;
 const RULES_MAX = 1_000_000;
-const NOT_ALLOWED = 'only superusers see and change rules of access';
+const NOT_ALLOWED = 'only superusers can describe and change ACLs';
 
 type KnownRule = StoredAclRule & { readonly revision: number };
 type Filter = RequestOf<typeof DELETE_ACLS>['filters'][number];

@@ -69,7 +69,7 @@ function resourceKeyOf({ resourceType, resourceName }: Pick<Resource, 'resourceT
 function settingsOf(kafka: KafkaContext, client: Client, { resourceType, resourceName }: Resource): readonly ShownSetting[] | Outcome {
   if (resourceType === RESOURCE_TYPE.broker && (resourceName === '' || resourceName === String(NODE_ID)))
     return brokerSettings(kafka, client);
-  if (resourceType !== RESOURCE_TYPE.topic) return refusal(ERROR.invalidRequest, 'there is no such resource');
+  if (resourceType !== RESOURCE_TYPE.topic) return refusal(ERROR.invalidRequest, 'the resource does not exist');
   const topic: KafkaTopic | Outcome = isStreamName(resourceName) ? visibleTopic(kafka, client, resourceName) : INVALID_NAME;
   return 'errorCode' in topic ? topic : showSettings(topic);
 }

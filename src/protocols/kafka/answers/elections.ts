@@ -11,8 +11,8 @@ export const electLeadersRoute: Route = route(ELECT_LEADERS, ({ topicPartitions 
     const partitionResult = partitions.map((partitionId) => {
       if (!isVisible) return { partitionId, errorCode: ERROR.topicAuthorizationFailed, errorMessage: null };
       const isThere = topic !== null && partitionId >= 0 && partitionId < topic.partitionCount;
-      if (!isThere) return { partitionId, errorCode: ERROR.unknownTopicOrPartition, errorMessage: 'there is no such partition' };
-      return { partitionId, errorCode: ERROR.electionNotNeeded, errorMessage: 'the partition has its leader' };
+      if (!isThere) return { partitionId, errorCode: ERROR.unknownTopicOrPartition, errorMessage: 'the partition does not exist' };
+      return { partitionId, errorCode: ERROR.electionNotNeeded, errorMessage: 'the partition already has its preferred leader' };
     });
     return { topic: name, partitionResult };
   });

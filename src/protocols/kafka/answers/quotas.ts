@@ -26,7 +26,7 @@ const BY_DEFAULT = 1;
 const QUOTAS_MAX = 1_000_000;
 const EACH = '*';
 
-const NOT_ALLOWED = 'only superusers see and change quotas';
+const NOT_ALLOWED = 'only superusers can describe and change quotas';
 
 type Component = RequestOf<typeof DESCRIBE_CLIENT_QUOTAS>['components'][number];
 type Entry = RequestOf<typeof ALTER_CLIENT_QUOTAS>['entries'][number];
@@ -37,7 +37,7 @@ export const describeQuotasRoute: Route = route(DESCRIBE_CLIENT_QUOTAS, ({ compo
     answer({ throttleTimeMs: 0, errorCode, errorMessage, entries: null });
   if (!isSuperuser(client)) return refuse(ERROR.clusterAuthorizationFailed, NOT_ALLOWED);
   if (new Set(components.map(({ entityType }) => entityType)).size < components.length)
-    return refuse(ERROR.invalidRequest, 'a kind of entity is named twice');
+    return refuse(ERROR.invalidRequest, 'duplicate entity type');
   const all = kafka.catalogue.reader.list('client-quota', { tenant: client.tenantName, limit: QUOTAS_MAX });
   const named = components.map(({ entityType }) => ENTITIES.get(entityType));
   const isWanted = (quota: StoredClientQuota): boolean =>
@@ -86,7 +86,7 @@ function commandFor({ catalogue }: KafkaContext, { tenantName: tenant }: Client,
   const rates = { bytesPerSecond: known?.bytesPerSecond ?? 0, bytesOutPerSecond: known?.bytesOutPerSecond ?? 0 };
   for (const { key: name, value, remove } of ops) {
     const field = RATES.get(name);
-    if (field === undefined) return `${name} is not offered: there are ${[...RATES.keys()].join(' and ')}`;
+    if (field === undefined) return `${name} is not supported; the supported quotas are ${[...RATES.keys()].join(' and ')}`;
     if (!remove && !(Number.isSafeInteger(value) && value > 0)) return `${name} cannot be ${value}`;
     rates[field] = remove ? 0 : value;
   }
@@ -99,9 +99,9 @@ function keyOf(tenant: string, entity: Entry['entity']): Key | string {
   const parts = { user: '', client: '' };
   for (const { entityType, entityName } of entity) {
     const part = ENTITIES.get(entityType);
-    if (part === undefined) return `there are no quotas of ${entityType}: what one address may do is in the settings, mqtt.limits.address`;
-    if (parts[part] !== '') return `${entityType} is named twice`;
+    if (part === undefined) return `quotas for ${entityType} are not supported; limits per address are set in mqtt.limits.address`;
+    if (parts[part] !== '') return `duplicate entity type ${entityType}`;
     parts[part] = entityName === null ? EACH : `=${entityName}`;
   }
-  return parts.user === '' && parts.client === '' ? 'neither a user nor a client-id is named' : { tenant, ...parts };
+  return parts.user === '' && parts.client === '' ? 'the entity must have a user or a client-id' : { tenant, ...parts };
 }

@@ -20,7 +20,7 @@ const ITERATIONS_MIN = 4096;
 const ITERATIONS_MAX = 16_384;
 const USERS_MAX = 1_000_000;
 
-const NOT_ALLOWED = 'only superusers see and change passwords';
+const NOT_ALLOWED = 'only superusers can describe and change SCRAM credentials';
 
 type AlterRequest = RequestOf<typeof ALTER_USER_SCRAM_CREDENTIALS>;
 type Upsertion = AlterRequest['upsertions'][number];
@@ -48,7 +48,11 @@ export const describeScramRoute: Route = route(DESCRIBE_USER_SCRAM_CREDENTIALS, 
     const credentialInfos = keysOf(reader.get('user', { tenant, name: user })?.scram ?? []);
     const isTwice = names.indexOf(user) !== names.lastIndexOf(user);
     const errorCode = isTwice ? ERROR.duplicateResource : credentialInfos.length === 0 ? ERROR.resourceNotFound : ERROR.none;
-    const errorMessage = isTwice ? 'named twice' : credentialInfos.length === 0 ? 'has no keys of SCRAM' : null;
+    const errorMessage = isTwice
+      ? 'the request names the user more than once'
+      : credentialInfos.length === 0
+        ? 'the user has no SCRAM credentials'
+        : null;
     return { user, errorCode, errorMessage, credentialInfos: errorCode === ERROR.none ? credentialInfos : [] };
   });
   const shown = isAll ? results.filter(({ errorCode }) => errorCode === ERROR.none) : results;
@@ -66,7 +70,8 @@ export const alterScramRoute: Route = route(ALTER_USER_SCRAM_CREDENTIALS, (reque
   const planned = names.map((name): CatalogueCommand | Fault => {
     if (!isSuperuser(client)) return { errorCode: ERROR.clusterAuthorizationFailed, errorMessage: NOT_ALLOWED };
     // Kafka wants one change of each user in a request, and so do its tools.
-    if (users.indexOf(name) !== users.lastIndexOf(name)) return { errorCode: ERROR.duplicateResource, errorMessage: 'named twice' };
+    if (users.indexOf(name) !== users.lastIndexOf(name))
+      return { errorCode: ERROR.duplicateResource, errorMessage: 'the request names the user more than once' };
     return commandFor(kafka.catalogue.reader, client, name, request);
   });
   const commands = planned.filter((each) => 'kind' in each);
@@ -92,7 +97,7 @@ function commandFor(
   const known = reader.get('user', { tenant, name });
   const upsertion = request.upsertions.find((each) => each.name === name);
   const mechanism = MECHANISMS[(upsertion ?? request.deletions.find((each) => each.name === name))?.mechanism ?? 0];
-  if (mechanism === undefined) return { errorCode: ERROR.unsupportedSaslMechanism, errorMessage: 'there is no such mechanism' };
+  if (mechanism === undefined) return { errorCode: ERROR.unsupportedSaslMechanism, errorMessage: 'unknown SCRAM mechanism' };
   const own = `${mechanism}$`;
   const others = (known?.scram ?? []).filter((text) => !text.startsWith(own));
   const expected = known?.revision ?? 0;
@@ -108,7 +113,7 @@ function commandFor(
     };
   }
   if (known === null || others.length === known.scram.length)
-    return { errorCode: ERROR.resourceNotFound, errorMessage: 'has no keys of this mechanism' };
+    return { errorCode: ERROR.resourceNotFound, errorMessage: 'the user has no credentials for this mechanism' };
   const { passwordHash, isSuperuser: isSuper, comment } = known;
   // A password that these keys verified is that of the others now.
   const isOver = others.length === 0 || passwordHash.startsWith(own);
@@ -117,7 +122,7 @@ function commandFor(
 }
 
 function faultOf({ name, iterations, salt, saltedPassword }: Upsertion, bytes: number): string | null {
-  if (name === '') return 'a user has a name';
-  if (iterations < ITERATIONS_MIN || iterations > ITERATIONS_MAX) return `iterations are from ${ITERATIONS_MIN} to ${ITERATIONS_MAX}`;
-  return salt.length > 0 && saltedPassword.length === bytes ? null : 'salt or salted password is not of this mechanism';
+  if (name === '') return 'the user name must not be empty';
+  if (iterations < ITERATIONS_MIN || iterations > ITERATIONS_MAX) return `iterations must be from ${ITERATIONS_MIN} to ${ITERATIONS_MAX}`;
+  return salt.length > 0 && saltedPassword.length === bytes ? null : 'the salt or the salted password is invalid for this mechanism';
 }

@@ -23,7 +23,7 @@ export interface Outcome {
 
 export const DONE: Outcome = { errorCode: ERROR.none, errorMessage: null };
 const UNKNOWN = refusal(ERROR.unknownTopicOrPartition, 'the topic does not exist');
-export const INVALID_NAME: Outcome = refusal(ERROR.invalidTopic, 'a topic name has 1 to 249 letters, digits, dots, _ and -');
+export const INVALID_NAME: Outcome = refusal(ERROR.invalidTopic, 'a topic name must have 1 to 249 letters, digits, dots, _ and -');
 
 /** What one entry of a request comes to: a change to make, or its final outcome. */
 export type Plan = TopicChange | Outcome;

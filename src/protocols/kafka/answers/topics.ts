@@ -83,7 +83,7 @@ function planTopic(exchange: Exchange<Response>, topic: NewTopic, allowance: Top
   }
   if (replicationFactor === 0 || replicationFactor < DEFAULT)
     return refusal(ERROR.invalidReplicationFactor, 'the replication factor must be positive, or -1 for the default');
-  if (numPartitions === 0 || numPartitions < DEFAULT) return refusal(ERROR.invalidPartitions, 'a topic has at least one partition');
+  if (numPartitions === 0 || numPartitions < DEFAULT) return refusal(ERROR.invalidPartitions, 'a topic must have at least one partition');
   if (replicationFactor > REPLICAS) return refusal(ERROR.invalidReplicationFactor, 'the replication factor must be 1: there is one broker');
   const partitionCount = partitionCountOf(exchange, topic);
   const exceeded = allowance.take(0, partitionCount);
@@ -194,7 +194,7 @@ function* deleteTopics({ topics, topicNames }: DeleteRequest, exchange: Exchange
 function deletionOf({ kafka, client }: Exchange<DeleteResponse>, { entry, isRepeated }: Distinct<Named>): Deletion {
   const refused = (plan: Plan): Deletion => ({ ...entry, plan });
   if ((entry.name === null) === (entry.topicId === NO_TOPIC_ID))
-    return refused(refusal(ERROR.invalidRequest, 'a topic is given either by its name or by its id'));
+    return refused(refusal(ERROR.invalidRequest, 'a topic must be given either by name or by id'));
   if (isRepeated) return refused(REPEATED);
   const topic = entry.name === null ? kafka.topics.findById(client.tenantName, entry.topicId) : visibleTopic(kafka, client, entry.name);
   if (topic === null) return refused(refusal(ERROR.unknownTopicId, 'no topic has this id'));

@@ -29,7 +29,7 @@ const long: Lengths = { read: (reader) => reader.readI32(), write: (writer, leng
 function readLength(reader: KafkaReader, lengths: Lengths, mayBeNull: boolean): number {
   const length = lengths.read(reader);
   if (length === NULL && mayBeNull) return NULL;
-  if (length < 0 || length > reader.remaining) throw new WireViolation('a length is not within the frame');
+  if (length < 0 || length > reader.remaining) throw new WireViolation('a length exceeds the frame');
   return length;
 }
 

@@ -86,7 +86,7 @@ function readTagged(reader: KafkaReader, tagged: readonly Tagged[], values: Valu
     const known = tagged.find((field) => field.tag === tag);
     if (known === undefined) reader.skip(end - reader.position);
     else values[known.name] = known.codec.read(reader);
-    if (reader.position !== end) throw new WireViolation('a tagged field is not as long as it says');
+    if (reader.position !== end) throw new WireViolation('a tagged field does not have its declared length');
   }
 }
 

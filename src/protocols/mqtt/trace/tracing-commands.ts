@@ -125,7 +125,7 @@ export class TracingCommands implements CommandSink {
   }
 
   resumeReading(connection: ConnectionId): void {
-    this.#tracing.note('out', connection, null, () => 'reading goes on');
+    this.#tracing.note('out', connection, null, () => 'reading is resumed');
     this.#sink.resumeReading(connection);
   }
 
@@ -150,7 +150,7 @@ export class TracingCommands implements CommandSink {
   #noteBlock(connection: ConnectionId, block: BlockId, firstPacketId: number): void {
     const known = this.#blocks.at(block);
     if (known === undefined) {
-      this.#tracing.note('out', connection, null, () => 'PUBLISH of another shard');
+      this.#tracing.note('out', connection, null, () => 'PUBLISH from another shard');
       return;
     }
     const { bytes, offset, count, version, shape } = known;

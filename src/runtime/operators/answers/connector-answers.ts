@@ -77,7 +77,7 @@ async function testSource({ about }: AskedNode, { name, user, tenant, clientId, 
     ...{ listener: '', address: '', port: 0, isEncrypted: true, certificate: null, pskIdentity: '' },
   });
   if (result !== null) return result;
-  throw new BrokerError('RMQ-1023', `(authentication source "${name}" is not in use)`, { cure: 'Name it in auth.chain' });
+  throw new BrokerError('RMQ-1023', `(authentication source "${name}" is not in use)`, { cure: 'Add it to auth.chain' });
 }
 
 export const CONNECTOR_ANSWERS: readonly Answerer[] = [

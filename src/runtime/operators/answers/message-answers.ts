@@ -6,9 +6,9 @@ import type { OperatorPublished } from '../../../broker/operator/publish.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 
 export const REFUSALS: Readonly<Record<Exclude<OperatorPublished, 'published' | 'unheard'>, () => BrokerError>> = {
-  'no-tenant': () => new BrokerError('RMQ-1023', '(there is no such tenant)', { cure: 'Look for it with `robust-ctl mqtt tenant list`' }),
+  'no-tenant': () => new BrokerError('RMQ-1023', '(the tenant does not exist)', { cure: 'List the tenants with `robust-ctl tenant list`' }),
   'bad-topic': () => new BrokerError('RMQ-1036', '(topic: not a valid topic name)'),
-  reserved: () => new BrokerError('RMQ-1036', '(topic: only the broker itself publishes to it, or it says when to publish)'),
+  reserved: () => new BrokerError('RMQ-1036', '(topic: topics that are reserved for the broker and $delayed topics are not allowed here)'),
   'too-large': () => new BrokerError('RMQ-1036', '(payload: the packet would be longer than mqtt.packet_bytes_max)'),
   'not-stored': () => new BrokerError('RMQ-1019', '(the message was not stored)'),
 };

@@ -32,13 +32,14 @@ async function addOperator(node: AskedNode, { password, tenant, ...ask }: Operat
   const { passwordHash } = await credentialsOf(password);
   const value = { ...ask, passwordHash, tenant: tenant ?? '' };
   await change(node, { kind: 'put-operator', value, expected: 0 }, `operator "${ask.name}"`);
-  return { text: `made operator "${ask.name}" with the role ${ask.role}` };
+  return { text: `created operator "${ask.name}" with the role ${ask.role}` };
 }
 
 async function changeOperator(node: AskedNode, ask: OperatorChangeAsk): Promise<Done> {
   const { name, password } = ask;
   const known = node.catalogue.get('operator', { name });
-  if (known === null) throw new BrokerError('RMQ-1023', `(operator "${name}")`, { cure: 'Look for it with `robust-ctl operator list`' });
+  if (known === null)
+    throw new BrokerError('RMQ-1023', `(operator "${name}")`, { cure: 'List the operators with `robust-ctl operator list`' });
   const value = {
     name,
     passwordHash: password === undefined ? known.passwordHash : (await credentialsOf(password)).passwordHash,
@@ -55,7 +56,7 @@ async function addToken(node: AskedNode, { tenant, ...ask }: TokenAddAsk): Promi
   const token = TOKEN_PREFIX + randomBytes(TOKEN_BYTES).toString('base64url');
   const value = { ...ask, hash: createHash('sha256').update(token).digest('hex'), tenant: tenant ?? '' };
   await change(node, { kind: 'put-api-token', value, expected: 0 }, `token "${ask.name}"`);
-  return { text: `made token "${ask.name}" with the role ${ask.role}; it is not shown again`, token };
+  return { text: `created token "${ask.name}" with the role ${ask.role}; it will not be shown again`, token };
 }
 
 function refuseKnown({ catalogue }: AskedNode, kind: 'operator' | 'api-token', name: string): void {

@@ -21,7 +21,7 @@ export function partsOf(cursor: string, count: number): string[] {
 }
 
 export function notACursor(cause?: unknown): BrokerError {
-  return new BrokerError('RMQ-1036', '(after: must be `next` of a page of this list)', { cause });
+  return new BrokerError('RMQ-1036', '(after: must be the `next` value of a page of this list)', { cause });
 }
 
 const FIRST = Number.POSITIVE_INFINITY;

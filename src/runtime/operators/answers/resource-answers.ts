@@ -5,8 +5,9 @@ import type { Done, Page } from '../../../admin/questions/question.js';
 import type { Expecting, Kept, ResourceListAsk, ResourceQuestions } from '../../../admin/questions/resources.js';
 import { type AccessThing, thingOf } from '../../../base/access-actions.js';
 import { BrokerError } from '../../../base/errors.js';
+import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import type { Command } from '../../../metadata/catalogue/commands.js';
-import { keyText } from '../../../metadata/catalogue/keys.js';
+import { keyText, listPrefix } from '../../../metadata/catalogue/keys.js';
 import type { KeyByKind, ResourceKind, ResourceRecord, ValueByKind } from '../../../metadata/catalogue/resources.js';
 import { faultOfCommand } from '../../metadata/command-faults.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
@@ -25,11 +26,31 @@ export function listOf<K extends ResourceKind>(
     return { items: own, next: null, silent: [] };
   }
   const [seen] = partsOf(after, 1);
+  if (tenant === '' && prefix !== '' && kind !== 'tenant') return withPrefixInAnyTenant(catalogue, kind, seen, prefix, limit);
   const query = { ...(tenant === '' ? {} : { tenant }), prefix, limit: limit + 1 };
   const records = catalogue.list(kind, seen === '' ? query : { ...query, after: seen });
   const items = records.slice(0, limit);
   const last = items.at(-1);
   return { items, next: records.length > limit && last !== undefined ? cursorOf(keyText(kind, last)) : null, silent: [] };
+}
+
+/** Records that one page looks at when it has to filter them. */
+const SCANNED_MAX = 5000;
+
+/** Keys begin with the tenant, so the names with a prefix are not one range of keys. */
+function withPrefixInAnyTenant<K extends ResourceKind>(
+  catalogue: AskedNode['catalogue'],
+  kind: K,
+  after: string,
+  prefix: string,
+  limit: number,
+): Page<ResourceRecord<K>> {
+  const scanned = catalogue.list(kind, { limit: SCANNED_MAX, ...(after === '' ? {} : { after }) });
+  const items = scanned
+    .filter((record) => 'tenant' in record && keyText(kind, record).startsWith(listPrefix(kind, String(record.tenant), prefix)))
+    .slice(0, limit);
+  const last = items.length === limit ? items.at(-1) : scanned.at(SCANNED_MAX - 1);
+  return { items, next: last === undefined ? null : cursorOf(keyText(kind, last)), silent: [] };
 }
 
 /** @throws BrokerError RMQ-1023, RMQ-1029, RMQ-1030, RMQ-1031. */
@@ -39,6 +60,10 @@ export async function change(node: AskedNode, command: Command, what: string): P
   const [outcome] = await node.propose([command]);
   if (outcome.isOk) return;
   if (outcome.code === 'not-found') throw new BrokerError('RMQ-1023', `(${what}: ${outcome.detail})`);
+  if (outcome.code === 'in-use' && command.kind === 'delete-tenant' && command.key.name !== DEFAULT_TENANT)
+    throw new BrokerError('RMQ-1031', `(${what}: ${outcome.detail})`, {
+      cure: 'Use --with-everything to delete them too, or DELETE /api/v1/tenants/{name}/everything',
+    });
   throw new BrokerError(outcome.code === 'conflict' ? 'RMQ-1030' : 'RMQ-1031', `(${what}: ${outcome.detail})`);
 }
 

@@ -60,8 +60,11 @@ function checkTopic(topic: string): void {
 }
 
 function noMessage(topic: string, silent: readonly number[]): BrokerError {
-  if (silent.length > 0) return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other has a retained message of ${topic})`);
-  return new BrokerError('RMQ-1023', `(retained message of ${topic})`, { cure: 'Look for it with `robust-ctl mqtt retained list`' });
+  if (silent.length > 0)
+    return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other shard has a retained message of ${topic})`);
+  return new BrokerError('RMQ-1023', `(retained message of ${topic})`, {
+    cure: 'List the retained messages with `robust-ctl mqtt retained list`',
+  });
 }
 
 export const RETAINED_ANSWERS: readonly Answerer[] = [

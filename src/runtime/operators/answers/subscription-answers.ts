@@ -57,7 +57,7 @@ async function removeSubscription(node: AskedNode, ask: SubscriptionRemoveAsk): 
 }
 
 function noSession(clientId: string, silent: readonly ShardId[]): BrokerError {
-  if (silent.length > 0) return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other has the session "${clientId}")`);
+  if (silent.length > 0) return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other shard has the session "${clientId}")`);
   return new BrokerError('RMQ-1023', `(session "${clientId}")`);
 }
 

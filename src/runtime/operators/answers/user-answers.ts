@@ -3,6 +3,7 @@ import { USER_DELETE, USER_LIST, USER_PUT, type UserPutAsk, type UserRow } from 
 import type { Done } from '../../../admin/questions/question.js';
 import type { Kept } from '../../../admin/questions/resources.js';
 import type { Credentials } from '../../../auth/passwords/credentials.js';
+import { parseStoredPassword, whyUnsupported } from '../../../auth/passwords/stored-password.js';
 import { BrokerError } from '../../../base/errors.js';
 import type { ResourceRecord } from '../../../metadata/catalogue/resources.js';
 import { takesAnonymous } from '../../../settings/auth-chain.js';
@@ -20,7 +21,7 @@ async function putUser(node: AskedNode, ask: UserPutAsk): Promise<Done> {
   const value = {
     tenant,
     name,
-    ...(password === null ? { passwordHash: known?.passwordHash ?? '', scram: known?.scram ?? [] } : await credentialsOf(password)),
+    ...((await newCredentials(ask)) ?? { passwordHash: known?.passwordHash ?? '', scram: known?.scram ?? [] }),
     isSuperuser: ask.isSuperuser ?? known?.isSuperuser ?? false,
     comment: ask.comment ?? known?.comment ?? '',
   };
@@ -28,6 +29,16 @@ async function putUser(node: AskedNode, ask: UserPutAsk): Promise<Done> {
   // What was left as it was must not have changed meanwhile.
   await change(node, { kind: 'put-user', value, expected: ask.expected ?? known?.revision ?? 0 }, `user "${name}"`);
   return doneText(`${known === null ? 'created' : 'changed'} user "${name}"`, note, await noteOfPassword(password));
+}
+
+/** Null: the password stays as it is. @throws BrokerError RMQ-1036. */
+async function newCredentials({ password, passwordHash }: UserPutAsk): Promise<Credentials | null> {
+  if (passwordHash === null) return password === null ? null : await credentialsOf(password);
+  if (password !== null) throw new BrokerError('RMQ-1036', '(password and passwordHash cannot be used together)');
+  const stored = parseStoredPassword(passwordHash);
+  if (stored === null) throw new BrokerError('RMQ-1036', `(${whyUnsupported(passwordHash)})`, { cure: 'Set a new password for this user' });
+  // SCRAM keys can only be computed from the password itself.
+  return { passwordHash, scram: stored.kind === 'scram' ? [passwordHash] : [] };
 }
 
 function isOpenToAnonymous(node: AskedNode): boolean {

@@ -73,7 +73,7 @@ function read<Q>(parse: (bytes: Buffer) => Q, bytes: Uint8Array): Q {
   try {
     return parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength));
   } catch (error) {
-    throw new BrokerError('RMQ-1036', `(the request is not well-formed: ${error instanceof Error ? error.message : ''})`, { cause: error });
+    throw new BrokerError('RMQ-1036', `(the request is malformed: ${error instanceof Error ? error.message : ''})`, { cause: error });
   }
 }
 

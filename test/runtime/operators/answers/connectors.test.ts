@@ -37,7 +37,7 @@ test('connectors: a bridge to a broker that is away says so, and since when, and
   const { items } = await ask(node, BRIDGE_LIST);
   const { name, lastFault, lastFaultAtMs, backlog } = items[0];
   assert.deepEqual([items.length, name, backlog], [1, 'north', 0]);
-  assert.match(lastFault, /other broker/);
+  assert.match(lastFault, /remote broker/);
   assert.ok(lastFaultAtMs !== null && Math.abs(Date.now() - lastFaultAtMs) < 60_000);
   assert.doesNotMatch(JSON.stringify(items), /hidden-word/);
 });

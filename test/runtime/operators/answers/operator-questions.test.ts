@@ -318,11 +318,11 @@ test('operator questions: rules, bans and tenants go to the catalogue with their
         ['c', 100, 'any', 2],
       ],
     );
-    await assert.rejects(ask(node, TENANTS.delete, { name: 'acme' }), /RMQ-1031 .*there is something in it/);
-    await assert.rejects(ask(node, ACL_RULES.put, { name: 'x', permission: 'allow', filter: 'a/#/b' }), /RMQ-1031 .*no topic filter/);
+    await assert.rejects(ask(node, TENANTS.delete, { name: 'acme' }), /RMQ-1031 .*still has \d/);
+    await assert.rejects(ask(node, ACL_RULES.put, { name: 'x', permission: 'allow', filter: 'a/#/b' }), /RMQ-1031 .*not a valid topic/);
     await assert.rejects(ask(node, ACL_RULES.put, { name: 'x', filter: 'a' }), /RMQ-1036 .*permission/);
     await assert.rejects(ask(node, ACL_RULES.delete, { name: 'x' }), /RMQ-1023/);
-    await assert.rejects(ask(node, BANS.put, { kind: 'client', value: 'c', untilMs: 1000 }), /RMQ-1031 .*over already/);
+    await assert.rejects(ask(node, BANS.put, { kind: 'client', value: 'c', untilMs: 1000 }), /RMQ-1031 .*in the past/);
     await ask(node, BANS.put, { kind: 'address', value: '10.0.0.0/8', reason: 'noise' });
     assert.deepEqual(
       (await allOf(node, BANS.list, {})).map(({ kind, value, untilMs }) => [kind, value, untilMs]),

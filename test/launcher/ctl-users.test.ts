@@ -1,0 +1,95 @@
+import assert from 'node:assert/strict';
+import { pbkdf2Sync } from 'node:crypto';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import mqtt from 'mqtt';
+import { whyUnsupported } from '../../src/auth/passwords/stored-password.js';
+import { read, run, said } from '../clients/run-ctl.js';
+import { DurableBroker } from '../durability/durable-broker.js';
+import { eventually } from '../resilience/deadline.js';
+
+const broker = new DurableBroker({ settings: ['runtime.shards=3', 'auth.anonymous=false'] });
+before(() => broker.start());
+after(() => broker.dispose());
+
+/** Made by `htpasswd -nbB -C 5` for the password "geheim". */
+const BCRYPT = '$2y$05$AlbRu/qvwc1MY4OdykRTSu9i9QOgHMg.LJxdFtqzP1glV7tnq/FYi';
+
+function mosquittoHash(password: string): string {
+  const salt = Buffer.from('twelve bytes');
+  return `$7$101$${salt.toString('base64')}$${pbkdf2Sync(password, salt, 101, 64, 'sha512').toString('base64')}`;
+}
+
+function fileWith(...lines: string[]): string {
+  const path = join(broker.dataPath, 'passwords.txt');
+  writeFileSync(path, lines.join('\r\n'));
+  return path;
+}
+
+function connect(username: string, password: string, options: mqtt.IClientOptions = {}): Promise<mqtt.MqttClient> {
+  const url = `mqtt://127.0.0.1:${broker.portOf('mqtt.tcp')}`;
+  return mqtt.connectAsync(url, { username, password, protocolVersion: 5, reconnectPeriod: 0, ...options });
+}
+
+async function logsIn(username: string, password: string, options: mqtt.IClientOptions = {}): Promise<boolean> {
+  const client = await connect(username, password, options).catch(() => null);
+  await client?.endAsync();
+  return client !== null;
+}
+
+test('user import: users keep their passwords, and each line that cannot be imported is named with its cause', async () => {
+  const many = Array.from({ length: 40 }, (_, at) => `device-${at}:${mosquittoHash(`secret ${at}`)}`);
+  const file = fileWith('# users', `ann:${BCRYPT}`, 'old:$apr1$salt$0123456789abcdefghijkl', 'no colon', 'plain:hunter22', ...many);
+  const { code, out, err } = await run(broker, 'user', 'import', file);
+  assert.equal(code, 1);
+  assert.match(out, /^imported 41 users, 3 lines failed\. This is the first user .*without credentials are refused, as before\n$/);
+  assert.match(err, /^line 3 \(old\): .*MD5 .*htpasswd -B.*\nline 4 \(\): expected user:hash\nline 5 \(plain\): .*mosquitto_passwd -U/);
+  assert.doesNotMatch(err, /hunter22/);
+  await eventually('the last user can log in', () => logsIn('device-39', 'secret 39'));
+  assert.deepEqual([await logsIn('ann', 'geheim'), await logsIn('ann', 'wrong'), await logsIn('old', '')], [true, false, false]);
+  const audit = join(broker.dataPath, 'audit');
+  for (const name of readdirSync(audit)) assert.doesNotMatch(readFileSync(join(audit, name), 'utf8'), /hunter22|\$2y\$|\$7\$/);
+});
+
+test('user import: an existing user is skipped, unless --replace is given', async () => {
+  await said(broker, 'user', 'import', fileWith(`bob:${BCRYPT}`));
+  await said(broker, 'user', 'superuser', 'bob', 'yes');
+  const file = fileWith(`bob:${mosquittoHash('second')}`);
+  assert.equal(await said(broker, 'user', 'import', file), 'imported 0 users, skipped 1 existing user\n');
+  assert.equal((await read(broker, 'user', 'import', file, '--replace')).imported, 1);
+  await eventually('the new password works', () => logsIn('bob', 'second'));
+  assert.equal((await read(broker, 'user', 'list', '--prefix', 'bob')).items[0].isSuperuser, true);
+  assert.match((await run(broker, 'user', 'import', file, '--tenant', 'nowhere')).err, /^RMQ-1023 .*tenant "nowhere" does not exist/);
+});
+
+test('user list: --prefix selects names in all tenants', async () => {
+  await said(broker, 'tenant', 'set', 'zone');
+  for (const tenant of ['default', 'zone'])
+    await said(broker, 'user', 'import', fileWith(`zo-1:${BCRYPT}`, `y:${BCRYPT}`), '--tenant', tenant);
+  assert.match(await said(broker, 'user', 'list', '--prefix', 'zo'), /^USER .*\nzo-1 +default .*\nzo-1 +zone .*\n$/);
+});
+
+test('password hashes: the reason for refusing one names its format', () => {
+  assert.match(whyUnsupported('{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g='), /SHA-1/);
+  assert.match(whyUnsupported('$5$salt$hash'), /crypt\(3\)/);
+  assert.match(whyUnsupported(BCRYPT.replace('$05$', '$31$')), /cost is above the limit/);
+});
+
+test('password rotation: a second user works beside the first, and gets a client id once its session is deleted', async () => {
+  await said(broker, 'user', 'import', fileWith(`app-1:${mosquittoHash('old')}`, `app-2:${mosquittoHash('new')}`));
+  const persistent = { clientId: 'rotated', clean: false, properties: { sessionExpiryInterval: 600 } };
+  await eventually('the first user has a session', () => logsIn('app-1', 'old', persistent));
+  await eventually('the second user can log in', () => logsIn('app-2', 'new'));
+  assert.equal(await logsIn('app-2', 'new', persistent), false, 'only its own user resumes a session');
+  await said(broker, 'session', 'delete', 'rotated', '--yes');
+  await eventually('the client id is free', () => logsIn('app-2', 'new', persistent));
+});
+
+test('tenant delete: the refusal counts what the tenant has, and names the flag that deletes it', async () => {
+  await said(broker, 'tenant', 'set', 'acme');
+  await said(broker, 'user', 'import', fileWith(`eve:${BCRYPT}`), '--tenant', 'acme');
+  await said(broker, 'stream', 'create', 'orders', '--tenant', 'acme', '--partitions', '1');
+  const { err } = await run(broker, 'tenant', 'delete', 'acme', '--yes');
+  assert.match(err, /the tenant still has 1 user and 1 stream\)\. Use --with-everything to delete them too/);
+});
