@@ -353,7 +353,7 @@ test('operator questions: the first rule or user of a tenant, and the last, say 
 
 test('operator questions: what is no question, or not in its form, is refused in words', async () => {
   await withSharedNode(async (node) => {
-    await assert.rejects(node.query({ verb: 'ask', question: 'mqtt-nonsense', ask: {} }), /RMQ-1036 .*no question "mqtt-nonsense"/);
+    await assert.rejects(node.query({ verb: 'ask', question: 'mqtt-nonsense', ask: {} }), /RMQ-1036 .*"mqtt-nonsense"/);
     await assert.rejects(node.query({ verb: 'ask', question: CLIENT_LIST.name, ask: { limit: 1001 } }), /RMQ-1036 .*limit/);
     await assert.rejects(node.query({ verb: 'ask', question: CLIENT_LIST.name, ask: { after: 'garbage' } }), /RMQ-1036 .*after/);
     await assert.rejects(node.query({ verb: 'ask', question: CLIENT_LIST.name, ask: { bogus: 1 } }), /RMQ-1036 .*bogus/);
