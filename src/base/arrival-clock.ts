@@ -1,3 +1,5 @@
+import { type Clock, SystemClock } from './clock.js';
+
 /** One moment by two clocks, taken on the main thread: threads that count from it agree to the microsecond. */
 export interface ClockAnchor {
   /** Microseconds since the epoch. */
@@ -18,15 +20,18 @@ export function anchorClock(): ClockAnchor {
  */
 export class ArrivalClock {
   readonly #offsetUs: number;
+  readonly #clock: Clock;
   #last = 0;
 
-  constructor(anchor: ClockAnchor) {
-    this.#offsetUs = anchor.epochUs - anchor.monotonicUs + originUs();
+  /** @param zeroUs the time of the machine's monotonic clock at which `clock.monotonicMs()` was 0. */
+  constructor(anchor: ClockAnchor, clock: Clock = new SystemClock(), zeroUs: number = originUs()) {
+    this.#clock = clock;
+    this.#offsetUs = anchor.epochUs - anchor.monotonicUs + zeroUs;
   }
 
   /** @returns microseconds since the epoch, whole, more than at the call before. */
   next(): number {
-    const now = Math.floor(performance.now() * 1000 + this.#offsetUs);
+    const now = Math.floor(this.#clock.monotonicMs() * 1000 + this.#offsetUs);
     this.#last = now > this.#last ? now : this.#last + 1;
     return this.#last;
   }

@@ -94,3 +94,12 @@ export class SystemRandom implements Random {
     return this.nextU32() / 2 ** 32;
   }
 }
+
+/** A UUID of version 4 (RFC 9562), in its usual text form. */
+export function drawUuid(random: Random): string {
+  const hex = (word: number): string => (word >>> 0).toString(16).padStart(8, '0');
+  const version = (random.nextU32() & 0xffff_0fff) | 0x4000;
+  const variant = (random.nextU32() & 0x3fff_ffff) | 0x8000_0000;
+  const digits = hex(random.nextU32()) + hex(version) + hex(variant) + hex(random.nextU32());
+  return digits.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+}

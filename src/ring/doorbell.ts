@@ -22,10 +22,27 @@ const ASLEEP = 1;
 /** 32-bit cells that a doorbell takes: two cache lines of its own. */
 export const DOORBELL_CELLS = 32;
 
+/** How threads wait on a cell and wake each other. It is passed in, so that a simulator can decide when a thread wakes. */
+export interface CellWaits {
+  /** Calls `onWoken` after the next `notify`. @returns false, and does not wait, if the cell does not hold `expected`. */
+  wait(cells: Int32Array, cell: number, expected: number, onWoken: () => void): boolean;
+  notify(cells: Int32Array, cell: number): void;
+}
+
+export const SYSTEM_WAITS: CellWaits = {
+  wait(cells, cell, expected, onWoken) {
+    const wait = Atomics.waitAsync(cells, cell, expected);
+    if (wait.async) void wait.value.then(onWoken);
+    else assert(wait.value === 'not-equal', 'a wait without a timeout begins or finds the cell changed');
+    return wait.async;
+  },
+  notify: (cells, cell) => void Atomics.notify(cells, cell),
+};
+
 /** Wakes the thread that sleeps on the cell; nothing if it is awake. Call it after publishing. Any thread. */
-export function ringDoorbell(cells: Int32Array, cell: number): void {
+export function ringDoorbell(cells: Int32Array, cell: number, waits: CellWaits = SYSTEM_WAITS): void {
   if (Atomics.load(cells, cell) !== ASLEEP) return;
-  if (Atomics.compareExchange(cells, cell, ASLEEP, AWAKE) === ASLEEP) Atomics.notify(cells, cell);
+  if (Atomics.compareExchange(cells, cell, ASLEEP, AWAKE) === ASLEEP) waits.notify(cells, cell);
 }
 
 /** The sleeper's side of the cell; one per thread. */
@@ -34,6 +51,8 @@ export class Doorbell {
   readonly #cell: number;
   readonly #hasWork: () => boolean;
   readonly #onRung: () => void;
+  readonly #waits: CellWaits;
+  readonly #onWoken = (): void => this.#wake();
   #isWaiting = false;
   #isClosed = false;
 
@@ -41,7 +60,8 @@ export class Doorbell {
    * @param hasWork looks for published work, at `sleep`.
    * @param onRung called on this thread after a ring, from the event loop. It works, and calls `sleep` again.
    */
-  constructor(cells: Int32Array, cell: number, hasWork: () => boolean, onRung: () => void) {
+  constructor(cells: Int32Array, cell: number, hasWork: () => boolean, onRung: () => void, waits: CellWaits = SYSTEM_WAITS) {
+    this.#waits = waits;
     this.#cells = cells;
     this.#cell = cell;
     this.#hasWork = hasWork;
@@ -60,21 +80,15 @@ export class Doorbell {
       Atomics.store(this.#cells, this.#cell, AWAKE);
       return false;
     }
-    const wait = Atomics.waitAsync(this.#cells, this.#cell, ASLEEP);
-    if (!wait.async) {
-      assert(wait.value === 'not-equal', 'a wait without a timeout begins or finds the cell changed');
-      return false;
-    }
-    this.#isWaiting = true;
-    void wait.value.then(() => this.#wake());
-    return true;
+    this.#isWaiting = this.#waits.wait(this.#cells, this.#cell, ASLEEP, this.#onWoken);
+    return this.#isWaiting;
   }
 
   /** No `onRung` after this. */
   close(): void {
     this.#isClosed = true;
     Atomics.store(this.#cells, this.#cell, AWAKE);
-    Atomics.notify(this.#cells, this.#cell);
+    this.#waits.notify(this.#cells, this.#cell);
   }
 
   #wake(): void {

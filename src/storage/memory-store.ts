@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.js';
+import { type EventLoop, SYSTEM_LOOP } from '../base/event-loop.js';
 import { GROUP_MAX, INDEX_MAX, lowerIndex, MemoryDisk, MemorySegment } from './memory-disk.js';
 import {
   type ReadableSegment,
@@ -32,13 +33,15 @@ interface Write {
 /** Writes under way. They take effect in order, in a later turn of the event loop. */
 class WriteLine {
   readonly #disk: MemoryDisk;
+  readonly #loop: Pick<EventLoop, 'soon'>;
   readonly #writes: Write[] = [];
   #waiting: (() => void)[] = [];
   #isScheduled = false;
   isClosed = false;
 
-  constructor(disk: MemoryDisk) {
+  constructor(disk: MemoryDisk, loop: Pick<EventLoop, 'soon'>) {
     this.#disk = disk;
+    this.#loop = loop;
   }
 
   push(bytes: number, apply: () => void, done: StoreDone): void {
@@ -53,7 +56,7 @@ class WriteLine {
     this.#writes.push(write);
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    setImmediate(() => this.#run());
+    this.#loop.soon(() => this.#run());
   }
 
   /** A write that is refused takes its turn, so that `done` stays in order. */
@@ -265,9 +268,9 @@ class MemoryStore implements SegmentStore {
   readonly #disk: MemoryDisk;
   readonly #line: WriteLine;
 
-  constructor(disk: MemoryDisk) {
+  constructor(disk: MemoryDisk, loop: Pick<EventLoop, 'soon'>) {
     this.#disk = disk;
-    this.#line = new WriteLine(disk);
+    this.#line = new WriteLine(disk, loop);
     this.table = new MemoryTable(disk.table, this.#line);
   }
 
@@ -337,6 +340,6 @@ class MemoryStore implements SegmentStore {
 }
 
 /** Opens a store in memory. With the same disk again it finds what was there, as after a restart. */
-export function openMemoryStore(disk: MemoryDisk = new MemoryDisk()): SegmentStore {
-  return new MemoryStore(disk);
+export function openMemoryStore(disk: MemoryDisk = new MemoryDisk(), loop: Pick<EventLoop, 'soon'> = SYSTEM_LOOP): SegmentStore {
+  return new MemoryStore(disk, loop);
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SeededRandom, SystemRandom } from '../../src/base/random.js';
+import { drawUuid, SeededRandom, SystemRandom } from '../../src/base/random.js';
 
 test('random: the same seed gives the same sequence, another seed another', () => {
   const draw = (seed: number): number[] => {
@@ -38,3 +38,11 @@ test('random: below() refuses a limit that is none', () => {
 
 // Computed once by this implementation; a change here breaks every recorded seed.
 const GOLDEN = [393288148, 2174103013, 3814759091];
+
+test('random: a drawn UUID has version 4, and the same seed gives the same one', () => {
+  for (let seed = 0; seed < 50; seed += 1) {
+    const uuid = drawUuid(new SeededRandom(seed));
+    assert.match(uuid, /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/);
+    assert.equal(drawUuid(new SeededRandom(seed)), uuid);
+  }
+});

@@ -3,10 +3,10 @@ import type { ShardId } from '../../broker/model.js';
 import type { PeerMessage } from '../../broker/peer-messages.js';
 import { type AppendRequest, type ForwardedRun, NOT_LOGGED, type PeerLinks, type RunLinks } from '../../broker/ports.js';
 import { APPENDED, type Appended } from '../../broker/publish/appended.js';
-import { ringDoorbell } from '../../ring/doorbell.js';
+import { type CellWaits, ringDoorbell } from '../../ring/doorbell.js';
 import { NO_RECORD } from '../../ring/ring-consumer.js';
-import { isLater, SendStamps } from './causal-order.js';
 import type { ThreadCells } from '../threads/thread-cells.js';
+import { isLater, SendStamps } from './causal-order.js';
 import {
   APPEND_IS_FOR_OWN,
   APPEND_OWN,
@@ -54,6 +54,7 @@ export interface LinksOptions {
   /** The memory most forwarded runs come from. */
   readonly arena: Uint8Array;
   readonly limits?: LinkLimits;
+  readonly waits?: CellWaits;
 }
 
 /** Records that one turn takes from one peer at most; then sockets and timers have their turn. */
@@ -223,7 +224,7 @@ export class Links implements PeerLinks, RunLinks {
     this.#fromMain.release(); // Main never waits for space.
     const { cells } = this.#options.cells;
     for (const link of this.#inbound) {
-      if (link?.release()) ringDoorbell(cells, this.#options.cells.doorbellOf(link.peer));
+      if (link?.release()) ringDoorbell(cells, this.#options.cells.doorbellOf(link.peer), this.#options.waits);
     }
   }
 
@@ -239,7 +240,7 @@ export class Links implements PeerLinks, RunLinks {
         answers.count = 0;
       }
       const isEmpty = link.pump();
-      if (link.takePublished()) ringDoorbell(cells.cells, cells.doorbellOf(peer));
+      if (link.takePublished()) ringDoorbell(cells.cells, cells.doorbellOf(peer), this.#options.waits);
       if (isEmpty && this.#isHeldBack[peer] === 1) {
         this.#isHeldBack[peer] = 0;
         this.onLinkRelieved(peer);

@@ -1,6 +1,7 @@
 import { closeSync } from 'node:fs';
 import { anchorClock } from '../../base/arrival-clock.js';
 import { SystemClock } from '../../base/clock.js';
+import { SYSTEM_LOOP } from '../../base/event-loop.js';
 import type { Logger } from '../../base/logger.js';
 import { SystemRandom } from '../../base/random.js';
 import type { JournalShape } from '../../journal/placement.js';
@@ -8,8 +9,6 @@ import { HTTP_TAG } from '../../settings/listeners.js';
 import type { Settings } from '../../settings/schema.js';
 import { AuditTrail } from '../audit/audit-trail.js';
 import { spawnAuth } from '../auth/spawn.js';
-import { brokerIdOf } from '../data-directory/broker-id.js';
-import { Topology } from '../links/topology.js';
 import { dashboardLink } from '../listeners/dashboard-link.js';
 import { Dealer } from '../listeners/dealer.js';
 import { DescriptorWatch } from '../listeners/descriptor-watch.js';
@@ -18,24 +17,21 @@ import { Enquiries } from '../operators/enquiries.js';
 import { NodeAnswers } from '../operators/node-answers.js';
 import { OperatorAccounts } from '../operators/operator-accounts.js';
 import { SignInLinks } from '../operators/sign-in-links.js';
-import { type Propose, StreamCatalogue } from '../operators/stream-catalogue.js';
-import { memoryMaxBytes } from '../shard/memory-budgets.js';
-import type { ShardHandOver } from '../shard/orders.js';
+import type { Propose, StreamCatalogue } from '../operators/stream-catalogue.js';
 import { type SpawnShard, spawnShard } from '../shard/spawn.js';
-import { ShardCounters } from '../threads/shard-counters.js';
+import type { ShardCounters } from '../threads/shard-counters.js';
 import type { ThreadCells } from '../threads/thread-cells.js';
 import { NodeWatch } from '../watch/node-watch.js';
 import { aboutNode } from './about-node.js';
 import { AuthSupervisor } from './auth-supervisor.js';
-import { changeForClient } from './client-changes.js';
 import { FlappingBans } from './flapping-bans.js';
-import { HeldOrders } from './held-orders.js';
+import type { HeldOrders } from './held-orders.js';
 import type { MetadataLink } from './metadata-link.js';
-import { QuotaMemory } from './quota-memory.js';
+import type { QuotaMemory } from './quota-memory.js';
 import type { SettingsInForce } from './settings-in-force.js';
-import { StreamChangeQueue } from './stream-change-queue.js';
-import { Supervisor } from './supervisor.js';
-import { TenantStreams } from './tenant-streams.js';
+import { ShardSet } from './shard-set.js';
+import type { Supervisor } from './supervisor.js';
+import type { TenantStreams } from './tenant-streams.js';
 import type { TransportKind } from './transport-choice.js';
 
 /** How shards are watched; for tests, which cannot wait as long. */
@@ -59,6 +55,7 @@ export interface OpenedParts {
 
 /** What the main thread of a node is made of, built and wired, and not yet running. */
 export interface NodeParts extends OpenedParts {
+  readonly shards: ShardSet;
   readonly counters: ShardCounters;
   readonly quotas: QuotaMemory;
   readonly supervisor: Supervisor;
@@ -79,16 +76,28 @@ export interface NodeParts extends OpenedParts {
 }
 
 export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
-  const { settings, log, cells, shape, metadata, listeners } = opened;
+  const { settings, log, transportKind, cells, shape, metadata, listeners } = opened;
   const shardCount = cells.shardCount;
   const clock = new SystemClock();
   const inForce = (): Settings => settings.inForce;
   const propose: Propose = (commands) => metadata.propose(commands);
-  const topology = new Topology(shardCount, memoryMaxBytes(settings.inForce));
-  const counters = new ShardCounters(shardCount);
-  const quotas = new QuotaMemory(shardCount);
-  const handOver = handOvers(opened, topology, counters, quotas);
-  const supervisor = new Supervisor({ topology, cells, spawn: spawnShard, handOver, clock, log, ...watching });
+  const shards = new ShardSet({
+    settings: inForce,
+    transportKind,
+    cells,
+    shape,
+    metadata,
+    listeners: () => listeners.handOver(),
+    audit: { onChanged: (changes) => audit.onChanged(changes) },
+    spawn: spawnShard,
+    clock,
+    clockAnchor: anchorClock(),
+    random: new SystemRandom(),
+    loop: SYSTEM_LOOP,
+    log,
+    ...watching,
+  });
+  const { topology, counters, supervisor, catalogue } = shards;
   const auth = new AuthSupervisor({
     handOver: { settings: inForce(), cells: cells.memory },
     spawn: spawnAuth,
@@ -111,7 +120,13 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     certificates: () => listeners.certificates.expiries,
     sources: () => auth.status?.sources ?? {},
   });
-  const catalogue = new StreamCatalogue(metadata.catalogue, propose, () => inForce().journal);
+  const audit: AuditTrail = new AuditTrail({
+    settings: inForce,
+    catalogue: metadata.catalogue,
+    clock,
+    log,
+    tell: (event, fields) => watch.events.onAudit(event, fields),
+  });
   const enquiries = new Enquiries(supervisor);
   const links = new SignInLinks(clock);
   const answers = new NodeAnswers({
@@ -136,21 +151,16 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
   });
   const parts: NodeParts = {
     ...opened,
+    shards,
     counters,
-    quotas,
+    quotas: shards.quotas,
     supervisor,
     auth,
-    audit: new AuditTrail({
-      settings: inForce,
-      catalogue: metadata.catalogue,
-      clock,
-      log,
-      tell: (event, fields) => watch.events.onAudit(event, fields),
-    }),
+    audit,
     bans: new FlappingBans({ settings: inForce, catalogue: metadata.catalogue, propose, clock, log }),
     catalogue,
-    tenantStreams: new TenantStreams(metadata.catalogue, propose, log),
-    catalogueOrders: new HeldOrders((order) => supervisor.postToAll(order)),
+    tenantStreams: shards.tenantStreams,
+    catalogueOrders: shards.catalogueOrders,
     enquiries,
     answers,
     links,
@@ -160,43 +170,12 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     watch,
   };
   wireThreads(parts);
-  wireShards(parts, topology);
+  wireShards(parts);
   return parts;
 }
 
-/** What a shard starts with, by what is in force then. */
-function handOvers(
-  { settings, transportKind, cells, shape, metadata, listeners }: OpenedParts,
-  topology: Topology,
-  counters: ShardCounters,
-  quotas: QuotaMemory,
-): (shard: number, replacesDead: boolean) => ShardHandOver {
-  // All shards of the process agree on these.
-  const hashSeed = new SystemRandom().nextU32() >>> 1;
-  const clockAnchor = anchorClock();
-  return (shard, replacesDead) => {
-    if (replacesDead) metadata.wantFull(); // It waits for the catalogue; the others have it.
-    return {
-      shard,
-      settings: settings.inForce,
-      transportKind,
-      peers: topology.peersOf(shard),
-      fromMain: topology.fromMainTo(shard),
-      cells: cells.memory,
-      ...counters.handOver(shard),
-      ...listeners.handOver(),
-      replacesDead,
-      hashSeed,
-      clockAnchor,
-      brokerId: brokerIdOf(settings.inForce),
-      quotas: quotas.memory,
-      shape,
-    };
-  };
-}
-
 /** What the metadata thread and the files of certificates say goes to the other threads. */
-function wireThreads({ metadata, listeners, supervisor, auth, audit, catalogueOrders, dealer }: NodeParts): void {
+function wireThreads({ metadata, listeners, supervisor, auth, audit, shards, dealer }: NodeParts): void {
   listeners.passTo((tag, descriptors, count) => dealer.deal(tag, descriptors, count));
   listeners.certificates.onChanged = (tag, material) => {
     if (tag === HTTP_TAG) listeners.secureHttp();
@@ -205,26 +184,22 @@ function wireThreads({ metadata, listeners, supervisor, auth, audit, catalogueOr
   listeners.certificates.onPeersChanged = (files) => metadata.renew(files);
   metadata.onChanged = (changes) => audit.onChanged(changes);
   metadata.onFull = (chunks) => {
-    catalogueOrders.tell({ kind: 'catalogue', chunks });
+    shards.onFull(chunks);
     auth.onFull(chunks);
   };
   metadata.onDelta = (delta) => {
-    catalogueOrders.tell({ kind: 'catalogue-change', delta });
+    shards.onDelta(delta);
     auth.onDelta(delta);
   };
   if (metadata.hasFull) metadata.wantFull(); // It came before these were there to hear it.
 }
 
 /** What happens to shards, and what they say, goes to the parts that follow them. */
-function wireShards(parts: NodeParts, topology: Topology): void {
-  const { supervisor, enquiries, watch, auth, audit, bans, descriptors, quotas, counters, listeners, dealer, catalogue, metadata } = parts;
+function wireShards(parts: NodeParts): void {
+  const { supervisor, enquiries, watch, auth, audit, bans, descriptors, shards, listeners, dealer } = parts;
   supervisor.onAnswer = (ticket, answer) => enquiries.onAnswer(ticket, answer);
   supervisor.onTraced = (traced) => watch.onTraced(traced);
   supervisor.onEvents = (part) => watch.events.onShard(part);
-  const streamChanges = new StreamChangeQueue(catalogue, (commands) => metadata.propose(commands), audit);
-  supervisor.onChangeStream = (change, done) => streamChanges.add(change, done);
-  supervisor.onChangeCatalogue = (changes, done) =>
-    void changeForClient((commands) => metadata.propose(commands), audit, changes).then(done);
   supervisor.onAccessReport = ({ refusals, connects, missing }) => {
     audit.onRefusals(refusals, missing);
     watch.events.onRefusals(refusals);
@@ -235,13 +210,11 @@ function wireShards(parts: NodeParts, topology: Topology): void {
     watch.onShardServing(shard);
     if (descriptors.isShort) supervisor.post(shard, { kind: 'pause-accepting' }); // It came after the others were told.
   };
-  supervisor.onShardDown = (shard) => {
+  shards.onShardDown = (shard) => {
     enquiries.onShardDown(shard);
     watch.onShardDown(shard);
-    quotas.onShardDown(shard);
     auth.onShardDown(shard);
-    counters.onShardDown(shard);
     for (const listener of listeners.onShardDown(shard)) supervisor.postToAll({ kind: 'accept-from', listener });
-    dealer.replace(shard, topology.fromMainTo(shard));
+    dealer.replace(shard, shards.topology.fromMainTo(shard));
   };
 }

@@ -1,5 +1,4 @@
 import { resolve } from 'node:path';
-import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { StorageUse } from '../../broker/context.js';
@@ -14,12 +13,13 @@ import { partitionOf, streamOf } from '../../journal/partition-key.js';
 import { groupsOfLane, isMemoryGroup, lanesOf, memoryGroupsOf } from '../../journal/placement.js';
 import type { GroupLog, StreamId } from '../../journal/ports.js';
 import { type LaneParts, ShardJournal } from '../../journal/shard-journal.js';
-import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
+import { MemoryDisk } from '../../storage/memory-disk.js';
 import { openMemoryStore } from '../../storage/memory-store.js';
 import { StoreError } from '../../storage/ports.js';
 import type { SpareTime } from '../../storage/wal/spare-time.js';
 import { journalBudgets } from './memory-budgets.js';
 import type { ShardHandOver } from './orders.js';
+import type { ShardPlatform } from './platform.js';
 
 /** Segments of streams in memory are small, so that what has expired is soon given back. */
 const MEMORY_SEGMENT_BYTES = 8 * 2 ** 20;
@@ -28,11 +28,12 @@ const MEMORY_SEGMENT_BYTES = 8 * 2 ** 20;
 export function openJournal(
   { settings, shard, peers, shape }: ShardHandOver,
   isDeleted: (stream: StreamId) => boolean,
-  clock: Clock,
+  platform: ShardPlatform,
   log: Logger,
   spareTime: SpareTime,
 ): ShardJournal {
   const { journal } = settings;
+  const { clock, loop } = platform;
   const shardCount = peers.length;
   const { tailBytes, cacheBytes } = journalBudgets(settings, shardCount);
   // A data directory that was made with more shards gives each of them several lanes, which share its memory.
@@ -45,7 +46,7 @@ export function openJournal(
   };
   try {
     const lanes = ownLanes.map((lane): LaneParts => {
-      const store = openLmdbStore({
+      const store = platform.openStore({
         directory: laneDirectory(settings.data_path, lane),
         flushDeadlineMs: journal.flush_deadline,
         log,
@@ -56,7 +57,8 @@ export function openJournal(
     });
     const memoryGroups = memoryGroupsOf(shard, shape, shardCount);
     if (memoryGroups.length > 0) {
-      lanes.push({ store: openMemoryStore(), groups: memoryGroups, limits: { ...limits, segmentBytes: MEMORY_SEGMENT_BYTES } });
+      const store = openMemoryStore(new MemoryDisk(), loop);
+      lanes.push({ store, groups: memoryGroups, limits: { ...limits, segmentBytes: MEMORY_SEGMENT_BYTES } });
     }
     const { interval_flush: intervalFlushMs, free_space_min: freeSpaceMin } = journal;
     return new ShardJournal({ lanes, shape, shardCount, intervalFlushMs, freeSpaceMin, isDeleted, clock, log });

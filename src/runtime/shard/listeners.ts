@@ -85,7 +85,7 @@ export class ShardListeners {
     for (const listener of handOver.listeners) this.acceptFrom(listener);
     // libuv watches a shared descriptor from its next poll on, and aborts the process if main closed it before that: nobody may tell
     // us to stop yet. Two rounds, for we may be within a poll.
-    for (let round = 0; round < 2; round += 1) await new Promise((resolve) => setImmediate(resolve));
+    for (let round = 0; round < 2; round += 1) await new Promise<void>((resolve) => this.#parts.platform.loop.soon(resolve));
   }
 
   /**
@@ -161,7 +161,7 @@ export class ShardListeners {
   tick(): void {
     this.#ticks += 1;
     if (this.#ticks % DEADLINE_TICKS !== 0) return;
-    this.#deadlines.advance(performance.now());
+    this.#deadlines.advance(this.#parts.clock.monotonicMs());
     const { counts } = this.#parts.metrics;
     for (const [tag, listener] of this.#byTag.entries()) {
       const gate = listener?.gate ?? null;
@@ -193,7 +193,11 @@ export class ShardListeners {
   #admits({ tag, connections_max, connections_per_second_max }: ListenerDefinition): boolean {
     if (this.#cells.total >= this.#handOver.settings.mqtt.connections_max) return false;
     if (connections_max === 0 && connections_per_second_max === 0) return true;
-    return this.#cells.admits(tag, { connectionsMax: connections_max, perSecondMax: connections_per_second_max }, performance.now());
+    return this.#cells.admits(
+      tag,
+      { connectionsMax: connections_max, perSecondMax: connections_per_second_max },
+      this.#parts.clock.monotonicMs(),
+    );
   }
 
   #optionsOf({ protocol }: ListenerDefinition): ConnectionOptions {
@@ -213,14 +217,14 @@ export class ShardListeners {
   #take(listener: Listener, socket: Socket): void {
     socket.on('error', () => socket.destroy());
     if (listener.proxy === null) this.#pass(listener, socket, null);
-    else listener.proxy.accept(socket, performance.now(), (source) => this.#pass(listener, socket, source));
+    else listener.proxy.accept(socket, this.#parts.clock.monotonicMs(), (source) => this.#pass(listener, socket, source));
   }
 
   /** @param source the client that a proxy speaks for; null: there is no proxy. */
   #pass({ gate, web, carried }: Listener, socket: Socket, source: PeerAddress | null): void {
     const peer = (): PeerFacts => ({ ...PLAIN, ...(source ?? { address: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 }) });
     if (gate !== null) {
-      gate.accept(socket, source, performance.now());
+      gate.accept(socket, source, this.#parts.clock.monotonicMs());
     } else if (web !== null) {
       this.#serveWeb(web, socket, peer, UPGRADE_MS_MAX);
       socket.resume(); // Where it was accepted paused.
@@ -228,12 +232,12 @@ export class ShardListeners {
   }
 
   #serveWeb(web: WebSocketListener, socket: Socket, peer: () => PeerFacts, timeoutMs: number): void {
-    this.#deadlines.set(socket, performance.now() + timeoutMs);
+    this.#deadlines.set(socket, this.#parts.clock.monotonicMs() + timeoutMs);
     web.accept(socket, peer, () => this.#deadlines.clear(socket));
   }
 
   #carry(carried: CarriedConnections, socket: Socket, peer: () => PeerFacts): void {
-    const carrier = new StreamCarrier(socket, peer, (ending) => this.#deadlines.set(ending, performance.now() + LINGER_MS));
+    const carrier = new StreamCarrier(socket, peer, (ending) => this.#deadlines.set(ending, this.#parts.clock.monotonicMs() + LINGER_MS));
     const attached = carried.attach(carrier);
     if (attached !== null) carrier.start(attached);
     socket.resume();

@@ -1,9 +1,7 @@
 import { AccessEventLog } from '../../auth/audit/access-events.js';
 import { UserBook } from '../../auth/user-book.js';
-import { ArrivalClock } from '../../base/arrival-clock.js';
-import { SystemClock } from '../../base/clock.js';
+import type { Clock } from '../../base/clock.js';
 import { FRAME_BYTES_ROOM } from '../../base/packet-room.js';
-import { SystemRandom } from '../../base/random.js';
 import type { Session } from '../../broker/clients/session.js';
 import { storedFilters } from '../../broker/cursors/filter-rows.js';
 import { DelayedMessages } from '../../broker/delayed/delayed-messages.js';
@@ -22,8 +20,6 @@ import { SpareTime } from '../../storage/wal/spare-time.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { HISTOGRAM } from '../../telemetry/metrics/histogram.js';
 import { ShardMetrics } from '../../telemetry/metrics/shard-metrics.js';
-import { NativeTransport } from '../../transport/native/native-transport.js';
-import { NodeTransport } from '../../transport/node/node-transport.js';
 import type { ConnectionId, Transport } from '../../transport/ports.js';
 import { Links } from '../links/links.js';
 import { ListenerCells } from '../threads/listener-cells.js';
@@ -40,6 +36,7 @@ import { StreamTopics } from './kafka-topics.js';
 import { MainRequests } from './main-requests.js';
 import type { ShardHandOver, ShardNotice } from './orders.js';
 import { Origins } from './origins.js';
+import type { ShardPlatform } from './platform.js';
 import { replayLogs } from './replay-logs.js';
 import { retainedLimits } from './retained-limits.js';
 import { brokerLimits, delayedMax, mqttRules } from './settings.js';
@@ -54,7 +51,8 @@ export interface ShardParts {
   readonly cells: ThreadCells;
   readonly listenerCells: ListenerCells;
   readonly log: PortLogger;
-  readonly clock: SystemClock;
+  readonly platform: ShardPlatform;
+  readonly clock: Clock;
   readonly metrics: ShardMetrics;
   readonly transport: Transport;
   readonly links: Links;
@@ -91,26 +89,28 @@ export function buildShard(
   handOver: ShardHandOver,
   catalogue: ThreadCatalogue,
   post: (notice: ShardNotice) => void,
+  platform: ShardPlatform,
   protocols: readonly OpenProtocol[],
 ): ShardParts {
   const { settings, shard, peers } = handOver;
   const cells = new ThreadCells(handOver.cells);
   const log = new PortLogger(post, cells);
-  const clock = new SystemClock();
-  const transport = openTransport(handOver);
+  const { clock, waits } = platform;
+  const transport = openTransport(handOver, platform);
   const spareTime = new SpareTime();
-  const journal = openJournal(handOver, (stream) => catalogue.isDeleted(stream), clock, log, spareTime);
+  const journal = openJournal(handOver, (stream) => catalogue.isDeleted(stream), platform, log, spareTime);
   const resolver = new StreamResolver(journal, catalogue.streams);
   applySettings(journal, catalogue.streams);
   const base: BaseParts = {
     cells,
     listenerCells: new ListenerCells(handOver.listenerCells, peers.length),
     log,
+    platform,
     clock,
     metrics: new ShardMetrics(handOver.metrics),
     transport,
     spareTime,
-    links: new Links({ self: shard, peers, fromMain: handOver.fromMain, cells, spaces: transport, arena: transport.arena }),
+    links: new Links({ self: shard, peers, fromMain: handOver.fromMain, cells, spaces: transport, arena: transport.arena, waits }),
     journal,
     resolver,
     auth: new AuthLink({
@@ -163,7 +163,7 @@ function openBroker(parts: BaseParts, handOver: ShardHandOver, catalogue: Thread
 }
 
 function openEngine(parts: BaseParts, broker: ShardBroker<Session>, rules: MqttRules, handOver: ShardHandOver): BrokerEngine {
-  const { transport, journal, resolver, links, clock, log, metrics, auth, access, accessEvents, origins, delayed } = parts;
+  const { transport, journal, resolver, links, clock, log, metrics, auth, access, accessEvents, origins, delayed, platform } = parts;
   return new BrokerEngine({
     ...rules,
     transport,
@@ -171,8 +171,8 @@ function openEngine(parts: BaseParts, broker: ShardBroker<Session>, rules: MqttR
     journal,
     runLinks: links,
     clock,
-    arrivals: new ArrivalClock(handOver.clockAnchor),
-    random: new SystemRandom(),
+    arrivals: platform.openArrivals(handOver.clockAnchor),
+    random: platform.random,
     log,
     metrics,
     shardCount: handOver.peers.length,
@@ -206,13 +206,12 @@ function wire({ links, journal, engine, metrics, log }: ShardParts, post: (notic
   journal.onFlushed = (milliseconds) => metrics.observe(HISTOGRAM.walFsync, milliseconds);
 }
 
-function openTransport(handOver: ShardHandOver): Transport {
+function openTransport(handOver: ShardHandOver, platform: ShardPlatform): Transport {
   const { mqtt } = handOver.settings;
-  const options = {
+  return platform.openTransport({
     connectionsMax: Math.max(mqtt.connections_max, CONNECTIONS_ROOM) + CONNECTIONS_SPARE,
     topicsMax: mqtt.topics_max,
     frameBytesMax: Math.max(mqtt.packet_bytes_max, FRAME_BYTES_ROOM, CONNECT_BYTES_MAX),
     counters: new Float64Array(handOver.counters),
-  };
-  return handOver.transportKind === 'native' ? NativeTransport.open(options) : NodeTransport.open(options);
+  });
 }

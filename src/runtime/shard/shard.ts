@@ -1,16 +1,17 @@
+import type { Timer } from '../../base/event-loop.js';
 import type { Settings } from '../../settings/schema.js';
 import { COUNTER, type ConnectionId } from '../../transport/ports.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import { answerOf, faultOf } from './answers.js';
 import { ShardBridges } from './bridges.js';
 import { followCatalogue } from './catalogue-changes.js';
-import { GarbageWatch } from './garbage-watch.js';
 import { setGauges } from './gauges.js';
 import { ShardListeners } from './listeners.js';
 import { memoryMaxBytes } from './memory-budgets.js';
 import { MemoryWatch } from './memory-watch.js';
 import type { ShardHandOver, ShardNotice, ShardOrder } from './orders.js';
 import { buildShard, ENGINES, type OpenProtocol, type ShardParts } from './parts.js';
+import type { ShardPlatform } from './platform.js';
 import type { ShardQuestion } from './questions.js';
 import { setBudgets, takeSettings } from './settings.js';
 import { shardStatus } from './status.js';
@@ -38,8 +39,7 @@ export class Shard {
   readonly #listeners: ShardListeners;
   readonly #bridges: ShardBridges;
   readonly #memoryWatch: MemoryWatch;
-  readonly #garbageWatch: GarbageWatch;
-  #timer: NodeJS.Timeout | null = null;
+  #timer: Timer | null = null;
   #ticks = 0;
   #unwantedTicks = UNWANTED_TICKS;
   /** A WebSocket listener could not listen again after a pause, and goes on trying. */
@@ -50,9 +50,10 @@ export class Shard {
     handOver: ShardHandOver,
     catalogue: ThreadCatalogue,
     port: ShardPort,
-    protocols: readonly OpenProtocol[] = [],
+    platform: ShardPlatform,
+    protocols: readonly OpenProtocol[],
   ): Promise<Shard> {
-    const shard = new Shard(handOver, catalogue, (notice) => port.post(notice), protocols);
+    const shard = new Shard(handOver, catalogue, (notice) => port.post(notice), platform, protocols);
     await shard.#start();
     port.onOrder((order) => shard.#onOrder(order));
     port.post({ kind: 'serving' });
@@ -63,12 +64,13 @@ export class Shard {
     handOver: ShardHandOver,
     catalogue: ThreadCatalogue,
     post: (notice: ShardNotice) => void,
+    platform: ShardPlatform,
     protocols: readonly OpenProtocol[],
   ) {
     this.#handOver = handOver;
     this.#catalogue = catalogue;
     this.#post = post;
-    const parts = buildShard(handOver, catalogue, post, protocols);
+    const parts = buildShard(handOver, catalogue, post, platform, protocols);
     const turns = new Turns(parts, handOver.shard, () => this.#publishCount());
     this.#parts = parts;
     this.#turns = turns;
@@ -83,7 +85,6 @@ export class Shard {
       if (state === 'failed') post({ kind: 'journal-failed' });
     };
     this.#memoryWatch = new MemoryWatch(parts, handOver.shard);
-    this.#garbageWatch = new GarbageWatch(handOver.peers.length);
     this.#bridges = new ShardBridges(parts, handOver);
     this.#listeners = this.#openListeners();
   }
@@ -94,17 +95,17 @@ export class Shard {
     this.#phase = 'closed';
     this.#listeners.close(); // First: with its listener open, uWebSockets.js aborts the process when the thread ends.
     this.#parts.cells.endMustClose(this.#handOver.shard);
-    if (this.#timer !== null) clearInterval(this.#timer);
+    this.#timer?.cancel();
     this.#parts.auth.close();
     this.#turns.close();
     this.#parts.transport.close();
   }
 
   async #start(): Promise<void> {
-    const { engine } = this.#parts;
+    const { engine, platform } = this.#parts;
     this.#beat();
     this.#turns.start();
-    this.#timer = setInterval(() => this.#onTick(), TICK_MS);
+    this.#timer = platform.loop.every(TICK_MS, () => this.#onTick());
     await this.#listeners.start();
     // What is stored comes first: the rings may have what is newer, or is for sessions of this shard.
     const started = new Promise<void>((resolve) => this.#turns.run(() => engine.start(resolve)));
@@ -137,9 +138,9 @@ export class Shard {
   #onTick(): void {
     this.#beat();
     this.#turns.onTick();
-    const { transport, metrics } = this.#parts;
+    const { transport, metrics, platform } = this.#parts;
     transport.onTick();
-    this.#garbageWatch.look(memoryMaxBytes(this.#handOver.settings));
+    platform.garbage.look(memoryMaxBytes(this.#handOver.settings));
     metrics.settleSent(transport.counters[COUNTER.droppedQos0]);
     metrics.settleBytes(transport.counters[COUNTER.bytesIn], transport.counters[COUNTER.bytesOut]);
     this.#listeners.tick();
@@ -272,10 +273,10 @@ export class Shard {
 
   /** What was acknowledged is durable already; the rest of what was written reaches the disk too, so that the next start is short. */
   async #end(): Promise<void> {
-    const { journal } = this.#parts;
+    const { journal, platform } = this.#parts;
     this.close();
     await journal.close();
-    process.exit(0);
+    platform.exit();
   }
 
   /** What goes wrong by a bug ends the shard, as in any other turn. */

@@ -4,7 +4,8 @@ import { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import { ThreadCells } from '../threads/thread-cells.js';
 import type { ShardHandOver, ShardOrder } from './orders.js';
 import type { OpenProtocol } from './parts.js';
-import { Shard } from './shard.js';
+import { type ShardPlatform, systemPlatform } from './platform.js';
+import { Shard, type ShardPort } from './shard.js';
 
 const BEAT_MS = 100;
 
@@ -24,17 +25,23 @@ export async function runShard(handOver: ShardHandOver, port: MessagePort, proto
     }
   });
   process.on(CLOSE_EVENT, () => shard?.close());
+  const shardPort: ShardPort = {
+    post: (notice) => port.postMessage(notice),
+    onOrder: (take) => port.on('message', take),
+  };
+  shard = await startShard(handOver, shardPort, systemPlatform(handOver), protocols);
+}
+
+/** Waits for the catalogue, and opens the shard. Resolves when it serves. */
+export async function startShard(
+  handOver: ShardHandOver,
+  port: ShardPort,
+  platform: ShardPlatform,
+  protocols: readonly OpenProtocol[] = [],
+): Promise<Shard> {
   const orders = new EarlyOrders(port);
-  const catalogue = await firstCatalogue(handOver, orders, port);
-  shard = await Shard.open(
-    handOver,
-    catalogue,
-    {
-      post: (notice) => port.postMessage(notice),
-      onOrder: (take) => orders.deliverTo(take),
-    },
-    protocols,
-  );
+  const catalogue = await firstCatalogue(handOver, orders, port, platform);
+  return await Shard.open(handOver, catalogue, { ...port, onOrder: (take) => orders.deliverTo(take) }, platform, protocols);
 }
 
 /** Orders until the shard can take them. The port never stands without a listener: what came then would be lost. */
@@ -44,8 +51,8 @@ class EarlyOrders {
   readonly #waiting: ShardOrder[] = [];
   #take: ((order: ShardOrder) => void) | null = null;
 
-  constructor(port: MessagePort) {
-    port.on('message', (order: ShardOrder) => {
+  constructor(port: ShardPort) {
+    port.onOrder((order) => {
       if (this.#take !== null) this.#take(order);
       else if (!this.watch(order)) this.#waiting.push(order);
     });
@@ -58,14 +65,19 @@ class EarlyOrders {
 }
 
 /** The metadata service may be waiting for a majority. Meanwhile the shard beats: it waits, and does not hang. */
-async function firstCatalogue(handOver: ShardHandOver, orders: EarlyOrders, port: MessagePort): Promise<ThreadCatalogue> {
+async function firstCatalogue(
+  handOver: ShardHandOver,
+  orders: EarlyOrders,
+  port: ShardPort,
+  platform: ShardPlatform,
+): Promise<ThreadCatalogue> {
   const cells = new ThreadCells(handOver.cells);
-  const timer = setInterval(() => cells.beat(handOver.shard), BEAT_MS);
+  const timer = platform.loop.every(BEAT_MS, () => cells.beat(handOver.shard));
   const catalogue = new ThreadCatalogue();
   await new Promise<void>((resolve) => {
     orders.watch = (order) => {
-      if (order.kind === 'stop') process.exit(0);
-      if (order.kind === 'drain') port.postMessage({ kind: 'drained' });
+      if (order.kind === 'stop') platform.exit();
+      if (order.kind === 'drain') port.post({ kind: 'drained' });
       if (order.kind !== 'catalogue') return order.kind === 'catalogue-change'; // It is in the whole that is still to come.
       catalogue.load(order.chunks);
       resolve();
@@ -73,7 +85,7 @@ async function firstCatalogue(handOver: ShardHandOver, orders: EarlyOrders, port
       return true;
     };
   });
-  clearInterval(timer);
+  timer.cancel();
   return catalogue;
 }
 

@@ -26,12 +26,13 @@ export class Turns {
   constructor(parts: ShardParts, shard: ShardId, onRowsDone: () => void) {
     this.#parts = parts;
     this.#onRowsDone = onRowsDone;
-    const { cells, links, engine } = parts;
+    const { cells, links, engine, platform } = parts;
     this.#doorbell = new Doorbell(
       cells.cells,
       cells.doorbellOf(shard),
       () => links.hasWork,
       () => this.workRings(),
+      platform.waits,
     );
     engine.onSpareWork = () => this.#scheduleSpareTurn();
   }
@@ -111,7 +112,7 @@ export class Turns {
   #workSoon(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    setImmediate(() => {
+    this.#parts.platform.loop.soon(() => {
       this.#isScheduled = false;
       this.workRings();
     });
@@ -122,7 +123,7 @@ export class Turns {
     // Work that continues itself asks for a turn twice. Without this check the scheduled turns would double each time, and run back to back.
     if (this.#isSpareScheduled) return;
     this.#isSpareScheduled = true;
-    setImmediate(() => {
+    this.#parts.platform.loop.soon(() => {
       this.#isSpareScheduled = false;
       this.run(() => {
         if (this.#parts.engine.onSpareTurn()) this.#scheduleSpareTurn();

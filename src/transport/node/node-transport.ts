@@ -1,6 +1,8 @@
-import { randomInt } from 'node:crypto';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { assert } from '../../base/assert.js';
+import { type Clock, SystemClock } from '../../base/clock.js';
+import { type EventLoop, SYSTEM_LOOP } from '../../base/event-loop.js';
+import { type Random, SystemRandom } from '../../base/random.js';
 import { InputBudget } from '../input-budget.js';
 import {
   type BufferBudgets,
@@ -59,10 +61,10 @@ export class NodeTransport implements Transport {
   #acceptedNext = 1;
 
   static open(options: NodeTransportOptions): NodeTransport {
-    return new NodeTransport(options);
+    return new NodeTransport(options, new SystemClock(), SYSTEM_LOOP, new SystemRandom());
   }
 
-  private constructor(options: NodeTransportOptions) {
+  protected constructor(options: NodeTransportOptions, clock: Clock, loop: EventLoop, random: Random) {
     const counters = options.counters ?? new Float64Array(COUNTERS_COUNT);
     assert(counters.length >= COUNTERS_COUNT, 'every counter has a cell');
     this.#reactor = new Reactor({
@@ -70,7 +72,9 @@ export class NodeTransport implements Transport {
       topicsMax: options.topicsMax,
       frameBytesMax: options.frameBytesMax,
       counters,
-      topicSeed: randomInt(0x7fff_ffff),
+      topicSeed: random.below(0x7fff_ffff),
+      clock,
+      loop,
       inputBudget: this.inputBudget,
     });
     this.commands = new NodeCommandSink(this.#reactor);

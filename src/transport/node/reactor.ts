@@ -1,4 +1,6 @@
 import { assert } from '../../base/assert.js';
+import type { Clock } from '../../base/clock.js';
+import type { EventLoop } from '../../base/event-loop.js';
 import type { InputBudget } from '../input-budget.js';
 import { CLOSE, COUNTER, type ConnectionId, EVENT, FRAMING, TRAFFIC } from '../ports.js';
 import type { Carrier } from './carrier.js';
@@ -29,6 +31,8 @@ export interface ReactorOptions {
   readonly frameBytesMax: number;
   readonly counters: Float64Array;
   readonly topicSeed: number;
+  readonly clock: Clock;
+  readonly loop: EventLoop;
   readonly inputBudget: InputBudget;
 }
 
@@ -53,7 +57,8 @@ export class Reactor {
   isClosed = false;
   readonly #cutter: Cutter;
   readonly #frameBytesMax: number;
-  readonly #startedMs: number = performance.now();
+  readonly #options: ReactorOptions;
+  readonly #startedMs: number;
   readonly #lingering: Lingering = new Lingering((connection) => this.#becomeClosed(connection, CLOSE.byUs, 0));
   #onTurn: ((rowCount: number) => void) | null = null;
   #ready: Connection[] = [];
@@ -66,6 +71,8 @@ export class Reactor {
   constructor(options: ReactorOptions) {
     // Not a Buffer: `slice` of one is a view, and what readers of the arena keep must be a copy.
     this.arena = new Uint8Array(BATCH_BYTES + Math.max(SHARE_BYTES, options.frameBytesMax));
+    this.#options = options;
+    this.#startedMs = options.clock.monotonicMs();
     this.#frameBytesMax = options.frameBytesMax;
     this.inputFlow = new InputFlow(options.inputBudget);
     this.counters = options.counters;
@@ -83,7 +90,7 @@ export class Reactor {
   }
 
   now(): number {
-    return Math.floor((performance.now() - this.#startedMs) / 100);
+    return Math.floor((this.#options.clock.monotonicMs() - this.#startedMs) / 100);
   }
 
   close(): void {
@@ -242,7 +249,7 @@ export class Reactor {
   #schedule(): void {
     if (this.#isScheduled || this.isClosed || this.#onTurn === null) return;
     this.#isScheduled = true;
-    setImmediate(this.#turnBound);
+    this.#options.loop.soon(this.#turnBound);
   }
 
   #makeReady(connection: Connection): void {

@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto';
+import { drawUuid } from '../../../base/random.js';
 import { sessionKey } from '../../../base/tenant-names.js';
 import { isGroupId } from '../../../broker/groups/group-offsets.js';
 import { ExpressionFault } from '../../../broker/rewrite/expression-syntax.js';
@@ -128,7 +128,14 @@ function readHeartbeat(
   const matched = matchOf(coordinators, kafka, client, pattern ?? known?.pattern ?? '');
   if (matched instanceof Refusal) return matched;
   return {
-    ...{ memberId: request.memberId || randomUUID(), memberEpoch, instanceId, rackId, clientId, clientHost: client.address },
+    ...{
+      memberId: request.memberId || drawUuid(kafka.broker.random),
+      memberEpoch,
+      instanceId,
+      rackId,
+      clientId,
+      clientHost: client.address,
+    },
     ...{ topicNames, pattern, matched, rebalanceTimeoutMs: rebalanceTimeoutMs < 0 ? null : rebalanceTimeoutMs },
     assignor: assignor !== null && isAssignor(assignor) ? assignor : null,
     owned: topicPartitions === null ? null : partitionsIn(topicPartitions),

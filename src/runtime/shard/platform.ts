@@ -1,0 +1,42 @@
+import { ArrivalClock, type ClockAnchor } from '../../base/arrival-clock.js';
+import { type Clock, SystemClock } from '../../base/clock.js';
+import { type EventLoop, SYSTEM_LOOP } from '../../base/event-loop.js';
+import { type Random, SystemRandom } from '../../base/random.js';
+import { type CellWaits, SYSTEM_WAITS } from '../../ring/doorbell.js';
+import { type LmdbStoreOptions, openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
+import type { SegmentStore } from '../../storage/ports.js';
+import { NativeTransport } from '../../transport/native/native-transport.js';
+import { NodeTransport, type NodeTransportOptions } from '../../transport/node/node-transport.js';
+import type { Transport } from '../../transport/ports.js';
+import { GarbageWatch } from './garbage-watch.js';
+import type { ShardHandOver } from './orders.js';
+
+/** Everything that a shard takes from its thread and its machine. The simulator in test/simulation/broker has the other implementation. */
+export interface ShardPlatform {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly loop: EventLoop;
+  readonly waits: CellWaits;
+  readonly garbage: Pick<GarbageWatch, 'look'>;
+  openArrivals(anchor: ClockAnchor): ArrivalClock;
+  /** Opens the store of one lane of the journal. @throws StoreError. */
+  openStore(options: LmdbStoreOptions): SegmentStore;
+  openTransport(options: NodeTransportOptions): Transport;
+  /** Ends the thread without an error. */
+  exit(): void;
+}
+
+/** The platform of the calling thread. */
+export function systemPlatform({ transportKind, peers }: ShardHandOver): ShardPlatform {
+  return {
+    clock: new SystemClock(),
+    random: new SystemRandom(),
+    loop: SYSTEM_LOOP,
+    waits: SYSTEM_WAITS,
+    garbage: new GarbageWatch(peers.length),
+    openArrivals: (anchor) => new ArrivalClock(anchor),
+    openStore: openLmdbStore,
+    openTransport: (options) => (transportKind === 'native' ? NativeTransport.open(options) : NodeTransport.open(options)),
+    exit: () => process.exit(0),
+  };
+}
