@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.js';
 import type { Clock } from '../base/clock.js';
+import { type EventLoop, SYSTEM_LOOP, type Timer } from '../base/event-loop.js';
 import type { Logger } from '../base/logger.js';
 import type { SegmentStore, StoreError } from '../storage/ports.js';
 import { Compaction } from './log/compaction.js';
@@ -49,6 +50,8 @@ export interface ShardJournalOptions {
   /** For good: its number is never used again. Without it, none is. */
   readonly isDeleted?: (stream: StreamId) => boolean;
   readonly clock: Clock;
+  /** The event loop of Node.js if not given. */
+  readonly loop?: EventLoop;
   readonly log: Logger;
 }
 
@@ -83,7 +86,7 @@ export class ShardJournal implements Journal {
   #options: ShardJournalOptions;
   readonly #pending: PendingBytes = { pendingBytes: 0, sentBytes: 0, isAwaited: false };
   /** Flushes what nobody waits for. */
-  #intervalTimer: NodeJS.Timeout | null = null;
+  #intervalTimer: Timer | null = null;
   readonly #lanes: readonly Lane[];
   readonly #byId = new Map<GroupId, Group>();
   readonly #earlyClosing: EarlyClosing;
@@ -128,7 +131,7 @@ export class ShardJournal implements Journal {
     for (const group of all) this.#byId.set(group.id, group);
     this.#earlyClosing = new EarlyClosing(this.#lanes);
     this.#retention = new Retention(this.#lanes, log);
-    this.#compaction = new Compaction(this.#lanes, () => clock.nowMs(), log);
+    this.#compaction = new Compaction(this.#lanes, () => clock.nowMs(), log, undefined, options.loop);
     this.#deleted = new DeletedStreams(this.groups, isDeleted);
     this.#deleted.sweep();
   }
@@ -259,10 +262,10 @@ export class ShardJournal implements Journal {
     if (this.#pending.isAwaited || this.#pending.pendingBytes >= INTERVAL_BYTES_MAX) return false;
     for (const { groups } of this.#lanes) for (const { tables } of groups) if (tables.isDirty) return false;
     if (this.#pending.pendingBytes > 0)
-      this.#intervalTimer ??= setTimeout(() => {
+      this.#intervalTimer ??= (this.#options.loop ?? SYSTEM_LOOP).after(this.#options.intervalFlushMs, () => {
         this.#intervalTimer = null;
         if (!this.#isClosed && this.state === 'writable' && this.#commits.length < FLIGHTS_MAX) this.#send();
-      }, this.#options.intervalFlushMs);
+      });
     return true;
   }
 
@@ -309,7 +312,7 @@ export class ShardJournal implements Journal {
       });
     }
     this.#isClosed = true;
-    if (this.#intervalTimer !== null) clearTimeout(this.#intervalTimer);
+    this.#intervalTimer?.cancel();
     await this.#compaction.close();
     for (const { segments } of this.#lanes) segments.close();
     for (const { store } of this.#lanes) await store.close();

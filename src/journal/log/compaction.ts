@@ -1,3 +1,4 @@
+import { type EventLoop, SYSTEM_LOOP } from '../../base/event-loop.js';
 import type { Logger } from '../../base/logger.js';
 import { isBusy, type SegmentId, StoreError } from '../../storage/ports.js';
 import type { Offset, PartitionKey } from '../ports.js';
@@ -46,12 +47,18 @@ export class Compaction {
   #round: Promise<void> | null = null;
   #isClosed = false;
 
-  constructor(lanes: readonly Lane[], nowMs: () => number, log: Logger, keysBytesMax: number = KEYS_BYTES_MAX) {
+  constructor(
+    lanes: readonly Lane[],
+    nowMs: () => number,
+    log: Logger,
+    keysBytesMax: number = KEYS_BYTES_MAX,
+    loop: EventLoop = SYSTEM_LOOP,
+  ) {
     this.#keysBytesMax = keysBytesMax;
     this.#lanes = lanes;
     this.#log = log;
     this.#nowMs = nowMs;
-    this.#pause = () => new Promise((resolve) => setImmediate(resolve));
+    this.#pause = () => new Promise((resolve) => loop.soon(resolve));
   }
 
   onTick(nowMs: number): void {

@@ -61,7 +61,7 @@ export function openJournal(
       lanes.push({ store, groups: memoryGroups, limits: { ...limits, segmentBytes: MEMORY_SEGMENT_BYTES } });
     }
     const { interval_flush: intervalFlushMs, free_space_min: freeSpaceMin } = journal;
-    return new ShardJournal({ lanes, shape, shardCount, intervalFlushMs, freeSpaceMin, isDeleted, clock, log });
+    return new ShardJournal({ lanes, shape, shardCount, intervalFlushMs, freeSpaceMin, isDeleted, clock, loop, log });
   } catch (error) {
     if (error instanceof StoreError) throw new BrokerError('RMQ-1018', `(${error.message})`, { cause: error });
     throw error;

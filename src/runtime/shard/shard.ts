@@ -1,4 +1,5 @@
 import type { Timer } from '../../base/event-loop.js';
+import type { GroupId } from '../../journal/ports.js';
 import type { Settings } from '../../settings/schema.js';
 import { COUNTER, type ConnectionId } from '../../transport/ports.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
@@ -99,6 +100,13 @@ export class Shard {
     this.#parts.auth.close();
     this.#turns.close();
     this.#parts.transport.close();
+  }
+
+  /** Ends the lead of a group as if another node had taken it. For the simulator. @returns false if this shard cannot do that now. */
+  endLead(id: GroupId): boolean {
+    const { journal } = this.#parts;
+    const group = journal.group(id);
+    return this.#phase === 'serving' && group !== undefined && journal.endLead(group);
   }
 
   async #start(): Promise<void> {
