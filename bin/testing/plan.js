@@ -27,6 +27,7 @@ const SLOW = [
   'test/cluster/outage.test.ts',
   'test/dashboard/behind-a-proxy.test.ts',
   'test/dashboard/by-keyboard.test.ts',
+  'test/dashboard/every-page.test.ts',
   'test/dashboard/in-browser.test.ts',
   'test/dashboard/overview.test.ts',
   'test/dashboard/same-numbers.test.ts',

@@ -49,7 +49,8 @@ export class StagedOffsets {
   settle(group: string, producerId: number, epoch: number, isCommitted: boolean, nowMs: number): void {
     const [known, , staged] = this.#find(group, producerId);
     if (epoch < known) return;
-    if (isCommitted && epoch === known) {
+    // Since KIP-890 the end of a transaction has the next epoch.
+    if (isCommitted && epoch <= known + 1) {
       for (const [topicId, partition, offset, leaderEpoch, metadata] of staged)
         this.#offsets.commit(group, topicId, partition, { offset, leaderEpoch, metadata }, nowMs);
       this.#overtakeEarlier(group, producerId, staged);

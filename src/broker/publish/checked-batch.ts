@@ -68,10 +68,10 @@ const limits: { -readonly [Name in keyof BatchLimits]: BatchLimits[Name] } = { .
 /** The thread compresses one batch at a time, which bounds the memory and leaves the thread pool to the disk. */
 const recoding: { last: Promise<unknown> } = { last: Promise.resolve() };
 
-/** The producer id of a batch that says that it belongs to a transaction; null for any other bytes. */
-export function transactionalProducerOf(bytes: Uint8Array): number | null {
+/** The producer of a batch that says that it belongs to a transaction; null for any other bytes. */
+export function transactionalProducerOf(bytes: Uint8Array): { readonly producerId: number; readonly epoch: number } | null {
   if (bytes.length < BATCH_HEAD_BYTES || (readI16(bytes, AT.attributes) & ATTRIBUTE.transactional) === 0) return null;
-  return readI64(bytes, AT.producerId);
+  return { producerId: readI64(bytes, AT.producerId), epoch: readI16(bytes, AT.producerEpoch) };
 }
 
 /**

@@ -37,6 +37,15 @@ export interface FrameReader {
   forget(connection: KafkaConnection): void;
 }
 
+/** A producer that the coordinator of its transactional id has confirmed. */
+interface ConfirmedProducer {
+  readonly transactionalId: string;
+  readonly producerId: number;
+  readonly epoch: number;
+  /** The partitions that Produce has added to the transaction of this epoch: the index, a space, the topic. */
+  readonly added: Set<string>;
+}
+
 /**
  * One connection. Answers leave in the order of the requests, whichever is ready first: clients match them by that.
  * A request that cannot be served now is copied to a queue, and the socket is not read until that queue is empty.
@@ -47,7 +56,7 @@ export class KafkaConnection extends Connection implements Client {
   /** Of the client. */
   readonly address: string;
   /** The producer id that the coordinator confirmed for a transactional id. It never passes to another transactional id. */
-  transactionalProducer: { readonly transactionalId: string; readonly producerId: number } | null = null;
+  transactionalProducer: ConfirmedProducer | null = null;
   /** The longest request that it may send; null while it has the limit of a client that must log in first. */
   requestBytesMax: number | null = null;
   /** The client has closed the socket. Its queued requests are still served: a producer with `acks=0` does not wait before it closes. */

@@ -7,14 +7,14 @@ import { deleteRecordsRoute } from './answers/delete-records.js';
 import { electLeadersRoute } from './answers/elections.js';
 import { WaitingFetches } from './answers/fetch.js';
 import { FetchSessions } from './answers/fetch-sessions.js';
-import { fetchFromShards } from './answers/fetch-shards.js';
+import { type Ask, fetchFromShards } from './answers/fetch-shards.js';
 import { offsetRoutes } from './answers/group-offsets.js';
 import { coordinatorRoute, groupRoutes } from './answers/groups.js';
 import { listOffsetsRoute } from './answers/list-offsets.js';
 import { logDirectoriesRoute } from './answers/log-directories.js';
 import { metadataRoute } from './answers/metadata.js';
 import { offsetDeleteRoute } from './answers/offset-delete.js';
-import { findProducerRoute, produceRoute } from './answers/produce.js';
+import { produceRoute } from './answers/produce.js';
 import { describeProducersRoute } from './answers/producers.js';
 import { alterQuotasRoute, describeQuotasRoute } from './answers/quotas.js';
 import { saslRoutes } from './answers/sasl.js';
@@ -29,7 +29,6 @@ import { Coordinators } from './groups/coordinators.js';
 import { Peers } from './peers.js';
 import type { Exchange, KafkaContext, Route } from './route.js';
 import { TransactionCoordinator } from './transactions/coordinator.js';
-import type { Ask } from './transactions/marks.js';
 import type { Draft, Fields } from './wire/fields.js';
 
 /** The routes of all APIs on one shard, and the state that they share. */
@@ -55,7 +54,6 @@ export class Routes {
     broker.openTransactions = () => this.#transactions.open();
     this.#coordinator.onForgetTenants = (isGone) => this.#transactions.forgetTenants(isGone);
     serveTransactionalOffsets(broker, this.#transactions, this.#coordinator);
-    const findRoute = findProducerRoute(this.#transactions);
     const routes = [
       versionsRoute(() => this.#offered.values()),
       ...saslRoutes(welcome),
@@ -81,7 +79,7 @@ export class Routes {
       describeAclsRoute,
       createAclsRoute,
       deleteAclsRoute,
-      produceRoute(context, ask, findRoute),
+      produceRoute(context),
       this.#sessions.routeTo((request, exchange) => fetchFromShards(ask, this.#fetches.route, request, exchange)),
       listOffsetsRoute,
       deleteRecordsRoute,
@@ -94,11 +92,7 @@ export class Routes {
     ];
     this.#offered = new Map(routes.map((route) => [route.api.definition.key, route]));
     // Shards ask each other for more than clients are offered.
-    this.#peers = new Peers(
-      context,
-      new Map([...routes, findRoute, this.#fetches.route].map((each) => [each.api.definition.key, each])),
-      onExcess,
-    );
+    this.#peers = new Peers(context, new Map([...routes, this.#fetches.route].map((each) => [each.api.definition.key, each])), onExcess);
     this.#isAlone = broker.shards.length === 1;
     broker.protocolPeers.set('kafka', this.#peers);
   }

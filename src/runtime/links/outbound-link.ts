@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.js';
 import { COPY_BY_WORDS_BYTES_MAX, copyByWords } from '../../ring/copy.js';
 import { NO_SPACE, RingProducer } from '../../ring/ring-producer.js';
+import type { SendStamps } from './causal-order.js';
 import {
   ENVELOPE,
   ENVELOPE_BYTES_MAX,
@@ -12,7 +13,6 @@ import {
   PART_TOTAL,
   PART_TYPE,
 } from './envelope.js';
-import type { SendStamps } from './causal-order.js';
 import { Outbox } from './outbox.js';
 
 export interface LinkLimits {

@@ -138,7 +138,7 @@ export class Producers {
 
   async #send(partition: Partition, plan: BatchPlan, transactionalId: string | null): Promise<boolean> {
     const request = { ...produceOf(partition.topic.name, partition.index, new PlannedBatch(plan)), transactionalId };
-    const answer = await this.#history.ask(PRODUCE, this.#history.dice.version(PRODUCE), request);
+    const answer = await this.#history.ask(PRODUCE, this.#history.dice.version(PRODUCE, 3, 11), request); // Version 12 would add the partitions to a transaction.
     const result = answer?.responses[0].partitionResponses[0];
     if (result?.errorCode !== 0) return false;
     this.#ends.set(keyOf(partition), Math.max(this.endOf(partition), result.baseOffset + plan.records.length));

@@ -15,6 +15,8 @@ import { poll } from './side.js';
 import type { Partition, Topics } from './topics.js';
 
 const TIMEOUT_MS = 600_000;
+/** Later versions of EndTxn and TxnOffsetCommit belong to version 2 of transactions, which these steps do not play. */
+const LAST_OF_VERSION_1 = 4;
 const UNKNOWN_PRODUCER_ID = 9_000_000_000_000;
 
 interface Holder extends Producer {
@@ -86,7 +88,7 @@ export class Transactions {
     // Apache Kafka remembers only the group's partition of __consumer_offsets, which another group may share. So the group is always added.
     await this.#history.ask(ADD_OFFSETS_TO_TXN, dice.version(ADD_OFFSETS_TO_TXN), request);
     const member = dice.chance(80) ? speaker : {};
-    const version = dice.version(TXN_OFFSET_COMMIT, 'memberId' in member ? 3 : 0);
+    const version = dice.version(TXN_OFFSET_COMMIT, 'memberId' in member ? 3 : 0, LAST_OF_VERSION_1);
     const topics = this.#groups.offsets({ generationIdOrMemberEpoch: -1, ...member });
     const answer = await this.#history.ask(TXN_OFFSET_COMMIT, version, { ...request, ...member, topics });
     this.#groups.noteCommit(speaker.groupId, topics, answer?.topics ?? []);
@@ -100,7 +102,12 @@ export class Transactions {
   async #end(holder: Holder): Promise<void> {
     const { dice } = this.#history;
     const { transactionalId, producerId, epoch: producerEpoch } = holder;
-    await this.#history.ask(END_TXN, dice.version(END_TXN), { transactionalId, producerId, producerEpoch, committed: dice.chance(55) });
+    await this.#history.ask(END_TXN, dice.version(END_TXN, 0, LAST_OF_VERSION_1), {
+      transactionalId,
+      producerId,
+      producerEpoch,
+      committed: dice.chance(55),
+    });
     holder.added = [];
     for (const each of this.#holders) if (each.transactionalId === transactionalId) each.written.clear();
     // Apache Kafka answers before it has written the markers.

@@ -54,11 +54,12 @@ async function valuesFrom(client: KafkaClient, partition: number, offset: number
 test('kafka: a client learns what is offered, in a form that it can read whatever it asked with', async () => {
   const client = await KafkaClient.connect(port);
   const asked = { clientSoftwareName: 'test', clientSoftwareVersion: '1' };
-  const { apiKeys, errorCode } = await client.ask(API_VERSIONS, 3, asked);
+  const { apiKeys, errorCode, finalizedFeatures } = await client.ask(API_VERSIONS, 3, asked);
   assert.equal(errorCode, 0);
+  assert.deepEqual(finalizedFeatures, [{ name: 'transaction.version', maxVersionLevel: 2, minVersionLevel: 2 }]);
   assert.deepEqual(
     apiKeys.find(({ apiKey }) => apiKey === PRODUCE.definition.key),
-    { apiKey: 0, minVersion: 0, maxVersion: 11 },
+    { apiKey: 0, minVersion: 0, maxVersion: 12 },
   );
   assert.equal((await client.ask(API_VERSIONS, 3, { ...asked, clientSoftwareName: '-' })).errorCode, 42);
   const unknown = await client.say('0000000e' + '00120063' + '00000001' + '000474657374');

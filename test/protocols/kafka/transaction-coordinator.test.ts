@@ -118,3 +118,43 @@ test('transactions: a decision that format 8 stored without its markers is told 
     assert.deepEqual([scene.heard, scene.coordinator.find('default', 'id')?.phase], [expected, 'CompleteCommit']);
   }
 });
+
+test('transactions: with KIP-890 each end gives a new epoch, a repeated end gets the same, and a timeout does not fence', async () => {
+  const scene = new Scene();
+  const end = (producer: GivenProducer, isCommitted: boolean): Promise<GivenProducer> =>
+    scene.ask((home, done) => home.endWithNewEpoch(KEY, producer, isCommitted, done));
+  const first = await scene.init();
+  assert.equal((await end(first, true)).errorCode, ERROR.invalidTxnState, 'nothing is open');
+  await scene.ask((home, done) => home.addPartitions(KEY, first, TOPICS, done));
+  const second = await end(first, true);
+  assert.deepEqual([second, await end(first, true)], Array(2).fill({ ...first, epoch: 1 }));
+  assert.equal((await end(first, false)).errorCode, ERROR.invalidTxnState);
+  assert.equal(await scene.ask((home, done) => home.addPartitions(KEY, first, TOPICS, done)), ERROR.producerFenced, 'a late batch');
+
+  await scene.ask((home, done) => home.addPartitions(KEY, second, TOPICS, done));
+  scene.rig.pass(60_000);
+  await scene.settle();
+  assert.equal((await end(second, true)).errorCode, ERROR.invalidTxnState);
+  const third = await end(second, false);
+  assert.deepEqual([third, scene.heard], [{ ...first, epoch: 2 }, ['begin', 'commit', 'begin', 'abort']]);
+
+  const rival = await scene.init();
+  await scene.ask((home, done) => home.addPartitions(KEY, rival, TOPICS, done));
+  await scene.ask((home, done) => home.endTransaction(KEY, rival, false, done));
+  assert.equal((await end(third, false)).errorCode, ERROR.producerFenced, 'it must not take the epoch of its successor');
+});
+
+test('transactions: a producer whose epochs have run out gets a new id, also when it asks again after a restart', async () => {
+  const disk = new MemoryDisk();
+  const old = new ShardRig(disk);
+  const { journal, nowMs } = old.context;
+  const producer = { producerId: 7, epoch: 32_700 };
+  const times = { timeoutMs: 60_000, startedMs: nowMs, usedMs: nowMs };
+  const row = storedTransaction({ ...times, ...producer, lastEpoch: -1, phase: 'Ongoing', topics: TOPICS, groups: [] });
+  journal.group(homeOfGroup(journal, KEY))?.table('transactional-id').put(KEY, row);
+  await old.journal.settle();
+  const end = (): Promise<GivenProducer> => new Scene(disk).ask((home, done) => home.endWithNewEpoch(KEY, producer, true, done));
+  const given = await end();
+  assert.deepEqual([given.errorCode, given.epoch, given.producerId === 7], [ERROR.none, 0, false]);
+  assert.deepEqual(await end(), given);
+});

@@ -50,8 +50,10 @@ class Producer {
   producerId = -1;
   epoch = -1;
   readonly #sequences = new Map<string, number>();
+  readonly #produceVersion: number;
 
-  constructor(id: string) {
+  constructor(id: string, produceVersion = 9) {
+    this.#produceVersion = produceVersion;
     this.id = id;
   }
 
@@ -79,9 +81,17 @@ class Producer {
     const sequence = this.#sequences.get(place) ?? 0;
     const records = transactional(batchOf(...values), this.producerId, this.epoch, sequence);
     const request = { ...produceOf(topic, partition, records), transactionalId: this.id };
-    const { errorCode } = (await client.ask(PRODUCE, 9, request)).responses[0].partitionResponses[0];
+    const { errorCode } = (await client.ask(PRODUCE, this.#produceVersion, request)).responses[0].partitionResponses[0];
     if (errorCode === 0) this.#sequences.set(place, sequence + values.length);
     return errorCode;
+  }
+
+  /** Ends the transaction as KIP-890 does. @returns a producer with the new epoch. */
+  async endWithNewEpoch(committed: boolean): Promise<Producer> {
+    const { id: transactionalId, producerId, epoch: producerEpoch } = this;
+    const answer = await client.ask(END_TXN, 5, { transactionalId, producerId, producerEpoch, committed });
+    assert.equal(answer.errorCode, 0);
+    return Object.assign(new Producer(this.id, 12), { producerId: answer.producerId, epoch: answer.producerEpoch });
   }
 
   async end(committed: boolean): Promise<number> {
@@ -324,4 +334,29 @@ test('transactions: operators see who has an id and what it is at', async () => 
     [[[producer.producerId, 1, 0]], []],
   );
   assert.equal(await producer.end(false), 0);
+});
+
+test('transactions: with KIP-890 batches and offsets join the transaction by themselves, and a late batch joins no later one', async () => {
+  await createTopic('implicit');
+  const first = new Producer('implicit', 12);
+  await first.init();
+  assert.deepEqual(
+    [await first.send('implicit', 0, 'a'), await first.send('implicit', 1, 'b'), await first.send('implicit', 9, 'c')],
+    [0, 0, 3],
+  );
+  const partitions = [{ partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: -1, committedMetadata: '' }];
+  const id = { transactionalId: first.id, producerId: first.producerId, producerEpoch: first.epoch, groupId: 'implicit-readers' };
+  const staged = await client.ask(TXN_OFFSET_COMMIT, 5, { ...id, topics: [{ name: 'implicit', topicId: NO_ID, partitions }] });
+  assert.equal(staged.topics[0].partitions[0].errorCode, 0);
+  const second = await first.endWithNewEpoch(true);
+  assert.equal(second.epoch, first.epoch + 1);
+  assert.deepEqual([await first.send('implicit', 0, 'late'), await first.send('implicit', 2, 'late')], [47, 47]);
+  assert.equal(await second.send('implicit', 0, 'never'), 0);
+  const third = await second.endWithNewEpoch(false);
+  assert.equal(await third.send('implicit', 0, 'd'), 0);
+  await third.endWithNewEpoch(true);
+  assert.deepEqual(await committedOf('implicit', 0), { values: ['a', 'd'], stableEnd: 6, end: 6 });
+  const topics = [{ name: 'implicit', partitionIndexes: [0] }];
+  const fetched = await client.ask(OFFSET_FETCH, 7, { groupId: id.groupId, topics, groups: [], requireStable: true });
+  assert.equal(fetched.topics[0].partitions[0].committedOffset, 5);
 });

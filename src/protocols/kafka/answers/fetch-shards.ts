@@ -6,9 +6,11 @@ import type { FETCH } from '../messages/records.js';
 import type { FETCH_PART } from '../messages/shards.js';
 import type { Exchange, Places, Route, Spread } from '../route.js';
 import { mapValues, topicsByShard } from '../spreads.js';
-import type { Ask } from '../transactions/marks.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import type { Draft, Fields } from '../wire/fields.js';
+
+/** Serves a request of this shard, here or on the shards that have its partitions. */
+export type Ask = (route: Route, request: object, exchange: Exchange<Draft<Fields>>) => void;
 
 /*
   A Fetch whose partitions lie on several shards.

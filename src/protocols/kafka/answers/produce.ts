@@ -5,17 +5,15 @@ import { BatchWindow } from '../../../broker/publish/batch-window.js';
 import { type CheckedBatch, checkBatch, type RefusedBatch, transactionalProducerOf } from '../../../broker/publish/checked-batch.js';
 import type { BatchRequest, StoredBatch } from '../../../broker/publish/ports.js';
 import { publishBatch } from '../../../broker/publish/publish-batch.js';
-import { mayUseTransaction, mayWrite } from '../../../broker/streams/rights.js';
+import { mayWrite } from '../../../broker/streams/rights.js';
 import { isTurnSpent } from '../../../broker/turn-budget.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { KafkaConnection } from '../connection.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { PRODUCE } from '../messages/records.js';
-import { FIND_PRODUCER } from '../messages/shards.js';
 import type { KafkaTopic } from '../ports.js';
 import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
-import type { TransactionCoordinator } from '../transactions/coordinator.js';
-import { type Ask, askAsNode } from '../transactions/marks.js';
+import { ADDS_PARTITIONS, ProduceAdmission } from '../transactions/produce-admission.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { rulesOf } from './topic-rules.js';
 
@@ -51,31 +49,9 @@ interface Answer {
 const NO_TOPICS: Request['topicData'] = [];
 const NO_ERRORS: Answer['recordErrors'] = [];
 
-/** State shared by the Produce requests of one shard. */
-interface Producing {
-  readonly window: BatchWindow;
-  /** @param done gets the producer id that the transactional id has now; null if its coordinator did not answer. */
-  findProducer(tenant: string, transactionalId: string, done: (producerId: number | null) => void): void;
-}
-
-/** Between shards: the producer id of a transactional id, from its coordinator. */
-export function findProducerRoute(transactions: TransactionCoordinator): Route {
-  return route(
-    FIND_PRODUCER,
-    ({ transactionalId }, { client, answer }) =>
-      answer({ producerId: transactions.find(client.tenantName, transactionalId)?.producerId ?? NONE }),
-    { split: (request, { ofGroup }) => new Map([[ofGroup(request.transactionalId), request]]), join: ([answer]) => answer },
-  );
-}
-
-/** @param find the route of `findProducerRoute`. */
-export function produceRoute(kafka: KafkaContext, ask: Ask, find: Route): Route {
-  const producing: Producing = {
-    window: new BatchWindow(kafka.broker),
-    findProducer: (tenant, transactionalId, done) =>
-      askAsNode(kafka, ask, find, FIND_PRODUCER, tenant, { transactionalId }, (response) => done(response?.producerId ?? null)),
-  };
-  return route(PRODUCE, (request, exchange) => new Produce(request, exchange, producing).begin());
+export function produceRoute(kafka: KafkaContext): Route {
+  const window = new BatchWindow(kafka.broker);
+  return route(PRODUCE, (request, exchange) => new Produce(request, exchange, window).begin());
 }
 
 /*
@@ -91,7 +67,8 @@ class Produce {
   #topicData: Request['topicData'];
   readonly #exchange: Exchange<Response>;
   readonly #connection: KafkaConnection;
-  readonly #producing: Producing;
+  /** Shared by the Produce requests of the shard. */
+  readonly #window: BatchWindow;
   readonly #responses: { name: string; topicId: string; partitionResponses: Answer[] }[];
   /** The next batch. */
   #topicAt = 0;
@@ -103,13 +80,13 @@ class Produce {
   #onStored: (() => void) | null = null;
   #inflatedBytesLeft = INFLATED_BYTES_FREE;
   #recordErrorsLeft = RECORD_ERRORS_MAX;
-  /** The coordinator's answer for this request. Undefined: it was not asked. Null: it did not answer. */
-  #foundProducerId: number | null | undefined = undefined;
+  /** Null until the request has a batch of a transaction. */
+  #admission: ProduceAdmission | null = null;
   /** The rest of the frame, once the request was suspended, and the byte offset in the frame's memory at which it began. */
   #copy: Uint8Array | null = null;
   #copiedFrom = 0;
 
-  constructor(request: Request, exchange: Exchange<Response>, producing: Producing) {
+  constructor(request: Request, exchange: Exchange<Response>, window: BatchWindow) {
     assert(exchange.client instanceof KafkaConnection, 'Produce is served on the shard of its connection');
     this.#acks = request.acks;
     this.#transactionalId = request.transactionalId;
@@ -118,11 +95,11 @@ class Produce {
     this.#responses = new Array(request.topicData.length);
     this.#exchange = exchange;
     this.#connection = exchange.client;
-    this.#producing = producing;
+    this.#window = window;
   }
 
   begin(): void {
-    const { window } = this.#producing;
+    const window = this.#window;
     if (window.isFull || window.hasWaiting) window.wait(this.#suspend());
     else this.#run();
   }
@@ -130,7 +107,7 @@ class Produce {
   #run(): void {
     const topicData = this.#topicData;
     const { broker } = this.#exchange.kafka;
-    const { window } = this.#producing;
+    const window = this.#window;
     let isFirst = true;
     for (; this.#topicAt < topicData.length; this.#topicAt += 1, this.#partitionAt = 0) {
       const { name, topicId, partitionData } = topicData[this.#topicAt];
@@ -203,24 +180,14 @@ class Produce {
 
   /** A batch of a transaction needs the right to its transactional id, and that id's producer id. @returns null if the request was suspended. */
   #faultOfTransaction(bytes: Uint8Array): ErrorCode | null {
-    const producerId = transactionalProducerOf(bytes);
-    if (producerId === null) return ERROR.none;
-    const transactionalId = this.#transactionalId;
-    const { broker } = this.#exchange.kafka;
-    const connection = this.#connection;
-    if (transactionalId === null || !mayUseTransaction(broker, connection, transactionalId))
-      return ERROR.transactionalIdAuthorizationFailed;
-    const known = connection.transactionalProducer;
-    if (known?.transactionalId === transactionalId && known.producerId === producerId) return ERROR.none;
-    if (this.#foundProducerId !== undefined)
-      return this.#foundProducerId === null ? ERROR.kafkaStorageError : ERROR.invalidProducerIdMapping;
-    const resume = this.#suspend();
-    this.#producing.findProducer(connection.tenantName, transactionalId, (found) => {
-      this.#foundProducerId = found;
-      if (found !== null && found !== NONE) connection.transactionalProducer = { transactionalId, producerId: found };
-      this.#producing.window.wait(resume);
+    const producer = transactionalProducerOf(bytes);
+    if (producer === null) return ERROR.none;
+    const { kafka, version } = this.#exchange;
+    this.#admission ??= new ProduceAdmission(kafka, this.#connection, this.#transactionalId, version);
+    return this.#admission.faultOf({ producer, topicData: this.#topicData, topicAt: this.#topicAt, partitionAt: this.#partitionAt }, () => {
+      const resume = this.#suspend();
+      return () => this.#window.wait(resume);
     });
-    return null;
   }
 
   /**
@@ -251,11 +218,11 @@ class Produce {
     }
     const resume = this.#suspend();
     void checked.then((recoded) =>
-      this.#producing.window.wait(() => {
+      this.#window.wait(() => {
         // The topic may have been deleted while the batch was compressed.
         if (topics.findById(tenant, topic.topicId) === null) this.#end(answer, ERROR.unknownTopicOrPartition);
         else this.#store(recoded, target, topic, rules.hasAppendTime, answer);
-        this.#producing.window.wait(resume);
+        this.#window.wait(resume);
       }),
     );
     return null;
@@ -273,7 +240,7 @@ class Produce {
       return;
     }
     const { kafka, client, version } = this.#exchange;
-    const { window } = this.#producing;
+    const window = this.#window;
     const { bytes, recordCount, maxTimestampMs, mayRetain } = checked;
     const { length } = bytes;
     const topics = topic.records;
@@ -290,6 +257,8 @@ class Produce {
       answer.logStartOffset = stored.logStart ?? NONE;
       if (hasAppendTime) answer.logAppendTimeMs = maxTimestampMs;
       if (stored.refusal === 'storage-quota') answer.errorMessage = 'the storage quota of the tenant is used up';
+      // The transaction that the connection remembers has ended without a new epoch. The retry adds the partition again.
+      if (stored.refusal === 'no-transaction') this.#connection.transactionalProducer?.added.clear();
       this.#end(answer, outcomeOf(stored, version));
     });
   }
@@ -327,6 +296,7 @@ function errorOf({ fault }: RefusedBatch): ErrorCode {
 
 /** A full disk is a storage error, too: clients try again. */
 function outcomeOf({ outcome, refusal }: StoredBatch, version: number): ErrorCode {
+  if (refusal === 'no-transaction' && version >= ADDS_PARTITIONS) return ERROR.kafkaStorageError;
   if (refusal === 'no-transaction') return version < KNOWS_ABORTABLE ? ERROR.invalidTxnState : ERROR.transactionAbortable;
   if (refusal === 'outside-transaction') return ERROR.invalidTxnState;
   if (refusal === 'fenced') return ERROR.invalidProducerEpoch;

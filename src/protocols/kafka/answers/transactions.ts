@@ -1,8 +1,6 @@
 import { sessionKey } from '../../../base/tenant-names.js';
 import type { ShardContext } from '../../../broker/context.js';
-import { homeOfGroup, isGroupId } from '../../../broker/groups/group-offsets.js';
-import type { RequestKind } from '../../../broker/peers/ports.js';
-import type { Producer } from '../../../broker/publish/transactions.js';
+import { isGroupId } from '../../../broker/groups/group-offsets.js';
 import { mayUseGroup, mayUseTransaction, mayWrite } from '../../../broker/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
@@ -11,6 +9,7 @@ import { ADD_OFFSETS_TO_TXN, ADD_PARTITIONS_TO_TXN, END_TXN, INIT_PRODUCER_ID, T
 import { type KafkaContext, type Route, route, type Spread } from '../route.js';
 import { toGroup } from '../spreads.js';
 import type { TransactionCoordinator } from '../transactions/coordinator.js';
+import { askCoordinator, serveTransactionSteps } from '../transactions/requests.js';
 import type { TopicPartitions } from '../transactions/transaction.js';
 import { newProducerId, SETTLE_OFFSETS } from '../transactions/transactional-ids.js';
 import { faultOfCommit, refuseOffsets, takeOffsets } from './group-offsets.js';
@@ -22,16 +21,8 @@ import { describeTransactionsRoute, listTransactionsRoute } from './transaction-
 const NONE = -1;
 /** From this version of TxnOffsetCommit on producers know that a transaction can be aborted and begun anew (KIP-890). */
 const KNOWS_ABORTABLE = 4;
-
-interface GroupCheck {
-  readonly tenant: string;
-  readonly id: string;
-  readonly producer: Producer;
-  readonly groupId: string;
-}
-
-/** Asks the coordinator of a transaction whether it takes offsets of a consumer group. */
-const CHECK_GROUP: RequestKind<GroupCheck, ErrorCode> = { name: 'transaction-check-group', whenLeadEnds: 'unknown' };
+/** From this version on, EndTxn gives the producer a new epoch and TxnOffsetCommit adds its group to the transaction (KIP-890). */
+const HAS_EPOCH_PER_TRANSACTION = 5;
 
 interface Ided {
   readonly transactionalId: string;
@@ -133,11 +124,13 @@ export function transactionRoutes(transactions: TransactionCoordinator, groups: 
       END_TXN,
       ({ transactionalId: id, producerId, producerEpoch: epoch, committed }, { kafka, client, version, answer }) => {
         const reply = (errorCode: ErrorCode): void => answer({ throttleTimeMs: 0, errorCode: fencedFrom(2, version, errorCode) });
-        if (mayUseTransaction(kafka.broker, client, id))
-          transactions
-            .homeOf(client.tenantName, id)
-            .endTransaction(sessionKey(client.tenantName, id), { producerId, epoch }, committed, reply);
-        else reply(ERROR.transactionalIdAuthorizationFailed);
+        if (!mayUseTransaction(kafka.broker, client, id)) return reply(ERROR.transactionalIdAuthorizationFailed);
+        const [home, key] = [transactions.homeOf(client.tenantName, id), sessionKey(client.tenantName, id)];
+        if (version < HAS_EPOCH_PER_TRANSACTION) home.endTransaction(key, { producerId, epoch }, committed, reply);
+        else
+          home.endWithNewEpoch(key, { producerId, epoch }, committed, (given) =>
+            answer({ throttleTimeMs: 0, errorCode: given.errorCode, producerId: given.producerId, producerEpoch: given.epoch }),
+          );
       },
       toId(),
     ),
@@ -149,9 +142,7 @@ export function transactionRoutes(transactions: TransactionCoordinator, groups: 
 
 /** Serves what passes between the log groups of transactional ids and those of consumer groups. */
 export function serveTransactionalOffsets(broker: ShardContext, transactions: TransactionCoordinator, groups: Coordinators): void {
-  broker.peers.serve(CHECK_GROUP, ({ tenant, id, producer, groupId }, call) =>
-    call.answer(transactions.homeOf(tenant, id).faultOfGroup(sessionKey(tenant, id), producer, groupId)),
-  );
+  serveTransactionSteps(broker, transactions);
   broker.outbox.handle(SETTLE_OFFSETS, ([group, producerId, epoch, isCommitted]) => {
     const isKnown = groups.has(group);
     groups.of(group).transactions.settle(group, producerId, epoch, isCommitted, broker.nowMs);
@@ -161,8 +152,8 @@ export function serveTransactionalOffsets(broker: ShardContext, transactions: Tr
 }
 
 /** As Kafka says it, whose groups ask the coordinator of the transaction, too. */
-function faultOfStaged(errorCode: number | null, version: number): ErrorCode {
-  if (errorCode === null) return ERROR.coordinatorNotAvailable;
+function faultOfStaged(errorCode: ErrorCode, version: number): ErrorCode {
+  if (errorCode === ERROR.coordinatorNotAvailable || errorCode === ERROR.concurrentTransactions) return ERROR.coordinatorNotAvailable;
   if (errorCode === ERROR.producerFenced) return ERROR.invalidProducerEpoch;
   if (errorCode === ERROR.invalidProducerIdMapping) return errorCode;
   if (errorCode === ERROR.none) return errorCode;
@@ -195,11 +186,11 @@ function stageRoute(groups: Coordinators): Route {
       };
       if (!mayUseTransaction(kafka.broker, client, transactionalId)) refuse(ERROR.transactionalIdAuthorizationFailed);
       else if (!mayUseGroup(kafka.broker, client, groupId)) refuse(ERROR.groupAuthorizationFailed);
+      else if (version >= HAS_EPOCH_PER_TRANSACTION && !isGroupId(groupId)) refuse(ERROR.invalidGroupId);
       else {
-        const { peers, journal } = kafka.broker;
-        const check = { tenant: client.tenantName, id: transactionalId, producer: { producerId, epoch: producerEpoch }, groupId };
-        const home = homeOfGroup(journal, sessionKey(client.tenantName, transactionalId));
-        peers.ask(CHECK_GROUP, home, check, (errorCode) => stage(faultOfStaged(errorCode, version)));
+        const step = { kind: version < HAS_EPOCH_PER_TRANSACTION ? 'check-group' : 'add-group', groupId } as const;
+        const asked = { tenant: client.tenantName, id: transactionalId, producer: { producerId, epoch: producerEpoch }, step };
+        askCoordinator(kafka.broker, asked, (errorCode) => stage(faultOfStaged(errorCode, version)));
       }
     },
     toGroup(),

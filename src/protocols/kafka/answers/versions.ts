@@ -7,14 +7,28 @@ import type { ResponseOf } from '../wire/api.js';
 /** As Kafka's own check of what a client says it is. */
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 const SOFTWARE_SINCE = 3;
+/** Older clients fail on a supported feature whose lowest level is 0. */
+const TAKES_LEVEL_ZERO = 4;
 const NO_EPOCH = -1;
 
 /** What a client can ask. `routes` is asked for when it asks: this one is among them. */
 export function versionsRoute(routes: () => Iterable<Route>): Route {
   return route(API_VERSIONS, ({ clientSoftwareName, clientSoftwareVersion }, { version, answer }) => {
     const isKnown = version < SOFTWARE_SINCE || (SOFTWARE.test(clientSoftwareName) && SOFTWARE.test(clientSoftwareVersion));
-    answer(versionsAnswer(isKnown ? ERROR.none : ERROR.invalidRequest, isKnown ? routes() : []));
+    answer(isKnown ? { ...versionsAnswer(ERROR.none, routes()), ...featuresOf(version) } : versionsAnswer(ERROR.invalidRequest, []));
   });
+}
+
+/** Producers use version 2 of transactions (KIP-890) when it is finalized. Those that do not know it go on with version 1. */
+function featuresOf(
+  version: number,
+): Pick<ResponseOf<typeof API_VERSIONS>, 'supportedFeatures' | 'finalizedFeatures' | 'finalizedFeaturesEpoch'> {
+  const name = 'transaction.version';
+  return {
+    supportedFeatures: version < TAKES_LEVEL_ZERO ? [] : [{ name, minVersion: 0, maxVersion: 2 }],
+    finalizedFeatures: [{ name, minVersionLevel: 2, maxVersionLevel: 2 }],
+    finalizedFeaturesEpoch: 1,
+  };
 }
 
 export function versionsAnswer(errorCode: number, routes: Iterable<Route>): ResponseOf<typeof API_VERSIONS> {

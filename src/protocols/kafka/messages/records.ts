@@ -3,7 +3,7 @@ import { Api } from '../wire/api.js';
 const produce = {
   key: 0,
   name: 'Produce',
-  versions: [3, 11],
+  versions: [3, 12],
   flexible: 9,
   request: {
     transactionalId: 'maybeText',

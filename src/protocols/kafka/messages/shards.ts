@@ -1,18 +1,7 @@
 import { Api } from '../wire/api.js';
 import { FETCH } from './records.js';
 
-/* Requests between the shards of a node that serve Produce and Fetch. Clients are not offered them. */
-
-const findProducer = {
-  key: 10_100,
-  name: 'FindProducer',
-  versions: [0, 0],
-  flexible: null,
-  request: { transactionalId: 'text' },
-  /** -1: the transactional id is not known. */
-  response: { producerId: 'int64' },
-} as const;
-export const FIND_PRODUCER: Api<typeof findProducer> = new Api(findProducer);
+/* Requests between the shards of a node that serve Fetch. Clients are not offered them. */
 
 type Fetch = typeof FETCH.definition;
 interface FetchPart extends Omit<Fetch, 'key' | 'name' | 'response'> {

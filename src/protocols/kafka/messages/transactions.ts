@@ -76,7 +76,7 @@ export const ADD_OFFSETS_TO_TXN: Api<typeof addOffsetsToTxn> = new Api(addOffset
 const txnOffsetCommit = {
   key: 28,
   name: 'TxnOffsetCommit',
-  versions: [0, 4],
+  versions: [0, 5],
   flexible: 3,
   request: {
     transactionalId: 'text',
@@ -117,7 +117,7 @@ export const TXN_OFFSET_COMMIT: Api<typeof txnOffsetCommit> = new Api(txnOffsetC
 const endTxn = {
   key: 26,
   name: 'EndTxn',
-  versions: [0, 4],
+  versions: [0, 5],
   flexible: 3,
   request: { transactionalId: 'text', producerId: 'int64', producerEpoch: 'int16', committed: 'flag' },
   response: {

@@ -18,6 +18,8 @@ export interface Transaction {
   readonly epoch: number;
   /** The epoch before: who asks with it for a new one did not hear the answer (KIP-360). -1: none. */
   readonly lastEpoch: number;
+  /** The producer id that had `lastEpoch`, if its epochs have run out since. */
+  readonly lastProducerId?: number | undefined;
   readonly timeoutMs: number;
   readonly phase: Phase;
   readonly topics: TopicPartitions;
@@ -32,15 +34,16 @@ export const PHASES: readonly Phase[] = ['Empty', 'Ongoing', 'PrepareCommit', 'P
 
 export function storedTransaction(transaction: Transaction): Uint8Array {
   const { producerId, epoch, lastEpoch, timeoutMs, phase, topics, groups, startedMs, usedMs } = transaction;
-  return pack([producerId, epoch, lastEpoch, timeoutMs, PHASES.indexOf(phase), topics, groups, startedMs, usedMs]);
+  const row = [producerId, epoch, lastEpoch, timeoutMs, PHASES.indexOf(phase), topics, groups, startedMs, usedMs];
+  return pack(transaction.lastProducerId === undefined ? row : [...row, transaction.lastProducerId]);
 }
 
 export function readTransaction(stored: Uint8Array): Transaction {
-  const [producerId, epoch, lastEpoch, timeoutMs, phase, topics, groups, startedMs, usedMs] = unpack(stored) as [
+  const [producerId, epoch, lastEpoch, timeoutMs, phase, topics, groups, startedMs, usedMs, lastProducerId] = unpack(stored) as [
     ...[number, number, number, number, number],
-    ...[TopicPartitions, string[], number, number],
+    ...[TopicPartitions, string[], number, number, number?],
   ];
-  return { producerId, epoch, lastEpoch, timeoutMs, phase: PHASES[phase], topics, groups, startedMs, usedMs };
+  return { producerId, epoch, lastEpoch, lastProducerId, timeoutMs, phase: PHASES[phase], topics, groups, startedMs, usedMs };
 }
 
 /** It is decided, and not everybody has been told. */

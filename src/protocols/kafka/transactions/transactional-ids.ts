@@ -103,7 +103,7 @@ export class TransactionalIds implements GroupRole {
     const { nowMs, leadership } = this.#kafka.broker;
     const known = this.find(key);
     const again: Done = (fault) => (fault === ERROR.none ? this.init(key, timeoutMs, current, done) : done(refused(fault)));
-    const isLate = known !== null && current?.producerId === known.producerId && current.epoch === known.lastEpoch;
+    const isLate = known !== null && current !== null && isOfLastEpoch(known, current);
     if (known === null && !this.#hasRoom()) done(refused(ERROR.coordinatorNotAvailable));
     else if (known !== null && isEnding(known)) this.#whenOver(key, again);
     else if (known !== null && current !== null && !isLate && !isOf(known, current)) done(refused(ERROR.producerFenced));
@@ -189,6 +189,31 @@ export class TransactionalIds implements GroupRole {
     else done(known.phase === (isCommitted ? 'CompleteCommit' : 'CompleteAbort') ? ERROR.none : ERROR.invalidTxnState);
   }
 
+  /**
+   * Ends the transaction as KIP-890 does, with a new epoch. So no late batch can enter the next transaction, and a producer whose transaction
+   * has timed out learns its epoch by aborting.
+   */
+  endWithNewEpoch(key: string, producer: Producer, isCommitted: boolean, done: (given: GivenProducer) => void): void {
+    const known = this.find(key);
+    const tell = (): void => {
+      const { producerId, epoch } = readTransaction(this.#table.get(key) as Uint8Array); // The row has the next producer id already.
+      const answer: Done = (errorCode) => done(errorCode === ERROR.none ? { errorCode, producerId, epoch } : refused(errorCode));
+      if (this.#live.has(key)) this.#whenOver(key, answer);
+      else answer(ERROR.none);
+    };
+    const fault = faultOf(known, producer);
+    if (known !== null && known.phase !== 'Empty' && known.phase !== 'Ongoing' && isOfLastEpoch(known, producer)) {
+      if (known.phase.endsWith('Commit') === isCommitted) tell();
+      else done(refused(ERROR.invalidTxnState));
+    } else if (known === null || fault !== ERROR.none) done(refused(fault));
+    else if (isEnding(known)) done(refused(ERROR.concurrentTransactions));
+    else if (isCommitted && known.phase !== 'Ongoing') done(refused(ERROR.invalidTxnState));
+    else {
+      this.#endEpoch(key, known, isCommitted ? 'PrepareCommit' : 'PrepareAbort');
+      tell();
+    }
+  }
+
   /** Removes the ids of deleted tenants. Their open transactions need no markers, because their topics are deleted too. */
   forgetTenants(isGone: (tenant: string) => boolean): void {
     for (const [key] of [...this.#table.entries()]) {
@@ -234,8 +259,12 @@ export class TransactionalIds implements GroupRole {
 
   /** Its producer is not heard any more, and what it left open is aborted. */
   #fence(key: string, transaction: Transaction): void {
+    this.#endEpoch(key, transaction, 'PrepareAbort');
+  }
+
+  #endEpoch(key: string, transaction: Transaction, phase: 'PrepareCommit' | 'PrepareAbort'): void {
     const { epoch } = transaction;
-    this.#decide(key, { ...transaction, epoch: epoch + 1, lastEpoch: epoch, phase: 'PrepareAbort' });
+    this.#decide(key, { ...transaction, epoch: epoch + 1, lastEpoch: epoch, lastProducerId: undefined, phase });
   }
 
   /**
@@ -247,7 +276,15 @@ export class TransactionalIds implements GroupRole {
     const { journal, leadership, outbox, nowMs } = broker;
     const { producerId, epoch, topics, groups } = prepared;
     const isCommitted = prepared.phase === 'PrepareCommit';
-    this.#put(key, { ...prepared, phase: isCommitted ? 'CompleteCommit' : 'CompleteAbort', topics: [], groups: [], usedMs: nowMs });
+    const next = epoch > EPOCH_LAST ? { producerId: newProducerId(this.#kafka), epoch: 0, lastProducerId: producerId } : {};
+    this.#put(key, {
+      ...prepared,
+      ...next,
+      phase: isCommitted ? 'CompleteCommit' : 'CompleteAbort',
+      topics: [],
+      groups: [],
+      usedMs: nowMs,
+    });
     this.#live.set(key, prepared);
     const { awaitMore, end } = awaitAll(() => {
       if (this.#hasEnded || this.#live.get(key) !== prepared) return; // Or its tenant was deleted.
@@ -307,6 +344,10 @@ function refused(errorCode: ErrorCode): GivenProducer {
 
 function isOf({ producerId, epoch }: Transaction, producer: Producer): boolean {
   return producerId === producer.producerId && epoch === producer.epoch;
+}
+
+function isOfLastEpoch({ producerId, lastProducerId = producerId, lastEpoch }: Transaction, producer: Producer): boolean {
+  return producer.producerId === lastProducerId && producer.epoch === lastEpoch && lastEpoch >= 0;
 }
 
 function faultOf(known: Transaction | null, { producerId, epoch }: Producer): ErrorCode {
