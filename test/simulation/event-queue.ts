@@ -42,19 +42,25 @@ export class EventQueue implements Schedule {
   /** Everything up to this time happens, or until `isOver`. */
   runUntil(atMs: number, isOver: () => boolean): void {
     const heap = this.#heap;
-    while (heap.length > 0 && heap[0].atMs <= atMs && !isOver()) {
-      const event = heap[0];
-      const last = heap.pop();
-      if (heap.length > 0 && last !== undefined) {
-        heap[0] = last;
-        this.#sink();
-      }
-      this.nowMs = event.atMs;
-      this.count += 1;
-      this.note(event.atMs * 1000);
-      event.run();
-    }
+    while (heap.length > 0 && heap[0].atMs <= atMs && !isOver()) this.runNext();
     if (!isOver()) this.nowMs = Math.max(this.nowMs, atMs);
+  }
+
+  /** @returns false if there is no event. */
+  runNext(): boolean {
+    const heap = this.#heap;
+    const event = heap[0];
+    const last = heap.pop();
+    if (last === undefined) return false;
+    if (heap.length > 0) {
+      heap[0] = last;
+      this.#sink();
+    }
+    this.nowMs = event.atMs;
+    this.count += 1;
+    this.note(event.atMs * 1000);
+    event.run();
+    return true;
   }
 
   /** Makes a fact part of the hash. */

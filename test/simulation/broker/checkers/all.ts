@@ -1,0 +1,29 @@
+import { checkComplaints } from './complaints.js';
+import { checkDelays } from './delays.js';
+import { checkDelivery } from './delivery.js';
+import { checkExactlyOnce } from './exactly-once.js';
+import type { Checker } from './finding.js';
+import { checkLog } from './log.js';
+import { checkOffsets } from './offsets.js';
+import { checkProgress } from './progress.js';
+import { checkRefusals } from './refusals.js';
+import { checkRetained } from './retained.js';
+import { checkSessions } from './sessions.js';
+import { checkTransactions } from './transactions.js';
+import { checkWills } from './wills.js';
+
+/** Causes come before their usual consequences, since a report begins with the first finding. */
+export const CHECKERS: readonly Checker[] = [
+  checkComplaints,
+  checkProgress,
+  checkSessions,
+  checkLog,
+  checkOffsets,
+  checkTransactions,
+  checkDelivery,
+  checkExactlyOnce,
+  checkWills,
+  checkRetained,
+  checkDelays,
+  checkRefusals,
+];

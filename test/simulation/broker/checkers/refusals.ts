@@ -1,0 +1,23 @@
+import { type History, NEVER } from '../history.js';
+import type { Fault } from '../plan.js';
+import { describeMessage, type Finding } from './finding.js';
+
+/** The broker looks at the free space once a second. */
+const AFTERMATH_MS = 1500;
+const EXCUSES: readonly Fault[] = ['full-disk', 'kill-shard', 'end-lead', 'restart', 'reshard'];
+
+/** A publish is refused only when the broker cannot store it. In particular, none is refused because streams change. */
+export function checkRefusals({ messages, faults }: History): Finding[] {
+  return messages
+    .filter(({ refusedMs }) => refusedMs !== NEVER)
+    .filter(
+      ({ sentMs, refusedMs }) =>
+        !faults.some(({ kind, fromMs, toMs }) => EXCUSES.includes(kind) && fromMs <= refusedMs && toMs + AFTERMATH_MS >= sentMs),
+    )
+    .map((message) => ({
+      kind: `refused: ${message.source}`,
+      text: `${describeMessage(message)} was refused at ${message.refusedMs.toFixed(1)}`,
+      fromMs: message.sentMs,
+      toMs: message.refusedMs,
+    }));
+}

@@ -1,0 +1,102 @@
+import type { IPublishPacket } from 'mqtt-packet';
+import { type History, NEVER, type Subscription } from '../history.js';
+import type { Qos } from '../plan.js';
+import type { Actor } from '../scheduler.js';
+import type { MqttLink } from './mqtt-link.js';
+
+/** Above the packet identifiers of the publisher. */
+const PACKET_ID = 1000;
+const SHARED = /^\$share\/[^/]+\//;
+
+/** The receiving half of an MQTT session. It has one subscription at most, so no message reaches it in two ways. */
+export class MqttSubscriber {
+  readonly #client: Actor;
+  readonly #history: History;
+  readonly #isPersistent: boolean;
+  /** Packet identifiers of QoS 2 messages that were not released yet. */
+  readonly #unreleased = new Set<number>();
+  #wish: { readonly filter: string; readonly qos: Qos } | null = null;
+  #subscription: Subscription | null = null;
+  #isLeaving = false;
+
+  constructor(client: Actor, history: History, isPersistent: boolean) {
+    this.#client = client;
+    this.#history = history;
+    this.#isPersistent = isPersistent;
+  }
+
+  get pending(): string | null {
+    if (this.#wish === null) return null;
+    if (this.#isLeaving) return 'UNSUBACK';
+    return (this.#subscription?.fromMs ?? NEVER) === NEVER ? 'SUBACK' : null;
+  }
+
+  subscribe(filter: string, qos: Qos): void {
+    this.#wish = { filter, qos };
+  }
+
+  unsubscribe(): void {
+    this.#isLeaving = this.#wish !== null;
+    if (this.#subscription !== null) this.#subscription.isEnded = true;
+  }
+
+  onSessionEnded(): void {
+    if (this.#subscription !== null) this.#subscription.isEnded = true;
+    this.#subscription = null;
+    this.#unreleased.clear();
+  }
+
+  /** Sends the SUBSCRIBE or UNSUBSCRIBE that has no answer yet. */
+  ask(link: MqttLink): void {
+    if (this.#wish === null || this.pending === null) return;
+    const { filter, qos } = this.#wish;
+    if (this.#isLeaving) {
+      link.send({ cmd: 'unsubscribe', messageId: PACKET_ID + 1, unsubscriptions: [filter] });
+      return;
+    }
+    this.#subscription ??= this.#begin(filter, qos);
+    link.send({ cmd: 'subscribe', messageId: PACKET_ID, subscriptions: [{ topic: filter, qos }] });
+  }
+
+  onSubscribed(): void {
+    if (this.#subscription !== null) this.#subscription.fromMs = Math.min(this.#subscription.fromMs, this.#client.nowMs);
+  }
+
+  onUnsubscribed(): void {
+    this.#wish = null;
+    this.#isLeaving = false;
+  }
+
+  onPublish(link: MqttLink, { messageId = 0, qos, retain, payload }: IPublishPacket): void {
+    const isRepeated = qos === 2 && this.#unreleased.has(messageId);
+    if (!isRepeated && !retain && payload.length > 0 && this.#subscription !== null) {
+      const { received } = this.#subscription;
+      received.set(payload.toString(), [...(received.get(payload.toString()) ?? []), this.#client.nowMs]);
+      this.#history.lastDeliveryMs = this.#client.nowMs;
+    }
+    if (qos === 2) this.#unreleased.add(messageId);
+    if (qos > 0) link.send({ cmd: qos === 2 ? 'pubrec' : 'puback', messageId });
+  }
+
+  onRelease(link: MqttLink, messageId: number): void {
+    this.#unreleased.delete(messageId);
+    link.send({ cmd: 'pubcomp', messageId });
+  }
+
+  #begin(filter: string, qos: Qos): Subscription {
+    const isShared = SHARED.test(filter);
+    const ownReceiver = this.#isPersistent ? 'session' : 'live';
+    const subscription: Subscription = {
+      client: this.#client.name,
+      filter: filter.replace(SHARED, ''),
+      qos,
+      receiver: isShared ? 'queue' : ownReceiver,
+      key: isShared ? filter : `${this.#client.name} (subscription ${this.#history.subscriptions.length})`,
+      fromMs: NEVER,
+      isEnded: false,
+      received: new Map(),
+    };
+    this.#history.subscriptions.push(subscription);
+    return subscription;
+  }
+}

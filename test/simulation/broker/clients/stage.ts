@@ -1,0 +1,18 @@
+import type { History } from '../history.js';
+import type { Machine } from '../machine/machine.js';
+import type { Scheduler } from '../scheduler.js';
+
+/** What every client is given. */
+export interface Stage {
+  readonly scheduler: Scheduler;
+  readonly machine: Machine;
+  readonly history: History;
+}
+
+export interface Client {
+  /** What the client still waits for; null if nothing. */
+  readonly pending: string | null;
+}
+
+/** Clients ask for a shard below this number. It is a multiple of every number of shards, so all are equally likely. */
+export const SHARD_CHOICES = 12;

@@ -1,0 +1,173 @@
+import { SeededRandom } from '../../../src/base/random.js';
+import { ORDERS } from './machine/settings.js';
+import { type Action, FAULTS, type Fault, GROUPS, type Manner, type MqttProfile, type Plan, type Qos, type Step } from './plan.js';
+
+/** The broker has started by then, and clients begin. */
+export const BEGIN_MS = 500;
+/** Most clients have subscribed by then, and faults begin. */
+const FAULTS_FROM_MS = 900;
+const END_MS = 6000;
+
+const PLAIN_TOPICS = ['t/0', 't/1', 't/2', 't/3'];
+const ORDER_TOPICS = ['t/orders/0', 't/orders/1'];
+const TOPICS = [...PLAIN_TOPICS, ...ORDER_TOPICS];
+const WILDCARDS = ['t/#', 't/+', 't/orders/+', '#'];
+
+/** What the runner may fix; the seed decides the rest. */
+export interface Choices {
+  /** Each seed takes some of these, so that one kind of fault does not hide the effects of another. */
+  readonly faults: readonly Fault[];
+  /** At the first start. */
+  readonly shards: number | null;
+}
+
+export const ANY: Choices = { faults: FAULTS, shards: null };
+
+export function drawPlan(seed: number, choices: Choices = ANY): Plan {
+  return new Planner(seed, choices).plan();
+}
+
+/** Races last milliseconds, so steps come in episodes: a burst of work, with a few faults in the middle of it. */
+class Planner {
+  readonly #random: SeededRandom;
+  readonly #choices: Choices;
+  readonly #profiles: Record<string, MqttProfile> = {};
+  readonly #steps: Step[] = [];
+  readonly #writers: string[] = [];
+  readonly #readers: string[] = [];
+  readonly #hasKafka: boolean;
+
+  constructor(seed: number, choices: Choices) {
+    this.#random = new SeededRandom(seed);
+    this.#choices = choices;
+    this.#hasKafka = this.#chance(0.6);
+  }
+
+  plan(): Plan {
+    const drawnShards = this.#pick([1, 2, 3, 3, 3, 4]);
+    const shards = this.#choices.shards ?? drawnShards;
+    const setup = {
+      shards,
+      lanes: Math.max(shards, this.#pick([1, 1, 5, GROUPS])),
+      flushMs: this.#pick([1, 2, 5, 12]),
+      segmentBytes: this.#pick([2 ** 14, 2 ** 16, 2 ** 27]),
+      cacheBytes: this.#pick([2 ** 14, 2 ** 20]),
+    };
+    const allowed = this.#choices.faults;
+    const some = allowed.filter(() => this.#chance(0.4));
+    const faults = some.length === 0 || allowed.length <= 2 || this.#chance(0.1) ? allowed : some;
+    this.#addClients();
+    for (let atMs = FAULTS_FROM_MS; atMs < END_MS; atMs += this.#between(30, 600)) {
+      const spanMs = setup.flushMs * this.#between(2, 8);
+      for (let count = this.#between(4, 16); count > 0; count -= 1) this.#add(atMs, spanMs, this.#work());
+      if (this.#chance(0.2)) this.#addReader(atMs);
+      if (faults.length === 0) continue;
+      for (let count = this.#pick([0, 1, 1, 1, 2, 3]); count > 0; count -= 1)
+        for (const action of this.#fault(this.#pick(faults))) this.#add(atMs, spanMs * 1.5, action);
+    }
+    return { seed: this.#random.seed, setup, profiles: this.#profiles, steps: this.#steps.sort((a, b) => a.atMs - b.atMs) };
+  }
+
+  #addClients(): void {
+    const early = (action: Action): void => this.#add(BEGIN_MS, 100, action);
+    for (let count = 0; count < 4; count += 1) this.#addReader(BEGIN_MS);
+    early({ kind: 'subscribe', client: this.#client('witness', true), filter: 't/#', qos: 2 });
+    for (const group of ['a', 'b']) {
+      const filter = `$share/${group}/${this.#filter()}`;
+      for (let count = this.#between(0, 3); count > 0; count -= 1)
+        early({ kind: 'subscribe', client: this.#client(`member-${group}`, true), filter, qos: 2 });
+    }
+    for (const isPersistent of [true, true, false]) this.#writers.push(this.#client('writer', isPersistent));
+    for (const isPersistent of [true, false]) {
+      const will = { topic: this.#pick(PLAIN_TOPICS), qos: this.#pick<Qos>([1, 2, 2]), isRetained: this.#chance(0.3) };
+      early({ kind: 'connect', client: this.#client('device', isPersistent, will) });
+    }
+    if (this.#hasKafka) early({ kind: 'consume', client: 'consumer' });
+  }
+
+  #addReader(atMs: number): void {
+    const client = this.#client('reader', this.#chance(0.75));
+    this.#readers.push(client);
+    this.#add(atMs, 20, { kind: 'subscribe', client, filter: this.#filter(), qos: this.#pick<Qos>([1, 2, 2]) });
+  }
+
+  #work(): Action {
+    const qos = this.#pick<Qos>([1, 2]);
+    if (this.#chance(0.03)) return { kind: 'read-retained' };
+    if (this.#chance(0.01)) return { kind: 'unsubscribe', client: this.#pick(this.#readers) };
+    if (!this.#hasKafka || this.#chance(0.6)) {
+      const manner = this.#pick<Manner>(['plain', 'plain', 'plain', 'plain', 'plain', 'retain', 'retain', 'delay', 'delay', 'clear']);
+      const count = manner === 'clear' ? 1 : this.#pick([1, 1, 2, 4]);
+      return { kind: 'publish', client: this.#pick(this.#writers), topic: this.#pick(TOPICS), qos, count, manner };
+    }
+    const topic = this.#pick(ORDER_TOPICS);
+    const partition = this.#random.below(ORDERS.partitions);
+    if (this.#chance(0.7)) return { kind: 'produce', client: this.#pick(['producer-0', 'producer-1']), partition, topic, qos };
+    const partitions = [partition, (partition + this.#between(1, ORDERS.partitions - 1)) % ORDERS.partitions];
+    const end = this.#pick(['commit', 'commit', 'commit', 'abort', 'abandon'] as const);
+    return { kind: 'transact', client: this.#pick(['transactor-0', 'transactor-1']), partitions, topic, qos, end };
+  }
+
+  #fault(kind: Fault): Action[] {
+    const awayMs = (): number => this.#pick([0, 2, 20, 200, 1500]);
+    const some = (draw: () => Action): Action[] => Array.from({ length: this.#between(1, 5) }, draw);
+    const mqttClient = (): string => this.#pick(Object.keys(this.#profiles));
+    const shard = this.#random.below(12);
+    switch (kind) {
+      case 'hop':
+        return some(() => ({
+          kind,
+          client: this.#hasKafka && this.#chance(0.1) ? 'producer-0' : mqttClient(),
+          how: this.#pick(['close', 'close', 'silent', 'orderly'] as const),
+          awayMs: awayMs(),
+        }));
+      case 'vanish':
+        return some(() => ({ kind, client: mqttClient(), awayMs: awayMs() }));
+      case 'pause-shard':
+        return [{ kind, shard, forMs: this.#pick([5, 20, 80, 300]) }];
+      case 'kill-shard':
+        return [{ kind, shard }];
+      case 'kill-process':
+      case 'restart':
+        return [{ kind }];
+      case 'reshard':
+        return [{ kind, shards: this.#between(1, 4), how: this.#pick(['kill', 'kill', 'orderly'] as const) }];
+      case 'full-disk':
+        return [{ kind, space: this.#pick(['full', 'full', 'quota', 'low'] as const), forMs: this.#pick([3, 20, 150, 600]) }];
+      case 'end-lead':
+        return some(() => ({ kind, groups: Array.from({ length: this.#pick([1, 3, 6]) }, () => this.#random.below(GROUPS)) }));
+      case 'change-stream': {
+        const stream = this.#pick(['mqtt', ORDERS.name, 's0', 's1', 's2']);
+        const filters = stream.startsWith('s') ? this.#pick([[], [this.#pick(PLAIN_TOPICS)], [this.#pick(PLAIN_TOPICS)], ['t/+']]) : null;
+        return [{ kind, stream, filters, addedPartitions: this.#between(filters === null ? 1 : 0, 3) }];
+      }
+    }
+  }
+
+  #client(role: string, isPersistent: boolean, will: MqttProfile['will'] = null): string {
+    const name = `${role}-${Object.keys(this.#profiles).length}`;
+    const version = this.#pick([4, 5, 5] as const);
+    this.#profiles[name] = { version, isPersistent, latencyMs: this.#pick([0.2, 0.5, 3]), receiveMax: this.#pick([2, 20, 1000]), will };
+    return name;
+  }
+
+  #filter(): string {
+    return this.#pick(this.#chance(0.5) ? TOPICS : WILDCARDS);
+  }
+
+  #add(fromMs: number, spanMs: number, action: Action): void {
+    this.#steps.push({ ...action, atMs: fromMs + Math.floor(this.#random.nextFraction() * spanMs * 10) / 10 });
+  }
+
+  #pick<Item>(items: readonly Item[]): Item {
+    return items[this.#random.below(items.length)];
+  }
+
+  #between(least: number, most: number): number {
+    return least + this.#random.below(most - least + 1);
+  }
+
+  #chance(share: number): boolean {
+    return this.#random.nextFraction() < share;
+  }
+}

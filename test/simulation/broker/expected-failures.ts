@@ -1,0 +1,26 @@
+import type { Finding } from './checkers/finding.js';
+import type { History } from './history.js';
+import type { Fault } from './plan.js';
+
+/** A known fault of the product. It excuses a finding only if everything here fits. */
+export interface ExpectedFailure {
+  readonly name: string;
+  readonly cause: string;
+  /** The kinds of findings. */
+  readonly kinds: RegExp;
+  /** One fault of each list must have struck within the span of the finding, or shortly before. */
+  readonly needs: readonly (readonly Fault[])[];
+  readonly needsSeveralShards: boolean;
+}
+
+/** The effects of a fault, such as the start of the next process, last so long. */
+const AFTERMATH_MS = 500;
+
+export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [];
+
+export function expectationOf({ kind, fromMs, toMs }: Finding, { faults, shardsMax }: History): ExpectedFailure | null {
+  const near = faults.filter((fault) => fault.fromMs <= toMs && fault.toMs + AFTERMATH_MS >= fromMs).map((fault) => fault.kind);
+  const fits = ({ kinds, needs, needsSeveralShards }: ExpectedFailure): boolean =>
+    kinds.test(kind) && (shardsMax > 1 || !needsSeveralShards) && needs.every((any) => any.some((fault) => near.includes(fault)));
+  return EXPECTED_FAILURES.find(fits) ?? null;
+}

@@ -1,0 +1,126 @@
+import type { Fault, Qos } from './plan.js';
+
+/* What the clients of a run did and saw. Checkers judge it, and know nothing else of the broker. Times are those of the scheduler. */
+
+export const NEVER: number = Number.POSITIVE_INFINITY;
+
+export interface Span {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** A message for MQTT subscribers. */
+export interface Message {
+  /** Unique in the run. It is the payload, too, except for a message that clears a retained one. */
+  readonly name: string;
+  readonly source: 'publish' | 'delayed' | 'will' | 'record' | 'transaction';
+  readonly client: string;
+  readonly topic: string;
+  readonly qos: Qos;
+  readonly retains: 'nothing' | 'payload' | 'empty';
+  /** When it was first sent. For a will, when its CONNECT was. */
+  sentMs: number;
+  /** From then on the broker owes it. For a will, when its accepted connection ended without DISCONNECT. */
+  acknowledgedMs: number;
+  refusedMs: number;
+}
+
+/** A will, and what became of its connection. */
+export interface Will {
+  readonly message: Message;
+  readonly isPersistent: boolean;
+  endedMs: number;
+  saidDisconnect: boolean;
+}
+
+export interface Subscription {
+  readonly client: string;
+  /** Without `$share/GROUP/`. */
+  readonly filter: string;
+  readonly qos: Qos;
+  /** `live`: the session ends with its connection. */
+  readonly receiver: 'session' | 'queue' | 'live';
+  /** The members of a shared subscription have the same one. */
+  readonly key: string;
+  /** When SUBACK came. */
+  fromMs: number;
+  /** It has ended, so the broker may have dropped what waited for it. */
+  isEnded: boolean;
+  /** The times at which each message was handed to the application, without retained ones. */
+  readonly received: Map<string, number[]>;
+}
+
+/** What a new subscriber got for a topic; null: no retained message. */
+export interface RetainedRead extends Span {
+  readonly topic: string;
+  readonly name: string | null;
+}
+
+/** A record of a Kafka producer. */
+export interface Produced {
+  readonly message: Message;
+  readonly partition: number;
+  /** As the broker acknowledged it; -1 until then. */
+  offset: number;
+}
+
+export interface Transaction {
+  readonly name: string;
+  readonly records: Produced[];
+  readonly commit: OffsetCommit;
+  /** `aborted` as long as no commit was asked for; `unknown` while that has no answer. */
+  outcome: 'aborted' | 'unknown' | 'committed';
+  readonly fromMs: number;
+  toMs: number;
+}
+
+export interface OffsetCommit {
+  /** The group and the partition. */
+  readonly key: string;
+  readonly offset: number;
+  acknowledgedMs: number;
+}
+
+/** The committed offset of a group, or the high watermark of a partition. */
+export interface OffsetRead extends Span {
+  readonly key: string;
+  readonly offset: number;
+}
+
+/** A record that a consumer with read_committed got. */
+export interface Fetched {
+  readonly partition: number;
+  readonly offset: number;
+  readonly value: string;
+  readonly atMs: number;
+}
+
+export class History {
+  readonly faults: (Span & { readonly kind: Fault })[] = [];
+  /** The most shards that a process of the run had. */
+  shardsMax = 0;
+  /** Warnings and errors in the broker's log. */
+  readonly complaints: { readonly event: string; readonly text: string; readonly atMs: number }[] = [];
+  /** Those that were sent, in that order. */
+  readonly messages: Message[] = [];
+  readonly wills: Will[] = [];
+  readonly subscriptions: Subscription[] = [];
+  readonly lostSessions: (Span & { readonly client: string })[] = [];
+  readonly retainedReads: RetainedRead[] = [];
+  readonly produced: Produced[] = [];
+  readonly transactions: Transaction[] = [];
+  readonly offsetCommits: OffsetCommit[] = [];
+  readonly offsetReads: OffsetRead[] = [];
+  /** What consumers read while the run went on. */
+  readonly fetched: Fetched[] = [];
+  /** What a new consumer read after the run; null if it could not. */
+  finalLog: readonly Fetched[] | null = null;
+  /** What was still not done long after the last fault. */
+  readonly unfinished: string[] = [];
+  /** When a subscriber last got a message. */
+  lastDeliveryMs = 0;
+}
+
+export function newMessage(fields: Omit<Message, 'sentMs' | 'acknowledgedMs' | 'refusedMs'>): Message {
+  return { ...fields, sentMs: NEVER, acknowledgedMs: NEVER, refusedMs: NEVER };
+}

@@ -1,0 +1,154 @@
+import type { MemoryDisk } from '../../../../src/storage/memory-disk.js';
+import { openMemoryStore } from '../../../../src/storage/memory-store.js';
+import {
+  type ReadableSegment,
+  type SegmentId,
+  type SegmentListing,
+  type SegmentStore,
+  type StateTableStore,
+  type StoreDone,
+  StoreError,
+  type WritableSegment,
+} from '../../../../src/storage/ports.js';
+import type { Actor } from '../scheduler.js';
+
+/** The disk that all lanes share. */
+export interface DiskState {
+  /** `low`: less is free than the broker wants, but writes succeed. `quota`: writes are refused, although there seems to be room. */
+  space: 'free' | 'low' | 'full' | 'quota';
+  readonly flushMs: number;
+}
+
+interface Write {
+  readonly start: (done: StoreDone) => void;
+  readonly done: StoreDone;
+  readonly isAppend: boolean;
+  /** An append before it was refused. */
+  isRefused: boolean;
+}
+
+/**
+ * The store of one lane, for the life of one thread. A write reaches the disk when its flush ends. Segments and the table are different
+ * files, so writes to one do not wait for those to the other.
+ */
+export class LaneStore implements SegmentStore {
+  readonly kind = 'lmdb';
+  readonly table: StateTableStore;
+  readonly #inner: SegmentStore;
+  readonly #disk: DiskState;
+  readonly #thread: Actor;
+  readonly #segmentWrites: Write[] = [];
+  readonly #tableWrites: Write[] = [];
+  #finishInner: () => void = () => {};
+
+  constructor(content: MemoryDisk, disk: DiskState, thread: Actor) {
+    this.#disk = disk;
+    this.#thread = thread;
+    this.#inner = openMemoryStore(content, {
+      soon: (run) => {
+        this.#finishInner = run;
+      },
+    });
+    const { table } = this.#inner;
+    this.table = {
+      get: (key) => table.get(key),
+      scan: (prefix, visit) => table.scan(prefix, visit),
+      apply: (changes, done) => this.#add(this.#tableWrites, (answer) => table.apply(changes, answer), done),
+    };
+  }
+
+  /** The thread has ended. The first of the writes under way may be on the disk, although nobody was told. */
+  abandon(): void {
+    for (const writes of [this.#segmentWrites, this.#tableWrites]) {
+      const kept = this.#refuses ? 0 : this.#thread.random.below(writes.length + 1);
+      for (const write of writes.splice(0).slice(0, kept)) if (!write.isRefused) this.#store(write, () => {});
+    }
+  }
+
+  list(): readonly SegmentListing[] {
+    return this.#inner.list();
+  }
+
+  create(id: SegmentId): WritableSegment {
+    if (this.#refuses) throw new StoreError('disk-full', 'no room for a segment');
+    return this.#delayed(this.#inner.create(id));
+  }
+
+  reopen(id: SegmentId): WritableSegment {
+    return this.#delayed(this.#inner.reopen(id));
+  }
+
+  open(id: SegmentId): ReadableSegment {
+    return this.#inner.open(id);
+  }
+
+  remove(id: SegmentId): void {
+    this.#inner.remove(id);
+  }
+
+  flushRemoved(): boolean {
+    return this.#inner.flushRemoved();
+  }
+
+  quarantine(id: SegmentId, why: string): WritableSegment | null {
+    throw new Error(`segment ${id} is set aside, although the disk damages nothing: ${why}`);
+  }
+
+  freeBytes(): number {
+    if (this.#disk.space === 'full') return 0;
+    return this.#disk.space === 'low' ? 2 ** 24 : 2 ** 40;
+  }
+
+  async close(): Promise<void> {
+    while (this.#segmentWrites.length + this.#tableWrites.length > 0) await this.#thread.sleep(1);
+    await this.#inner.close();
+  }
+
+  get #refuses(): boolean {
+    return this.#disk.space === 'full' || this.#disk.space === 'quota';
+  }
+
+  #add(writes: Write[], start: Write['start'], done: StoreDone, isAppend = false): void {
+    const isRefused = isAppend && writes.some((write) => write.isRefused);
+    if (writes.push({ start, done, isAppend, isRefused }) === 1) this.#flushFirst(writes);
+  }
+
+  #flushFirst(writes: Write[]): void {
+    this.#thread.after(this.#thread.around(this.#disk.flushMs), () => {
+      const [write] = writes.splice(0, 1);
+      if (writes.length > 0) this.#flushFirst(writes);
+      if (!this.#refuses && !write.isRefused) {
+        this.#store(write, write.done);
+        return;
+      }
+      if (write.isAppend) for (const later of writes) later.isRefused = later.isAppend;
+      write.done(new StoreError('disk-full', 'no room for the write'));
+    });
+  }
+
+  #store(write: Write, done: StoreDone): void {
+    write.start(done);
+    this.#finishInner();
+  }
+
+  #delayed(inner: WritableSegment): WritableSegment {
+    const writes = this.#segmentWrites;
+    return {
+      id: inner.id,
+      get bytes() {
+        return inner.bytes;
+      },
+      append: (entries, done) => this.#add(writes, (answer) => inner.append(entries, answer), done, true),
+      truncate: (group, fromIndex, done) => this.#add(writes, (answer) => inner.truncate(group, fromIndex, answer), done),
+      seal: (footers, done) => this.#add(writes, (answer) => inner.seal(footers, answer), done),
+      read: (group, index, take) => inner.read(group, index, take),
+      prefetch: (entries) => inner.prefetch(entries),
+      scan: (visit, fromGroup, fromIndex) => inner.scan(visit, fromGroup, fromIndex),
+      lastIndexOf: (group) => inner.lastIndexOf(group),
+      footer: (key) => inner.footer(key),
+      footerAtOrBefore: (key, prefixLength) => inner.footerAtOrBefore(key, prefixLength),
+      scanFooters: (prefix, visit) => inner.scanFooters(prefix, visit),
+      close: () => inner.close(),
+    };
+  }
+}

@@ -1,0 +1,92 @@
+import { Catalogue } from '../../../../src/metadata/catalogue/catalogue.js';
+import { encodeBatch } from '../../../../src/metadata/catalogue/command-codec.js';
+import type { Command, CommandOutcome } from '../../../../src/metadata/catalogue/commands.js';
+import { encodeDelta } from '../../../../src/metadata/catalogue/delta-codec.js';
+import { RESOURCE_KINDS } from '../../../../src/metadata/catalogue/record-forms.js';
+import type { ShardMetadata } from '../../../../src/runtime/main/shard-set.js';
+import { firstCommands } from '../../../../src/runtime/metadata/first-commands.js';
+import { streamDefaults } from '../../../../src/runtime/operators/stream-catalogue.js';
+import { ThreadCatalogue } from '../../../../src/runtime/threads/thread-catalogue.js';
+import { type Actor, Channel, EPOCH_MS } from '../scheduler.js';
+
+const UUID = '00000000-0000-4000-8000-000000000001';
+const COMMIT_MS = 4;
+const MESSAGE_MS = 1;
+
+/** The product's catalogue, which outlives processes. Its Raft log has a simulator of its own, one folder up. */
+export class StoredCatalogue {
+  onDelta: (bytes: Uint8Array) => void = () => {};
+  readonly #catalogue = new Catalogue({ onDelta: (delta) => this.onDelta(encodeDelta(delta, null).slice()) });
+  #index = 0;
+
+  constructor() {
+    const commands = firstCommands({
+      clusterId: UUID,
+      clusterName: 'simulated',
+      tokenHash: '',
+      firstVoters: 1,
+      self: { id: 1, uuid: UUID, name: 'simulated', address: '', roles: ['meta', 'broker', 'journal'], version: '1' },
+      legacy: null,
+      streamDefaults: streamDefaults(),
+    });
+    this.commit(commands, EPOCH_MS);
+    this.#catalogue.isReporting = true;
+  }
+
+  commit(commands: readonly Command[], atMs: number): readonly CommandOutcome[] {
+    this.#index += 1;
+    const data = encodeBatch({ atMs, envelopes: commands.map((command) => ({ command, requestId: null })) });
+    return this.#catalogue.apply({ type: 'normal', term: 1, index: this.#index, data });
+  }
+
+  encodeFull(): Uint8Array[] {
+    return Array.from(this.#catalogue.encodeFull(RESOURCE_KINDS), (chunk) => chunk.slice());
+  }
+}
+
+/** The metadata thread of one process, as the main thread sees it. */
+export class MetadataThread implements ShardMetadata {
+  readonly catalogue: ThreadCatalogue = new ThreadCatalogue();
+  onFull: (chunks: readonly Uint8Array[]) => void = () => {};
+  onDelta: (bytes: Uint8Array) => void = () => {};
+  readonly #stored: StoredCatalogue;
+  readonly #main: Actor;
+  readonly #orders: Channel;
+  readonly #notices: Channel;
+
+  constructor(stored: StoredCatalogue, main: Actor) {
+    this.#stored = stored;
+    this.#main = main;
+    this.#orders = new Channel(main, COMMIT_MS);
+    this.#notices = new Channel(main, MESSAGE_MS);
+    stored.onDelta = (bytes) =>
+      this.#notices.send(() => {
+        this.catalogue.apply(bytes);
+        this.onDelta(bytes);
+      });
+  }
+
+  ready(): Promise<void> {
+    this.wantFull();
+    return new Promise((resolve) => this.#orders.send(() => this.#notices.send(resolve)));
+  }
+
+  wantFull(): void {
+    this.#orders.send(() => {
+      const chunks = this.#stored.encodeFull();
+      this.#notices.send(() => {
+        this.catalogue.load(chunks);
+        this.onFull(chunks);
+      });
+    });
+  }
+
+  propose(commands: readonly Command[]): Promise<readonly CommandOutcome[]> {
+    return new Promise((resolve) =>
+      this.#orders.send(() => {
+        const outcomes = this.#stored.commit(commands, this.#main.scheduler.nowMs());
+        this.#notices.send(() => resolve(outcomes));
+      }),
+    );
+  }
+}

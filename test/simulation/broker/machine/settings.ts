@@ -1,0 +1,33 @@
+import { loadSettings } from '../../../../src/settings/parse.js';
+import type { Settings } from '../../../../src/settings/schema.js';
+import type { Setup } from '../plan.js';
+
+/** The stream of the Kafka clients. The keys of their records are topics that it is bound to, so MQTT clients get them too. */
+export const ORDERS: Readonly<{ name: string; partitions: number; filters: readonly string[] }> = {
+  name: 'orders',
+  partitions: 4,
+  filters: ['t/orders/+'],
+};
+
+/** The defaults, with smaller tables, and without what depends on the real machine. */
+const BASE: Settings = loadSettings({
+  configPath: null,
+  environment: {},
+  assignments: [
+    'kafka.tcp.enabled=true',
+    'kafka.request_bytes_max=1MiB',
+    'mqtt.packet_bytes_max=64KiB',
+    'mqtt.topics_max=1024',
+    'mqtt.overload.enabled=false',
+    'mqtt.overload.memory_max=256MiB',
+  ],
+}).settings;
+
+export function settingsOf({ segmentBytes, cacheBytes }: Setup, shards: number): Settings {
+  return {
+    ...BASE,
+    runtime: { ...BASE.runtime, shards },
+    // These sizes may be below what operators can set: a short run then seals segments and reads from the disk.
+    journal: { ...BASE.journal, segment_bytes: segmentBytes, tail_bytes: cacheBytes, cache_bytes: cacheBytes },
+  };
+}

@@ -1,0 +1,115 @@
+import { basename } from 'node:path';
+import { ArrivalClock } from '../../../../src/base/arrival-clock.js';
+import { BrokerError } from '../../../../src/base/errors.js';
+import type { GroupId } from '../../../../src/journal/ports.js';
+import type { ShardHandOver, ShardNotice, ShardOrder } from '../../../../src/runtime/shard/orders.js';
+import type { ShardPlatform } from '../../../../src/runtime/shard/platform.js';
+import type { Shard, ShardPort } from '../../../../src/runtime/shard/shard.js';
+import { startShard } from '../../../../src/runtime/shard/thread.js';
+import type { LoopTime } from '../../../../src/runtime/threads/busy-meter.js';
+import type { Thread, ThreadEvents } from '../../../../src/runtime/threads/worker.js';
+import { MemoryDisk } from '../../../../src/storage/memory-disk.js';
+import { Actor, Channel } from '../scheduler.js';
+import type { Doorbells } from './doorbells.js';
+import { type DiskState, LaneStore } from './lane-store.js';
+import { SimulatedTransport } from './network.js';
+
+/** The usual time that a thread takes to load, and that a message takes between two threads. */
+const LOAD_MS = 20;
+const MESSAGE_MS = 1;
+
+/** What a thread finds in its process and on its machine. */
+export interface Surroundings {
+  readonly main: Actor;
+  readonly doorbells: Doorbells;
+  readonly disk: DiskState;
+  /** What is on the disk, by the name of a lane's directory. */
+  readonly lanes: Map<string, MemoryDisk>;
+}
+
+/** One life of a shard's thread: the product's shard on a simulated platform. */
+export class ShardThread implements Thread<ShardOrder> {
+  readonly actor: Actor;
+  transport: SimulatedTransport | null = null;
+  readonly #events: ThreadEvents<ShardNotice>;
+  readonly #orders: Channel;
+  readonly #notices: Channel;
+  readonly #stores: LaneStore[] = [];
+  #takeOrder: (order: ShardOrder) => void = () => {};
+  #shard: Shard | null = null;
+
+  constructor(handOver: ShardHandOver, events: ThreadEvents<ShardNotice>, surroundings: Surroundings) {
+    const actor = new Actor(surroundings.main.scheduler, `shard ${handOver.shard}`);
+    this.actor = actor;
+    this.#events = events;
+    this.#orders = new Channel(actor, MESSAGE_MS);
+    this.#notices = new Channel(surroundings.main, MESSAGE_MS);
+    actor.pause(actor.around(LOAD_MS));
+    this.#orders.send(() => void this.#start(handOver, surroundings));
+  }
+
+  post(order: ShardOrder): void {
+    this.#orders.send(() => this.#takeOrder(order));
+  }
+
+  terminate(): void {
+    this.#exit(1);
+  }
+
+  loopTime(): LoopTime {
+    return { idle: 0, active: 0 };
+  }
+
+  /** @returns whether this shard led the group, and could end the lead now. */
+  endLead(group: GroupId): boolean {
+    return this.actor.isAlive && this.#shard?.endLead(group) === true;
+  }
+
+  async #start(handOver: ShardHandOver, surroundings: Surroundings): Promise<void> {
+    const port: ShardPort = {
+      post: (notice) => this.#notices.send(() => this.#events.onNotice(notice)),
+      onOrder: (take) => {
+        this.#takeOrder = take;
+      },
+    };
+    try {
+      this.#shard = await startShard(handOver, port, this.#platform(surroundings));
+    } catch (error) {
+      // A lane that needs a new segment cannot open on a full disk.
+      if (error instanceof BrokerError && error.code === 'RMQ-1018' && surroundings.disk.space !== 'free') this.#exit(1);
+      else this.actor.fail(error);
+    }
+  }
+
+  #platform({ doorbells, disk, lanes }: Surroundings): ShardPlatform {
+    const { actor } = this;
+    return {
+      clock: actor.scheduler,
+      random: actor.scheduler.randomFor(`${actor.name} product`),
+      loop: actor,
+      waits: doorbells.waitsOf(actor),
+      garbage: { look: () => {} },
+      openArrivals: (anchor) => new ArrivalClock(anchor, actor.scheduler, 0),
+      openStore: ({ directory }) => {
+        const content = lanes.get(basename(directory)) ?? new MemoryDisk();
+        lanes.set(basename(directory), content);
+        const store = new LaneStore(content, disk, actor);
+        this.#stores.push(store);
+        return store;
+      },
+      openTransport: (options) => {
+        this.transport = new SimulatedTransport(options, actor);
+        return this.transport;
+      },
+      exit: () => this.#exit(0),
+    };
+  }
+
+  #exit(code: number): void {
+    if (!this.actor.isAlive) return;
+    this.actor.isAlive = false;
+    for (const store of this.#stores) store.abandon();
+    this.transport?.abandon();
+    this.#notices.send(() => this.#events.onExit(code));
+  }
+}

@@ -1,0 +1,125 @@
+import type { DiskState } from './machine/lane-store.js';
+
+/* What happens in a run, as plain data: the run of a plan without some of its steps is still a valid run. */
+
+/** Log groups of the simulated journal, as in the product's default. */
+export const GROUPS = 16;
+
+/** The kinds of steps that disturb the broker. `hop` and `vanish` are done by clients. */
+export const FAULTS = [
+  'hop',
+  'vanish',
+  'pause-shard',
+  'kill-shard',
+  'kill-process',
+  'restart',
+  'reshard',
+  'full-disk',
+  'end-lead',
+  'change-stream',
+] as const;
+export type Fault = (typeof FAULTS)[number];
+
+export type Qos = 1 | 2;
+
+export interface Setup {
+  readonly shards: number;
+  /** Lanes that the groups are spread over. Lanes commit independently, also within one shard. */
+  readonly lanes: number;
+  readonly flushMs: number;
+  readonly segmentBytes: number;
+  /** Memory for entries that were written or read lately. */
+  readonly cacheBytes: number;
+}
+
+export interface MqttProfile {
+  readonly version: 4 | 5;
+  readonly isPersistent: boolean;
+  readonly latencyMs: number;
+  /** Only MQTT 5 can say it. */
+  readonly receiveMax: number;
+  /** Each connection leaves a will with a payload of its own. */
+  readonly will: { readonly topic: string; readonly qos: Qos; readonly isRetained: boolean } | null;
+}
+
+/** How a message is published. `clear` is an empty retained message. */
+export type Manner = 'plain' | 'retain' | 'clear' | 'delay';
+
+/** A client exists from the first step that names it. */
+export type Action =
+  | { readonly kind: 'connect'; readonly client: string }
+  | { readonly kind: 'subscribe'; readonly client: string; readonly filter: string; readonly qos: Qos }
+  | { readonly kind: 'unsubscribe'; readonly client: string }
+  | {
+      readonly kind: 'publish';
+      readonly client: string;
+      readonly topic: string;
+      readonly qos: Qos;
+      readonly count: number;
+      readonly manner: Manner;
+    }
+  | { readonly kind: 'read-retained' }
+  /** `silent`: the old connection stays open until the broker ends it. `orderly`: with DISCONNECT. */
+  | { readonly kind: 'hop'; readonly client: string; readonly how: 'close' | 'silent' | 'orderly'; readonly awayMs: number }
+  /** The client connects anew, and is gone again before CONNACK. */
+  | { readonly kind: 'vanish'; readonly client: string; readonly awayMs: number }
+  | { readonly kind: 'produce'; readonly client: string; readonly partition: number; readonly topic: string; readonly qos: Qos }
+  | {
+      readonly kind: 'transact';
+      readonly client: string;
+      readonly partitions: readonly number[];
+      readonly topic: string;
+      readonly qos: Qos;
+      /** `abandon`: the producer starts again in the middle of the transaction. */
+      readonly end: 'commit' | 'abort' | 'abandon';
+    }
+  | { readonly kind: 'consume'; readonly client: string }
+  | { readonly kind: 'pause-shard'; readonly shard: number; readonly forMs: number }
+  | { readonly kind: 'kill-shard'; readonly shard: number }
+  | { readonly kind: 'kill-process' }
+  | { readonly kind: 'restart' }
+  | { readonly kind: 'reshard'; readonly shards: number; readonly how: 'kill' | 'orderly' }
+  | { readonly kind: 'full-disk'; readonly space: Exclude<DiskState['space'], 'free'>; readonly forMs: number }
+  | { readonly kind: 'end-lead'; readonly groups: readonly number[] }
+  /** Creates the stream, or gives it these filters and more partitions. Null keeps its filters. */
+  | {
+      readonly kind: 'change-stream';
+      readonly stream: string;
+      readonly filters: readonly string[] | null;
+      readonly addedPartitions: number;
+    };
+
+export type Step = Action & { readonly atMs: number };
+
+export interface Plan {
+  readonly seed: number;
+  readonly setup: Setup;
+  /** The MQTT clients by name. Other names are Kafka clients. */
+  readonly profiles: Readonly<Record<string, MqttProfile>>;
+  /** In the order of their times. */
+  readonly steps: readonly Step[];
+}
+
+export function isFault(kind: string): kind is Fault {
+  return FAULTS.some((fault) => fault === kind);
+}
+
+export function describeStep({ atMs: _atMs, kind, ...fields }: Step): string {
+  return `${kind} ${describeFields(fields)}`.trim();
+}
+
+/** The plan as a person reads it. */
+export function describePlan({ setup, profiles, steps }: Plan): string[] {
+  const used = Object.entries(profiles).filter(([name]) => steps.some((step) => 'client' in step && step.client === name));
+  return [
+    describeFields(setup),
+    ...used.map(([name, profile]) => `${name}: ${describeFields(profile)}`),
+    ...steps.map((step) => `${step.atMs.toFixed(1).padStart(7)} ms  ${describeStep(step)}`),
+  ];
+}
+
+function describeFields(fields: object): string {
+  return Object.entries(fields)
+    .map(([name, value]) => `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`)
+    .join(' ');
+}

@@ -1,0 +1,121 @@
+import { parseArgs } from 'node:util';
+import type { Finding } from './checkers/finding.js';
+import { type Choices, drawPlan } from './draw-plan.js';
+import { describePlan, FAULTS, isFault, type Plan } from './plan.js';
+import { type Outcome, play } from './play.js';
+import { shrink } from './shrink.js';
+
+const PROGRAM = 'node dist/test/simulation/broker/run.js';
+const HELP = `${PROGRAM} [options]
+
+  --seeds N        how many seeds to play (10)
+  --first N        the first of them (1)
+  --seed N         this seed alone
+  --faults A,B     only these faults, or "none": ${FAULTS.join(', ')}
+  --shards N       shards at the first start; otherwise the seed decides
+  --shrink N       plays that may go into shrinking the first failure (80); 0 turns it off
+  --only TEXT      only findings whose kind has this text are failures, expected ones too
+  --steps 1,5,9    play only these steps of the plan, as shrinking names them
+  --trace          print every step, packet and warning
+  --first-failure  end at the first seed that fails
+`;
+
+const { values } = parseArgs({
+  options: {
+    seeds: { type: 'string', default: '10' },
+    first: { type: 'string', default: '1' },
+    seed: { type: 'string' },
+    faults: { type: 'string' },
+    shards: { type: 'string' },
+    shrink: { type: 'string', default: '80' },
+    only: { type: 'string' },
+    steps: { type: 'string' },
+    trace: { type: 'boolean', default: false },
+    'first-failure': { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false },
+  },
+});
+
+function print(line: string): void {
+  process.stdout.write(`${line}\n`);
+}
+
+function wholeNumber(flag: string, text: string, least: number): number {
+  if (!/^\d{1,9}$/.test(text) || Number(text) < least) throw new Error(`--${flag} takes a whole number from ${least} on, not "${text}"`);
+  return Number(text);
+}
+
+function readChoices(): Choices {
+  const words = values.faults?.split(',').filter((word) => word !== 'none') ?? FAULTS;
+  const unknown = words.find((word) => !isFault(word));
+  if (unknown !== undefined) throw new Error(`there is no fault "${unknown}"; there are ${FAULTS.join(', ')}`);
+  return { faults: words.filter(isFault), shards: values.shards === undefined ? null : wholeNumber('shards', values.shards, 1) };
+}
+
+function failuresOf({ failures, expected }: Outcome): readonly Finding[] {
+  const { only } = values;
+  return only === undefined ? failures : [...failures, ...expected].filter(({ kind }) => kind.includes(only));
+}
+
+function commandOf(seed: number): string {
+  const flags = (['faults', 'shards', 'only'] as const).flatMap((flag) =>
+    values[flag] === undefined ? [] : [`--${flag} '${values[flag]}'`],
+  );
+  return [PROGRAM, '--seed', seed, ...flags].join(' ');
+}
+
+function report(seed: number, failures: readonly Finding[]): void {
+  for (const kind of new Set(failures.map((finding) => finding.kind))) {
+    const same = failures.filter((finding) => finding.kind === kind);
+    print(`seed ${seed} failed: ${kind} (${same.length}): ${same[0].text}`);
+  }
+  print(`  replay: ${commandOf(seed)}`);
+}
+
+async function reportShrunk(whole: Plan, plan: Plan, { kind }: Finding, playsMax: number): Promise<void> {
+  const findIn = async (tried: Plan): Promise<Finding | undefined> => failuresOf(await play(tried)).find((found) => found.kind === kind);
+  const shrunk = await shrink(plan, async (tried) => (await findIn(tried)) !== undefined, playsMax);
+  print(`  shrunk from ${plan.steps.length} steps to ${shrunk.steps.length}:`);
+  for (const line of describePlan(shrunk)) print(`    ${line}`);
+  print(`    ${kind}: ${(await findIn(shrunk))?.text}`);
+  print(`  replay: ${commandOf(plan.seed)} --steps ${shrunk.steps.map((step) => whole.steps.indexOf(step)).join(',')} --trace`);
+}
+
+async function main(): Promise<number> {
+  const choices = readChoices();
+  const first = wholeNumber('first', values.seed ?? values.first, 0);
+  const count = values.seed === undefined ? wholeNumber('seeds', values.seeds, 1) : 1;
+  const kept = values.steps?.split(',').map((text) => wholeNumber('steps', text, 0));
+  const shrinkPlays = wholeNumber('shrink', values.shrink, 0);
+  const expectedSeeds = new Map<string, Set<number>>();
+  const totals = { seeds: 0, failed: 0, messages: 0, faults: 0, events: 0, cpuMs: 0 };
+  for (let seed = first; seed < first + count && !(values['first-failure'] && totals.failed > 0); seed += 1) {
+    const whole = drawPlan(seed, choices);
+    const plan = { ...whole, steps: whole.steps.filter((_step, at) => kept?.includes(at) ?? true) };
+    const before = process.cpuUsage();
+    const outcome = await play(plan, values.trace ? print : null);
+    const { user, system } = process.cpuUsage(before);
+    totals.cpuMs += (user + system) / 1000;
+    totals.seeds += 1;
+    totals.messages += outcome.history.messages.length;
+    totals.faults += outcome.history.faults.length;
+    totals.events += outcome.events;
+    for (const { expectation } of outcome.expected)
+      expectedSeeds.set(expectation.name, new Set(expectedSeeds.get(expectation.name)).add(seed));
+    const failures = failuresOf(outcome);
+    if (failures.length === 0) continue;
+    totals.failed += 1;
+    report(seed, failures);
+    if (totals.failed === 1 && shrinkPlays > 0 && !values.trace) await reportShrunk(whole, plan, failures[0], shrinkPlays);
+  }
+  for (const [name, seeds] of expectedSeeds)
+    print(`expected failure "${name}" in ${seeds.size} seeds: ${[...seeds].slice(0, 10).join(', ')}`);
+  const { seeds, failed, messages, faults, events, cpuMs } = totals;
+  print(
+    `${seeds} seeds, ${failed} failed; ${messages} messages, ${faults} faults, ${events} events; ${Math.round(cpuMs / seeds)} ms of CPU a seed`,
+  );
+  return failed === 0 ? 0 : 1;
+}
+
+if (values.help) process.stdout.write(HELP);
+else process.exitCode = await main();
