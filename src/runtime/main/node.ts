@@ -21,15 +21,10 @@ import { buildNode, type NodeParts, type OpenedParts, type Watching } from './pa
 import { SettingsInForce } from './settings-in-force.js';
 import { statusReport } from './status-report.js';
 import { chooseTransport, type TransportKind } from './transport-choice.js';
-import { untilShards } from './until-shards.js';
 
 const TICK_MS = 100;
 /** Ticks between two looks at the files of certificates. */
 const LOOK_TICKS = 30;
-/** Clients have this long to take their last messages before they are cut off. */
-const DRAIN_MS_MAX = 5000;
-/** A shard that was told to end and does not is ended. */
-const END_MS_MAX = 3000;
 
 /** A node that is up: every listener is open, every shard serves. On the main thread. */
 export class RunningNode {
@@ -160,16 +155,9 @@ export class RunningNode {
   }
 
   async #stop(): Promise<void> {
-    const { supervisor, listeners, auth, accounts, metadata, audit, bans, watch, log } = this.#parts;
+    const { shards, listeners, auth, accounts, metadata, audit, bans, watch } = this.#parts;
     listeners.close();
-    supervisor.drain();
-    await untilShards(supervisor, () => supervisor.areAllDrained, DRAIN_MS_MAX);
-    supervisor.stop();
-    if (!(await untilShards(supervisor, () => supervisor.areAllEnded, END_MS_MAX))) {
-      log.warn('shard.slow-end', 'a shard did not end when told and is ended');
-      supervisor.terminateAll();
-      await untilShards(supervisor, () => supervisor.areAllEnded, END_MS_MAX);
-    }
+    await shards.stop();
     await listeners.http?.close(); // Until now it says that the node is not ready.
     await accounts.close();
     await auth.stop();
@@ -181,21 +169,9 @@ export class RunningNode {
     process.off('exit', this.#onProcessExit);
   }
 
-  /** Shards load while the metadata service finds its cluster; they open their logs when they have the catalogue. */
   async #startThreads(): Promise<void> {
-    const { supervisor, metadata, catalogue, tenantStreams, catalogueOrders, auth, settings } = this.#parts;
-    let failure: unknown = null;
-    supervisor.onFatal = (error) => {
-      failure = error;
-      supervisor.onChange();
-    };
-    supervisor.start();
-    await metadata.ready();
-    await catalogue.takeSettings(settings.inForce.streams);
-    void tenantStreams.look();
-    catalogueOrders.release();
-    await untilShards(supervisor, () => supervisor.areAllServing || failure !== null, Number.POSITIVE_INFINITY);
-    if (failure !== null) throw failure;
+    const { shards, supervisor, metadata, auth } = this.#parts;
+    await shards.start();
     await auth.ready();
     supervisor.onFatal = (error) => this.onFatal(error);
     metadata.onFatal = (error) => this.onFatal(error);
@@ -210,14 +186,13 @@ export class RunningNode {
   }
 
   #tick(): void {
-    const { listeners, cells, log, quotas, supervisor, auth, watch } = this.#parts;
+    const { listeners, cells, log, shards, auth, watch } = this.#parts;
     this.#ticks += 1;
     if (this.#ticks % LOOK_TICKS === 0) listeners.certificates.look(Date.now());
     this.#memory.onTick();
     cells.logLevel = levelIndexOf(log);
     this.#watchDescriptors();
-    quotas.tick();
-    supervisor.tick();
+    shards.tick();
     auth.tick();
     watch.tick();
   }

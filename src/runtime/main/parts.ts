@@ -25,13 +25,10 @@ import { NodeWatch } from '../watch/node-watch.js';
 import { aboutNode } from './about-node.js';
 import { AuthSupervisor } from './auth-supervisor.js';
 import { FlappingBans } from './flapping-bans.js';
-import type { HeldOrders } from './held-orders.js';
 import type { MetadataLink } from './metadata-link.js';
-import type { QuotaMemory } from './quota-memory.js';
 import type { SettingsInForce } from './settings-in-force.js';
 import { ShardSet } from './shard-set.js';
 import type { Supervisor } from './supervisor.js';
-import type { TenantStreams } from './tenant-streams.js';
 import type { TransportKind } from './transport-choice.js';
 
 /** How shards are watched; for tests, which cannot wait as long. */
@@ -57,15 +54,11 @@ export interface OpenedParts {
 export interface NodeParts extends OpenedParts {
   readonly shards: ShardSet;
   readonly counters: ShardCounters;
-  readonly quotas: QuotaMemory;
   readonly supervisor: Supervisor;
   readonly auth: AuthSupervisor;
   readonly audit: AuditTrail;
   readonly bans: FlappingBans;
   readonly catalogue: StreamCatalogue;
-  readonly tenantStreams: TenantStreams;
-  /** Changes of the catalogue on their way to the shards. */
-  readonly catalogueOrders: HeldOrders;
   readonly enquiries: Enquiries;
   readonly answers: NodeAnswers;
   readonly links: SignInLinks;
@@ -153,14 +146,11 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     ...opened,
     shards,
     counters,
-    quotas: shards.quotas,
     supervisor,
     auth,
     audit,
     bans: new FlappingBans({ settings: inForce, catalogue: metadata.catalogue, propose, clock, log }),
     catalogue,
-    tenantStreams: shards.tenantStreams,
-    catalogueOrders: shards.catalogueOrders,
     enquiries,
     answers,
     links,

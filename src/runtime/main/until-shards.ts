@@ -1,13 +1,8 @@
-import { type EventLoop, SYSTEM_LOOP } from '../../base/event-loop.js';
+import type { EventLoop } from '../../base/event-loop.js';
 import type { Supervisor } from './supervisor.js';
 
 /** Waits for what the phases of the shards decide. One at a time. @returns false if the time was over first. */
-export function untilShards(
-  supervisor: Supervisor,
-  condition: () => boolean,
-  timeoutMs: number,
-  loop: EventLoop = SYSTEM_LOOP,
-): Promise<boolean> {
+export function untilShards(supervisor: Supervisor, condition: () => boolean, timeoutMs: number, loop: EventLoop): Promise<boolean> {
   return new Promise((resolve) => {
     const end = (result: boolean): void => {
       timer?.cancel();
