@@ -269,7 +269,7 @@ export class ShardListeners {
     const gate = isTlsKind(kind) ? this.#openGate(definition, web, carried) : null;
     this.#byTag[tag] = { definition, proxy, gate, web, carried, handOver: listener, isRetired: false };
     origins.listen(tag, (id) => this.#originOf(tag, id));
-    log.debug('listener.open', 'a shard takes connections', { name });
+    log.debug('listener.open', 'a shard is accepting connections', { name });
   }
 
   /** A client that has not sent CONNECT yet may have come by the previous listener of that tag. */

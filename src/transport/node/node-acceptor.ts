@@ -107,7 +107,7 @@ function describe(errno: number, port: number): string {
     const owner = portOwner(port);
     return owner === null ? 'in use' : `in use by pid ${owner}`;
   }
-  if (errno === -EACCES) return 'this user may not use the port';
+  if (errno === -EACCES) return 'no permission to use the port';
   return errno === -EADDRNOTAVAIL ? 'this machine does not have the address' : `errno ${-errno}`;
 }
 

@@ -21,6 +21,9 @@ test('simulated broker: one seed gives the same trace twice, through every kind 
   const first = await play(plan, (line) => traces[0].push(line));
   const second = await play(plan, (line) => traces[1].push(line));
   assert.ok(traces[0].length > 1000, 'clients were at work');
-  assert.equal(traces[1].find((line, at) => line !== traces[0][at]), undefined);
+  assert.equal(
+    traces[1].find((line, at) => line !== traces[0][at]),
+    undefined,
+  );
   assert.deepEqual([second.events, second.hash, traces[1].length], [first.events, first.hash, traces[0].length]);
 });

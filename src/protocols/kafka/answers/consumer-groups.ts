@@ -44,29 +44,29 @@ const LEAD_ENDED = new Refusal(ERROR.coordinatorNotAvailable, 'the change could 
 
 /** Of what the group itself says no to. */
 const MESSAGES: Partial<Record<ErrorCode, string>> = {
-  [ERROR.unknownMemberId]: 'the group has no such member: it may join',
-  [ERROR.groupMaxSizeReached]: `a group has at most ${MEMBERS_MAX} members and ${GROUP_PARTITIONS_MAX} partitions; the classic protocol allows more`,
-  [ERROR.fencedInstanceId]: 'another member has this instance id now',
-  [ERROR.unreleasedInstanceId]: 'another member has this instance id still',
-  [ERROR.fencedMemberEpoch]: 'the member has another epoch: it has to give up its partitions and join again',
+  [ERROR.unknownMemberId]: 'unknown member; rejoin the group',
+  [ERROR.groupMaxSizeReached]: `a group can have at most ${MEMBERS_MAX} members and ${GROUP_PARTITIONS_MAX} partitions; the classic protocol allows more`,
+  [ERROR.fencedInstanceId]: 'the member was fenced by another member with the same instance id',
+  [ERROR.unreleasedInstanceId]: 'the instance id is still in use by another member',
+  [ERROR.fencedMemberEpoch]: 'the member epoch is stale; the member must release its partitions and rejoin',
 };
 
 function faultOfForm(request: Request, version: number): Refusal | null {
   const { groupId, memberId, memberEpoch, instanceId, rackId, subscribedTopicNames: names, subscribedTopicRegex: pattern } = request;
   const wrong = (message: string): Refusal => new Refusal(ERROR.invalidRequest, message);
   if (groupId === '') return wrong('the group id is empty');
-  if (!isGroupId(groupId)) return new Refusal(ERROR.invalidGroupId, 'the group id is too long, or has a NUL');
+  if (!isGroupId(groupId)) return new Refusal(ERROR.invalidGroupId, 'the group id is too long, or contains a NUL character');
   if (memberId === '' && (memberEpoch !== JOINS || version >= BRINGS_ID)) return wrong('the member id is empty');
   if (instanceId === '' || rackId === '') return wrong('the instance id or the rack id is empty');
-  if (memberEpoch < IS_AWAY) return wrong('there is no such member epoch');
-  if (memberEpoch === IS_AWAY && instanceId === null) return wrong('a member without an instance id cannot be away');
+  if (memberEpoch < IS_AWAY) return wrong('invalid member epoch');
+  if (memberEpoch === IS_AWAY && instanceId === null) return wrong('only a member with an instance id can leave temporarily');
   if ([memberId, instanceId ?? '', rackId ?? '', ...(names ?? [])].some((text) => Buffer.byteLength(text) > TEXT_BYTES_MAX))
     return wrong(`an id or the name of a topic has more than ${TEXT_BYTES_MAX} bytes`);
-  if ((names?.length ?? 0) > NAMES_MAX) return wrong(`more than ${NAMES_MAX} topics: a pattern is better`);
+  if ((names?.length ?? 0) > NAMES_MAX) return wrong(`more than ${NAMES_MAX} topics; subscribe with a pattern instead`);
   if (memberEpoch === JOINS) {
-    if (request.rebalanceTimeoutMs < 0) return wrong('who joins says its rebalance timeout');
-    if (request.topicPartitions?.length !== 0) return wrong('who joins has no partitions');
-    if (names === null && pattern === null) return wrong('who joins subscribes to topics, by their names or by a pattern');
+    if (request.rebalanceTimeoutMs < 0) return wrong('a joining member must send its rebalance timeout');
+    if (request.topicPartitions?.length !== 0) return wrong('a joining member must not own partitions');
+    if (names === null && pattern === null) return wrong('a joining member must subscribe to topic names or to a pattern');
   }
   const { serverAssignor: assignor } = request;
   return assignor === null || isAssignor(assignor)
@@ -80,7 +80,7 @@ function groupFor(coordinators: Coordinators, key: string, { memberEpoch }: Requ
   const { groups, consumers } = coordinator;
   const group = consumers.get(key);
   if (group !== undefined) return group;
-  if (memberEpoch !== JOINS) return new Refusal(ERROR.groupIdNotFound, 'there is no such group');
+  if (memberEpoch !== JOINS) return new Refusal(ERROR.groupIdNotFound, 'the group does not exist');
   const classic = groups.get(key);
   if (classic !== undefined && classic.members.size > 0) {
     const upgraded = coordinator.upgrade(classic);
@@ -207,7 +207,7 @@ const NOTHING = { groupState: '', groupEpoch: 0, assignmentEpoch: 0, assignorNam
 
 /** Clients ask for a group of the classic protocol then. */
 function missing(groupId: string, isClassic: boolean): Described {
-  const errorMessage = isClassic ? 'the group uses the classic protocol' : 'there is no such group';
+  const errorMessage = isClassic ? 'the group uses the classic protocol' : 'the group does not exist';
   return { ...NOTHING, errorCode: ERROR.groupIdNotFound, errorMessage, groupId };
 }
 
