@@ -9,6 +9,7 @@ export type Cause = Exclude<keyof typeof t.causes, 'settings'>;
 
 const PLACES: Readonly<Record<Cause, readonly [page: string, query?: Readonly<Record<string, string>>]>> = {
   dropping: ['clients', { sort: 'drops' }],
+  refused: ['clients', { sort: 'refused' }],
   busiest: ['clients', { sort: 'messagesInRate' }],
   queues: ['clients', { sort: 'queued' }],
   clients: ['clients'],

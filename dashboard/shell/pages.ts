@@ -9,6 +9,7 @@ import { AlarmsPage } from '../pages/alarms/alarms.js';
 import { ClientsPage } from '../pages/clients/clients.js';
 import { ClientPage } from '../pages/clients/one-client.js';
 import { SessionsPage } from '../pages/clients/sessions.js';
+import { SubscriptionsPage } from '../pages/clients/subscriptions.js';
 import { ConsumersPage } from '../pages/consumers/consumers.js';
 import { GroupPage } from '../pages/consumers/group.js';
 import { TransactionsPage } from '../pages/consumers/transactions.js';
@@ -55,6 +56,7 @@ const PAGES: readonly PageEntry[] = [
   { name: 'clients', title: t.clients.title, group: 'messaging', icon: 'client', list: ClientsPage, one: ClientPage },
   { name: 'sessions', title: t.clients.sessions, group: 'messaging', icon: 'session', list: SessionsPage, one: ClientPage },
   { name: 'topics', title: t.topics.title, group: 'messaging', icon: 'topic', list: TopicsPage, one: TopicPage },
+  { name: 'subscriptions', title: t.subscriptions.title, group: 'messaging', icon: 'subscription', list: SubscriptionsPage },
   { name: 'streams', title: t.streams.title, group: 'streaming', icon: 'stream', list: StreamsPage, one: StreamPage },
   { name: 'consumers', title: t.consumers.title, group: 'streaming', icon: 'consumer', list: ConsumersPage, one: GroupPage },
   { name: 'transactions', title: t.transactions.title, group: 'streaming', icon: 'transaction', list: TransactionsPage },

@@ -5,6 +5,8 @@ import { type TestContext, test } from 'node:test';
 import { connectClient, urlOf } from '../clients/running-broker.js';
 import { sharedBroker } from '../clients/shared-broker.js';
 import { NO_BROWSER, openDashboard } from './open-page.js';
+import { intruders } from './read-back.js';
+import { show, tour } from './tour.js';
 
 const SETTINGS = ['http.enabled=true', 'runtime.shards=3'];
 
@@ -41,6 +43,15 @@ test('dashboard: it works below a path of a proxy that has a password of its own
 
   await page.goto(`http://${httpAddress}/mq/dashboard/#/topics/default/..`);
   await page.getByText('dots', { exact: true }).first().waitFor();
+
+  // A request outside /mq/ would get 404, which fails the test.
+  for await (const view of tour(page, { places: [] })) assert.deepEqual(await intruders(page), [], view);
+  await show(page, '#/traces');
+  await page.getByRole('button', { name: 'New trace' }).click();
+  await page.getByLabel('Name').fill('proxied');
+  await page.getByLabel('Value').fill('sensor');
+  await page.getByRole('button', { name: 'Start' }).click();
+  await page.getByRole('link', { name: 'proxied' }).waitFor();
 });
 
 test('http: a client identifier of 20,000 bytes fits into a path', async (context) => {

@@ -58,14 +58,14 @@ test('keyboard: the client that sends most is found and banned', { skip: NO_BROW
   await keys.heading('pours');
   await keys.goTo('button', 'Ban');
   await keys.press('Enter');
-  await keys.goTo('combobox', 'For');
+  await keys.goTo('combobox', 'Duration');
   await keys.press('ArrowDown');
   await keys.fill('Reason', 'floods us');
   await keys.press('Enter');
   await eventually('it is disconnected', isClosed);
-  await keys.goTo('button', 'Lift the ban');
+  await keys.goTo('button', 'Lift ban');
   await keys.press('Enter', 'Escape');
-  await keys.goTo('button', 'Lift the ban');
+  await keys.goTo('button', 'Lift ban');
 });
 
 test('keyboard: why a client gets nothing is asked and told', { skip: NO_BROWSER }, async (context) => {
@@ -118,17 +118,17 @@ test('keyboard: records are looked through, found and followed', { skip: NO_BROW
   await keys.goTo('button', 'Older');
   for (const rows of [100, 150]) {
     await keys.press('Enter'); // The focus is where it was.
-    await page.getByText(new RegExp(`^${rows} found in [\\d,]+ records$`)).waitFor();
+    await page.getByText(new RegExp(`^${rows} shown, [\\d,]+ scanned$`)).waitFor();
   }
 
   await openStream();
-  await keys.fill('Text in it', 'needle', 'searchbox');
+  await keys.fill('Contains', 'needle', 'searchbox');
   await keys.press('Enter');
-  await page.getByText(/^1 found/).waitFor();
-  await keys.goTo('checkbox', 'Follow', 'Shift+Tab');
+  await page.getByText(/^1 shown/).waitFor();
+  await keys.goTo('checkbox', 'Follow new records', 'Shift+Tab');
   await keys.press('Space');
   await client.publishAsync('sought', '{"again":"a needle"}', { qos: 1 });
-  await page.getByText(/^2 found/).waitFor();
+  await page.getByText(/^2 shown/).waitFor();
   await keys.goTo('group', 'Records');
   await keys.press('Tab', 'Enter');
   await page.getByText('"again": "a needle"').waitFor();

@@ -92,8 +92,10 @@ function consumerBytes(topic: string, numbers: readonly number[]): Buffer {
 function batchOf(records: readonly DemoRecord[]): Uint8Array {
   const writer = new BatchWriter();
   writer.begin(0, Date.now());
-  for (const { key, value } of records)
-    writer.append(Date.now(), Buffer.from(key), 0, key.length, Buffer.from(value), 0, value.length, null, 0, 0);
+  for (const record of records) {
+    const [key, value] = [Buffer.from(record.key), Buffer.from(record.value)];
+    writer.append(Date.now(), key, 0, key.length, value, 0, value.length, null, 0, 0);
+  }
   writer.finish();
   return writer.bytes.slice(0, writer.length);
 }

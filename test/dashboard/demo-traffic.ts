@@ -30,7 +30,9 @@ export const DEMO_PASSWORD = 'demo-password';
 export const DEMO_PLACES: readonly string[] = [
   '#/clients/default/gateway-hall-a',
   '#/clients/default/order-service',
+  '#/clients/default/billing-1?topic=orders',
   '#/clients/default/field-tablet',
+  '#/topics?prefix=plant%2F',
   '#/topics/default/plant%2Fhall-a%2Fpower',
   '#/topics/default/orders',
   '#/streams/default/orders',
@@ -90,12 +92,12 @@ export class DemoTraffic {
     for (const topic of [ORDERS, PAYMENTS, CLICKS]) await this.call('POST', '/streams', topic);
     await this.call('POST', '/streams', { name: 'telemetry', partitions: 3, filters: ['plant/#'] });
     await this.call('PUT', '/tenants/acme', { quotas: { connections: 5, messagesPerSecond: 500, storageBytes: 2 ** 30, streams: 10 } });
-    await this.call('PUT', '/mqtt/users/scada', { password: DEMO_PASSWORD, comment: 'Control room' });
-    await this.call('PUT', '/mqtt/users/maintenance', { password: DEMO_PASSWORD, isSuperuser: true });
-    await this.call('PUT', '/mqtt/acl-rules/the-rest', { permission: 'allow', filter: '#', order: 1000 });
+    await this.call('PUT', '/users/scada', { password: DEMO_PASSWORD, comment: 'Control room' });
+    await this.call('PUT', '/users/maintenance', { password: DEMO_PASSWORD, isSuperuser: true });
+    await this.call('PUT', '/acl-rules/the-rest', { permission: 'allow', filter: '#', order: 1000 });
     const principal = { kind: 'client', value: 'legacy-plc' };
-    await this.call('PUT', '/mqtt/acl-rules/no-commands', { permission: 'deny', principal, actions: ['publish'], filter: 'cmd/#' });
-    await this.call('PUT', '/mqtt/bans/address/203.0.113.7', { reason: 'Repeated failed logins', untilMs: Date.now() + 86_400_000 });
+    await this.call('PUT', '/acl-rules/no-commands', { permission: 'deny', principal, actions: ['publish'], filter: 'cmd/#' });
+    await this.call('PUT', '/bans/address/203.0.113.7', { reason: 'Repeated failed logins', untilMs: Date.now() + 86_400_000 });
     await this.call('POST', '/operators', { name: 'admin', password: DEMO_PASSWORD, role: 'admin' });
     await this.call('POST', '/tokens', { name: 'prometheus', role: 'viewer' });
     await this.call('POST', '/mqtt/traces', { name: 'sensor-001', kind: 'client', value: 'sensor-001' });
@@ -149,7 +151,7 @@ export class DemoTraffic {
     await leaveTransactionOpen(dial('payment-gateway'), 'payment-gateway-tx', PAYMENTS.name, recordsOf(PAYMENTS.name, 3));
     await Promise.all([
       read('fulfilment', ORDERS, 2 ** 20, 1),
-      read('billing', ORDERS, 1, 4),
+      read('billing', ORDERS, 10_000, 8),
       read('ledger', PAYMENTS, 2 ** 20, 4),
       read('analytics', CLICKS, 2 ** 20, 2),
     ]);

@@ -28,7 +28,7 @@ async function find(page: Page, text: string, kind: string): Promise<void> {
 async function why(page: Page, clientId: string, topic: string): Promise<string> {
   await find(page, clientId, 'Client');
   await page.getByRole('heading', { name: clientId }).waitFor();
-  await page.getByLabel('Topic').fill(topic);
+  await page.getByRole('main').getByLabel('Topic', { exact: true }).fill(topic);
   await page.getByRole('button', { name: 'Explain' }).click();
   const verdict = page.locator('.verdict');
   await verdict.waitFor();
@@ -44,7 +44,7 @@ test('dashboard: the client that sends most stands first, and a ban keeps it out
   await page.getByRole('heading', { name: 'floods' }).waitFor();
   await page.getByRole('button', { name: 'Ban' }).press('Enter');
   await page.getByRole('dialog').getByRole('button', { name: 'Ban' }).press('Enter');
-  await page.locator('.about').getByText('banned').waitFor();
+  await page.locator('.title').getByText('Banned').waitFor();
   await eventually('it is disconnected', isClosed);
   await assert.rejects(connectClient(context, urlOf(broker), { clientId: 'floods' }));
   assert.match(await why(page, 'floods', 'news'), /does not get messages of this topic[\s\S]*is banned/);
@@ -76,8 +76,8 @@ test('dashboard: the page of a client that is away says what waits for it', { sk
   for (const bill of ['a', 'b', 'c']) await publisher.publishAsync('bills', bill, { qos: 1 });
   const { page } = await openDashboard(context, broker);
   await page.getByRole('link', { name: 'billing' }).first().click();
-  await page.getByText('Ends', { exact: true }).waitFor();
-  assert.match((await page.locator('main').textContent()) ?? '', /Waiting3Behind by\d.*Endsin [12] h/);
+  await page.getByText('Session expiry', { exact: true }).waitFor();
+  assert.match((await page.locator('main').textContent()) ?? '', /Backlog3Oldest: \d.*Total3Session expiryIn [12] h/);
 });
 
 test('dashboard: a new user with rights gets in, and may do what it was allowed', { skip: NO_BROWSER }, async (context) => {
@@ -103,16 +103,16 @@ test('dashboard: records are found by their text, and new ones come by themselve
   const broker = await sharedBroker(HTTP);
   const client = await connectClient(context, urlOf(broker));
   const { page } = await openDashboard(context, broker);
-  await page.getByRole('link', { name: 'Streams' }).click();
+  await page.getByRole('link', { name: 'Streams', exact: true }).click();
   await page.getByRole('link', { name: 'mqtt', exact: true }).click();
-  await page.getByLabel('Text in it').waitFor();
+  await page.getByLabel('Contains').waitFor();
   for (let number = 0; number < 30; number += 1) await client.publishAsync('sought', `needle ${number}.`, { qos: 1 });
-  await page.getByLabel('Text in it').fill('needle 7.');
-  await page.getByRole('button', { name: 'Find' }).click();
-  await page.getByText(/^1 found/).waitFor();
+  await page.getByLabel('Contains').fill('needle 7.');
+  await page.getByRole('button', { name: 'Search' }).click();
+  await page.getByText(/^1 shown/).waitFor();
   await page.getByLabel('Follow').check();
   await client.publishAsync('sought', '{"again":"needle 7."}', { qos: 1 });
-  await page.getByText(/^2 found/).waitFor();
+  await page.getByText(/^2 shown/).waitFor();
   await page.getByText('{"again":"needle 7."}').click();
   await page.getByText('"again": "needle 7."').waitFor();
 });

@@ -64,7 +64,7 @@ test('dashboard: when a rule locks publishers out, drops and an alarm lead to th
   const alarms = page.getByRole('region', { name: 'Active alarms' });
   await alarms.getByText('Publishes are being refused').waitFor();
   assert.deepEqual(await accessFaults(page), []);
-  await page.getByRole('row', { name: 'publisher-denied' }).getByRole('link', { name: 'Affected clients' }).click();
+  await page.getByRole('row', { name: 'publisher-denied' }).getByRole('link', { name: 'Refused clients' }).click();
   await page.getByRole('heading', { level: 1, name: 'Clients' }).waitFor();
   await page.locator('tbody tr:first-child', { hasText: 'locked-out' }).waitFor();
 

@@ -20,7 +20,7 @@ const READ = `(selector) => [...document.querySelectorAll(selector)].map((elemen
 const INTRUDERS = `(() => {
   const found = [...document.querySelectorAll('main :is(script, style, img, svg, iframe, object, embed, base, meta, link, form[action], [style], [srcdoc]):not(.chart *)')];
   const handlers = [...document.querySelectorAll('*')].filter((element) => element.getAttributeNames().some((name) => name.startsWith('on')));
-  const away = [...document.links].filter(({ href }) => !href.startsWith(location.origin + '/dashboard/#/'));
+  const away = [...document.links].filter(({ href }) => !href.startsWith(location.origin + location.pathname + '#/'));
   return ['ran' in globalThis ? 'something ran' : '', ...[...found, ...handlers, ...away].map((element) => element.outerHTML.slice(0, 300))].filter(Boolean);
 })()`;
 

@@ -10,15 +10,21 @@ import { connectOf } from '../clients/text-fields.js';
 import { countOf } from '../durability/run-options.js';
 import { Peer } from '../protocols/mqtt/conformance/peer.js';
 import { eventually } from '../resilience/deadline.js';
+import { listenerOf } from '../runtime/listener-rig.js';
+import { commitOffsets } from '../runtime/operators/answers/consumer-rig.js';
+import { dialKafka, leaveTransactionOpen, produce } from './demo-kafka.js';
 import { NO_BROWSER, openDashboard } from './open-page.js';
 import { intruders, readBack } from './read-back.js';
 import { type Strange, strangeTexts, wellFormed } from './strange-texts.js';
+import { show } from './tour.js';
 
 /* Texts of strangers on the pages: each is there, as text, and nothing comes of it. `open-page.ts` fails the test by any error and any request to elsewhere. */
 
 /** Whole batches of them; `.ci/run` takes 2,000. */
 const TEXTS = countOf('STRANGE_TEXTS', 400);
 const BATCH = 400;
+/** As many as one page of records holds. */
+const KAFKA_TEXTS = 50;
 /** With the publisher, and some of the batch before. */
 const ROWS = 500;
 const SEED = Number(process.env['TEXTS_SEED'] ?? 20_261_221);
@@ -91,8 +97,8 @@ test(`dashboard: ${TEXTS} strange texts are shown as text, and nothing comes of 
     await page.evaluate('for (const details of document.querySelectorAll("details.payload")) details.open = true');
     await checkAll(page, 'pre > .foreign', written.map(shownWhole), 'whole payloads');
 
-    await open(page, '#/topics');
-    await page.getByRole('group', { name: 'In use in the last hour' }).getByRole('row').nth(BATCH).waitFor();
+    await open(page, '#/topics?match=*');
+    await page.getByRole('group', { name: 'Topic tree' }).getByRole('row').nth(BATCH).waitFor();
     assert.deepEqual(await intruders(page), []);
 
     const short = texts.filter(({ name }) => encodeURIComponent(name).length < URL_LENGTH_MAX);
@@ -140,6 +146,36 @@ test('dashboard: strange names of users, and comments on them, are shown as text
     await open(page, `#/users/default/${encodeURIComponent(name)}`);
     await page.locator('.title').getByText('No password').waitFor();
     assert.deepEqual(await intruders(page), []);
+  }
+});
+
+test('dashboard: strange Kafka client IDs, groups, transactional IDs and keys are shown as text', { skip: NO_BROWSER }, async (context) => {
+  const broker = await sharedBroker('http.enabled=true', 'node.id=65', 'kafka.tcp.enabled=true');
+  await broker.query({ verb: 'ask', question: 'stream-create', ask: { name: 'strange', partitions: 1 } });
+  const names = strangeTexts(KAFKA_TEXTS, new SeededRandom(SEED)).map(({ name }) => wellFormed(name.slice(-200)));
+  const { port } = listenerOf(broker, 'kafka.tcp');
+  const clients = names.map((name) => dialKafka(port, name));
+  context.after(() => {
+    for (const client of clients) client.close();
+  });
+  await Promise.all(names.map((name, at) => produce(clients[at], 'strange', 0, [{ key: name, value: name }])));
+  await Promise.all(names.map((name, at) => commitOffsets(clients[at], name, 'strange', [0])));
+  await Promise.all(names.map((name, at) => leaveTransactionOpen(clients[at], name, 'strange', [{ key: 'k', value: 'v' }])));
+  const { page } = await openDashboard(context, broker);
+  await withLongPages(page);
+  const cut = (length: number): string[] => names.map((name) => name.slice(0, length));
+  for (const list of ['clients', 'consumers', 'transactions']) {
+    await show(page, `#/${list}`);
+    await checkAll(page, 'tbody th .foreign', cut(60), list);
+  }
+  await show(page, '#/streams/default/strange');
+  await checkAll(page, 'tbody .id > .foreign', names, 'keys');
+  const own = names
+    .slice(0, OPENED)
+    .flatMap((name) => ['clients', 'consumers'].map((kind) => `#/${kind}/default/${encodeURIComponent(name)}`));
+  for (const place of ['#/overview', '#/streams', '#/streams/default/strange?tab=consumers', '#/topics/default/strange', ...own]) {
+    await show(page, place);
+    assert.deepEqual(await intruders(page), [], place);
   }
 });
 

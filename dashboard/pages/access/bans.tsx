@@ -3,11 +3,12 @@ import type { Ban } from '../../../src/admin/questions/mqtt-access.js';
 import { change, part } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Empty } from '../../parts/empty.js';
-import { ForeignText } from '../../parts/foreign-text.js';
+import { ForeignText, plainText } from '../../parts/foreign-text.js';
 import { Choice, Field, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { moment } from '../../parts/numbers.js';
 import { Page } from '../../parts/page.js';
+import type { Column } from '../../parts/table.js';
 import { ownTenant } from '../../shell/operator.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
@@ -17,24 +18,32 @@ const HOUR_MS = 3_600_000;
 /** 0 is permanent. */
 const BAN_MS: Readonly<Record<string, number>> = { hour: HOUR_MS, day: 24 * HOUR_MS, week: 168 * HOUR_MS, forever: 0 };
 
+const AUTHOR_COLUMN: Column<Ban> = { name: t.bans.by, isExtra: true, cell: ({ by }) => by && <ForeignText of={by} lengthMax={60} /> };
+
 /** Who is kept out, whatever the password is. */
 export function BansPage(): JSX.Element {
-  const list = useList<Ban>('/mqtt/bans', { tenant: useTenant() });
+  const list = useList<Ban>('/bans', { tenant: useTenant() });
   const onCreate = async (fields: FormData): Promise<string> => {
     const time = BAN_MS[textOf(fields, 'time')];
-    const path = `/mqtt/bans/${part(textOf(fields, 'kind'))}/${part(textOf(fields, 'value'), 'value')}`;
+    const path = `/bans/${part(textOf(fields, 'kind'))}/${part(textOf(fields, 'value'), 'value')}`;
     const ban = { tenant: ownTenant(), untilMs: time === 0 ? 0 : Date.now() + time, reason: textOf(fields, 'reason') };
     const { text } = await change<{ readonly text: string }>('PUT', path, ban);
     list.again();
     return text;
   };
   const onLift = async ({ tenant, kind, value }: Ban): Promise<string> => {
-    const { text } = await change<{ readonly text: string }>('DELETE', `/mqtt/bans/${part(kind)}/${part(value, 'value')}`, { tenant });
+    const { text } = await change<{ readonly text: string }>('DELETE', `/bans/${part(kind)}/${part(value, 'value')}`, { tenant });
     list.again();
     return text;
   };
   const create = (
-    <AskFirst action={t.bans.create} submit={t.bans.submit} about={t.bans.createAbout} isMain onDo={onCreate}>
+    <AskFirst
+      action={t.bans.create}
+      submit={t.bans.submit}
+      about={`${t.parts.inTenant(plainText(ownTenant()))} ${t.bans.createAbout}`}
+      isMain
+      onDo={onCreate}
+    >
       <Choice name="kind" label={t.bans.kind} options={Object.entries(t.bans.kinds)} />
       <Field name="value" label={t.bans.value} hint={t.bans.valueHint} required maxLength={255} />
       <Choice name="time" label={t.bans.duration} options={Object.entries(t.bans.durations)} />
@@ -54,7 +63,7 @@ export function BansPage(): JSX.Element {
           { name: t.words.type, cell: ({ kind }) => t.bans.kinds[kind] },
           { name: t.bans.until, cell: ({ untilMs }) => (untilMs === 0 ? t.parts.never : moment(untilMs)) },
           { name: t.bans.reason, isWide: true, cell: ({ reason }) => reason && <ForeignText of={reason} lengthMax={200} /> },
-          { name: t.bans.by, isExtra: true, cell: ({ by }) => by && <ForeignText of={by} lengthMax={60} /> },
+          ...(list.value?.items.some(({ by }) => by !== '') ? [AUTHOR_COLUMN] : []),
           {
             name: t.words.actions,
             isActions: true,

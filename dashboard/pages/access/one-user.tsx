@@ -1,10 +1,10 @@
 import type { JSX } from 'preact';
+import type { ConnectedClient } from '../../../src/admin/questions/clients.js';
 import type { AclRule, USER_LIST, UserRow } from '../../../src/admin/questions/mqtt-access.js';
-import type { ClientRow } from '../../../src/admin/questions/mqtt-clients.js';
 import { change, part } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
-import { Badge } from '../../parts/badge.js';
+import { Badge, ProtocolBadge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Field, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
@@ -14,9 +14,10 @@ import { Box, Page } from '../../parts/page.js';
 import { goTo, linkTo, type PlaceProps } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 import { ClientLink } from '../clients/client-link.js';
-import { allowUser } from './allow.js';
 import { RULE_COLUMNS } from './rule-columns.js';
+import { DeleteRule } from './rules.js';
 import { TryOut } from './try-out.js';
+import { RightsFields, saveRights } from './user-rights.js';
 
 const AGAIN_MS = 3000;
 /** Rules have no index by user: those of the first pages are looked through. */
@@ -25,16 +26,16 @@ const RULES_MAX = 1000;
 /** One user: rights, connections, and what the rules come to. */
 export function UserPage({ rest }: PlaceProps): JSX.Element {
   const [tenant, name = ''] = rest;
-  const found = useAnswer<typeof USER_LIST>('/mqtt/users', { tenant, prefix: name, limit: 1 });
+  const found = useAnswer<typeof USER_LIST>('/users', { tenant, prefix: name, limit: 1 });
   const user = found.value?.items.find((row) => row.name === name);
-  const clients = useList<ClientRow>('/mqtt/clients', { tenant, user: name }, AGAIN_MS);
-  const rules = useList<AclRule>('/mqtt/acl-rules', { tenant }, 0, RULES_MAX);
+  const clients = useList<ConnectedClient>('/clients', { tenant, user: name }, AGAIN_MS);
+  const rules = useList<AclRule>('/acl-rules', { tenant }, 0, RULES_MAX);
   const about = rules.value?.items.filter(
     ({ principal }) => principal.kind === 'any' || (principal.kind === 'user' && principal.value === name),
   );
 
   const onPassword = async (fields: FormData): Promise<string> => {
-    const { text } = await change<{ readonly text: string }>('PUT', `/mqtt/users/${part(name)}`, {
+    const { text } = await change<{ readonly text: string }>('PUT', `/users/${part(name)}`, {
       tenant,
       password: textOf(fields, 'password'),
       when: 'change',
@@ -42,20 +43,19 @@ export function UserPage({ rest }: PlaceProps): JSX.Element {
     return text;
   };
   const onDelete = async (): Promise<string> => {
-    await change('DELETE', `/mqtt/users/${part(name)}`, { tenant });
+    await change('DELETE', `/users/${part(name)}`, { tenant });
     goTo(linkTo(['users']));
     return '';
   };
   const onAllow = async (fields: FormData): Promise<string> => {
-    await allowUser(tenant, name, { publish: textOf(fields, 'publish'), subscribe: textOf(fields, 'subscribe') });
+    await saveRights(tenant, name, fields);
     rules.again();
     return t.user.allowed;
   };
   const actions = user !== undefined && (
     <>
       <AskFirst isForAdmins action={t.user.allow} about={t.user.allowAbout} onDo={onAllow}>
-        <Field name="publish" label={t.users.mayPublish} hint={t.users.filtersHint} />
-        <Field name="subscribe" label={t.users.maySubscribe} hint={t.users.filtersHint} />
+        <RightsFields tenant={tenant} />
       </AskFirst>
       <AskFirst isForAdmins action={t.user.changePassword} about={t.user.newPasswordAbout} onDo={onPassword}>
         <Field name="password" label={t.user.newPassword} type="password" required autocomplete="new-password" />
@@ -79,9 +79,10 @@ export function UserPage({ rest }: PlaceProps): JSX.Element {
             list={clients}
             caption={t.user.clients}
             empty={t.user.noClients}
-            keyOf={({ clientId }) => clientId}
+            keyOf={({ protocol, clientId }) => `${protocol} ${clientId}`}
             columns={[
               { name: t.words.client, cell: (row) => <ClientLink of={row} /> },
+              { name: t.words.protocol, cell: ({ protocol }) => <ProtocolBadge protocol={protocol} /> },
               { name: t.user.connectedFor, isNumber: true, cell: ({ connectedAtMs }) => duration(Date.now() - connectedAtMs) },
             ]}
           />
@@ -94,7 +95,10 @@ export function UserPage({ rest }: PlaceProps): JSX.Element {
           caption={t.user.rules}
           empty={t.user.noRules}
           keyOf={(rule) => rule.name}
-          columns={RULE_COLUMNS}
+          columns={[
+            ...RULE_COLUMNS,
+            { name: t.words.actions, isActions: true, cell: (rule) => <DeleteRule rule={rule} onDone={rules.again} /> },
+          ]}
         />
       </Box>
     </Page>

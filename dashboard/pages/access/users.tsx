@@ -6,44 +6,47 @@ import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { Empty } from '../../parts/empty.js';
-import { ForeignText } from '../../parts/foreign-text.js';
-import { Field, FilterField, Tick, textOf } from '../../parts/form.js';
+import { ForeignText, plainText } from '../../parts/foreign-text.js';
+import { Field, FilterField, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { Page } from '../../parts/page.js';
 import { ownTenant } from '../../shell/operator.js';
 import { linkTo, type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
-import { allowOthers, allowUser } from './allow.js';
 import { tenantColumn } from './tenant-column.js';
+import { RightsFields, saveRights } from './user-rights.js';
 
 /** Who may come in, and with which rights. */
 export function UsersPage({ query }: PlaceProps): JSX.Element {
   const prefix = query.get('prefix') ?? '';
   const tenant = query.get('tenant') ?? ownTenant();
-  const list = useList<UserRow>('/mqtt/users', { prefix, tenant: useTenant() });
+  const list = useList<UserRow>('/users', { prefix, tenant: useTenant() });
   const rules = useAnswer<typeof FIRST_RULE_TEST>('/mqtt/acl-first-test', { tenant });
   const isOpen = rules.value?.isFirst === true;
 
   const onCreate = async (fields: FormData): Promise<string> => {
     const name = textOf(fields, 'name');
     const user = { tenant, password: textOf(fields, 'password'), comment: textOf(fields, 'comment'), when: 'create' };
-    const { text } = await change<{ readonly text: string }>('PUT', `/mqtt/users/${part(name)}`, user);
-    const filters = { publish: textOf(fields, 'publish').trim(), subscribe: textOf(fields, 'subscribe').trim() };
-    if (fields.has('others') && filters.publish + filters.subscribe !== '') await allowOthers(tenant);
-    await allowUser(tenant, name, filters);
+    const { text } = await change<{ readonly text: string }>('PUT', `/users/${part(name)}`, user);
+    await saveRights(tenant, name, fields);
     list.again();
     rules.again();
     return text;
   };
   const create = (
-    <AskFirst isForAdmins isMain submit={t.words.create} action={t.users.create} about={t.users.createAbout} onDo={onCreate}>
+    <AskFirst
+      isForAdmins
+      isMain
+      submit={t.words.create}
+      action={t.users.create}
+      about={`${t.parts.inTenant(plainText(tenant))} ${t.users.createAbout}`}
+      onDo={onCreate}
+    >
       <Field name="name" label={t.words.name} required maxLength={255} />
       <Field name="password" label={t.users.password} type="password" required autocomplete="new-password" />
-      <Field name="publish" label={t.users.mayPublish} hint={t.users.filtersHint} />
-      <Field name="subscribe" label={t.users.maySubscribe} hint={t.users.filtersHint} />
+      <RightsFields tenant={tenant} />
       <Field name="comment" label={t.words.comment} maxLength={1024} />
-      {isOpen && <Tick name="others" label={t.users.others} defaultChecked />}
     </AskFirst>
   );
   return (

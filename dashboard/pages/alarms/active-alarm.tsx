@@ -9,7 +9,7 @@ import { t } from '../../texts/texts.js';
 
 /** Alarms that are not listed here lead to the details of the node. */
 const CAUSES: Readonly<Record<string, CauseLinksProps>> = {
-  'publishes-refused': { causes: ['dropping', 'rules', 'tenants', 'audit'] },
+  'publishes-refused': { causes: ['refused', 'rules', 'tenants', 'audit'] },
   'disk-filling': { causes: ['streams', 'busiest'] },
   'disk-low': { causes: ['streams'] },
   'disk-full': { causes: ['streams'] },

@@ -11,11 +11,11 @@ import { t } from '../../texts/texts.js';
 /** A reason stays marked for this long, so that occasional drops are not missed between two looks. */
 const RECENT_MS = 15_000;
 
-/** Reasons that are not listed here lead to the clients with the most drops. */
+/** Reasons that are not listed here lead to the clients with the most refused publishes, or with the most drops. */
 const CAUSES: Readonly<Record<string, readonly Cause[]>> = {
   'queue-full': ['dropping', 'consumers'],
   'receiver-denied': ['dropping', 'rules'],
-  'publisher-denied': ['dropping', 'rules'],
+  'publisher-denied': ['refused', 'rules'],
   'not-stored': ['streams', 'cluster'],
   'link-full': ['busiest'],
   'session-ended': ['consumers'],
@@ -23,10 +23,14 @@ const CAUSES: Readonly<Record<string, readonly Cause[]>> = {
   'group-empty': ['consumers'],
   'no-subscriber': ['topics'],
   overloaded: ['busiest', 'cluster'],
-  'storage-full': ['tenants', 'streams'],
+  'storage-full': ['refused', 'tenants'],
   'topic-too-long': ['clients'],
   'receiver-refused': ['dropping', 'bridges'],
 };
+
+export function causesOf({ reason, of }: DropRow): readonly Cause[] {
+  return CAUSES[reason] ?? [of === 'publish' ? 'refused' : 'dropping'];
+}
 
 export function isRecent({ lastAtMs }: DropRow, { nowMs }: OverviewPage): boolean {
   return nowMs - lastAtMs < RECENT_MS;
@@ -51,7 +55,7 @@ export function Drops({ now }: { readonly now: OverviewPage | null }): JSX.Eleme
                 <span class="quiet">
                   <Prose of={`${capitalized(row.sentence.split('; `')[0])}.`} />
                 </span>
-                <CauseLinks causes={CAUSES[row.reason] ?? ['dropping']} setting={row.settings[0]} />
+                <CauseLinks causes={causesOf(row)} setting={row.settings[0]} />
               </div>
             ),
           },

@@ -21,7 +21,7 @@ import { t } from '../../texts/texts.js';
 import { ActiveAlarm } from '../alarms/active-alarm.js';
 import { BusiestClients } from './busiest.js';
 import { Disk, diskStat } from './disk.js';
-import { Drops, isRecent } from './drops.js';
+import { causesOf, Drops, isRecent } from './drops.js';
 import { LaggingConsumers, lagStat } from './lag.js';
 import { resourceCharts, trafficCharts } from './node-charts.js';
 import { Shards } from './shards.js';
@@ -83,7 +83,7 @@ function statsOf(now: NodeNow | null, consumers: ConsumerPage | null): Stat[] {
       value: rate(now?.rates.drops),
       about: now && t.overview.dropsSinceStart(count(reasons.reduce((sum, { total }) => sum + total, 0))),
       tone: isDropping ? 'bad' : 'plain',
-      link: linkToCause('dropping'),
+      link: linkToCause(reasons.length === 0 ? 'dropping' : causesOf(reasons[0])[0]),
     },
     diskStat(now?.disk ?? null),
   ];

@@ -46,7 +46,7 @@ export function TracePage({ rest }: PlaceProps): JSX.Element {
     <Page title={name} parent={{ title: t.traces.title, link: linkTo(['traces']) }} about={t.traces.oneAbout}>
       <ProblemNotice problem={problem} />
       <Box title={t.traces.packets}>
-        <pre>{text === '' ? t.traces.empty : <ForeignText of={text} hasLines lengthMax={SHOWN_MAX} />}</pre>
+        <pre class="trace">{text === '' ? t.traces.empty : <ForeignText of={text} hasLines lengthMax={SHOWN_MAX} />}</pre>
       </Box>
     </Page>
   );

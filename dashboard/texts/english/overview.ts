@@ -67,6 +67,7 @@ export const OVERVIEW = {
   /** Links to where a cause can be seen or removed. */
   causes: {
     dropping: 'Affected clients',
+    refused: 'Refused clients',
     busiest: 'Busiest clients',
     queues: 'Longest queues',
     clients: 'Clients',

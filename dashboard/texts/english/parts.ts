@@ -47,6 +47,7 @@ export const PARTS = {
     never: 'Never',
     yes: 'Yes',
     no: 'No',
+    inTenant: (tenant: string) => `For the tenant ${tenant}.`,
     copy: 'Copy',
     copied: 'Copied',
     copyByKeys: 'Press Ctrl+C',

@@ -31,6 +31,7 @@ const ACTIONS: ReadonlySet<string> = new Set([
   ...['mqtt-publish', 'mqtt-follow', 'mqtt-retained-delete', 'mqtt-retained-clear', 'mqtt-delayed-cancel', 'mqtt-delayed-clear'],
   ...['mqtt-ban-put', 'mqtt-ban-delete', 'mqtt-trace-start', 'mqtt-trace-stop', 'mqtt-trace-delete', 'group-reset'],
   'client-disconnect',
+  'follow',
   'stream-produce',
 ]);
 /** Whom it is about is nobody's business but an admin's. */

@@ -39,7 +39,8 @@ async function describedOperations(): Promise<Operation[]> {
     Object.entries(methods).map(([method, { operationId, parameters, requestBody }]) => ({
       method: method.toUpperCase() as Operation['method'],
       url: path.replace(/\{\w+\}/g, 'x'),
-      name: operationId,
+      name: operationId ?? paths[path.replace('/mqtt/', '/')][method].operationId, // A former path has none of its own.
+
       hasTenant: parameters.some(({ name }) => name === 'tenant') || JSON.stringify(requestBody ?? {}).includes('"tenant":{'),
     })),
   );

@@ -15,7 +15,7 @@ type Found = Omit<AuditRow, 'entry'> & { readonly line: string };
 
 async function listAudit({ about, clock }: AskedNode, { after, limit, match, event }: AuditListAsk): Promise<AuditPage> {
   const directory = join(about().settings.data_path, 'audit');
-  if (!existsSync(directory)) throw new BrokerError('RMQ-1023', '(this node has no audit log)', { cure: 'Set audit.enabled' });
+  if (!existsSync(directory)) throw new BrokerError('RMQ-1023', '(this node has no audit log)', { cure: 'Set audit.enabled = true' });
   const text = match.toLowerCase();
   const endsAtMs = clock.nowMs() + ANSWER_MS_MAX;
   const found: Found[] = [];
@@ -45,7 +45,7 @@ function placeOf(after: string): AuditPlace | null {
   if (after === '') return null;
   const [file, offset] = partsOf(after, 2).map(Number);
   if (Number.isSafeInteger(file) && Number.isSafeInteger(offset) && offset >= 0) return { file, offset };
-  throw new BrokerError('RMQ-1036', '(after: must be `next` of a page of this list)');
+  throw new BrokerError('RMQ-1036', '(after: must be the `next` value of a page of this list)');
 }
 
 /** Null: the line is damaged, which `robust-ctl audit verify` tells. */
