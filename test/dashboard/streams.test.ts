@@ -3,7 +3,9 @@ import { after, before, type TestContext, test } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import { GROUP_SHOW } from '../../src/admin/questions/groups.js';
 import { STREAM_CREATE, STREAM_SHOW } from '../../src/admin/questions/streams.js';
+import { TENANT_USAGE_LIST } from '../../src/admin/questions/tenant-usage.js';
 import type { RunningNode } from '../../src/runtime/main/node.js';
+import { RETENTION_TIME_DEFAULT } from '../../src/settings/journal-schema.js';
 import { connectClient, urlOf } from '../clients/running-broker.js';
 import { sharedBroker } from '../clients/shared-broker.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
@@ -89,7 +91,7 @@ test('dashboard: a consumer that stands still leads to the open transaction that
   const notice = page.locator('.notice', { hasText: 'holds back 614 records. It blocks ledger.' });
   await click(notice.getByRole('link', { name: 'payment-service-1' }));
   const row = rowsOf(page, 'Transactions').first();
-  assert.match((await row.textContent()) ?? '', new RegExp(`^payment-service-1.*614.*ledger.*payments \\(0\\).*${open.producerId}`, 's'));
+  assert.match((await row.textContent()) ?? '', new RegExp(`^payment-service-1.*614.*ledger.*payments / 0.*${open.producerId}`, 's'));
   assert.deepEqual(await accessFaults(page), []);
   await click(row.getByRole('link', { name: 'payments' }));
   await page.getByRole('heading', { name: 'payments' }).waitFor();
@@ -137,4 +139,31 @@ test('dashboard: a produced record is shown with its key and headers, and is rea
   const box = await rows.first().locator('[data-label="Value"]').boundingBox();
   assert.ok(box !== null && box.width > 250 && box.x + box.width <= 360, JSON.stringify(box));
   assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 360);
+});
+
+test('dashboard: a new tenant gets quotas with units, and a stream of its own counts against them', IN_BROWSER, async (context) => {
+  const { page } = await openDashboard(context, broker);
+  await menuEntry(page, 'Tenants').click();
+  await page.getByRole('button', { name: 'New tenant' }).click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByLabel('Name').fill('acme');
+  await dialog.getByLabel('Storage', { exact: true }).fill('1.5');
+  await dialog.getByLabel('Streams').fill('4');
+  await dialog.getByRole('button', { name: 'Create' }).click();
+  const row = rowsOf(page, 'Tenants').filter({ hasText: 'acme' });
+  await row.getByText('0 B of 1.5 GiB').waitFor();
+  const [{ quotas }] = (await askOf(broker, TENANT_USAGE_LIST, { tenant: 'acme' })).items;
+  assert.deepEqual([quotas.storageBytes, quotas.streams, quotas.connections], [1.5 * 2 ** 30, 4, 0]);
+
+  await menuEntry(page, 'Streams').click();
+  await page.getByRole('button', { name: 'New stream' }).click();
+  await dialog.getByLabel('Name').fill('invoices');
+  await dialog.getByLabel('Tenant').fill('acme');
+  await dialog.getByLabel('Retention size per partition', { exact: true }).fill('');
+  await dialog.getByRole('button', { name: 'Create' }).click();
+  await rowsOf(page, 'Streams').getByRole('link', { name: 'acme / invoices' }).waitFor();
+  const { settings } = await askOf(broker, STREAM_SHOW, { tenant: 'acme', name: 'invoices' });
+  assert.deepEqual([settings.retention_time, settings.retention_bytes], [RETENTION_TIME_DEFAULT, 0]);
+  await menuEntry(page, 'Tenants').click();
+  await row.getByText('2 of 4').waitFor();
 });

@@ -15,9 +15,9 @@ export const BLOCKED_MS_MIN = 2000;
 
 const TONES: Readonly<Record<string, Tone>> = { Stable: 'good', Online: 'good', Empty: 'plain', Offline: 'plain' };
 
-export function ConsumerLink({ of: { kind, tenant, name } }: { readonly of: ConsumerRow }): JSX.Element {
+export function ConsumerLink({ of: { kind, protocol, tenant, name } }: { readonly of: ConsumerRow }): JSX.Element {
   if (kind === 'consumer-group') return <GroupLink tenant={tenant} name={name} showsTenant />;
-  if (kind === 'session') return <ClientLink of={{ tenant, clientId: name }} />;
+  if (kind === 'session') return <ClientLink of={{ tenant, clientId: name, protocol }} />;
   return <NameLink tenant={tenant} name={name} showsTenant link={linkTo(['subscriptions'], { tab: 'shared', match: name })} />;
 }
 
@@ -48,6 +48,7 @@ export const NAME_COLUMN: Column<ConsumerRow> = { name: t.consumers.consumer, so
 export const KIND_COLUMNS: readonly Column<ConsumerRow>[] = [
   {
     name: t.words.type,
+    isWide: true,
     cell: ({ kind, protocol }) => (
       <>
         <ProtocolBadge protocol={protocol} /> {t.consumers.kinds[kind]}

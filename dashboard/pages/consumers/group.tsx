@@ -158,5 +158,5 @@ function Members({ path, tenant }: { readonly path: string; readonly tenant: str
 }
 
 function Member({ tenant, clientId }: { readonly tenant: string; readonly clientId: string }): JSX.Element {
-  return <ClientLink of={{ tenant, clientId }} />;
+  return <ClientLink of={{ tenant, clientId, protocol: 'kafka' }} />;
 }

@@ -73,7 +73,7 @@ export function ResetOffsets({ path, group: { tenant, members }, topics, onDone 
         <Field name="topic" label={t.group.topic} placeholder={t.reset.allTopics} suggestions={topics} />
         <Field name="partition" label={t.records.partition} type="number" min={0} placeholder={t.reset.allPartitions} />
       </div>
-      {members === 0 && reset.value !== null && <Preview path={path} ask={{ ...reset, tenant }} />}
+      {reset.value !== null && <Preview path={path} ask={{ ...reset, tenant }} />}
     </AskFirst>
   );
 }
@@ -102,7 +102,7 @@ function resetOf(fields: FormData): Reset {
 }
 
 function Preview({ path, ask }: { readonly path: string; readonly ask: Fields }): JSX.Element {
-  const { value, problem, isAsking } = useAnswer<typeof GROUP_RESET>(`${path}/offsets`, { ...ask, limit: LIMIT });
+  const { value, problem, isAsking } = useAnswer<typeof GROUP_RESET>(`${path}/offsets`, { ...ask, whileActive: true, limit: LIMIT });
   if (problem !== null) return <ProblemNotice problem={problem} />;
   const moves = value?.items.map(({ before, offset }) => offset - (before ?? offset)) ?? [];
   const sumOf = (sign: 1 | -1): string => count(moves.reduce((sum, move) => sum + Math.max(0, sign * move), 0));

@@ -11,6 +11,7 @@ import type { Column } from '../../parts/table.js';
 import { linkTo, type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
+import { TenantPrefix } from '../clients/client-link.js';
 import { GroupLink, StreamLink } from '../streams/stream-link.js';
 import { BLOCKED_MS_MIN, listed } from './consumer-cells.js';
 import { PartialNotice } from './consumers.js';
@@ -25,7 +26,7 @@ const COLUMNS: readonly Column<TransactionRow>[] = [
     name: t.transactions.id,
     cell: (row) => (
       <span>
-        {row.tenant !== 'default' && <span class="quiet">{row.tenant} / </span>}
+        <TenantPrefix tenant={row.tenant} />
         <Id of={row} /> {row.state !== 'Ongoing' && <Badge>{row.state}</Badge>}
       </span>
     ),
@@ -106,12 +107,9 @@ function blockedGroups({ tenant, blockedGroups: groups, blockedGroupCount }: Tra
   return listed(links, blockedGroupCount);
 }
 
-/** `payments (0, 3), audit (1)` */
 function partitionsOf({ tenant, partitions, partitionCount }: TransactionRow): ComponentChildren {
-  const shown = partitions.slice(0, NAMES_MAX);
-  const streams = [...new Set(shown.map(({ stream }) => stream))].map((name) => {
-    const numbers = shown.flatMap(({ stream, partition }) => (stream === name ? [partition] : []));
-    return [<StreamLink key={name} tenant={tenant} name={name} />, ` (${numbers.join(', ')})`];
-  });
-  return listed(streams, streams.length + partitionCount - shown.length);
+  const shown = partitions
+    .slice(0, NAMES_MAX)
+    .map(({ stream, partition }) => [<StreamLink key={stream} tenant={tenant} name={stream} />, ` / ${partition}`]);
+  return listed(shown, partitionCount);
 }

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { CONSUMER_LIST, ConsumerRow } from '../../../src/admin/questions/consumers.js';
+import type { CONSUMER_LIST, ConsumerPage, ConsumerRow } from '../../../src/admin/questions/consumers.js';
 import type { STREAM_SHOW, StreamPage as Stream } from '../../../src/admin/questions/streams.js';
 import { change, part } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
@@ -17,7 +17,7 @@ import { Table } from '../../parts/table.js';
 import { Tabs, tabOf } from '../../parts/tabs.js';
 import { goTo, linkTo, type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
-import { keyOfConsumer, LAG_COLUMNS, NAME_COLUMN } from '../consumers/consumer-cells.js';
+import { keyOfConsumer, LAG_COLUMNS, lagText, NAME_COLUMN } from '../consumers/consumer-cells.js';
 import { TransactionNotices } from '../consumers/transactions.js';
 import { ProduceRecord } from './produce-record.js';
 import { Records } from './records.js';
@@ -34,7 +34,7 @@ const CHARTS: readonly ChartPlan[] = [
 
 export function StreamPage({ rest, query }: PlaceProps): JSX.Element {
   const [tenant, name = ''] = rest;
-  const tab = tabOf(query, ['records', 'consumers', 'partitions', 'settings']);
+  const tab = tabOf(query, ['records', 'consumers', 'partitions', 'history', 'settings']);
   const { value: stream, problem, again } = useAnswer<typeof STREAM_SHOW>(`/streams/${part(name)}`, { tenant }, { everyMs: AGAIN_MS });
   const { value: readers } = useAnswer<typeof CONSUMER_LIST>('/consumers', { tenant, stream: name, limit: 1 }, { everyMs: AGAIN_MS });
   const [produced, setProduced] = useState(0);
@@ -70,7 +70,6 @@ export function StreamPage({ rest, query }: PlaceProps): JSX.Element {
         <>
           <TransactionNotices of={stream.transactions} />
           <Figures of={stream} readers={readers} />
-          <History kind="stream" tenant={tenant} name={name} charts={CHARTS} />
           <Tabs
             label={t.stream.sections}
             current={tab}
@@ -78,12 +77,14 @@ export function StreamPage({ rest, query }: PlaceProps): JSX.Element {
               { name: 'records', title: t.records.title },
               { name: 'consumers', title: t.stream.consumers, count: readers?.total },
               { name: 'partitions', title: t.streams.partitions, count: stream.partitions },
+              { name: 'history', title: t.charts.history },
               { name: 'settings', title: t.stream.settings },
             ]}
           />
           {tab === 'records' && <Records key={produced} tenant={tenant} name={name} query={query} partitions={stream.partitions} />}
           {tab === 'consumers' && <Readers of={stream} sort={query.get('sort') ?? 'lag'} />}
           {tab === 'partitions' && <Partitions of={stream} />}
+          {tab === 'history' && <History kind="stream" tenant={tenant} name={name} charts={CHARTS} />}
           {tab === 'settings' && <StreamSettings of={stream} onSaved={again} />}
         </>
       )}
@@ -102,7 +103,7 @@ function About({ of: { name, tenant, origin, filters } }: { readonly of: Stream 
 
 interface FiguresProps {
   readonly of: Stream;
-  readonly readers: { readonly total: number; readonly totalLag: number } | null;
+  readonly readers: ConsumerPage | null;
 }
 
 function Figures({ of: { tenant, name, records, bytes, settings }, readers }: FiguresProps): JSX.Element {
@@ -116,7 +117,10 @@ function Figures({ of: { tenant, name, records, bytes, settings }, readers }: Fi
         {
           label: t.streams.readers,
           value: readers === null ? count(null) : t.stream.groupCount(readers.total),
-          about: readers !== null && readers.total > 0 && t.stream.totalLag(count(readers.totalLag)),
+          about:
+            readers !== null &&
+            readers.total > 0 &&
+            t.stream.totalLag(lagText({ lag: readers.totalLag, isLowerBound: readers.isTotalLowerBound })),
           link: linkTo(['streams', tenant, name], { tab: 'consumers' }),
         },
       ]}

@@ -45,7 +45,7 @@ export function Records({ tenant, name, partitions, query }: RecordsProps): JSX.
   const none = isFiltered ? t.records.none : <Empty title={t.records.empty} examples={['kafka-produce']} topic={name} />;
   const numbers = [...Array(Math.min(partitions, PARTITIONS_MAX)).keys()].map(String);
   return (
-    <Box title={t.records.title} side={<Tick name="tail" label={t.records.tail} onChange={setIsTailing} />}>
+    <Box title={t.stream.findRecords} side={<Tick name="tail" label={t.records.tail} onChange={setIsTailing} />}>
       <Form isInline submit={t.records.find} onSubmit={onSubmit}>
         <Field name="search" type="search" label={t.records.search} defaultValue={wish.search} />
         <Field name="from" label={t.records.from} defaultValue={of('from')} placeholder={FROM[0]} suggestions={FROM} />
@@ -59,8 +59,8 @@ export function Records({ tenant, name, partitions, query }: RecordsProps): JSX.
       </Form>
       <ProblemNotice problem={records.problem} />
       <Silent shards={records.silent} />
-      <div class="pages">
-        <span {...(isTailing ? {} : { role: 'status' as const })}>
+      <div class="buttons">
+        <span class="quiet" {...(isTailing ? {} : { role: 'status' as const })}>
           {t.records.state(count(records.rows.length), count(records.scanned), records.isBusy && !isTailing)}
         </span>
         {isFiltered && (
@@ -77,7 +77,7 @@ export function Records({ tenant, name, partitions, query }: RecordsProps): JSX.
         columns={[
           { name: t.records.place, cell: ({ partition, offset }) => `${partition} / ${offset}` },
           { name: t.words.time, cell: ({ timestampMs }) => moment(timestampMs) },
-          { name: t.records.key, cell: (row) => <Key of={row} stream={name} /> },
+          { name: t.records.key, isWide: true, cell: (row) => <Key of={row} stream={name} /> },
           { name: t.records.value, isWide: true, cell: (row) => <Value of={row} /> },
         ]}
       />

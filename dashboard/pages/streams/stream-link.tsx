@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { linkTo } from '../../shell/route.js';
+import { TenantPrefix } from '../clients/client-link.js';
 
 export interface NameLinkProps {
   readonly tenant: string;
@@ -20,12 +21,7 @@ export function GroupLink(props: NameLinkProps): JSX.Element {
 export function NameLink({ tenant, name, showsTenant = false, link }: NameLinkProps & { readonly link: string }): JSX.Element {
   return (
     <a href={link}>
-      {showsTenant && tenant !== 'default' && (
-        <span class="quiet">
-          <ForeignText of={tenant} />
-          {' / '}
-        </span>
-      )}
+      {showsTenant && <TenantPrefix tenant={tenant} />}
       <ForeignText of={name} lengthMax={80} />
     </a>
   );

@@ -105,7 +105,7 @@ export function StreamSettings({ of: stream, onSaved }: { readonly of: StreamRow
     return words.saved;
   };
   return (
-    <Box title={t.stream.settings}>
+    <Box title={t.stream.editSettings}>
       <Form submit={t.words.save} onSubmit={onSubmit} onEdit={onEdit}>
         <SettingFields of={saved} isInMemory={stream.storage === 'memory'} />
         {isLower && <p class="notice warning">{words.deletes}</p>}
@@ -166,7 +166,7 @@ export function PartitionsField({ least, value }: { readonly least: number; read
 function FixedSettings({ of: { origin, filters, settings } }: { readonly of: StreamRow }): JSX.Element {
   const yesOrNo = (isSo: boolean): string => (isSo ? t.parts.yes : t.parts.no);
   return (
-    <Box title={t.stream.settings}>
+    <Box title={t.stream.editSettings}>
       <p class="quiet">{origin === 'settings' ? words.ofFile : words.forAdmins}</p>
       <Facts
         facts={[

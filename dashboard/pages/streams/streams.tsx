@@ -9,7 +9,8 @@ import { ForeignText } from '../../parts/foreign-text.js';
 import { Field, FilterField, Tick, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { count, rate, size } from '../../parts/numbers.js';
-import { Box, Facts, Page } from '../../parts/page.js';
+import { Page } from '../../parts/page.js';
+import { Stats } from '../../parts/stats.js';
 import type { Column } from '../../parts/table.js';
 import { isOfAll, ownTenant } from '../../shell/operator.js';
 import { type PlaceProps, replaceQuery } from '../../shell/route.js';
@@ -119,18 +120,21 @@ function Storage(): JSX.Element | null {
   const { value } = useAnswer<typeof STORAGE_SHOW>('/storage', {}, { everyMs: STORAGE_AGAIN_MS });
   if (value === null) return null;
   return (
-    <Box title={t.storage.title}>
-      <div class="boxes">
-        <Facts
-          facts={[
-            [t.storage.streams, size(value.streamsBytes)],
-            [t.storage.internal, size(value.internalBytes)],
-            [t.storage.overhead, size(value.overheadBytes)],
-            [t.storage.journal, size(value.journalBytes)],
-          ]}
-        />
-        <p class="quiet">{value.text}</p>
-      </div>
-    </Box>
+    <section class="list" aria-label={t.storage.title}>
+      <h2>{t.storage.title}</h2>
+      <Stats
+        stats={[
+          {
+            label: t.storage.journal,
+            value: size(value.journalBytes),
+            about: value.pendingBytes > 0 && t.storage.pending(size(value.pendingBytes)),
+          },
+          { label: t.storage.streams, value: size(value.streamsBytes), about: t.storage.streamsAbout },
+          { label: t.storage.internal, value: size(value.internalBytes), about: t.storage.internalAbout },
+          { label: t.storage.overhead, value: size(value.overheadBytes), about: t.storage.overheadAbout },
+        ]}
+      />
+      <p class="about">{value.text}</p>
+    </section>
   );
 }

@@ -39,6 +39,8 @@ export interface ConsumerListAsk extends PageAsk {
 export interface ConsumerPage extends CountedPage<ConsumerRow> {
   /** The lag of the consumers on all pages. */
   readonly totalLag: number;
+  /** The true total may be higher. */
+  readonly isTotalLowerBound: boolean;
   /** There are too many consumer groups or shared subscriptions to rank them all; a filter finds the others. */
   readonly isPartial: boolean;
 }
@@ -80,6 +82,7 @@ export const CONSUMER_LIST: Question<ConsumerListAsk, ConsumerPage> = {
     next: z.string().nullable(),
     total: z.int(),
     totalLag: z.number(),
+    isTotalLowerBound: z.boolean(),
     isPartial: z.boolean(),
     silent: z.array(z.int()),
   }),

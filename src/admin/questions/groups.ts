@@ -178,10 +178,13 @@ const RESET_ROWS = pageOf<GroupResetRow>(
   z.looseObject({ topic: z.string(), partition: z.int(), before: z.int().nullable(), offset: z.int(), lag: z.int() }),
 );
 
-export const GROUP_RESET_TEST: Question<GroupResetAsk, Page<GroupResetRow>> = {
+export const GROUP_RESET_TEST: Question<GroupResetAsk & { readonly whileActive?: boolean }, Page<GroupResetRow>> = {
   name: 'group-reset-test',
   summary: 'Previews a reset of the offsets of a consumer group, without changing them',
-  asks: z.strictObject(resetAsk),
+  asks: z.strictObject({
+    ...resetAsk,
+    whileActive: z.boolean().default(false).describe('Preview even if the group has members, which prevent the reset itself'),
+  }),
   answers: RESET_ROWS,
   http: { method: 'GET', path: '/groups/{group}/offsets' },
 };

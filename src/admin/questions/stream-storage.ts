@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { Done, Question } from './question.js';
 
-/** The journal is the sum of the three other sizes, less what is only in the write-ahead log so far. `text` explains them. */
+/** journalBytes + pendingBytes = streamsBytes + internalBytes + overheadBytes. `text` explains them. */
 export interface StorageUse extends Done {
   /** The size of the segment files, as `journal status` reports it. */
   readonly journalBytes: number;
@@ -11,6 +11,8 @@ export interface StorageUse extends Done {
   readonly internalBytes: number;
   /** Deleted and expired records in segments that cannot be removed yet, with indexes and the state of sessions and consumer groups. */
   readonly overheadBytes: number;
+  /** At least this much is only in the write-ahead log so far. */
+  readonly pendingBytes: number;
   readonly silent: readonly number[];
 }
 
@@ -24,6 +26,7 @@ export const STORAGE_SHOW: Question<Record<never, never>, StorageUse> = {
     streamsBytes: z.number(),
     internalBytes: z.number(),
     overheadBytes: z.number(),
+    pendingBytes: z.number(),
     silent: z.array(z.int()),
   }),
   http: { method: 'GET', path: '/storage' },

@@ -68,7 +68,7 @@ export const TRANSACTION_LIST: Question<TransactionListAsk, TransactionPage> = {
   summary: 'Lists open transactions, oldest first, with the consumer groups that they block',
   asks: z.strictObject({
     ...pageAsk,
-    match: z.string().max(65_535).default('').describe('Filter by transactional id; * and ? are wildcards'),
+    match: z.string().max(65_535).default('').describe('Filter by transactional ID; * and ? are wildcards'),
     tenant: z.string().max(255).default('').describe('Only this tenant; all tenants by default'),
     stream: z.string().max(249).default('').describe('Only transactions with records in this stream'),
     group: z.string().max(400).default('').describe('Only transactions that block this consumer group'),

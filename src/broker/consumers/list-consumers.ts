@@ -21,7 +21,7 @@ export interface ShardConsumers {
   /** All consumers whose lag main must compute, and of the others those that may be on the page. */
   readonly consumers: readonly ConsumerFacts[];
   /** The number and the lag of the matching consumers that were left out because they are on other pages. */
-  readonly others: { readonly count: number; readonly lag: number };
+  readonly others: { readonly count: number; readonly lag: number; readonly lowerBounds: number };
   /** A source stopped at its limit, so some consumers are missing from both. */
   readonly isPartial: boolean;
 }
@@ -31,12 +31,13 @@ export async function listConsumers(context: ShardContext, ask: ShardConsumersAs
   // One more than a page, so that main sees whether there is a next page.
   const first = new FirstKeys(ask.after, ask.limit + 1, ask.afterValue);
   const candidates = new Map<string, ConsumerFacts>();
-  const others = { count: 0, lag: 0 };
+  const others = { count: 0, lag: 0, lowerBounds: 0 };
   const rank = (facts: ConsumerFacts): void => {
     const key = orderKeyOf(facts);
     if (candidates.has(key)) return;
     others.count += 1;
     others.lag += facts.backlog;
+    others.lowerBounds += Number(facts.isLowerBound);
     const last = first.keys.length > ask.limit ? first.keys[ask.limit] : null;
     if (!first.offer(key, rankOf(ask.sort, facts.backlog, facts.oldestAtMs))) return;
     if (last !== null) candidates.delete(last);
@@ -52,6 +53,7 @@ export async function listConsumers(context: ShardContext, ask: ShardConsumersAs
     consumers.push(facts);
     others.count -= 1;
     others.lag -= facts.backlog;
+    others.lowerBounds -= Number(facts.isLowerBound);
   }
   return { consumers, others, isPartial };
 }

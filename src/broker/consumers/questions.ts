@@ -3,11 +3,13 @@ import { countConsumerGroups, listConsumerGroups } from '../operator/list-consum
 import { listGroupMembers, listGroupPartitions } from '../operator/show-consumer-group.js';
 import { listConsumers } from './list-consumers.js';
 import { produceBatch } from './produce-record.js';
+import { countTenantUsage } from './tenant-usage.js';
 
-/** The part of operator/questions.ts that is about streams and their consumers. */
+/** The part of operator/questions.ts that is about streams, their consumers and their tenants. */
 export class ConsumerQuestions {
   readonly consumers: typeof listConsumers = listConsumers;
   readonly produce: typeof produceBatch = produceBatch;
+  readonly 'tenant-usage': typeof countTenantUsage = countTenantUsage;
   readonly 'consumer-groups': typeof listConsumerGroups = listConsumerGroups;
   readonly 'count-groups': typeof countConsumerGroups = countConsumerGroups;
   readonly 'group-members': typeof listGroupMembers = listGroupMembers;

@@ -1,5 +1,6 @@
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { behindOf } from '../operator/inspection.js';
 import { forEachSession } from '../operator/matching-sessions.js';
 import type { ConsumerFacts, ConsumerPatterns, ConsumerSource } from './ports.js';
 
@@ -13,23 +14,19 @@ export const SESSION_CONSUMERS: ConsumerSource<ShardContext> = {
   async visit(context: ShardContext, patterns: ConsumerPatterns, visit: (facts: ConsumerFacts) => void): Promise<boolean> {
     await context.survey.known(context);
     await forEachSession(context, patterns, (session) => {
-      if ((session.durable?.filters.size ?? 0) > 0 || (session.queue?.length ?? 0) > 0) visit(factsOf(session));
+      if ((session.durable?.filters.size ?? 0) > 0 || (session.queue?.length ?? 0) > 0) visit(factsOf(context, session));
     });
     return true;
   },
 };
 
-function factsOf(session: Session): ConsumerFacts {
+function factsOf(context: ShardContext, session: Session): ConsumerFacts {
   const { durable, queue, outbound } = session;
   const inLogs = durable === null || durable.isLive ? 0 : durable.waitingInLogs;
   // The survey counts a message once for each filter that matches it.
   const countedAtMost = durable === null || inLogs === 0 ? 1 : matchesAtMost([...durable.filters.keys()]);
   const inFlight = (outbound?.inFlight ?? 0) + (durable?.restored?.flights.length ?? 0);
-  const oldestAtMs = Math.min(
-    queue?.peek()?.delivery.run.receivedAtMs ?? Number.POSITIVE_INFINITY,
-    durable !== null && inLogs > 0 ? durable.oldestInLogsMs : Number.POSITIVE_INFINITY,
-    (outbound?.inFlight ?? 0) > 0 ? session.silentSinceMs : Number.POSITIVE_INFINITY,
-  );
+  const behindMs = behindOf(context, session);
   return {
     kind: 'session',
     protocol: session.protocol.name,
@@ -39,7 +36,7 @@ function factsOf(session: Session): ConsumerFacts {
     state: session.connection === null ? 'Offline' : 'Online',
     members: session.connection === null ? 0 : 1,
     backlog: (queue?.length ?? 0) + inFlight + Math.ceil(inLogs / countedAtMost),
-    oldestAtMs: Number.isFinite(oldestAtMs) ? oldestAtMs : null,
+    oldestAtMs: behindMs === null ? null : context.nowMs - behindMs,
     isLowerBound: countedAtMost > 1,
     positions: [],
   };
@@ -50,7 +47,7 @@ export function matchesAtMost(filters: readonly string[]): number {
   if (filters.length === 1 || filters.length > COMPARED_FILTERS_MAX) return filters.length;
   if (!filters.some((filter) => /[+#]/.test(filter))) return 1;
   const all = filters.map((filter) => filter.split('/'));
-  // Of the filters that match one topic, each overlaps all the others; the one with the fewest overlaps gives the bound.
+  // If n filters match one topic, each of them overlaps at least n filters, itself included.
   const overlaps = all.map((levels) => all.filter((other) => overlap(levels, other)).length).sort((left, right) => right - left);
   return overlaps.filter((count, at) => count > at).length;
 }

@@ -30,12 +30,16 @@ async function listConsumers(node: AskedNode, ask: ConsumerListAsk): Promise<Con
     items.flatMap(({ lag }) => [...lag.unread, ...lag.blocked]),
   );
   const others = stream === '' ? bodies.map(([, body]) => body.others) : [];
+  const isPartial = bodies.some(([, body]) => body.isPartial);
+  const hasLowerBounds =
+    others.some(({ lowerBounds }) => lowerBounds > 0) || lags.some(({ facts, lag }) => facts.isLowerBound || lag.isLowerBound);
   return {
     items: items.map(({ facts, lag }) => rowOf(node, facts, lag, times)),
     next,
     total: others.reduce((sum, { count }) => sum + count, ranked.length),
     totalLag: others.reduce((sum, { lag }) => sum + lag, 0) + lags.reduce((sum, { facts, lag }) => sum + facts.backlog + lag.records, 0),
-    isPartial: bodies.some(([, { isPartial }]) => isPartial),
+    isTotalLowerBound: hasLowerBounds || isPartial || silent.length > 0,
+    isPartial,
     silent: [...new Set([...silent, ...spans.silent])],
   };
 }

@@ -135,9 +135,9 @@ async function listPartitions(node: AskedNode, ask: GroupAsk & PageAsk & { reado
   return { items, next, silent: [...spans.silent] };
 }
 
-async function planReset(node: AskedNode, { to, value, ...ask }: GroupResetAsk): Promise<Page<GroupResetRow>> {
+async function planReset(node: AskedNode, { to, value, ...ask }: GroupResetAsk, allowsMembers = false): Promise<Page<GroupResetRow>> {
   const { members, partitions, next } = await readPartitions(node, { ...ask, areAllWanted: ask.topic !== '' });
-  if (members > 0) throw hasMembers(ask.group);
+  if (members > 0 && !allowsMembers) throw hasMembers(ask.group);
   const spans = await PartitionSpans.ask(node, partitions, to === 'time' ? value : null);
   if (spans.silent.size > 0) throw notAnswered(ask.group, [...spans.silent]);
   const items = partitions.flatMap((facts): GroupResetRow[] => {
@@ -194,7 +194,7 @@ export const GROUP_ANSWERS: readonly Answerer[] = [
   answerer(GROUP_SHOW, showGroup),
   answerer(GROUP_MEMBERS, listMembers),
   answerer(GROUP_PARTITIONS, listPartitions),
-  answerer(GROUP_RESET_TEST, planReset),
+  answerer(GROUP_RESET_TEST, (node, { whileActive, ...ask }) => planReset(node, ask, whileActive)),
   answerer(GROUP_RESET, reset),
   answerer(GROUP_DELETE, deleteGroup),
 ];

@@ -20,6 +20,7 @@ import { rankedPage } from './ranked-page.js';
 import { PRODUCE_ANSWERS } from './record-produce.js';
 import { readStreamRates, readStreamReaders, readStreamSizes } from './stream-activity.js';
 import { STORAGE_ANSWERS } from './stream-storage.js';
+import { TENANT_USAGE_ANSWERS } from './tenant-usage-answers.js';
 import { transactionsAbout } from './transaction-answers.js';
 
 const PARTITION_ROWS_MAX = 1000;
@@ -64,6 +65,7 @@ const named = ({ name, tenant }: StreamAsk): string => `stream "${name}"${tenant
 export const STREAM_ANSWERS: readonly Answerer[] = [
   ...PRODUCE_ANSWERS,
   ...STORAGE_ANSWERS,
+  ...TENANT_USAGE_ANSWERS,
   answerer(STREAM_LIST, listStreams),
   answerer(STREAM_SHOW, showStream),
   answerer(STREAM_CREATE, async (node, { tenant, ...stream }): Promise<Done> => {

@@ -3,9 +3,9 @@ import { DELAYED_STREAM } from '../../../broker/delayed/delay-classes.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 
 const EXPLANATION =
-  'Streams share the segment files of the journal. Records that expired or were deleted, also with their stream, stay on the disk until ' +
+  'Streams share the segment files of the journal. Expired records and those of deleted streams stay on the disk until ' +
   'their segment is closed (journal.segment_bytes, journal.segment_age) and then removed or rewritten. Segments also hold indexes and the ' +
-  'state of sessions and consumer groups. The newest records may still be in the write-ahead log, which is not counted.';
+  'state of sessions and consumer groups. The newest records may still be in the write-ahead log.';
 
 async function showStorage(node: AskedNode): Promise<StorageUse> {
   const [journal, totals] = await Promise.all([node.askShards({ kind: 'journal' }), node.askShards({ kind: 'totals', streams: null })]);
@@ -27,6 +27,7 @@ async function showStorage(node: AskedNode): Promise<StorageUse> {
     streamsBytes,
     internalBytes,
     overheadBytes: Math.max(0, journalBytes - streamsBytes - internalBytes),
+    pendingBytes: Math.max(0, streamsBytes + internalBytes - journalBytes),
     silent: [...new Set([...journal.silent, ...totals.silent])],
   };
 }

@@ -1,17 +1,19 @@
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
+import type { MqttClient } from 'mqtt';
 import { CONSUMER_LIST, type ConsumerRow } from '../../../../src/admin/questions/consumers.js';
 import { GROUP_LIST, GROUP_PARTITIONS, GROUP_RESET, GROUP_SHOW } from '../../../../src/admin/questions/groups.js';
 import { TOKEN_ADD, TOKEN_DELETE } from '../../../../src/admin/questions/operators.js';
 import { STREAM_PRODUCE, STREAM_RECORDS } from '../../../../src/admin/questions/stream-records.js';
 import { STORAGE_SHOW } from '../../../../src/admin/questions/stream-storage.js';
 import { STREAM_CREATE, STREAM_DELETE, STREAM_LIST, STREAM_SHOW } from '../../../../src/admin/questions/streams.js';
+import { TENANT_USAGE_LIST } from '../../../../src/admin/questions/tenant-usage.js';
 import { TRANSACTION_LIST } from '../../../../src/admin/questions/transactions.js';
 import { matchesAtMost } from '../../../../src/broker/consumers/session-consumers.js';
 import { partitionOfKey } from '../../../../src/broker/streams/murmur2.js';
 import type { RunningNode } from '../../../../src/runtime/main/node.js';
 import { connectClient, connectInbox, urlOf } from '../../../clients/running-broker.js';
-import { openTenant } from '../../../clients/tenant-client.js';
+import { connectOf, openTenant } from '../../../clients/tenant-client.js';
 import { KafkaClient } from '../../../protocols/kafka/kafka-client.js';
 import { readPartition } from '../../../protocols/kafka/read-partition.js';
 import { eventually } from '../../../resilience/deadline.js';
@@ -76,8 +78,8 @@ test('consumers: groups, sessions and shared subscriptions are in one list, by l
   await eventually('the sessions are surveyed', async () => (await allConsumers({ match: 'one-device' }))[0].lag === 1500);
   for (const limit of [1, 2, 50]) {
     assert.deepEqual(summary(await allConsumers({ match: 'one-*', limit })), expected);
-    const { total, totalLag } = await askOf(node, CONSUMER_LIST, { match: 'one-*', limit });
-    assert.deepEqual([total, totalLag], [7, 5805]);
+    const { total, totalLag, isTotalLowerBound } = await askOf(node, CONSUMER_LIST, { match: 'one-*', limit });
+    assert.deepEqual([total, totalLag, isTotalLowerBound], [7, 5805, true]);
   }
   const byTime = await allConsumers({ match: 'one-*', sort: 'lagMs', limit: 3 });
   const hours = byTime.map(({ lagMs }) => (lagMs === null ? null : Math.round(lagMs / HOUR_MS)));
@@ -220,6 +222,28 @@ test('streams: the list is sorted by size or rate, and the records of a deleted 
   });
 });
 
+test('tenants: the use of each quota is counted over all shards, also without quotas', async (context) => {
+  await openTenant(context, node, 'plant');
+  await askOf(node, STREAM_CREATE, { tenant: 'plant', name: 'readings', filters: ['readings/#'] });
+  const devices: MqttClient[] = [];
+  for (let device = 0; device < 6; device += 1) {
+    const connected = await connectOf(context, node, 'plant', { ...PERSISTENT, clientId: `device-${device}` });
+    await connected.subscribeAsync([`commands/${device}`, 'commands/all'], { qos: 1 });
+    await connected.publishAsync(`readings/${device}`, 'x'.repeat(1000), { qos: 1, retain: device < 4 });
+    devices.push(connected);
+  }
+  await devices[5].endAsync();
+  const usageNow = async () => (await askOf(node, TENANT_USAGE_LIST, { tenant: 'plant' })).items[0].usage;
+  await eventually('the rates are measured', async () => {
+    await devices[0].publishAsync('other', 'x', { qos: 0 });
+    const { connections, messagesPerSecond, bytesPerSecond } = await usageNow();
+    return connections === 5 && messagesPerSecond > 0 && bytesPerSecond > 0;
+  });
+  const { sessions, subscriptions, retained, streams, storageBytes } = await usageNow();
+  assert.deepEqual({ sessions, subscriptions, retained, streams }, { sessions: 6, subscriptions: 12, retained: 4, streams: 2 });
+  assert.ok(storageBytes > 10_000 && storageBytes < 12_000, `six records and four retained messages take ${storageBytes} bytes`);
+});
+
 test('roles: viewers read, operators also produce, and a token of one tenant sees nothing of the others', async (context) => {
   await openTenant(context, node, 'acme');
   for (const tenant of ['default', 'acme']) {
@@ -239,8 +263,8 @@ test('roles: viewers read, operators also produce, and a token of one tenant see
     };
   };
   const [viewer, ofAcme] = [await callerOf('viewer', null), await callerOf('operator', 'acme')];
-  for (const path of ['/consumers', '/transactions', '/streams?match=guarded&activity=true']) {
-    assert.match((await viewer(path))[1], /of-default/, path);
+  for (const path of ['/consumers', '/transactions', '/streams?match=guarded&activity=true', '/tenant-usage']) {
+    assert.match((await viewer(path))[1], /default/, path);
     const [status, text] = await ofAcme(path);
     assert.deepEqual([status, text.includes('default')], [200, false], path);
   }

@@ -148,6 +148,8 @@ test('groups for operators: members are shown with their partitions, and keep th
   const { group: shown } = await ask(GROUP_SHOW, { group: 'busy' });
   assert.deepEqual([shown.state, shown.members, shown.protocol], ['Stable', 1, 'range']);
   await assert.rejects(ask(GROUP_RESET, { group: 'busy', to: 'latest' }), /RMQ-1031 .*has members/);
+  await assert.rejects(ask(GROUP_RESET_TEST, { group: 'busy', to: 'latest' }), /RMQ-1031 .*has members/);
+  assert.equal((await ask(GROUP_RESET_TEST, { group: 'busy', to: 'latest', whileActive: true })).items[0].offset, EACH);
   await assert.rejects(ask(GROUP_DELETE, { group: 'busy' }), /RMQ-1031 .*has members/);
   await client.ask(LEAVE_GROUP, 2, { groupId: 'busy', memberId, members: [] });
   await ask(GROUP_DELETE, { group: 'busy' });
