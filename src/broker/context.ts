@@ -17,6 +17,8 @@ import { PullAnswer } from './cursors/pull-answer.js';
 import { RecordTimes } from './cursors/record-times.js';
 import { BacklogSurvey } from './cursors/survey.js';
 import type { Delayed } from './delayed/ports.js';
+import { StreamChanges } from './filters/stream-changes.js';
+import { Watches } from './filters/watches.js';
 import { Overload, type OverloadLimits } from './flow/overload.js';
 import type { ConsumerGroups, CoordinatedTransaction } from './groups/ports.js';
 import { Leadership } from './leadership/leadership.js';
@@ -221,8 +223,10 @@ export class ShardContext {
   readonly openReplays: Map<string, OpenReplay> = new Map();
   readonly replayLogs: ReplayLogs;
   readonly storageUse: StorageUse;
-  /** Every shard has told the filters of its sessions. */
-  knowsAllFilters = false;
+  /** The filters of this shard's sessions, changes of streams, and the publishes that wait for those. */
+  readonly watches: Watches = new Watches(this);
+  readonly streamChanges: StreamChanges;
+  readonly heldRuns: Map<Connection | null, { readonly orderUs: number; maybeRelease(): boolean }[]> = new Map();
   readonly resolveRetained: (topic: string) => LogTarget;
   /** Questions to owners of logs, by ticket. */
   readonly pulls: Map<number, Session> = new Map();
@@ -285,6 +289,7 @@ export class ShardContext {
       setAside(this, 'message between log groups', `from group ${source}`, describeError(error));
     const logs = [...journal.groups, ...journal.sessionGroups];
     this.outbox = new Outboxes({ leads: this.leadership, peers: this.peers, journal, clock, random, onUnreadable }, logs);
+    this.streamChanges = new StreamChanges(this);
   }
 
   newRouteCache(tenant: string): RouteCache<Session> {

@@ -5,11 +5,12 @@ import { DROP } from '../telemetry/metrics/drops.js';
 import { topicHashOf, topicOfFrame } from '../wire/frame/frame.js';
 import type { Protocol } from './clients/protocol.js';
 import { type BrokerParts, ShardContext } from './context.js';
-import { storeFilter } from './cursors/filter-rows.js';
 import { onLogOwnerReplaced, onQueueMessage, serveAgain, serveSessions } from './cursors/messages.js';
+import { serveRepeated } from './cursors/repeated-ids.js';
 import { writeLateProgress, writeRows } from './cursors/turn.js';
 import { publishDue } from './delayed/publish-due.js';
 import { serveDelays } from './delayed/serve-delay.js';
+import { serveWatches } from './filters/serve-watches.js';
 import { countInTenant, countTenant } from './flow/entry.js';
 import { answerLate } from './flow/patience.js';
 import { releaseMetered } from './flow/release.js';
@@ -36,9 +37,11 @@ import {
 import { answerOperator, type OperatorQuestionName } from './operator/questions.js';
 import { type AppendRequest, type ForwardedRun, NO_GROUP } from './ports.js';
 import { gateOf } from './publish/hand-out-pace.js';
-import { onAppend, onAppended, onCommitted, onOwnerReplaced, takeLostRuns } from './publish/log-publish.js';
+import { releaseRuns } from './publish/held-runs.js';
+import { onAppended, onCommitted, onOwnerReplaced, takeLostRuns } from './publish/log-publish.js';
 import { serveBatches } from './publish/publish-batch.js';
 import { handlePublishes } from './publish/publish-in-group.js';
+import { onAppend } from './publish/serve-append.js';
 import { deliver } from './publish/spread.js';
 import { handleCopies } from './publish/store-copy.js';
 import { handleMarks } from './publish/transactions.js';
@@ -61,6 +64,7 @@ import { dropOutdated, judgeClaim, keepOrphan, onSurrender } from './sessions/ta
 import { tellReady } from './shared/claims.js';
 import { claimFromSuccessor, onQueueOwnerReplaced } from './shared/membership.js';
 import { SessionQueueHost } from './shared/queue-host.js';
+import { leadQueues } from './shared/reopened-queues.js';
 import { changeTenants } from './tenants/change-tenants.js';
 import type { TenantFacts } from './tenants/tenants.js';
 
@@ -81,6 +85,7 @@ export class BrokerEngine {
   /** There is more to do at once, and nothing that will bring a turn. */
   wantsTurn = false;
   #ticks = 0;
+  #areAllServing = false;
   readonly #retained: () => readonly LogTarget[];
 
   constructor(parts: BrokerParts) {
@@ -91,12 +96,14 @@ export class BrokerEngine {
     context.rates.onPassedOver = (connection, count) => passedOver(context, connection, count);
     broker.directory.onSurrender = (clientId, discard, claimant, answer) => onSurrender(context, clientId, discard, claimant, answer);
     broker.directory.judgeClaim = (clientId, owner) => judgeClaim(context, clientId, owner);
-    broker.directory.onOutdated = (clientId) => dropOutdated(context, clientId);
+    broker.directory.onOutdated = (clientId) => {
+      context.streamChanges.onSessionOutdated();
+      dropOutdated(context, clientId);
+    };
     broker.directory.onReturn = (isMeant) => takeBackSessions(context, isMeant);
     broker.directory.onOrphan = (clientId, state) => keepOrphan(context, clientId, state);
     broker.exclusive.onLost = (filter, key) => onExclusiveLost(context, filter, key);
     broker.onSubscribed = (filter, amount) => countInTenant(context, tenantOfFilter(filter), 'subscriptions', amount);
-    broker.durable.store = (filter, done) => storeFilter(context, filter, done);
     broker.queues.host = new SessionQueueHost(context);
     broker.onQueueMessage = (from, message) => onQueueMessage(context, from, message);
     context.tenants.recount = (tenant, sign) => countTenant(context, tenant, sign);
@@ -111,6 +118,14 @@ export class BrokerEngine {
     handlePublishes(context);
     handleCopies(context);
     handleMarks(context);
+    context.streamChanges.onActive = () => {
+      releaseRuns(context);
+      context.outbox.onTick();
+    };
+    serveRepeated(context);
+    serveWatches(context);
+    leadQueues(context);
+    broker.queues.onStreamsChanged(); // Their parts in memory are new.
   }
 
   /** Before `start`: sessions that were kept are made by their protocols. */
@@ -129,11 +144,10 @@ export class BrokerEngine {
     if (letsStay !== null) endUnwelcome(this.context, letsStay);
   }
 
-  /** Every shard knows the filters of all sessions: what the start has to publish finds whoever waits for it. */
+  /** Every shard has restored its sessions. */
   onAllServing(): void {
-    this.context.knowsAllFilters = true;
+    this.#areAllServing = true;
     this.context.broker.exclusive.onAllServing();
-    this.context.broker.durable.offerUnwanted();
   }
 
   /** Which tenants there are. The sessions of those that are gone end. */
@@ -176,10 +190,11 @@ export class BrokerEngine {
     return this.context.overload.level;
   }
 
-  /** Topics may go to other logs from now on: whoever waits for one of them follows it there. @param revision of the catalogue. */
-  onStreamsChanged(revision: number): void {
-    const { durable } = this.context.broker;
-    durable.onStreamsChanged(revision, () => relocateFilters(this.context, (filter) => durable.hasMoved(filter)));
+  /** Topics may go to other logs from now on: whoever waits for one of them follows it there. */
+  onStreamsChanged(): void {
+    const { versions } = this.context.broker.filters;
+    relocateFilters(this.context, (filter) => versions.hasNewGroups(filter));
+    this.context.streamChanges.onChange();
   }
 
   /** Sessions that the journal has are here again. `done` when every shard knows what they want. */
@@ -187,6 +202,7 @@ export class BrokerEngine {
     startRetained(this.context, this.#retained);
     const restored = restoreSessions(this.context, done);
     tellReady(this.context); // Before others may claim a session: it would take along what the queues do not know of yet.
+    this.context.streamChanges.start();
     this.context.broker.directory.announce([...restored, ...resumeWills(this.context)]);
     this.context.outbox.onTick();
   }
@@ -331,8 +347,10 @@ export class BrokerEngine {
   onTick(nowMs: number): void {
     const { context } = this;
     context.nowMs = nowMs;
-    // What was due while the node was down may be a will: who waits for it is known by then.
-    if (context.knowsAllFilters) context.deadlines.advance(nowMs, (session) => onDeadline(context, session));
+    // A restored session may be an outdated copy, whose will and end are not due.
+    if (this.#areAllServing) context.deadlines.advance(nowMs, (session) => onDeadline(context, session));
+    context.streamChanges.checkDepartures();
+    releaseRuns(context);
     releaseStalled(context);
     watchOverload(context);
     context.rates.onTick(context.clock.monotonicMs());

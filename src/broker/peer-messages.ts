@@ -1,4 +1,4 @@
-import type { DurableFilterMessage } from './cursors/durable-filters.js';
+import type { DurableInterestMessage } from './filters/durable-interest.js';
 import type { RetainedPlace, ShardId, StoredMessage } from './model.js';
 import type { ClaimOutcome, QueueMessage } from './ports.js';
 import type { RetainedValue } from './retained/retained-in-flight.js';
@@ -48,5 +48,5 @@ export type PeerMessage =
   /** A later state of the session is on another shard. */
   | { readonly kind: 'outdated'; readonly clientId: string }
   | ExclusiveMessage
-  | DurableFilterMessage
+  | DurableInterestMessage
   | QueueMessage;

@@ -7,7 +7,7 @@ import type { Appended } from './publish/appended.js';
 */
 
 import type { GroupId, Sequence } from '../journal/ports.js';
-import type { DurableFilters } from './cursors/durable-filters.js';
+import type { ShardFilters } from './filters/shard-filters.js';
 import type { GroupPositions, LogTarget, Receiver, ShardId, SubscribeRequest, SubscribeResult } from './model.js';
 import type { PeerMessage } from './peer-messages.js';
 import type { PeerRequestMessage } from './peers/ports.js';
@@ -47,8 +47,10 @@ export interface Route<S> {
   readonly shared: readonly SharedGroup<S>[];
   /** It is certain that nobody of this node has a matching subscription. */
   readonly isUnheard: boolean;
-  /** The log is of another shard, and a queue there reads the topic, with members or without. */
-  readonly isQueued: boolean;
+  /** A persistent session or a shared queue may read the topic by an index. The leader of its log knows exactly: see `durable`. */
+  readonly isIndexed: boolean;
+  /** A change of streams moves the topic to `log`, whose group may lack filters yet. Nothing may be appended there until that is over. */
+  readonly isMoving: boolean;
   /** Null: messages of this topic are only passed on. */
   readonly log: LogTarget | null;
   /** Durable filters that match, if the log is of this shard: their indexes get every record. */
@@ -90,7 +92,9 @@ export interface Broker<S> {
   /** Filters that one session of the node has at a time. */
   readonly exclusive: ExclusiveTopics;
   /** Filters of sessions that outlive their connection. */
-  readonly durable: DurableFilters;
+  readonly filters: ShardFilters;
+  /** False while the successor of a dead shard has not heard what the clients of the others subscribe to. What it publishes would miss them. */
+  readonly knowsLiveInterest: boolean;
   /** Shared subscriptions whose messages are kept, where this shard has the logs. */
   readonly queues: SharedQueueOwner;
   /** Set once by the engine. */

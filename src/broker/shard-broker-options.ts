@@ -1,7 +1,6 @@
 import type { Logger } from '../base/logger.js';
-import type { GroupLog } from '../journal/ports.js';
-import type { LogChoice, Placing } from './cursors/moving-topics.js';
-import type { GroupPositions, LogTarget } from './model.js';
+import type { DurableLogs } from './filters/shard-filters.js';
+import type { LogTarget } from './model.js';
 import type { PeerLinks } from './ports.js';
 import type { RetainedLimits } from './retained/retained.js';
 import type { RetainedLimitsOf } from './retained/retained-messages.js';
@@ -23,6 +22,8 @@ export interface ShardBrokerOptions {
   readonly hashSeed?: number;
   /** It waits to be told by its peers which sessions they hold before it grants any. */
   readonly awaitsHolds?: boolean;
+  /** It takes the place of a shard that died, while clients stay connected to the others. */
+  readonly replacesDead?: boolean;
   /** Where the log of a topic is. Without it nothing is logged. */
   readonly resolveLog?: (topic: string) => LogTarget | null;
   /** The logs of this shard, for durable filters. Without them there are none. */
@@ -31,17 +32,4 @@ export interface ShardBrokerOptions {
   readonly retainedLimitsOf?: RetainedLimitsOf;
   /** How shared subscriptions choose; by turns if not given. */
   readonly sharedPolicies?: SharedPolicies;
-}
-
-/** What durable filters need of the logs of this shard. */
-export interface DurableLogs {
-  /** By the streams of now, for good. */
-  placing(): Placing;
-  /** Where those of them are that it has. */
-  positions(logs: LogChoice): GroupPositions;
-  /** Its indexes end. */
-  onUnwanted(filter: string): void;
-  readonly logs: readonly GroupLog[];
-  /** Those that may have messages for the filter. */
-  logsOf(filter: string): readonly GroupLog[];
 }

@@ -1,8 +1,7 @@
 import { assert } from '../base/assert.js';
 import { SILENT_LOGGER } from '../base/logger.js';
 import { plainName, tenantOf } from '../base/tenant-names.js';
-import { DurableFilters } from './cursors/durable-filters.js';
-import { LOGS } from './cursors/moving-topics.js';
+import { ShardFilters } from './filters/shard-filters.js';
 import type { LogTarget, Receiver, RetainedPlace, ShardId, StoredMessage, SubscribeRequest, SubscribeResult } from './model.js';
 import type { PeerMessage } from './peer-messages.js';
 import type { Broker, PeerLinks, QueueMessage, Route } from './ports.js';
@@ -29,7 +28,7 @@ export class ShardBroker<S> implements Broker<S> {
   readonly shard: ShardId;
   readonly directory: ShardDirectory;
   readonly exclusive: ExclusiveTopics;
-  readonly durable: DurableFilters;
+  readonly filters: ShardFilters;
   readonly queues: SharedQueues;
   readonly retained: RetainedMessages;
   onSubscribed: Broker<S>['onSubscribed'] = () => {};
@@ -43,6 +42,7 @@ export class ShardBroker<S> implements Broker<S> {
   readonly #registrar: SessionRegistrar;
   readonly #resolveLog: (topic: string) => LogTarget | null;
   #version = 1;
+  #lacksLiveInterest: boolean;
 
   constructor(options: ShardBrokerOptions) {
     const { links, clock, limits, log = SILENT_LOGGER, hashSeed = 0, awaitsHolds = false, resolveLog = () => null, durableLogs } = options;
@@ -65,24 +65,14 @@ export class ShardBroker<S> implements Broker<S> {
       announce: (filter, ticket) => this.#announcements.of(filter, ticket),
       retained: this.retained,
     });
-    this.durable = new DurableFilters(
-      {
-        ...{ self, shardCount, post, nowMs: () => clock.nowMs() },
-        ownerOf: (filter) => (/[+#]/.test(filter) ? -1 : (resolveLog(filter)?.owner ?? -1)),
-        placing: () => durableLogs?.placing() ?? (() => LOGS.all),
-        positions: (logs) => durableLogs?.positions(logs) ?? [],
-        onUnwanted: (filter) => durableLogs?.onUnwanted(filter),
-        onChanged: () => {
-          this.#version += 1;
-        },
-      },
-      hashSeed,
-    );
-    this.queues = new SharedQueues({
-      ...{ self, shardCount, post, log, seed: hashSeed, durable: this.durable },
-      policies: options.sharedPolicies ?? BY_TURNS,
-      ...{ logs: durableLogs?.logs ?? [], logsOf: (filter: string) => durableLogs?.logsOf(filter) ?? [] },
-    });
+    const onChanged = (): void => {
+      this.#version += 1;
+    };
+    const isQueued = (group: number, filter: string): boolean => this.queues.isQueued(group, filter);
+    this.filters = new ShardFilters({ self, shardCount, post, seed: hashSeed, onChanged, isQueued }, durableLogs);
+    const policies = options.sharedPolicies ?? BY_TURNS;
+    this.queues = new SharedQueues({ self, shardCount, post, log, seed: hashSeed, filters: this.filters, policies });
+    this.#lacksLiveInterest = options.replacesDead === true;
     this.exclusive = new ExclusiveTopics({ self, shardCount, post });
     this.directory = new ShardDirectory({ self, shardCount, post });
     const adopt = (clientId: string, state: Uint8Array): void => this.directory.adopt(clientId, state);
@@ -104,7 +94,11 @@ export class ShardBroker<S> implements Broker<S> {
   }
 
   get hasSubscribers(): boolean {
-    return this.#subscriptions.count > 0 || this.#interest.filterCount > 0 || !this.#interest.isComplete || !this.durable.isEmpty;
+    return this.#subscriptions.count > 0 || this.#interest.filterCount > 0 || !this.#interest.isComplete || !this.filters.isEmpty;
+  }
+
+  get knowsLiveInterest(): boolean {
+    return !this.#lacksLiveInterest;
   }
 
   get subscriptionCount(): number {
@@ -130,13 +124,17 @@ export class ShardBroker<S> implements Broker<S> {
     const receivers = this.#subscriptions.receiversOf(routing);
     const shards = this.#interest.shardsOf(routing);
     const shared = this.#groups.groupsOf(routing);
+    const durable = log?.owner === this.shard ? this.filters.indexed.matching(log.group, routing) : NO_FILTERS;
     return {
       routing,
       ...{ topic: plainName(routing), tenant: tenantOf(routing), version: this.#version },
       ...{ receivers, shards, shared },
       isUnheard: receivers.length + shards.length + shared.length === 0 && this.#interest.isComplete,
-      ...{ log, isQueued: log !== null && this.durable.isQueuedOn(log.owner, routing) },
-      durable: log?.owner === this.shard ? this.durable.matching(routing, shards.length > 0) : NO_FILTERS,
+      log,
+      isMoving: log !== null && this.filters.versions.isMoving(routing, log),
+      // A queue tells its filter only after it has begun, which may be later than the SUBACK of its member.
+      isIndexed: durable.length > 0 || !this.#interest.isComplete || shared.length > 0 || this.filters.interest.matches(routing),
+      durable,
       plan: null,
     };
   }
@@ -186,7 +184,8 @@ export class ShardBroker<S> implements Broker<S> {
   forgetTenant: Broker<S>['forgetTenant'] = (tenant) => this.retained.forgetTenant(tenant);
 
   /** Topics may go to other logs from now on. */
-  onStreamsChanged(): void {
+  onStreamsChanged(revision: number): void {
+    this.filters.versions.add(revision);
     this.#version += 1;
     this.queues.onStreamsChanged();
   }
@@ -198,19 +197,12 @@ export class ShardBroker<S> implements Broker<S> {
   onTick(nowMs: number): void {
     this.retained.onTick(nowMs);
     this.#registrar.onTick(nowMs);
-    this.durable.onTick();
     this.queues.onTick(nowMs);
   }
 
   /** What waits for an answer of another shard; 0 at rest. */
   get waitingCount(): number {
-    return (
-      this.#rounds.openCount +
-      this.retained.inFlight.count +
-      this.directory.waitingCount +
-      this.exclusive.waitingCount +
-      this.durable.waitingCount
-    );
+    return this.#rounds.openCount + this.retained.inFlight.count + this.directory.waitingCount + this.exclusive.waitingCount;
   }
 
   #subscribeOne(subscriber: S, request: SubscribeRequest, order: SubscribeOrder, index: number): void {
@@ -294,6 +286,7 @@ export class ShardBroker<S> implements Broker<S> {
         return;
       case 'holds':
         if (this.#interest.onAllTold(from)) this.#version += 1; // It told what its sessions want before.
+        if (this.#interest.isComplete) this.#lacksLiveInterest = false;
         this.#registrar.onHolds(from, message.clientIds, message.claimedAtMs);
         return;
       case 'exclusive-claim':
@@ -301,13 +294,8 @@ export class ShardBroker<S> implements Broker<S> {
       case 'exclusive-release':
         this.exclusive.onMessage(from, message);
         return;
-      case 'durable-add':
-      case 'durable-added':
-      case 'durable-remove':
-      case 'durable-followed':
-      case 'durable-unclaimed':
-      case 'durable-queued':
-        this.durable.onMessage(from, message);
+      case 'durable-interest':
+        this.filters.interest.onMessage(from, message);
         return;
       case 'shared-join':
       case 'shared-window':
@@ -343,7 +331,7 @@ export class ShardBroker<S> implements Broker<S> {
     this.exclusive.onPeerReplaced(peer);
     this.retained.inFlight.forgetAsker(peer);
     this.#rounds.onPeerReplaced(peer, this.#announcements.filters());
-    this.durable.onPeerReplaced(peer);
+    this.filters.interest.onPeerReplaced(peer);
     this.queues.onPeerReplaced(peer);
     // Last: sessions that come back ask the successor for themselves.
     this.directory.onPeerReplaced(peer);

@@ -43,6 +43,16 @@ export function durableSiblingOf(group: GroupId): GroupId {
   return isMemoryGroup(group) ? group - MEMORY_GROUPS_FROM : group;
 }
 
+/** The group in memory that shares the lane of a group on the disk. */
+export function memorySiblingOf(group: GroupId): GroupId {
+  return group + MEMORY_GROUPS_FROM;
+}
+
+/** The groups without records, of all lanes. */
+export function sessionGroupsOf({ lanes }: JournalShape): GroupId[] {
+  return Array.from({ length: lanes }, (_, lane) => SESSION_GROUPS_FROM + lane);
+}
+
 export function isSessionGroup(group: GroupId): boolean {
   return group >= SESSION_GROUPS_FROM;
 }

@@ -19,6 +19,6 @@ export function isOfDowngraded(context: ShardContext, session: Session, bytes: U
 
 /** Nothing is kept for them any more. */
 export function dropDowngraded(context: ShardContext, durable: DurableSession): void {
-  for (const filter of durable.downgraded ?? []) if (durable.filters.delete(filter)) context.broker.durable.remove(filter);
+  for (const filter of durable.downgraded ?? []) if (durable.filters.delete(filter)) context.watches.remove(durable.home, filter);
   durable.downgraded = null;
 }

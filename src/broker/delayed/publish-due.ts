@@ -18,7 +18,7 @@ const READ_MS_MAX = 10;
 
 /** On every tick. */
 export function publishDue(context: ShardContext): void {
-  if (!context.knowsAllFilters) return; // Who waits for the messages may not be known yet.
+  if (!context.broker.knowsLiveInterest) return; // Who waits for the messages may not be known yet.
   for (const group of context.delayed.groups()) publishDueOf(context, group);
 }
 

@@ -129,12 +129,12 @@ export function resumeByMeter(context: ShardContext, untilMs: number): void {
   });
 }
 
-function pause(context: ShardContext, connection: Connection): void {
+export function pause(context: ShardContext, connection: Connection): void {
   connection.pauses += 1;
   if (connection.pauses === 1) context.commands.pauseReading(connection.id);
 }
 
-function resume(context: ShardContext, connection: Connection): void {
+export function resume(context: ShardContext, connection: Connection): void {
   connection.pauses -= 1;
   if (connection.pauses === 0 && connection.phase === 'connected') context.commands.resumeReading(connection.id);
 }

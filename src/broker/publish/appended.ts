@@ -1,3 +1,3 @@
-/** What became of an AppendRequest. */
-export const APPENDED = { durable: 0, full: 1, failed: 2 } as const;
+/** What became of an AppendRequest. `returned`: its stream has been deleted, and its publisher is to send it to the topic's new log. */
+export const APPENDED = { durable: 0, full: 1, failed: 2, returned: 3 } as const;
 export type Appended = (typeof APPENDED)[keyof typeof APPENDED];

@@ -135,9 +135,9 @@ export class HandOutRanges implements GroupRole {
 
   /** Hands out the next pieces of a partition. What cannot go on now is tried again by the tick. */
   #advance(partition: PartitionKey): void {
-    const { journal, outbox, knowsAllFilters } = this.#context;
+    const { journal, outbox, broker } = this.#context;
     const line = this.#lines.get(partition);
-    if (this.#hasEnded || line === undefined || !knowsAllFilters) return;
+    if (this.#hasEnded || line === undefined || !broker.knowsLiveInterest) return;
     while (!line.isWaiting && line.ranges.length > 0) {
       if (journal.state !== 'writable' || outbox.isStalled(this.#log)) {
         for (const range of line.ranges) answer(range);

@@ -92,7 +92,7 @@ export class HandOut {
       const taken = this.#take(view);
       if (taken === null) return true;
       const { route } = taken;
-      const isAtHome = taken.isNamed && route.log?.partition === target.partition;
+      const isAtHome = taken.isNamed && !route.isMoving && route.log?.partition === target.partition;
       const isIndexed = isAtHome && qosOf(taken.frame[0]) > 0;
       if (isIndexed) for (const filter of route.durable) batch.partition.group.openIndex(filter).add(batch, view.index, 1);
       if (!isAtHome && route.log !== null && needsCopy(context, route)) this.#copies.add(route.log, taken.frame);
@@ -169,10 +169,10 @@ export class HandOut {
 }
 
 function isWanted(context: ShardContext, route: Route<Session>): boolean {
-  return !route.isUnheard || route.isQueued || route.durable.length > 0 || planOf(context, route).taps !== null;
+  return !route.isUnheard || route.isIndexed || route.isMoving || planOf(context, route).taps !== null;
 }
 
-/** Only the shard that has a topic's log knows who reads it by an index. */
-function needsCopy({ broker }: ShardContext, { log, durable, isUnheard, isQueued }: Route<Session>): boolean {
-  return log !== null && (log.owner === broker.shard ? durable.length > 0 : !isUnheard || isQueued);
+/** Only the shard that has a topic's log knows exactly who reads it by an index, and not even that one while the topic moves. */
+function needsCopy({ broker }: ShardContext, { log, durable, isIndexed, isMoving }: Route<Session>): boolean {
+  return log !== null && (isMoving || (log.owner === broker.shard ? durable.length > 0 : isIndexed));
 }

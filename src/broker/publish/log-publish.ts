@@ -12,12 +12,14 @@ import { answerRepetition, isReceived, receive } from '../cursors/received-ids.j
 import { throttleByJournal, throttleByLink } from '../flow/throttle.js';
 import { type Arrival, appendFrame, appendPlainRun } from '../messages/append-record.js';
 import type { LogTarget, ShardId } from '../model.js';
-import type { AppendRequest, Route } from '../ports.js';
+import type { Route } from '../ports.js';
 import { planOf } from '../routes/compile-plan.js';
 import { publisherHashOf } from '../shared/member-choice.js';
 import { NO_NUMBER, type Tenant } from '../tenants/tenants.js';
 import { acknowledgeRepeated, stage } from './answer-run.js';
 import { APPENDED, type Appended } from './appended.js';
+import { holdRun, isHeld } from './held-runs.js';
+import { filtersIn } from './late-appends.js';
 import { retainWithRun } from './retain-with-run.js';
 import { drop, finish, settle } from './settle.js';
 import { routeOf, spread } from './spread.js';
@@ -62,8 +64,8 @@ export function logFrame(
 ): void {
   const pending = stageFrame(context, tenant, topic, target);
   pending.onOutcome = done;
-  if (target.owner === context.broker.shard) appendHere(context, pending, target, true);
-  else appendThere(context, pending, target);
+  if (routeOf(context, tenant, topic).isMoving || isHeld(context, null)) holdRun(context, pending, 'moving', appendRun);
+  else appendRun(context, pending, target, true);
   drop(context, pending);
 }
 
@@ -140,8 +142,9 @@ function logDurableQos2(
     const length = frameLength(bytes, position);
     const packetId = packetIdOf(bytes, position);
     const isNew = session.openReceived().add(packetId);
-    session.durable?.noteReceived(packetId, target.group, !isNew || (bytes[position] & PUBLISH_DUPLICATE) !== 0);
-    logStretch(context, connection, topic, route, target, position, length, 1, hasProperties);
+    const isRepeated = !isNew || (bytes[position] & PUBLISH_DUPLICATE) !== 0;
+    session.durable?.noteReceived(packetId, target.group, isRepeated);
+    logStretch(context, connection, topic, route, target, position, length, 1, hasProperties, isRepeated);
     position += length;
   }
   context.run.set(space, bytes, offset, runLength, count, version);
@@ -157,6 +160,7 @@ function logStretch(
   length: number,
   count: number,
   hasProperties: boolean,
+  isRepeated = false,
 ): void {
   const run = context.run;
   const pending = context.pending.take();
@@ -183,12 +187,18 @@ function logStretch(
     connection.unacknowledged.push(pending);
     if (run.qos === 2 && pending.session !== null) pending.session.pendingQos2 += 1;
   }
-  if (target.owner === context.broker.shard) appendHere(context, pending, target, hasProperties);
-  else appendThere(context, pending, target);
+  if (isRepeated) holdRun(context, pending, 'repeated', appendRun);
+  else if (route.isMoving || isHeld(context, connection)) holdRun(context, pending, 'moving', appendRun);
+  else appendRun(context, pending, target, hasProperties);
   drop(context, pending);
 }
 
-function appendHere(context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean): void {
+function appendRun(context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean): void {
+  if (target.owner === context.broker.shard) appendHere(context, pending, target, hasProperties);
+  else appendThere(context, pending, target);
+}
+
+export function appendHere(context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean): void {
   const { journal } = context;
   const { slab, offset } = pending;
   assert(slab !== null, 'the frames are staged');
@@ -216,8 +226,8 @@ function append(context: ShardContext, pending: PendingRun, target: LogTarget, h
   const { slab, offset, length, count, version } = pending;
   assert(slab !== null, 'the frames are staged');
   // QoS 0 waits for nobody, and must not take the room of what does.
-  const durable =
-    pending.tenant === null || qosOf(slab.bytes[offset]) === 0 ? NO_FILTERS : routeOf(context, pending.tenant, pending.topic).durable;
+  const route = pending.tenant === null || qosOf(slab.bytes[offset]) === 0 ? null : routeOf(context, pending.tenant, pending.topic);
+  const durable = route === null ? NO_FILTERS : filtersIn(context, route, target.group);
   const partition = partitionOf(context, target);
   const batch = partition.open(context.nowMs, durable.length > 0); // A session takes a lower sequence than its last for one that it had.
   pending.batch = batch;
@@ -278,42 +288,16 @@ function request(context: ShardContext, pending: PendingRun, target: LogTarget):
   if (!flows && pending.connection !== null) throttleByLink(context, pending.connection, target.owner);
 }
 
-/** A run of another shard's client for a log of ours. */
-export function onAppend(context: ShardContext, from: ShardId, request: AppendRequest): void {
-  const run = context.run;
-  run.set(request.space, request.bytes, request.offset, request.length, request.count, request.version);
-  const topic = context.transport.internTopic(topicBytesOf(request.bytes, request.offset));
-  assert(topic >= 0, 'shards agree on what a topic is');
-  const tenant = context.tenants.ofNumber(request.tenant);
-  const route = tenant === null ? null : routeOf(context, tenant, topic);
-  const target = route?.log ?? null;
-  const pending = context.pending.take();
-  stage(context, pending, request.offset, request.length, request.count);
-  pending.topic = topic;
-  pending.generation = context.transport.topicGenerations[topic];
-  pending.tenant = tenant;
-  pending.target = target;
-  pending.from = from;
-  pending.ticket = request.ticket;
-  pending.publisher = request.publisher;
-  pending.publisherHash = request.publisherHash;
-  pending.sessionUid = request.session;
-  pending.own = request.own;
-  pending.isForOwn = request.isForOwn;
-  pending.orderUs = request.orderUs;
-  pending.waits = 1;
-  // Settings of streams reach the shards one after another: a topic may have moved meanwhile. Its publisher tries again.
-  if (target === null || target.owner !== context.broker.shard) {
-    pending.users += 1;
-    finish(context, pending, APPENDED.failed);
-  } else appendHere(context, pending, target, request.version === 5 && request.count === 1);
-}
-
 /** The owner of the log answered. */
 export function onAppended(context: ShardContext, ticket: number, outcome: Appended): void {
   const pending = context.remotePending.get(ticket);
   if (pending === undefined) return; // Its owner died and was given up.
   context.remotePending.delete(ticket);
+  if (outcome === APPENDED.returned) {
+    holdRun(context, pending, 'returned', appendRun);
+    drop(context, pending);
+    return;
+  }
   if (context.live !== null && outcome === APPENDED.durable) tellAppended(context, pending);
   finish(context, pending, outcome);
 }
@@ -385,5 +369,8 @@ function deliverPending(context: ShardContext, pending: PendingRun): void {
     run.publisherShard = from;
     run.publisher = publisher;
   }
-  spread(context, isHere ? connection : null, topic, routeOf(context, tenant, topic));
+  const route = routeOf(context, tenant, topic);
+  // The route names the queues of the topic's present group only.
+  if (route.log?.group !== run.logGroup) context.broker.queues.onLateRecords(run.logGroup);
+  spread(context, isHere ? connection : null, topic, route);
 }

@@ -4,6 +4,7 @@ import { qosOf, topicBytesOf } from '../../wire/frame/frame.js';
 import type { ShardContext } from '../context.js';
 import type { OutboxKind } from '../outbox/ports.js';
 import { retainedOf, retainFrom } from '../retained/retain.js';
+import { isOfMovingTopic } from './late-appends.js';
 import { appendTaken } from './log-publish.js';
 import { mayAppend } from './source-group.js';
 import { routeOf, spreadWhenCommitted, takeFrame } from './spread.js';
@@ -20,8 +21,9 @@ export const PUBLISH: OutboxKind<GroupPublish> = { name: 'publish' };
 
 export function handlePublishes(context: ShardContext): void {
   context.outbox.handle(PUBLISH, (message, log) => {
-    if (!context.knowsAllFilters) return 'soon'; // Subscribers on other shards would miss it.
+    if (!context.broker.knowsLiveInterest) return 'soon'; // Subscribers on other shards would miss it.
     if (!mayAppend(context.journal, message[2] !== null)) return false;
+    if (isOfMovingTopic(context, message[0], message[1])) return 'soon';
     publishInGroup(context, log, message);
     return true;
   });
@@ -36,16 +38,16 @@ export function groupOfTopic(context: ShardContext, tenant: string, topicBytes: 
 
 /**
  * Publishes a PUBLISH of MQTT 5 with the open entry of `log`, which must be able to take records. Nobody sees the message before that entry
- * is committed. If a change of streams has moved the topic to another group, the message is sent on.
+ * is committed. If a change of streams is moving the topic or has moved it, the message is sent on.
  */
 export function publishInGroup(context: ShardContext, log: GroupLog, message: GroupPublish): void {
   const [name, frame, willOf] = message;
   const tenant = context.tenantOf(name);
   const topic = takeFrame(context, null, topicBytesOf(frame, 0), frame, 5);
-  const { log: target, routing } = routeOf(context, tenant, topic);
+  const { log: target, routing, isMoving } = routeOf(context, tenant, topic);
   if (target === null) return; // The tenant was deleted, with all its sessions.
   const isLogged = qosOf(frame[0]) > 0 || target.takesQos0;
-  if (isLogged && durableSiblingOf(target.group) !== log.id) {
+  if (isLogged && (isMoving || durableSiblingOf(target.group) !== log.id)) {
     context.outbox.send(log, durableSiblingOf(target.group), PUBLISH, message);
     return;
   }

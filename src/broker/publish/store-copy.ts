@@ -6,6 +6,7 @@ import type { LogTarget } from '../model.js';
 import type { OutboxKind } from '../outbox/ports.js';
 import type { AwaitMore } from './await-all.js';
 import { copyTarget } from './copies.js';
+import { isOfMovingTopic } from './late-appends.js';
 import { appendTaken } from './log-publish.js';
 import { routeOf, spreadWhenCommitted, takeFrame } from './spread.js';
 
@@ -56,8 +57,9 @@ export class OutgoingCopies {
 
 export function handleCopies(context: ShardContext): void {
   context.outbox.handle(COPIES, ([tenant, frames], log) => {
-    if (!context.knowsAllFilters) return 'soon'; // Subscribers on other shards would miss them.
+    if (!context.broker.knowsLiveInterest) return 'soon'; // Subscribers on other shards would miss them.
     if (context.journal.state !== 'writable') return false;
+    if (frames.some((frame) => isOfMovingTopic(context, tenant, frame))) return 'soon';
     storeCopies(context, log, tenant, frames);
     return true;
   });

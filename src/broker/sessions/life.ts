@@ -44,78 +44,88 @@ export function announceFilters({ durable }: Session, requests: readonly Subscri
   }
 }
 
-/** After the broker has granted them: `done` when every log has an index for the filters, from now on, and shared subscriptions have their queues. */
+/**
+ * After the broker has granted them: `done` when every log has committed its row for the filters and the session has its positions, and shared
+ * subscriptions have their queues.
+ */
 export function addFilters(context: ShardContext, session: Session, requests: readonly SubscribeRequest[], done: () => void): void {
   const { durable } = session;
-  let open = 1;
+  const { watches } = context;
+  let open = 2;
   const settle = (): void => {
     open -= 1;
-    if (open === 0) done();
-  };
-  open += 1;
-  joinShared(context, session, requests, () => {
+    if (open > 0) return;
     noteRecord(context, session); // Whoever waits for rows after this has a commit to wait for.
-    settle();
-  });
-  if (durable === null) {
+    if (durable === null && session.shares === null) done();
+    else context.streamChanges.whenActive(done);
+  };
+  joinShared(context, session, requests, settle);
+  if (durable === null || session.hasEnded) {
     settle();
     return;
   }
   for (const request of requests) {
     const { filter } = request;
-    if (!isKept(request)) {
+    if (isKept(request)) addFilter(context, session, durable, filter);
+    else {
       // Several SUBSCRIBEs of one filter may be under way: the last one counts.
       const isKeptStill = (now: SubscribeRequest): boolean => now.filter === filter && isKept(now);
       if (durable.filters.has(filter) && !context.broker.subscriptionsOf(session).some(isKeptStill)) durable.downgrade(filter);
-      continue;
     }
-    if (durable.filters.has(filter)) continue;
-    const since = new Map<number, number>();
-    durable.filters.set(filter, since);
-    durable.opening.add(filter);
-    open += 1;
-    context.broker.durable.add(filter, (positions) => {
-      durable.opening.delete(filter);
-      for (const [group, next] of positions) {
-        const cursor = durable.cursors.get(group);
-        // What is before is not for this filter: the index may be older, for other sessions have it too. What was taken may be read again.
-        if (cursor === undefined) durable.cursorAt(group, context.ownerOfGroup(group), next).isLive = session.slot >= 0;
-        else if (cursor.floor < next) since.set(group, next);
-      }
-      durable.isProgressDirty = true;
-      context.dirtySessions.add(session);
-      settle();
-    });
   }
   if (session.slot < 0 || (durable.isLive && session.isReady)) dropDowngraded(context, durable);
   noteRecord(context, session);
-  settle();
+  watches.whenCommitted(settle);
+  watches.send(); // The client's next packet may be a publish to the filter.
 }
 
-/**
- * Filters that the session has had before, on another shard or in another process: `done` when every log has an index for them. Where the
- * session has no position in a group yet, it begins now: nothing was promised of it before.
- */
+function addFilter(context: ShardContext, session: Session, durable: DurableSession, filter: string): void {
+  if (durable.filters.has(filter)) {
+    followFilter(context, session, durable, filter); // The watch of an earlier SUBSCRIBE may not be committed yet.
+    return;
+  }
+  const since = new Map<number, number>();
+  durable.filters.set(filter, since);
+  durable.opening.add(filter);
+  context.watches.add(durable.home, filter);
+  context.watches.watch(durable.home, filter, durable.cursors, (positions) => {
+    durable.opening.delete(filter);
+    for (const [group, next] of positions) {
+      const cursor = durable.cursors.get(group);
+      // What is before is not for this filter: the index may be older, for other sessions have it too. What was taken may be read again.
+      if (cursor === undefined) durable.cursorAt(group, context.ownerOfGroup(group), next).isLive = session.slot >= 0;
+      else if (cursor.floor < next) since.set(group, next);
+    }
+    noteProgress(context, session);
+  });
+}
+
+/** Watches a filter that the session has. In a group where the session has no position yet it begins now: nothing was promised there. */
+function followFilter(context: ShardContext, session: Session, durable: DurableSession, filter: string): void {
+  context.watches.watch(durable.home, filter, durable.cursors, (positions) => {
+    for (const [group, next] of positions) {
+      if (durable.cursors.has(group)) continue;
+      durable.cursorAt(group, context.ownerOfGroup(group), next).isLive = session.slot >= 0;
+      noteProgress(context, session);
+    }
+  });
+}
+
+/** Filters that the session has had before, on another shard or in another process: `done` when it has a position in each of their logs. */
 export function resumeFilters(
   context: ShardContext,
+  session: Session,
   durable: DurableSession,
-  filters: Iterable<readonly [string, Iterable<readonly [GroupId, Sequence]>]>,
+  filters: readonly (readonly [string, Iterable<readonly [GroupId, Sequence]>])[],
   done: () => void,
 ): void {
-  let open = 1;
-  const settle = (): void => {
-    open -= 1;
-    if (open === 0) done();
-  };
   for (const [filter, since] of filters) {
     durable.filters.set(filter, new Map(since));
-    open += 1;
-    context.broker.durable.add(filter, (positions) => {
-      for (const [group, next] of positions) durable.cursorAt(group, context.ownerOfGroup(group), next);
-      settle();
-    });
+    context.watches.add(durable.home, filter);
+    followFilter(context, session, durable, filter);
   }
-  settle();
+  if (filters.length === 0) done();
+  else context.watches.whenPlaced(done);
 }
 
 /** Messages of the filters that are meant may be in other groups too from now on. */
@@ -123,21 +133,14 @@ export function relocateFilters(context: ShardContext, isMeant: (filter: string)
   for (const session of context.sessions.values()) {
     const { durable } = session;
     if (durable === null) continue;
-    for (const filter of durable.filters.keys()) {
-      if (!isMeant(filter)) continue;
-      context.broker.durable.follow(filter, (positions) => {
-        for (const [group, next] of positions)
-          if (!durable.cursors.has(group)) durable.cursorAt(group, context.ownerOfGroup(group), next).isLive = session.slot >= 0;
-        noteProgress(context, session);
-      });
-    }
+    for (const filter of durable.filters.keys()) if (isMeant(filter)) followFilter(context, session, durable, filter);
   }
 }
 
 export function dropFilter(context: ShardContext, durable: DurableSession, filter: string): void {
   durable.opening.delete(filter);
   durable.downgraded?.delete(filter);
-  if (durable.filters.delete(filter)) context.broker.durable.remove(filter);
+  if (durable.filters.delete(filter)) context.watches.remove(durable.home, filter);
 }
 
 /** The client went away: what waits for it is in the log, so it need not be in memory. */
@@ -170,7 +173,7 @@ export function endDurable(context: ShardContext, session: Session): void {
     return;
   }
   forgetPulls(context, durable);
-  for (const filter of durable.filters.keys()) context.broker.durable.remove(filter);
+  for (const filter of durable.filters.keys()) context.watches.remove(durable.home, filter);
   durable.filters.clear();
   deleteRows(durable.home, session.key);
   for (const shard of context.shards) context.broker.sendQueueMessage(shard, { kind: 'forget-session', session: durable.uid });
@@ -190,6 +193,7 @@ export function leaveDurable(context: ShardContext, session: Session, claimant: 
   forgetPulls(context, durable);
   durable.goBehind();
   context.moving.set(durable.uid, { clientId: session.key, claimant, home: durable.home, filters: [...durable.filters.keys()] });
+  durable.filters.clear(); // They are the entry's now: a late UNSUBSCRIBE must not remove them a second time.
 }
 
 export function onSessionMoved(context: ShardContext, uid: number): void {
@@ -199,8 +203,9 @@ export function onSessionMoved(context: ShardContext, uid: number): void {
   const moving = context.moving.get(uid);
   if (moving === undefined) return;
   context.moving.delete(uid);
-  for (const filter of moving.filters) context.broker.durable.remove(filter);
+  for (const filter of moving.filters) context.watches.remove(moving.home, filter);
   const row = readSession(moving.home, moving.clientId);
   const here = context.sessions.get(moving.clientId)?.durable; // If it came back, then maybe not to the same rows.
   if (row?.uid === uid && (here?.uid !== uid || here.home !== moving.home)) deleteRows(moving.home, moving.clientId);
+  context.streamChanges.checkDepartures();
 }

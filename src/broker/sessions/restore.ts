@@ -28,7 +28,7 @@ export function restoreSessions(context: ShardContext, done: () => void): Restor
   for (const home of context.journal.sessionGroups)
     for (const [clientId, row] of readSessions(home)) {
       if (row === null) {
-        setAside(context, 'session', clientId, 'its row is of no form that is known');
+        setAside(context, 'session', clientId, 'the stored session has an unknown format');
         continue;
       }
       if (row.uid === TRANSIENT) {
@@ -92,7 +92,7 @@ export function takeBackSessions(context: ShardContext, isMeant: (clientId: stri
     context.leftBehind.delete(uid);
     restoreSession(context, home, clientId, { ...row, will: null }, () => {
       if (left !== undefined) context.broker.forget(left);
-      for (const filter of filters) context.broker.durable.remove(filter); // As of before the move: there is one more by now.
+      for (const filter of filters) context.watches.remove(home, filter); // As of before the move: there is one more by now.
       const session = context.sessions.get(clientId);
       if (session?.durable?.uid === uid) claimShared(context, session, context.shards, false);
     });
@@ -151,7 +151,7 @@ function restoreSession(context: ShardContext, home: GroupLog, clientId: string,
   context.broker.subscribe(session, requests, settle);
   const kept = requests.filter(isKept).map(({ filter }) => [filter, since.get(filter) ?? []] as const);
   open += 1;
-  resumeFilters(context, durable, kept, settle);
+  resumeFilters(context, session, durable, kept, settle);
   for (const claim of progress?.claims ?? []) session.openShares(context.doneLines).claim(claim);
   open += 1;
   joinShared(context, session, requests, settle);

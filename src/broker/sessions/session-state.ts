@@ -4,7 +4,7 @@ import { frameLength } from '../../wire/frame/frame.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { SettledStretch } from '../cursors/group-cursor.js';
-import { noteProgress, noteRecord, whenDurable } from '../cursors/turn.js';
+import { noteProgress, noteRecord, whenSaved } from '../cursors/turn.js';
 import { keptBytesMaxOf } from '../limits.js';
 import { MessageQueue, type QueueEntry } from '../messages/message-queue.js';
 import type { Delivery } from '../messages/stored-run.js';
@@ -168,7 +168,9 @@ export function restoreSubscriptions(context: ShardContext, { session, subscript
     // The other shards delete their rows of the session next. Ours must be written first, also if its client has gone meanwhile.
     noteRecord(context, session);
     noteProgress(context, session);
-    if (durable !== null) whenDurable(context, () => tellMoved(context, session, durable));
+    if (durable === null) return;
+    // They unwatch its filters too, so our watches must be committed.
+    context.watches.whenAllCommitted(() => whenSaved(context, durable, () => tellMoved(context, session, durable)));
   };
   context.broker.subscribe(session, requests, () => {
     if (session.hasEnded) {
@@ -182,7 +184,7 @@ export function restoreSubscriptions(context: ShardContext, { session, subscript
       }
       const { coming } = durable;
       durable.coming = [];
-      resumeFilters(context, durable, coming, told);
+      resumeFilters(context, session, durable, coming, told);
     });
   });
 }

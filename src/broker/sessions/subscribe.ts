@@ -1,6 +1,6 @@
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { noteRecord, whenDurable } from '../cursors/turn.js';
+import { noteRecord, whenSaved } from '../cursors/turn.js';
 import { awaitRows } from '../flow/patience.js';
 import type { SubscribeRequest, SubscribeResult } from '../model.js';
 import { dropRetainedReplay } from '../retained/retained-replay.js';
@@ -59,7 +59,7 @@ function subscribeFree(
     const granted = requests.filter((_, i) => results[i].status === 'granted');
     addFilters(context, session, granted, () => {
       if (session.durable === null) grant();
-      else whenDurable(context, grant); // What is promised here outlives this process: the rows first.
+      else whenSaved(context, session.durable, grant); // What is promised here outlives this process: the rows first.
     });
   });
 }

@@ -105,13 +105,26 @@ function keepClaims(context: ShardContext, home: GroupLog, name: string, claims:
 
 /** After the start: what restored sessions have, and what others had that ended. Then the queues of all shards may begin. */
 export function tellReady(context: ShardContext): void {
+  claimForEnded(context, true);
+  for (const session of context.sessions.values()) claimShared(context, session, context.shards, true);
+  for (const owner of context.shards) context.broker.sendQueueMessage(owner, { kind: 'shared-ready' });
+}
+
+/** Tells an owner whose queues were opened again all that the sessions of this shard have, or had when they ended or left. */
+export function claimAgain(context: ShardContext, owner: ShardId, isNewOwner: boolean): void {
+  claimForEnded(context, isNewOwner);
+  for (const session of context.sessions.values()) claimShared(context, session, [owner], isNewOwner);
+  claimForMoving(context, owner);
+  context.doneLines.flush();
+}
+
+function claimForEnded(context: ShardContext, isNewOwner: boolean): void {
   for (const home of context.journal.sessionGroups)
     for (const [name, value] of [...home.table(CLAIMS_TABLE).entries()])
       takeUp(context, 'claims of a shared subscription', name, () => {
-        const claims = (unpack(value) as Claim[]).filter(([, group]) => !context.journal.isVolatile(group)); // Our own words: `keepClaims` wrote them.
+        const stored = unpack(value) as Claim[]; // Our own words: `keepClaims` wrote them.
+        const claims = stored.filter(([, group]) => !isNewOwner || !context.journal.isVolatile(group));
         if (claims.length === 0) home.table(CLAIMS_TABLE).delete(name);
         else keepClaims(context, home, name, claims);
       });
-  for (const session of context.sessions.values()) claimShared(context, session, context.shards, true);
-  for (const owner of context.shards) context.broker.sendQueueMessage(owner, { kind: 'shared-ready' });
 }

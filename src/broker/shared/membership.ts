@@ -1,14 +1,15 @@
 import { assert } from '../../base/assert.js';
+import type { GroupId } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { noteProgress, whenDurable } from '../cursors/turn.js';
+import { noteProgress, whenSaved } from '../cursors/turn.js';
 import { awaitRows } from '../flow/patience.js';
 import type { LogPlaces } from '../messages/stored-run.js';
 import type { ShardId, SubscribeRequest } from '../model.js';
 import type { QueueMessage } from '../ports.js';
 import { AWAITS_PUBACK } from '../sessions/outbound.js';
 import type { PendingJoin } from '../waiting.js';
-import { claimForMoving, claimShared, outliveSession } from './claims.js';
+import { claimAgain, outliveSession } from './claims.js';
 import { publisherHashOf } from './member-choice.js';
 import { groupOfPlace, isHandedOver, isShared, shareOf } from './places.js';
 import type { Share, Shares } from './shares.js';
@@ -158,13 +159,13 @@ function releaseQueued(session: Session, isMeant: (place: number) => boolean): v
 
 /** Deliveries of QoS 2 that are under way are the session's as soon as its rows are durable, which are written in this turn. */
 function keepQos2(context: ShardContext, session: Session, shares: Shares): void {
-  const { outbound } = session;
+  const { outbound, durable } = session;
   const kept: { readonly packetId: number; readonly place: number; readonly sequence: number }[] = [];
   outbound?.forEachPlace((packetId, state, place, sequence) => {
     if (state !== AWAITS_PUBACK && isShared(place) && !isHandedOver(place)) kept.push({ packetId, place, sequence });
   });
-  if (outbound === null || kept.length === 0) return;
-  whenDurable(context, () => {
+  if (outbound === null || durable === null || kept.length === 0) return;
+  whenSaved(context, durable, () => {
     for (const { packetId, place, sequence } of kept) {
       if (!session.hasEnded && outbound.handOver(packetId) !== null) shares.keep(place, sequence);
     }
@@ -183,13 +184,13 @@ export function whenKept(context: ShardContext, session: Session, done: () => vo
   session.outbound?.forEachPlace((_id, state, place) => {
     if (state !== AWAITS_PUBACK && isShared(place) && !isHandedOver(place)) isUnderWay = true;
   });
-  if (!isUnderWay) {
+  if (!isUnderWay || session.durable === null) {
     done();
     return;
   }
   const isInTime = awaitRows(context, done, KEPT_MS_MAX);
   noteProgress(context, session); // There must be a commit to wait for.
-  whenDurable(context, () => {
+  whenSaved(context, session.durable, () => {
     if (isInTime()) done();
   });
 }
@@ -211,10 +212,13 @@ export function onQueueOwnerReplaced(context: ShardContext, owner: ShardId): voi
 
 /** What sessions have of the queues of an owner that was replaced, also those that came back from the dead shard or are on their way. Then it may begin to give. */
 export function claimFromSuccessor(context: ShardContext, owner: ShardId): void {
-  for (const session of context.sessions.values()) claimShared(context, session, [owner], true);
-  claimForMoving(context, owner);
-  context.doneLines.flush();
+  claimAgain(context, owner, true);
   context.broker.sendQueueMessage(owner, { kind: 'shared-ready' });
+}
+
+/** A group's queues have been reopened: they give again what no client has been sent yet. */
+export function releaseUnsent(context: ShardContext, group: GroupId): void {
+  for (const { session } of context.members.values()) releaseQueued(session, (place) => groupOfPlace(place) === group);
 }
 
 function releaseOwned(context: ShardContext, session: Session, owner: ShardId): void {

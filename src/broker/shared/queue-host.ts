@@ -1,11 +1,10 @@
-import type { RecordBatch } from '../../journal/ports.js';
+import type { GroupId, GroupLog, RecordBatch } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { topicHashOf } from '../../wire/frame/frame.js';
 import { FrameSink } from '../../wire/frame/frame-sink.js';
 import type { ShardContext } from '../context.js';
-import { whenDurable } from '../cursors/turn.js';
 import { addPlainRecord, isPlainRecord, messageOf } from '../messages/record.js';
-import type { SharedQueueHost } from './ports.js';
+import type { MissingPart, SharedQueueHost } from './ports.js';
 
 /** What the queues of shared subscriptions need of their shard: records become frames. */
 export class SessionQueueHost implements SharedQueueHost {
@@ -42,8 +41,26 @@ export class SessionQueueHost implements SharedQueueHost {
     return topicHashOf(this.frame, 0);
   }
 
-  whenDurable(done: () => void): void {
-    whenDurable(this.#context, done);
+  whenCommitted(logs: readonly GroupLog[], done: (lost: readonly GroupId[]) => void): void {
+    const lost: GroupId[] = [];
+    let open = logs.length;
+    const settle = (): void => {
+      open -= 1;
+      if (open === 0) done(lost);
+    };
+    if (open === 0) done(lost);
+    for (const log of logs)
+      this.#context.leadership.whenCommitted(log, settle, () => {
+        lost.push(log.id);
+        settle();
+      });
+  }
+
+  extend(parts: readonly MissingPart[], done: () => void): void {
+    const { watches } = this.#context;
+    for (const [home, key, group] of parts) watches.extendQueue(home, key, group);
+    if (parts.length === 0) done();
+    else watches.whenCommitted(done);
   }
 
   nowMs(): number {

@@ -14,8 +14,8 @@ export const WHOLE_TOPIC = '{topic}';
 /** @returns what is wrong with the template, in words; null if nothing. */
 export function faultOfTemplate(template: string): string | null {
   for (const [whole, name] of template.matchAll(PART))
-    if (name !== 'topic' && !LEVEL.test(name)) return `${whole} is not known: there are {topic} and {level:N}`;
-  if (/[{}]/.test(template.replace(PART, ''))) return 'a brace has no partner';
+    if (name !== 'topic' && !LEVEL.test(name)) return `unknown placeholder ${whole}; use {topic} and {level:N}`;
+  if (/[{}]/.test(template.replace(PART, ''))) return 'unbalanced braces';
   return null;
 }
 

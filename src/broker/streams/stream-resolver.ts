@@ -89,6 +89,15 @@ export class StreamResolver {
     return stream === undefined ? null : this.#target(stream, topic, true, stream.takesQos0);
   }
 
+  /** The log of a topic in a given partition, where earlier streams put it. Null if the stream no longer exists. */
+  resolveIn(routing: string, id: StreamId, partition: number): LogTarget | null {
+    const stream = this.#streams.find((one) => one.id === id);
+    if (stream === undefined) return null;
+    const topic = plainName(routing);
+    const template = this.#tenants.get(stream.tenant)?.boundTo(topic) === stream ? stream.key : WHOLE_TOPIC;
+    return this.#targetAt(stream, partition, new TextEncoder().encode(keyOf(template, topic)), template === WHOLE_TOPIC, stream.takesQos0);
+  }
+
   /** The stream of the log that `resolve` gives. @param topic as the tenant's clients name it. */
   streamOf(tenant: string, topic: string): StreamDefinition | undefined {
     const streams = this.#tenants.get(tenant);

@@ -29,9 +29,9 @@ export function followCatalogue(parts: ShardParts, catalogue: ThreadCatalogue, t
       resolver.update(streams);
       access.rules.takeStreams(new ResolvedStreams(resolver));
       applySettings(journal, streams);
-      broker.onStreamsChanged();
+      broker.onStreamsChanged(catalogue.streamsRevision);
       takeTenants();
-      engine.onStreamsChanged(catalogue.reader.revision);
+      engine.onStreamsChanged();
       if (wereSomeDeleted) journal.onStreamsDeleted();
     });
 }

@@ -2,16 +2,13 @@ import { resolve } from 'node:path';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { StorageUse } from '../../broker/context.js';
-import { forgetFilter } from '../../broker/cursors/filter-rows.js';
-import { LOGS, type LogChoice } from '../../broker/cursors/moving-topics.js';
 import { isOfCopies, settingsOfCopies } from '../../broker/publish/copies.js';
-import type { DurableLogs } from '../../broker/shard-broker-options.js';
 import { RETAINED, type StreamDefinition } from '../../broker/streams/definition.js';
 import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
 import { checkEntry } from '../../journal/log/entry.js';
 import { partitionOf, streamOf } from '../../journal/partition-key.js';
-import { groupsOfLane, isMemoryGroup, lanesOf, memoryGroupsOf } from '../../journal/placement.js';
-import type { GroupLog, StreamId } from '../../journal/ports.js';
+import { groupsOfLane, lanesOf, memoryGroupsOf } from '../../journal/placement.js';
+import type { StreamId } from '../../journal/ports.js';
 import { type LaneParts, ShardJournal } from '../../journal/shard-journal.js';
 import { MemoryDisk } from '../../storage/memory-disk.js';
 import { openMemoryStore } from '../../storage/memory-store.js';
@@ -70,27 +67,6 @@ export function openJournal(
 
 export function laneDirectory(dataPath: string, lane: number): string {
   return resolve(dataPath, 'journal', `lane-${lane}`);
-}
-
-/** The logs of this shard, for filters of durable sessions. */
-export function durableLogs(journal: ShardJournal, resolver: StreamResolver): DurableLogs {
-  const choiceOf = (streams: StreamResolver, filter: string): LogChoice =>
-    (/[+#]/.test(filter) ? undefined : streams.resolve(filter)?.group) ?? (streams.hasMemoryStreams ? LOGS.all : LOGS.onDisk);
-  const among = (logs: LogChoice): GroupLog[] =>
-    journal.groups.filter(({ id }) => id === logs || logs === LOGS.all || (logs === LOGS.onDisk && !isMemoryGroup(id)));
-  return {
-    logs: journal.groups,
-    logsOf: (filter) => among(choiceOf(resolver, filter)),
-    placing: () => {
-      const streams = resolver.snapshot();
-      return (filter) => choiceOf(streams, filter);
-    },
-    positions: (logs) => among(logs).map((log) => [log.id, log.nextSequence] as const),
-    onUnwanted: (filter) => {
-      for (const group of journal.groups) group.dropIndex(filter);
-      forgetFilter(journal.sessionGroups, filter);
-    },
-  };
 }
 
 /** What this shard has in streams, by tenant, without the log of retained messages: those are counted where they are kept. */

@@ -3,7 +3,6 @@ import { UserBook } from '../../auth/user-book.js';
 import type { Clock } from '../../base/clock.js';
 import { FRAME_BYTES_ROOM } from '../../base/packet-room.js';
 import type { Session } from '../../broker/clients/session.js';
-import { storedFilters } from '../../broker/cursors/filter-rows.js';
 import { DelayedMessages } from '../../broker/delayed/delayed-messages.js';
 import { BrokerEngine } from '../../broker/engine.js';
 import { ShardBroker } from '../../broker/shard-broker.js';
@@ -29,7 +28,7 @@ import { ThreadCells } from '../threads/thread-cells.js';
 import { AccessBooks } from './access-books.js';
 import { AuthLink } from './auth-link.js';
 import { Connections } from './connections.js';
-import { applySettings, durableLogs, openJournal, storageUse } from './journal-parts.js';
+import { applySettings, openJournal, storageUse } from './journal-parts.js';
 import { type CatalogueRequests, ShardCatalogue } from './kafka-catalogue.js';
 import { AdvertisedNode } from './kafka-node.js';
 import { StreamTopics } from './kafka-topics.js';
@@ -146,7 +145,7 @@ export function buildShard(
 
 function openBroker(parts: BaseParts, handOver: ShardHandOver, catalogue: ThreadCatalogue): ShardBroker<Session> {
   const { links, clock, log, journal, resolver } = parts;
-  const broker = new ShardBroker<Session>({
+  return new ShardBroker<Session>({
     links,
     clock,
     limits: brokerLimits(handOver.settings),
@@ -154,12 +153,11 @@ function openBroker(parts: BaseParts, handOver: ShardHandOver, catalogue: Thread
     hashSeed: handOver.hashSeed,
     awaitsHolds: true,
     resolveLog: (topic) => resolver.resolve(topic),
-    durableLogs: durableLogs(journal, resolver),
+    replacesDead: handOver.replacesDead,
+    durableLogs: { journal, resolver, revision: catalogue.streamsRevision },
     sharedPolicies: sharedPolicies(() => handOver.settings.mqtt),
     retainedLimitsOf: retainedLimits(catalogue),
   });
-  broker.durable.restore([...journal.groups.flatMap((group) => [...group.indexKeys()]), ...storedFilters(journal.sessionGroups)]);
-  return broker;
 }
 
 function openEngine(parts: BaseParts, broker: ShardBroker<Session>, rules: MqttRules, handOver: ShardHandOver): BrokerEngine {

@@ -21,8 +21,6 @@ import { Turns } from './turns.js';
 const TICK_MS = 100;
 /** Ticks between two reports to main. */
 const STATUS_TICKS = 10;
-/** So many ticks after the last shard began to serve every session of an earlier process has said which indexes it wants. */
-const UNWANTED_TICKS = 600;
 
 /** The message port of the thread, as a shard uses it. */
 export interface ShardPort {
@@ -42,7 +40,6 @@ export class Shard {
   readonly #memoryWatch: MemoryWatch;
   #timer: Timer | null = null;
   #ticks = 0;
-  #unwantedTicks = UNWANTED_TICKS;
   /** A WebSocket listener could not listen again after a pause, and goes on trying. */
   #isResuming = false;
   #phase: 'serving' | 'draining' | 'drained' | 'closed' = 'serving';
@@ -157,20 +154,12 @@ export class Shard {
     this.#tellEvents();
     if (this.#phase === 'serving') this.#bridges.onTick();
     this.#ticks += 1;
-    this.#maybeDropUnwanted();
     if (this.#ticks % STATUS_TICKS === 0) this.#report();
     else if (this.#bridges.hasNews) this.#tellStatus(); // Who publishes one message to try a bridge looks at once.
     if (this.#phase === 'draining' && this.#parts.connections.count === 0) {
       this.#phase = 'drained';
       this.#post({ kind: 'drained' });
     }
-  }
-
-  /** Not before all shards serve: one that reads its log for long has sessions too. */
-  #maybeDropUnwanted(): void {
-    if (this.#unwantedTicks === 0 || !this.#parts.engine.context.knowsAllFilters) return;
-    this.#unwantedTicks -= 1;
-    if (this.#unwantedTicks === 0) this.#parts.broker.durable.dropUnwanted();
   }
 
   /** Tells main each second how the shard is. */

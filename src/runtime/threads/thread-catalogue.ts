@@ -27,6 +27,8 @@ export class ThreadCatalogue {
   /** A stream that did not change keeps its definition, and with it everything that was derived from that object. */
   readonly #definitions = new WeakMap<ResourceRecord<'stream'>, StreamDefinition>();
   #streams: readonly StreamDefinition[] = [];
+  #streamsRevision = 0;
+  #deletionsRevision = 0;
   #wereSomeDeleted = false;
   #hasNewStreams = false;
   #hasNewTenants = false;
@@ -52,7 +54,10 @@ export class ThreadCatalogue {
     this.#view.onChange('client-quota', () => {
       this.#hasNewClientQuotas = true;
     });
-    this.#view.onChange('deleted-stream', () => {
+    this.#view.onChange('deleted-stream', (change) => {
+      const isReset = change === 'reset';
+      const records = isReset ? this.reader.list('deleted-stream', { limit: Number.MAX_SAFE_INTEGER }) : [change.record];
+      this.#deletionsRevision = records.reduce(laterRevision, isReset ? 0 : this.#deletionsRevision);
       this.#hasNewStreams = true;
       this.#wereSomeDeleted = true;
     });
@@ -65,6 +70,11 @@ export class ThreadCatalogue {
   /** Streams of all tenants. */
   get streams(): readonly StreamDefinition[] {
     return this.#streams;
+  }
+
+  /** The revision in which a stream was last created, changed or deleted. It is the same on every thread, and after a restart. */
+  get streamsRevision(): number {
+    return this.#streamsRevision;
   }
 
   /** Names. */
@@ -138,7 +148,9 @@ export class ThreadCatalogue {
     this.#hasNewStreams = false;
     const wereSomeDeleted = this.#wereSomeDeleted;
     this.#wereSomeDeleted = false;
-    this.#streams = this.reader.list('stream', { limit: STREAMS_MAX }).map((record) => this.#definitionOf(record));
+    const records = this.reader.list('stream', { limit: STREAMS_MAX });
+    this.#streams = records.map((record) => this.#definitionOf(record));
+    this.#streamsRevision = records.reduce(laterRevision, this.#deletionsRevision);
     this.onStreams(this.#streams, wereSomeDeleted);
   }
 
@@ -149,6 +161,10 @@ export class ThreadCatalogue {
     this.#definitions.set(record, definition);
     return definition;
   }
+}
+
+function laterRevision(revision: number, record: { readonly revision: number } | null): number {
+  return Math.max(revision, record?.revision ?? 0);
 }
 
 export function definitionOf({ revision: _revision, ...stream }: ResourceRecord<'stream'>): StreamDefinition {

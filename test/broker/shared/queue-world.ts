@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import type { SeededRandom } from '../../../src/base/random.js';
-import { DurableFilters } from '../../../src/broker/cursors/durable-filters.js';
 import type { ShardId } from '../../../src/broker/model.js';
 import type { PeerMessage } from '../../../src/broker/peer-messages.js';
 import type {
@@ -70,7 +69,7 @@ export class QueueWorld {
   /** QoS 2 messages that were settled for members whose shard died before they were sent. */
   unsent = 0;
   #owner!: SharedQueues;
-  #waiting: (() => void)[] = [];
+  #waiting: ((lost: readonly number[]) => void)[] = [];
   readonly #strategy: SharedStrategy;
   readonly #window: number;
   readonly #memberLast: number[] = new Array<number>(SHARDS).fill(0);
@@ -90,18 +89,15 @@ export class QueueWorld {
     const post = (to: ShardId, message: PeerMessage): void => {
       this.toMembers[to].push(structuredClone(message)); // As a ring would: what is in it may be used again.
     };
-    const durable = new DurableFilters(
-      {
-        ...{ self: 0, shardCount: SHARDS, post, nowMs: () => 0, ownerOf: () => 0, placing: () => () => 0 },
-        ...{ positions: () => [], onUnwanted: () => {}, onChanged: () => {} },
-      },
-      1,
-    );
+    const filters = {
+      indexed: { onWanted: () => {}, onUnwanted: () => {} },
+      interest: { add: () => {}, remove: () => {} },
+      versions: { groupsOf: () => this.logs.map(({ id }) => id) },
+      logOf: (group: number) => this.logs[group],
+    };
     const policy = { strategy: this.#strategy, isDurable: true, keepMs: 1e9, messagesMax: 1e9, bytesMax: 1e12 };
-    this.#owner = new SharedQueues({
-      ...{ self: 0, shardCount: SHARDS, post, policies: () => policy, seed: 7, durable },
-      ...{ logs: this.logs, logsOf: () => this.logs, log: SILENT_LOGGER },
-    });
+    this.#owner = new SharedQueues({ self: 0, shardCount: SHARDS, post, policies: () => policy, seed: 7, filters, log: SILENT_LOGGER });
+    for (const log of this.logs) this.#owner.beginLead(log);
     this.#waiting = [];
     this.#owner.host = this.#host();
   }
@@ -119,7 +115,8 @@ export class QueueWorld {
       frame,
       frameLength: 4,
       topicHash: () => Math.imul(frame[3] + 1, 0x9e37_79b1),
-      whenDurable: (done) => this.#waiting.push(done),
+      whenCommitted: (_logs, done) => this.#waiting.push(done),
+      extend: (_parts, done) => done(),
       nowMs: () => this.nowMs,
       onDropped: (count, why) => {
         assert.equal(why, 'ended');
@@ -146,7 +143,7 @@ export class QueueWorld {
         this.published[log.records.get(sequence) ?? -1].isQueued = true;
         queue.note(log.id, sequence, 1, 0);
       }
-    for (const done of this.#waiting.splice(0)) done();
+    for (const done of this.#waiting.splice(0)) done([]);
   }
 
   turn(): void {

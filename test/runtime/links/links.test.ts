@@ -186,12 +186,12 @@ test('links: behind logged runs that were dropped the peer hears so, once until 
   };
   flood();
   assert.ok(a.links.isFull(1));
-  a.links.send(1, { kind: 'durable-added', ticket: 1, positions: [] });
+  a.links.send(1, { kind: 'response', ticket: 1, body: null });
   flood();
   for (let turn = 0; turn < 20; turn += 1) for (const end of [a, b]) end.turn();
   assert.deepEqual(
     b.got.slice(-4).map(({ what }) => what.kind),
-    ['run', 'runs-dropped', 'durable-added', 'runs-dropped'],
+    ['run', 'runs-dropped', 'response', 'runs-dropped'],
   );
 });
 

@@ -1,0 +1,55 @@
+import type { ShardContext } from '../context.js';
+import type { RequestKind } from '../peers/ports.js';
+import { isReceived } from './received-ids.js';
+
+type MessageId = readonly [session: number, packetId: number];
+
+/** The answer lists the places in the request of the messages that the group has committed. */
+const FIND_RECEIVED: RequestKind<readonly MessageId[], readonly number[]> = { name: 'find-received', whenLeadEnds: 'ask-again' };
+const IDS_PER_REQUEST_MAX = 4096;
+
+interface Search {
+  readonly id: MessageId;
+  readonly done: (isStored: boolean) => void;
+}
+
+/** The searches of each shard that have not been sent yet. */
+const unasked = new WeakMap<ShardContext, Search[]>();
+
+export function serveRepeated({ peers, leadership }: ShardContext): void {
+  peers.serve(FIND_RECEIVED, (ids, call) => {
+    const { log } = call;
+    const found = ids.flatMap(([session, packetId], at) => (isReceived({ log, session, packetId }) ? [at] : []));
+    const answer = (): void => call.answer(found);
+    // After a lost commit this call is closed, and the request comes again.
+    if (found.length === 0) answer();
+    else leadership.whenCommitted(log, answer, answer);
+  });
+}
+
+/**
+ * Finds out whether a QoS 2 message that a client sends again was stored the first time. The group of the record knows it (received-ids.ts),
+ * but the topic may have moved to another group since, so all groups are asked. The messages of one turn are asked for together.
+ * `done` is never called within this call.
+ */
+export function findRepeated(context: ShardContext, session: number, packetId: number, done: (isStored: boolean) => void): void {
+  const searches = unasked.get(context) ?? [];
+  if (searches.push({ id: [session, packetId], done }) > 1) return;
+  unasked.set(context, searches);
+  context.later(() => {
+    unasked.delete(context);
+    for (let at = 0; at < searches.length; at += IDS_PER_REQUEST_MAX) ask(context, searches.slice(at, at + IDS_PER_REQUEST_MAX));
+  });
+}
+
+function ask({ peers, journal }: ShardContext, searches: readonly Search[]): void {
+  const ids = searches.map(({ id }) => id);
+  const found = new Set<number>();
+  let open = journal.allGroups.length;
+  for (const group of journal.allGroups)
+    peers.ask(FIND_RECEIVED, group, ids, (places) => {
+      for (const at of places ?? []) found.add(at);
+      open -= 1;
+      if (open === 0) for (const [at, { done }] of searches.entries()) done(found.has(at));
+    });
+}

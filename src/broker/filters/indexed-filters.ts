@@ -1,0 +1,93 @@
+import { durableSiblingOf, memorySiblingOf } from '../../journal/placement.js';
+import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
+import { TopicTrie } from '../routes/topic-trie.js';
+import { addHome, filterRows, hasFilterRow, removeHome } from './filter-rows.js';
+
+const NO_FILTERS: readonly string[] = [];
+
+export interface IndexedFiltersParts {
+  readonly journal: Pick<Journal, 'group' | 'groups'>;
+  readonly seed: number;
+  /** Whether a shared queue reads the filter's index in the group. */
+  isQueued(group: GroupId, filter: string): boolean;
+  /** Routes must be compiled again. */
+  onChanged(): void;
+}
+
+/**
+ * The filters that the log groups of this shard index. A group indexes a filter if its own tables say so: it has the filter's row
+ * (filter-rows.ts) or a shared queue that reads it. So it needs nobody else to take its first append after a start.
+ */
+export class IndexedFilters {
+  readonly #parts: IndexedFiltersParts;
+  /** Holds at least the filters of all groups. The tables decide, so a lost commit needs no undo here. */
+  readonly #candidates: TopicTrie<string>;
+
+  constructor(parts: IndexedFiltersParts) {
+    this.#parts = parts;
+    this.#candidates = new TopicTrie(parts.seed);
+  }
+
+  get isEmpty(): boolean {
+    return this.#candidates.size === 0;
+  }
+
+  /** The filters whose indexes in a group of this shard get the records of a topic. */
+  matching(group: GroupId, routing: string): readonly string[] {
+    if (this.#candidates.size === 0) return NO_FILTERS;
+    const filters: string[] = [];
+    this.#candidates.match(routing, (filter) => {
+      if (this.#isIndexed(group, filter)) filters.push(filter);
+    });
+    return filters;
+  }
+
+  /** The lead of a group begins. */
+  load(log: GroupLog): void {
+    for (const [filter] of filterRows(log)) this.#candidates.set(filter, filter);
+    this.#parts.onChanged();
+  }
+
+  /** Whether the group on disk, or its sibling, may have index entries of the filter. Data of format 8 and before has indexes without rows. */
+  has(log: GroupLog, filter: string): boolean {
+    return hasFilterRow(log, filter) || this.withSibling(log).some((one) => one.index(filter) !== undefined);
+  }
+
+  watch(log: GroupLog, filter: string, home: GroupId): void {
+    if (addHome(log, filter, home)) this.onWanted(filter);
+  }
+
+  unwatch(log: GroupLog, filter: string, home: GroupId): void {
+    if (removeHome(log, filter, home)) this.onUnwanted(this.withSibling(log), filter);
+  }
+
+  /** A group has a new row or queue for the filter. */
+  onWanted(filter: string): void {
+    this.#candidates.set(filter, filter);
+    this.#parts.onChanged();
+  }
+
+  /** These groups have lost a row or a queue for the filter. Its index ends where that was the last. */
+  onUnwanted(logs: readonly GroupLog[], filter: string): void {
+    for (const log of logs) if (!this.#isIndexed(log.id, filter)) log.dropIndex(filter);
+    if (!this.#parts.journal.groups.some(({ id }) => this.#isIndexed(id, filter))) this.#candidates.delete(filter);
+    this.#parts.onChanged();
+  }
+
+  /** Drops the indexes of format 8 and before that no home has claimed. Every home must have watched its filters by now. */
+  dropUnclaimed(): void {
+    for (const log of this.#parts.journal.groups)
+      for (const filter of [...log.indexKeys()]) if (!this.#isIndexed(log.id, filter)) log.dropIndex(filter);
+  }
+
+  /** A group on disk, and its sibling in memory. */
+  withSibling(log: GroupLog): readonly GroupLog[] {
+    const sibling = this.#parts.journal.group(memorySiblingOf(log.id));
+    return sibling === undefined ? [log] : [log, sibling];
+  }
+
+  #isIndexed(group: GroupId, filter: string): boolean {
+    const log = this.#parts.journal.group(durableSiblingOf(group));
+    return (log !== undefined && hasFilterRow(log, filter)) || this.#parts.isQueued(group, filter);
+  }
+}

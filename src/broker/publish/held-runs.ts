@@ -1,0 +1,85 @@
+import { assert } from '../../base/assert.js';
+import { packetIdOf, topicBytesOf } from '../../wire/frame/frame.js';
+import type { Connection } from '../clients/connection.js';
+import type { PendingRun } from '../clients/pending-runs.js';
+import type { ShardContext } from '../context.js';
+import { findRepeated } from '../cursors/repeated-ids.js';
+import { pause, resume } from '../flow/throttle.js';
+import type { LogTarget } from '../model.js';
+import { APPENDED } from './appended.js';
+import { drop, finish } from './settle.js';
+import { routeOf } from './spread.js';
+
+/**
+ * Why a run is held:
+ * `moving`: its topic moves to another partition, or an earlier run of its connection is held.
+ * `repeated`: it has QoS 2 and may have been stored before, by streams that have changed since.
+ * `returned`: the leader of its log has heard that the stream is deleted, and this shard may not have.
+ */
+export type HoldReason = 'moving' | 'repeated' | 'returned';
+
+type Append = (context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean) => void;
+
+/**
+ * Makes a publish wait before it is appended, usually for a few milliseconds. Each connection has its own line, which keeps its order,
+ * and is not read while the line exists, which bounds it.
+ * @param append takes the run when it may go on.
+ */
+export function holdRun(context: ShardContext, pending: PendingRun, reason: HoldReason, append: Append): void {
+  const { connection, session, sessionUid, slab, offset, orderUs } = pending;
+  assert(slab !== null, 'the frames are staged');
+  let isStored = reason === 'repeated' ? null : false;
+  const held = { orderUs, maybeRelease: () => isStored !== null && maybeRelease(context, pending, reason, isStored, append) };
+  const line = context.heldRuns.get(connection) ?? [];
+  if (line.length === 0 && connection?.phase === 'connected') pause(context, connection);
+  context.heldRuns.set(connection, line);
+  pending.users += 1;
+  line.splice(reason === 'returned' ? line.findLastIndex((other) => other.orderUs <= orderUs) + 1 : line.length, 0, held);
+  if (sessionUid === 0) return;
+  const packetId = packetIdOf(slab.bytes, offset);
+  session?.durable?.receivedGroups.delete(packetId); // The group is not known yet, so PUBREL goes to all.
+  if (reason === 'repeated')
+    findRepeated(context, sessionUid, packetId, (isFound) => {
+      isStored = isFound;
+      releaseLine(context, connection);
+    });
+}
+
+/** Whether an earlier publish of the connection is held. */
+export function isHeld({ heldRuns }: ShardContext, connection: Connection | null): boolean {
+  return heldRuns.size > 0 && heldRuns.has(connection);
+}
+
+/** Appends what need not wait any longer. Called when streams become active, and on every tick. */
+export function releaseRuns(context: ShardContext): void {
+  for (const connection of context.heldRuns.keys()) releaseLine(context, connection);
+}
+
+function releaseLine(context: ShardContext, connection: Connection | null): void {
+  const line = context.heldRuns.get(connection);
+  if (line === undefined) return;
+  while (line.length > 0 && line[0].maybeRelease()) line.shift();
+  if (line.length > 0) return;
+  context.heldRuns.delete(connection);
+  if (connection?.phase === 'connected') resume(context, connection);
+}
+
+/** @param isStored some group has the message already. @returns false if the run has to wait. */
+function maybeRelease(context: ShardContext, pending: PendingRun, reason: HoldReason, isStored: boolean, append: Append): boolean {
+  const { connection, tenant, slab, sessionUid } = pending;
+  assert(slab !== null && tenant !== null, 'a held run is staged and has a tenant');
+  pending.topic = context.transport.internTopic(topicBytesOf(slab.bytes, pending.offset));
+  pending.generation = context.transport.topicGenerations[pending.topic];
+  const { log, isMoving } = routeOf(context, tenant, pending.topic);
+  // The client sends an unanswered QoS 2 message again, and may have finished it on another connection by now.
+  const isAbandoned = sessionUid !== 0 && connection?.phase !== 'connected';
+  if (isStored) finish(context, pending, APPENDED.durable);
+  else if (log === null || isAbandoned) finish(context, pending, APPENDED.failed);
+  else if (!isMoving && !(reason === 'returned' && log.stream === pending.target?.stream)) {
+    pending.target = log;
+    append(context, pending, log, pending.version === 5 && pending.count === 1);
+    drop(context, pending);
+  } else if (context.journal.state === 'writable') return false;
+  else finish(context, pending, APPENDED.full); // On a full disk the change may not become active for a long time.
+  return true;
+}
