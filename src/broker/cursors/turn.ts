@@ -43,22 +43,6 @@ export function whenSaved({ leadership }: ShardContext, { home }: Pick<DurableSe
   leadership.whenCommitted(home, done, () => assert(false, 'the lead of a lane group ends only with its shard'));
 }
 
-/** Waits for every group of this shard. New code waits for one group, with `leadership.whenCommitted`. */
-export function whenDurable({ leadership, journal }: ShardContext, done: () => void, lost: (() => void) | null = null): void {
-  const logs = [...journal.groups, ...journal.sessionGroups];
-  let open = logs.length;
-  let isLost = false;
-  const onOutcome = (): void => {
-    open -= 1;
-    if (open === 0) (isLost ? (lost ?? done) : done)();
-  };
-  const onLost = (): void => {
-    isLost = true;
-    onOutcome();
-  };
-  for (const log of logs) leadership.whenCommitted(log, onOutcome, onLost);
-}
-
 /** End of a turn: rows of sessions that somebody waits for ride in the commit of the turn. */
 export function writeRows(context: ShardContext): void {
   if (context.dirtySessions.size === 0) return;
