@@ -144,7 +144,7 @@ async function findAll(text: string, signal: AbortSignal): Promise<Found[]> {
     get<typeof GROUP_LIST>('/groups', { ...scope, match }, signal),
     get<typeof STREAM_LIST>('/streams', { ...scope, match }, signal),
     get<typeof TOPIC_TREE>('/topics', { ...scope, tenant: ownTenant(), match }, signal),
-    get<typeof USER_LIST>('/mqtt/users', { ...scope, prefix: text }, signal),
+    get<typeof USER_LIST>('/users', { ...scope, prefix: text }, signal),
   ]);
   const found = [
     ...rowsOf(clients).map(({ clientId, tenant, protocol }) =>

@@ -62,7 +62,7 @@ test('first rule: robust-ctl says how many clients it restricts, and offers to a
   assert.deepEqual(await takeRules(), ['no-guest', 'the-rest']);
 });
 
-test('first rule: the dialog says how many clients it restricts, and allows the rest', { skip: NO_BROWSER }, async (context) => {
+test('first rule: the dialog counts the clients that it cannot check, and allows the rest', { skip: NO_BROWSER }, async (context) => {
   const node = await sharedNode('runtime.shards=3', 'http.enabled=true');
   const operator = new Operator(node);
   await operator.allow('groups', '*', { actions: ['use-group'] }); // It is no rule about topics.
@@ -71,13 +71,14 @@ test('first rule: the dialog says how many clients it restricts, and allows the 
   await page.getByRole('link', { name: 'Rules' }).click();
   await page.getByRole('button', { name: 'New rule' }).click();
   const dialog = page.getByRole('dialog');
-  await dialog.getByText(/This applies to 1 connected client\./).waitFor();
+  await dialog.getByText(/This is the first rule about topics/).waitFor();
   await dialog.getByLabel('Name', { exact: true }).fill('no-guest');
   await dialog.locator('[name=permission]').selectOption('deny');
-  await dialog.getByLabel('Its name or address').fill('guest');
+  await dialog.getByLabel('User name').fill('guest');
   await dialog.getByLabel('Topic filter').fill('cmd/#');
-  await dialog.getByRole('button', { name: 'New rule' }).click();
-  await page.getByText(/^saved rule "no-guest"$/).waitFor();
+  await dialog.getByText(/1 connected client has not used any topic yet/).waitFor();
+  await dialog.getByRole('button', { name: 'Create' }).click();
+  await page.getByText('Saved the rule "no-guest".').waitFor();
   assert.deepEqual((await operator.ask(ACL_RULES.list, {})).items.map(({ name }) => name).sort(), ['groups', 'no-guest', 'the-rest']);
   await device.publishAsync('site/1', 'x', { qos: 1 });
 });

@@ -13,7 +13,7 @@ export async function allowUser(
 ): Promise<void> {
   for (const [action, text] of Object.entries(filters)) {
     for (const [place, filter] of text.split(/\s+/).filter(Boolean).entries())
-      await change('PUT', `/mqtt/acl-rules/${part(`${user} ${action} ${place + 1}`)}`, {
+      await change('PUT', `/acl-rules/${part(`${user} ${action} ${place + 1}`)}`, {
         ...{ tenant, permission: 'allow', principal: { kind: 'user', value: user }, actions: [action], filter },
       });
   }
@@ -21,5 +21,5 @@ export async function allowUser(
 
 /** With the first rule everything that no rule allows is forbidden: this keeps it as it is. @throws Problem. */
 export async function allowOthers(tenant: string): Promise<void> {
-  await change('PUT', `/mqtt/acl-rules/${part('the-rest')}`, { tenant, permission: 'allow', filter: '#', order: LAST });
+  await change('PUT', `/acl-rules/${part('the-rest')}`, { tenant, permission: 'allow', filter: '#', order: LAST });
 }

@@ -41,11 +41,14 @@ export function NewRule({ tenant, onCreated }: { readonly tenant: string; readon
     const preview = await get<typeof RULE_PUT_TEST>(path, ask);
     const allowsRest = fields.has('others');
     // An operator who submits faster than the preview appears must still see it.
-    if (impactOf(preview, allowsRest).affected > 0 && link.shownUrl !== urlOf(path, ask)) throw new Problem(1, t.rules.review);
+    const isRisky = impactOf(preview, allowsRest).affected > 0 || (preview.isFirst && !allowsRest);
+    if (isRisky && link.shownUrl !== urlOf(path, ask)) {
+      link.onEdit();
+      throw new Problem(1, t.rules.review);
+    }
     // The rule for the rest is saved first, so that no client is locked out in between.
-    if (allowsRest && preview.rest !== null)
-      await change('PUT', `/mqtt/acl-rules/${part(preview.rest.rule.name)}`, { ...preview.rest.rule });
-    await change('PUT', `/mqtt/acl-rules/${part(name)}`, {
+    if (allowsRest && preview.rest !== null) await change('PUT', `/acl-rules/${part(preview.rest.rule.name)}`, { ...preview.rest.rule });
+    await change('PUT', `/acl-rules/${part(name)}`, {
       tenant,
       permission: ask['permission'],
       order: Number(textOf(fields, 'order')),
@@ -95,8 +98,8 @@ function RuleFields({ tenant, link }: { readonly tenant: string; readonly link: 
   const [draft, setDraft] = useState<Draft | null>(null);
   const [restChoice, setRestChoice] = useState<boolean | null>(null);
   const actionSets = Object.entries(t.rules.actionSets[resource]);
-  const first = useAnswer<typeof FIRST_RULE_TEST>('/mqtt/acl-first-test', { tenant, action: actionSets[0][0].split(',')[0] });
-  const firstOfTopics = useAnswer<typeof FIRST_RULE_TEST>(resource === 'stream' ? '/mqtt/acl-first-test' : null, { tenant });
+  const first = useAnswer<typeof FIRST_RULE_TEST>('/acl-first-test', { tenant, action: actionSets[0][0].split(',')[0] });
+  const firstOfTopics = useAnswer<typeof FIRST_RULE_TEST>(resource === 'stream' ? '/acl-first-test' : null, { tenant });
   const preview = useAnswer<typeof RULE_PUT_TEST>(draft?.path ?? null, draft?.ask);
   const isShown = draft !== null && !preview.isAsking && preview.problem === null;
   const isFirst = first.value?.isFirst === true && !first.isAsking && (resource !== 'stream' || firstOfTopics.value !== null);

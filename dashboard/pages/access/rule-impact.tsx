@@ -75,6 +75,7 @@ function Findings({ preview, impact }: { readonly preview: RuleTestAnswer; reado
 
 function protocolsOf({ byProtocol }: Impact): string {
   return Object.entries(byProtocol)
+    .sort(([left], [right]) => right.localeCompare(left))
     .map(([protocol, clients]) => `${count(clients)} ${protocolName(protocol)}`)
     .join(', ');
 }

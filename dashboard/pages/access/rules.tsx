@@ -20,7 +20,7 @@ import { TryOut } from './try-out.js';
 /** The access rules of one tenant, in the order in which they are checked. */
 export function RulesPage({ query }: PlaceProps): JSX.Element {
   const tenant = query.get('tenant') ?? ownTenant();
-  const list = useList<AclRule>('/mqtt/acl-rules', { tenant });
+  const list = useList<AclRule>('/acl-rules', { tenant });
   return (
     <Page title={t.rules.title} about={t.rules.about(tenant)} actions={<NewRule tenant={tenant} onCreated={list.again} />}>
       <List
@@ -40,7 +40,7 @@ export function RulesPage({ query }: PlaceProps): JSX.Element {
 
 export function DeleteRule({ rule, onDone }: { readonly rule: AclRule; readonly onDone: () => void }): JSX.Element {
   const onDelete = async (): Promise<string> => {
-    await change('DELETE', `/mqtt/acl-rules/${part(rule.name)}`, { tenant: rule.tenant });
+    await change('DELETE', `/acl-rules/${part(rule.name)}`, { tenant: rule.tenant });
     onDone();
     return '';
   };

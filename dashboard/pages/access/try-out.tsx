@@ -14,7 +14,7 @@ export function TryOut({ tenant, user }: { readonly tenant: string; readonly use
   const [answer, setAnswer] = useState<AccessTestAnswer | null>(null);
   const onSubmit = async (fields: FormData): Promise<string> => {
     const ask = { tenant, user: user || textOf(fields, 'user'), action: textOf(fields, 'action'), topic: textOf(fields, 'topic') };
-    setAnswer(await get<typeof ACCESS_TEST>('/mqtt/acl-test', ask));
+    setAnswer(await get<typeof ACCESS_TEST>('/acl-test', ask));
     return '';
   };
   return (

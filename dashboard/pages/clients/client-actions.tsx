@@ -29,12 +29,12 @@ export function ClientActions({ details, isBanned, onDone }: ClientActionsProps)
   const onBan = async (fields: FormData): Promise<string> => {
     const time = BAN_MS[textOf(fields, 'time') as BanTime];
     const ban = { tenant, untilMs: time === 0 ? 0 : Date.now() + time, reason: textOf(fields, 'reason') };
-    await change('PUT', `/mqtt/bans/client/${part(clientId, 'value')}`, ban);
+    await change('PUT', `/bans/client/${part(clientId, 'value')}`, ban);
     onDone();
     return t.client.banned;
   };
   const onUnban = async (): Promise<string> => {
-    await change('DELETE', `/mqtt/bans/client/${part(clientId, 'value')}`, { tenant });
+    await change('DELETE', `/bans/client/${part(clientId, 'value')}`, { tenant });
     onDone();
     return '';
   };

@@ -44,8 +44,10 @@ export function ClientPage({ rest, query }: PlaceProps): JSX.Element {
   const name = { tenant, protocol: query.get('protocol') ?? '' };
   const options = { everyMs: AGAIN_MS };
   const shown = useAnswer<typeof CLIENT_DETAILS>(`/clients/${part(clientId, 'clientId')}`, { ...name, allowUnknown: true }, options);
-  const explained = useAnswer<typeof CLIENT_EXPLAIN>('/explain', { ...name, clientId, topic: topic || ANY_TOPIC }, options);
-  const bans = useAnswer<typeof BANS.list>('/mqtt/bans', { tenant, prefix: `client\0${clientId}`.slice(0, PREFIX_LENGTH_MAX) }, options);
+  // If several protocols have this ID, the explanation must be about the client that is shown.
+  const explainAsk = { tenant, clientId, protocol: shown.value?.protocol ?? name.protocol, topic: topic || ANY_TOPIC };
+  const explained = useAnswer<typeof CLIENT_EXPLAIN>('/explain', explainAsk, options);
+  const bans = useAnswer<typeof BANS.list>('/bans', { tenant, prefix: `client\0${clientId}`.slice(0, PREFIX_LENGTH_MAX) }, options);
   const details = shown.value;
   const client = details?.client ?? null;
   const isKnown = details !== null && details.state !== 'unknown';

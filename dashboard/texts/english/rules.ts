@@ -81,7 +81,7 @@ export const RULES = {
     },
     inPart: '(some topics)',
     moreClients: (count: string) => `${count} more are not listed.`,
-    review: 'The rule was not saved yet. Review the affected clients, then create it again.',
+    review: 'The rule was not saved yet. Review its effect on connected clients, then choose Create again.',
     deleteAbout: (name: string) => `Deletes the rule "${name}". The change applies immediately.`,
   },
   tryOut: {

@@ -37,7 +37,7 @@ export const ACCESS_TEST: Question<AccessTestAsk, AccessTestAnswer> = {
   asks: z.strictObject({
     tenant: tenantAsk,
     user: who.describe('User name; anonymous by default'),
-    clientId: who.describe('Client id; without a user and address, those of the connected MQTT client with this id are used'),
+    clientId: who.describe('Client id; without a user and address, those of the connected client with this id are used'),
     address: who.describe('IP address of the client'),
     action: z.enum(ACCESS_ACTION_WORDS).describe('Action to test'),
     topic: z
@@ -55,7 +55,7 @@ export const ACCESS_TEST: Question<AccessTestAsk, AccessTestAnswer> = {
     topic: z.string(),
     isOfSession: z.boolean(),
   }),
-  http: { method: 'GET', path: '/mqtt/acl-test' },
+  http: { method: 'GET', path: '/acl-test', formerPath: '/mqtt/acl-test' },
 };
 
 export interface FirstRuleAsk {
@@ -79,5 +79,5 @@ export const FIRST_RULE_TEST: Question<FirstRuleAsk, FirstRuleAnswer> = {
     action: z.enum(ACCESS_ACTION_WORDS).default('publish').describe('An action of the rule'),
   }),
   answers: z.looseObject({ isFirst: z.boolean(), clients: z.int() }),
-  http: { method: 'GET', path: '/mqtt/acl-first-test' },
+  http: { method: 'GET', path: '/acl-first-test', formerPath: '/mqtt/acl-first-test' },
 };

@@ -35,7 +35,8 @@ export function testAccess(
   { identity: given, prefersSession, action, topic, held, qos, isRetained }: AccessAsk,
 ): AccessAnswer {
   const session = prefersSession ? context.sessions.get(sessionKey(given.tenant, given.clientId)) : undefined;
-  const there = session !== undefined && session.connection !== null ? session.identity : null;
+  const ofSession = session !== undefined && session.connection !== null ? session.identity : null;
+  const there = ofSession ?? (prefersSession ? identityWithoutSession(context, given) : null);
   const identity = there ?? given;
   const isOfSession = there !== null;
   if (!isTopicAction(action)) return { ...decideOnName(context, identity, action, held), topic, isOfSession };
@@ -51,6 +52,14 @@ export function testAccess(
     topic: inside,
     isOfSession,
   };
+}
+
+/** The identity of a connected client that has no session, such as a Kafka client. */
+function identityWithoutSession({ connections }: ShardContext, { tenant, clientId }: Identity): Identity | null {
+  const found = connections.find(
+    (one) => one?.phase === 'connected' && one.identity?.clientId === clientId && one.identity.tenant === tenant,
+  );
+  return found?.identity ?? null;
 }
 
 function rewritten(context: ShardContext, { tenant, clientId, user, address }: Identity, action: TopicAction, name: string): string {

@@ -71,7 +71,7 @@ const CHECKS: { readonly [K in PlainKind]: Check<K> } = {
   'api-token': (edit, value) =>
     (value.tenant === '' ? null : edit.faultOfTenant(value.tenant)) ??
     faultOfName('name', value.name) ??
-    (TOKEN_HASH.test(value.hash) ? null : refuse('invalid', 'hash is no SHA-256 in hexadecimal')) ??
+    (TOKEN_HASH.test(value.hash) ? null : refuse('invalid', 'hash is not a hexadecimal SHA-256')) ??
     faultOfLength('comment', value.comment, COMMENT_LENGTH_MAX),
   setting: (edit, value) => faultOfScope(edit, value.scope) ?? faultOfName('key', value.key) ?? faultOfJson('value', value.value),
 };
@@ -86,7 +86,7 @@ export function putPlain<K extends PlainKind>(edit: Edit, kind: K, value: ValueB
 
 export function deletePlain<K extends PlainKind>(edit: Edit, kind: K, key: KeyByKind[K], expected: Expected): CommandOutcome {
   const current = edit.tables.get(kind, key);
-  if (current === null) return refuse('not-found', 'it is not there');
+  if (current === null) return refuse('not-found', 'does not exist');
   const fault = faultOfExpected(current, expected);
   if (fault !== null) return fault;
   edit.delete(kind, key);
@@ -107,38 +107,40 @@ export function faultOfAclRule(value: AclRuleValue): Refused | null {
 function faultOfScope(edit: Edit, scope: number): Refused | null {
   if (scope === 0) return null;
   const node = edit.tables.get('node', { id: scope });
-  return node === null || node.state === 'removed' ? refuse('not-found', `there is no node ${scope}`) : null;
+  return node === null || node.state === 'removed' ? refuse('not-found', `node ${scope} does not exist`) : null;
 }
 
 /** Whom a quota is about: `=name`, `*` or nothing. */
 function faultOfQuotaPart(field: string, text: string): Refused | null {
   if (text === '' || text === '*') return null;
-  return text.startsWith('=') ? faultOfName(field, text.slice(1)) : refuse('invalid', `${field} is "=" and a name, "*" or empty`);
+  return text.startsWith('=')
+    ? faultOfName(field, text.slice(1))
+    : refuse('invalid', `${field} must be "=" followed by a name, "*" or empty`);
 }
 
 function faultOfPrincipal({ kind, value }: Principal): Refused | null {
-  if (kind === 'any') return value === '' ? null : refuse('invalid', 'principal: "any" has no value');
+  if (kind === 'any') return value === '' ? null : refuse('invalid', 'principal: "any" takes no value');
   return faultOfName('principal', value) ?? (kind === 'address' ? faultOfNetwork('principal', value) : null);
 }
 
 /** What is allowed, and of what. */
 function faultOfActions({ actions, filter, qos, retain }: AclRuleValue): Refused | null {
-  if (actions.length === 0) return faultOfFilter('filter', filter) ?? refuse('invalid', 'actions: there is none');
+  if (actions.length === 0) return faultOfFilter('filter', filter) ?? refuse('invalid', 'actions: must not be empty');
   const thing = thingOf(actions);
   const other = actions.find((action) => ACCESS_ACTIONS[action] !== thing);
-  if (other !== undefined) return refuse('invalid', `actions: ${actions[0]} and ${other} need rules of their own`);
+  if (other !== undefined) return refuse('invalid', `actions: ${actions[0]} and ${other} need separate rules`);
   if (thing === 'topic') return faultOfFilter('filter', filter) ?? faultOfSet('actions', actions);
-  if (qos.length > 0 || retain !== 'any') return refuse('invalid', `qos, retain: ${actions[0]} has none`);
+  if (qos.length > 0 || retain !== 'any') return refuse('invalid', `qos, retain: not applicable to ${actions[0]}`);
   if (filter === '') return refuse('invalid', 'filter is empty');
   return faultOfLength('filter', filter, FILTER_LENGTH_MAX) ?? faultOfControls('filter', filter) ?? faultOfSet('actions', actions);
 }
 
 function faultOfSet(field: string, values: readonly (string | number)[]): Refused | null {
-  return new Set(values).size === values.length ? null : refuse('invalid', `${field}: one is named twice`);
+  return new Set(values).size === values.length ? null : refuse('invalid', `${field}: contains a duplicate`);
 }
 
 function faultOfScram(keys: readonly string[]): Refused | null {
-  if (keys.length > SCRAM_KEYS_MAX) return refuse('limit', `scram: there are ${keys.length}; ${SCRAM_KEYS_MAX} are allowed`);
+  if (keys.length > SCRAM_KEYS_MAX) return refuse('limit', `scram: has ${keys.length} keys; the limit is ${SCRAM_KEYS_MAX}`);
   for (const key of keys) {
     const fault = faultOfLength('scram', key, PASSWORD_HASH_LENGTH_MAX);
     if (fault !== null) return fault;

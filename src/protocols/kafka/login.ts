@@ -64,7 +64,7 @@ export class Login {
   /** What the client says by its mechanism. */
   step(context: ShardContext, connection: KafkaConnection, clientId: string, bytes: Uint8Array, done: (outcome: Outcome) => void): void {
     if (this.#mechanism === null) {
-      done({ refusal: 'SaslHandshake comes first' });
+      done({ refusal: 'SaslHandshake must be sent first' });
       return;
     }
     if (this.#mechanism === PLAIN) {
@@ -171,7 +171,8 @@ function factsOf(context: ShardContext, connection: KafkaConnection, { clientId,
 function letIn(context: ShardContext, connection: KafkaConnection, identity: Identity, bytes: Uint8Array): Outcome {
   const { tenant, clientId, user, address } = identity;
   const before = connection.identity;
-  if (before !== null && (before.user !== user || before.tenant !== tenant)) return { refusal: 'the connection is that of another user' };
+  if (before !== null && (before.user !== user || before.tenant !== tenant))
+    return { refusal: 're-authentication must not change the user' };
   const ban = context.bans.banOf(tenant, clientId, user, address, context.nowMs);
   if (ban !== null) {
     context.accessEvents.refused({ what: 'ban', why: ban.reason, tenant, clientId, user, address });

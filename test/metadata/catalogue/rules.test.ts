@@ -62,7 +62,7 @@ test('rules: a record that must be there and is not is told apart from one that 
   const machine = new Machine();
   refusals(machine, [
     [{ ...SAMPLES['put-user'], expected: 5 }, 'not-found', /does not exist/],
-    [SAMPLES['delete-user'], 'not-found', /not there/],
+    [SAMPLES['delete-user'], 'not-found', /does not exist/],
     [SAMPLES['change-cluster'], 'not-found', /no cluster/],
     [SAMPLES['change-stream'], 'not-found', /stream "events" does not exist/],
     [SAMPLES['delete-group'], 'not-found', /group "billing" does not exist/],
@@ -176,7 +176,7 @@ test('nodes: numbers and UUIDs are never used again, and removal is for good', (
     [{ ...SAMPLES['change-node'], id: 2 }, 'not-found', /node 2 does not exist/],
     [{ ...SAMPLES['change-node'], state: 'joining' }, 'invalid', /the node is active/],
     [{ ...SAMPLES['change-node'], roles: ['meta', 'meta'] }, 'invalid', /contains a duplicate/],
-    [{ kind: 'put-setting', value: { scope: 2, key: 'k', value: '1' }, expected: null }, 'not-found', /no node 2/],
+    [{ kind: 'put-setting', value: { scope: 2, key: 'k', value: '1' }, expected: null }, 'not-found', /node 2 does not exist/],
   ]);
   assert.equal(machine.accept(register('u3')).id, 3);
 });
@@ -301,10 +301,10 @@ test('rules: fields that are too long, empty or malformed are refused, each with
     [acl({ filter: '' }), 'invalid', /not a valid topic filter/],
     [acl({ filter: 'x'.repeat(65_536) }), 'limit', /filter/],
     [acl({ actions: [] }), 'invalid', /actions/],
-    [acl({ actions: ['publish', 'use-group'] }), 'invalid', /publish and use-group need rules of their own/],
-    [acl({ actions: ['use-group'] }), 'invalid', /use-group has none/],
+    [acl({ actions: ['publish', 'use-group'] }), 'invalid', /publish and use-group need separate rules/],
+    [acl({ actions: ['use-group'] }), 'invalid', /not applicable to use-group/],
     [acl({ actions: ['use-group'], qos: [], retain: 'any', filter: '' }), 'invalid', /filter is empty/],
-    [acl({ qos: [1, 1] }), 'invalid', /qos: one is named twice/],
+    [acl({ qos: [1, 1] }), 'invalid', /qos: contains a duplicate/],
     [acl({ qos: [3] }), 'invalid', /qos is 3/],
     [acl({ principal: { kind: 'any', value: 'x' } }), 'invalid', /principal/],
     [acl({ principal: { kind: 'user', value: '' } }), 'invalid', /principal is empty/],

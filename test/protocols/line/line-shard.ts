@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import type { Origin } from '../../../src/auth/ports.js';
 import type { BrokerEngine } from '../../../src/broker/engine.js';
 import { isShardHandOver, runShard } from '../../../src/runtime/shard/thread.js';
 import { runThread } from '../../../src/runtime/threads/hand-over.js';
@@ -8,6 +9,8 @@ import { CarriedConnections, NOBODY } from '../../../src/transport/carried-conne
 import type { ConnectionId } from '../../../src/transport/ports.js';
 import { StreamCarrier } from '../../../src/transport/stream-carrier.js';
 import { LineEngine } from './line-protocol.js';
+
+const ORIGIN: Origin = { listener: 'line', address: '', port: 0, isEncrypted: false, certificate: null, pskIdentity: '', tenant: '' };
 
 /* Thread of a shard that speaks the line protocol too, on `line-<shard>.sock` in its data directory. */
 runThread(isShardHandOver, (handOver, port) =>
@@ -22,7 +25,9 @@ runThread(isShardHandOver, (handOver, port) =>
 
 /** Listens on a unix socket. */
 function listen(broker: BrokerEngine, engine: LineEngine, path: string, take: (connection: ConnectionId) => void): void {
-  const { transport } = broker.context;
+  const { transport, connections, originOf } = broker.context;
+  // The runtime knows the origins of its own listeners only.
+  Object.assign(broker.context, { originOf: (id: ConnectionId) => (connections[id]?.protocol === engine.name ? ORIGIN : originOf(id)) });
   const carried = new CarriedConnections(transport, engine.connectionOptions, (connection) => {
     take(connection);
     transport.submit();

@@ -75,7 +75,7 @@ const BY_NAME: ReadonlyMap<string, Answerer> = new Map(ANSWERS.map((answerer) =>
 export async function answerQuestion(node: AskedNode, name: string, ask: unknown): Promise<object> {
   const known = BY_NAME.get(name);
   if (known === undefined)
-    throw new BrokerError('RMQ-1036', `(there is no question "${name}")`, {
+    throw new BrokerError('RMQ-1036', `(unknown operation "${name}")`, {
       cure: '/api/openapi.json lists all operations by their operationId',
     });
   const checked = known.question.asks.safeParse(ask);

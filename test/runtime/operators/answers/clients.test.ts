@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CLIENT_DETAILS, CLIENTS, type ClientsAsk, type ConnectedClient, DISCONNECT } from '../../../../src/admin/questions/clients.js';
 import { ACL_RULES } from '../../../../src/admin/questions/mqtt-access.js';
+import { ACCESS_TEST } from '../../../../src/admin/questions/mqtt-access-test.js';
 import { CLIENT_LIST } from '../../../../src/admin/questions/mqtt-clients.js';
 import { CLIENT_EXPLAIN, EXPLAIN } from '../../../../src/admin/questions/mqtt-explain.js';
 import { MESSAGE_FOLLOW } from '../../../../src/admin/questions/mqtt-follow.js';
@@ -141,6 +142,8 @@ test('explain and follow: a Kafka consumer has its group, partitions, lag and ri
   await eventually('it is explained', async () =>
     /^no: .*do not let it read "orders": rule "shut"/.test(await explain('billing-1', 'orders')),
   );
+  const tested = await askOf(node, ACCESS_TEST, { clientId: 'billing-1', action: 'read-stream', topic: 'other' });
+  assert.equal(tested.isOfSession, true, 'a test of access uses the identity of the connected Kafka client');
   await eventually('the producer is refused', () =>
     produce(producer, 'orders', 0, 7).then(
       () => false,

@@ -14,7 +14,13 @@ import { listenerOf } from '../../listener-rig.js';
 
 /* Kafka clients with client ids of their own, for the tests of the API and of the dashboard. */
 
-export const WITH_KAFKA: readonly string[] = ['kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'kafka.default_partitions=4'];
+/** Streams stay in a shared broker, so these tests have a node of their own. */
+export const WITH_KAFKA: readonly string[] = [
+  'node.id=clients',
+  'kafka.tcp.enabled=true',
+  'kafka.tcp.port=0',
+  'kafka.default_partitions=4',
+];
 
 /** Connects as a library does: it names its software, then asks for its topic, which creates it. */
 export async function connectKafka(context: TestContext, node: RunningNode, clientId: string, topic: string): Promise<KafkaClient> {
