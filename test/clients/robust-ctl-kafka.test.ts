@@ -32,10 +32,10 @@ test('robust-ctl: a consumer group is shown, set back only when somebody says ye
   });
   client.close();
   const end = (await read(broker, 'stream', 'describe', 'mqtt')).partitions[3].end;
-  assert.match(await said(broker, 'group', 'list'), new RegExp(`^GROUP .*\nbilling +default +classic +Empty +0 +1 +${end - 2}\n$`));
-  assert.match(await said(broker, 'group', 'show', 'billing'), new RegExp(`\nmqtt +3 +2 +0 +${end} +${end - 2} +- +- +-\n$`));
+  assert.match(await said(broker, 'group', 'list'), new RegExp(`^GROUP .*\nbilling +default +classic +Empty +0 +1 +${end - 2} +\\S.*\n$`));
+  assert.match(await said(broker, 'group', 'show', 'billing'), new RegExp(`\nmqtt +3 +2 +0 +${end} +${end - 2} +\\S.* +- +- +-\n$`));
   const shift = ['group', 'reset', 'billing', '--shift', '-1'];
-  assert.match(await said(broker, ...shift, '--dry-run'), /\nmqtt +3 +2 +1\n$/);
+  assert.match(await said(broker, ...shift, '--dry-run'), new RegExp(`\nmqtt +3 +2 +1 +${end - 1}\n$`));
   const unsure = await run(broker, ...shift);
   assert.match(unsure.err, /^RMQ-1025/);
   const offset = async (): Promise<number> => (await read(broker, 'group', 'show', 'billing')).partitions[0].offset;

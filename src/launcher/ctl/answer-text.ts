@@ -33,7 +33,12 @@ export function answerText(answer: object): string {
   if (entries.length === 1 && isFields(first[1])) return answerText(first[1]);
   const lines = entries.flatMap(([name, value]) => (isTable(value) ? [] : linesOf(name, value)));
   const tables = entries.flatMap(([, value]) => (isTable(value) ? [tableText(value, undefined)] : []));
-  return [...(lines.length === 0 ? [] : [facts(lines)]), ...tables].join('\n');
+  return sections(lines.length > 0 && facts(lines), ...tables);
+}
+
+/** Joins the parts of a page with empty lines, and leaves out those that are empty or false. */
+export function sections(...parts: readonly (string | false)[]): string {
+  return parts.filter(Boolean).join('\n');
 }
 
 export function valueText(name: string, value: unknown): string {

@@ -6,7 +6,9 @@ import { TENANT_VERBS } from './access/tenants.js';
 import { USERS } from './access/users.js';
 import { ASK_VERB } from './ask.js';
 import { AUDIT } from './audit-verbs.js';
+import { CLIENT_VERBS, TOPIC_VERBS } from './client-verbs.js';
 import { CLUSTER } from './cluster-verbs.js';
+import { CONSUMER_VERBS, TRANSACTION_VERBS } from './consumer-verbs.js';
 import { DASHBOARD_VERB } from './dashboard.js';
 import { DEMO_VERB } from './demo/demo.js';
 import { EVENTS_VERB } from './events.js';
@@ -14,8 +16,8 @@ import { GROUPS } from './group-verbs.js';
 import { JOURNAL } from './journal-verbs.js';
 import { CLIENTS } from './mqtt/clients.js';
 import { DELAYED, SHARED, SUBSCRIPTIONS, TOPICS } from './mqtt/delivery.js';
-import { EXPLAIN_VERB } from './mqtt/explain.js';
-import { FOLLOW_VERB } from './mqtt/follow.js';
+import { EXPLAIN_VERB, MQTT_EXPLAIN_VERB } from './mqtt/explain.js';
+import { FOLLOW_VERB, MQTT_FOLLOW_VERB } from './mqtt/follow.js';
 import { PUBLISH_VERB } from './mqtt/publish.js';
 import { RETAINED } from './mqtt/retained.js';
 import { SLOW } from './mqtt/slow.js';
@@ -46,7 +48,7 @@ const ALARMS: VerbGroup = {
 const MQTT: VerbGroup = {
   topic: 'mqtt',
   summary: 'MQTT: publish and subscribe, subscriptions, retained and delayed messages, traces',
-  verbs: [PUBLISH_VERB, SUBSCRIBE_VERB, ...[EXPLAIN_VERB, FOLLOW_VERB, ASK_VERB].map((page) => formerName(page, page.verb))],
+  verbs: [PUBLISH_VERB, SUBSCRIBE_VERB, ...[MQTT_EXPLAIN_VERB, MQTT_FOLLOW_VERB, ASK_VERB].map((page) => formerName(page, page.verb))],
   groups: [
     SUBSCRIPTIONS,
     SHARED,
@@ -57,7 +59,8 @@ const MQTT: VerbGroup = {
     AUTO_SUBSCRIBE,
     SLOW,
     TRACES,
-    ...[CLIENTS, SESSIONS, USERS, ACL, BAN_VERBS, TENANT_VERBS, ALARMS].map((group) => formerName(group, group.topic)),
+    CLIENTS,
+    ...[SESSIONS, USERS, ACL, BAN_VERBS, TENANT_VERBS, ALARMS].map((group) => formerName(group, group.topic)),
   ],
 };
 
@@ -66,9 +69,12 @@ export const COMMANDS: VerbGroup = {
   summary: 'Manage a running RobustMQ broker. Only journal verify and journal repair need a stopped one',
   verbs: [OVERVIEW_VERB, EXPLAIN_VERB, FOLLOW_VERB, EVENTS_VERB, DASHBOARD_VERB, DEMO_VERB, ASK_VERB],
   groups: [
-    CLIENTS,
+    CLIENT_VERBS,
+    TOPIC_VERBS,
     STREAMS,
+    CONSUMER_VERBS,
     GROUPS,
+    TRANSACTION_VERBS,
     SESSIONS,
     MQTT,
     USERS,

@@ -7,6 +7,7 @@ import {
   GROUP_RESET,
   GROUP_RESET_TEST,
   GROUP_SHOW,
+  type GroupPage,
   type GroupPartitionRow,
   type GroupResetAsk,
   type GroupResetRow,
@@ -14,7 +15,9 @@ import {
   type MemberRow,
 } from '../../admin/questions/groups.js';
 import { EXIT } from '../command-line.js';
-import { columns, counted, facts, json, numberText } from './columns.js';
+import { sections, tableText, valueText } from './answer-text.js';
+import { counted, facts, json, numberText } from './columns.js';
+import { transactionsText } from './consumer-verbs.js';
 import { warnOfSilence } from './node-client.js';
 import { readList } from './pages.js';
 import { questionVerb } from './question-verb.js';
@@ -39,7 +42,7 @@ export const GROUPS: VerbGroup = {
   summary: 'Kafka consumer groups: members, offsets, lag',
   verbs: [
     questionVerb('group list', GROUP_LIST, {
-      examples: ['group list', "group list --match 'billing-*' --state stable", 'group list -o json'],
+      examples: ['group list --sort lag', "group list --match 'billing-*' --state stable", 'group list -o json'],
       columns: [
         'group',
         'tenant',
@@ -48,6 +51,7 @@ export const GROUPS: VerbGroup = {
         'members',
         ['>PARTITIONS', (row) => moreText(row, row.partitions)],
         ['>LAG', (row) => moreText(row, row.lag)],
+        ['>TIME LAG', 'lagMs'],
       ],
     }),
     verb<TenantFlag>({
@@ -98,42 +102,46 @@ export const GROUPS: VerbGroup = {
 async function showGroup(call: RunCall, [name]: readonly string[], { tenant: of }: TenantFlag): Promise<number> {
   const { node, form, terminal } = call;
   const ask = { group: name, tenant: of, after: '', limit: ROWS_MAX };
-  const { group } = await node.put(GROUP_SHOW, { group: name, tenant: of });
+  const page = await node.put(GROUP_SHOW, { group: name, tenant: of });
   const partitions = await readList(call, GROUP_PARTITIONS, { ...ask, topic: '' });
   const members = await readList(call, GROUP_MEMBERS, ask);
   const silent = [...new Set([...partitions.silent, ...members.silent])];
-  if (form === 'json') await terminal.out(json({ group, partitions: partitions.items, members: members.items, silent }));
-  else await terminal.out(pageText(group, partitions.items, members.items));
+  if (form === 'json')
+    await terminal.out(
+      json({ group: page.group, transactions: page.transactions, partitions: partitions.items, members: members.items, silent }),
+    );
+  else await terminal.out(pageText(page, partitions.items, members.items));
   return warnOfSilence(terminal, { silent }) ? EXIT.failure : EXIT.ok;
 }
 
-function pageText(group: GroupRow, partitions: readonly GroupPartitionRow[], members: readonly MemberRow[]): string {
+function pageText({ group, transactions }: GroupPage, partitions: readonly GroupPartitionRow[], members: readonly MemberRow[]): string {
   const lag = partitions.reduce((sum, row) => sum + (row.lag ?? 0), 0);
-  const page = facts([
-    ['Group', group.group],
-    ['Tenant', group.tenant],
-    ['Type', group.type],
-    ['State', group.state],
-    ['Assignor', group.protocol === '' ? '-' : group.protocol],
-    ['Members', numberText(group.members)],
-    ['Lag', numberText(lag)],
-  ]);
-  const rows = partitions.map(({ topic, partition, offset, start, end, lag: behind, clientId, address, memberId }) => [
-    ...[topic, String(partition), maybe(offset), maybe(start), maybe(end), maybe(behind)],
-    ...[clientId, address, memberId].map((text) => (text === '' ? '-' : text)),
-  ]);
-  const head = ['TOPIC', '>PARTITION', '>OFFSET', '>START', '>END', '>LAG', 'CLIENT ID', 'ADDRESS', 'MEMBER'];
-  const tables = [`${page}\n${columns(head, rows)}`];
-  if (members.length > 0)
-    tables.push(
-      columns(
-        ['MEMBER', 'CLIENT ID', 'ADDRESS', 'INSTANCE', '>PARTITIONS'],
-        members.map(({ memberId, clientId, address, instanceId, partitions: count }) => {
-          return [memberId, clientId, address, instanceId === '' ? '-' : instanceId, numberText(count)];
-        }),
-      ),
-    );
-  return tables.join('\n');
+  return sections(
+    facts([
+      ['Group', group.group],
+      ['Tenant', group.tenant],
+      ['Type', group.type],
+      ['State', group.state],
+      ['Assignor', group.protocol || '-'],
+      ['Members', numberText(group.members)],
+      ['Lag', counted(lag, 'record')],
+      ['Time lag', valueText('lagMs', group.lagMs)],
+    ]),
+    transactionsText(transactions),
+    tableText(partitions, [
+      'topic',
+      'partition',
+      'offset',
+      'start',
+      'end',
+      'lag',
+      ['>TIME LAG', 'lagMs'],
+      'clientId',
+      'address',
+      ['MEMBER', 'memberId'],
+    ]),
+    members.length > 0 && tableText(members, [['MEMBER', 'memberId'], 'clientId', 'address', ['INSTANCE', 'instanceId'], 'partitions']),
+  );
 }
 
 async function resetGroup(call: RunCall, [group]: readonly string[], flags: ResetFlags): Promise<number> {
@@ -157,10 +165,13 @@ async function resetGroup(call: RunCall, [group]: readonly string[], flags: Rese
 
 function resetText(rows: readonly GroupResetRow[]): string {
   if (rows.length === 0) return 'the group has no matching offsets\n';
-  return columns(
-    ['TOPIC', '>PARTITION', '>OFFSET', '>NEW OFFSET'],
-    rows.map(({ topic, partition, before, offset }) => [topic, String(partition), maybe(before), String(offset)]),
-  );
+  return tableText(rows, [
+    'topic',
+    'partition',
+    ['>OFFSET', (row) => String(row.before ?? '-')],
+    ['>NEW OFFSET', 'offset'],
+    ['>NEW LAG', 'lag'],
+  ]);
 }
 
 function placeOf({ to, shift = 0 }: ResetFlags): Pick<GroupResetAsk, 'to' | 'value'> {
@@ -173,10 +184,6 @@ function placeOf({ to, shift = 0 }: ResetFlags): Pick<GroupResetAsk, 'to' | 'val
 
 function shiftNumber(text: string): number {
   return text.startsWith('-') ? -wholeNumber(text.slice(1)) : wholeNumber(text.replace(/^\+/, ''));
-}
-
-function maybe(value: number | null): string {
-  return value === null ? '-' : String(value);
 }
 
 function moreText({ hasMore }: GroupRow, count: number): string {

@@ -1,4 +1,5 @@
 import { statSync } from 'node:fs';
+import { STORAGE_SHOW } from '../../admin/questions/stream-storage.js';
 import { BrokerError } from '../../base/errors.js';
 import { EXIT } from '../command-line.js';
 import { askControl } from '../control-client.js';
@@ -7,6 +8,7 @@ import type { CheckJournal, LaneCheck } from '../ports.js';
 import { JOURNAL_STATUS, type JournalStatus } from './answers.js';
 import { bytesText, columns, counted, json, numberText, printable } from './columns.js';
 import { warnOfSilence } from './node-client.js';
+import { questionVerb } from './question-verb.js';
 import { confirm, type Terminal } from './terminal.js';
 import { type RunCall, type VerbGroup, verb, type YesFlag, yes } from './verb.js';
 
@@ -26,6 +28,7 @@ export const JOURNAL: VerbGroup = {
       examples: ['journal status', 'journal status -o json', 'journal status --data-path ./data'],
       run: showJournal,
     }),
+    questionVerb('journal usage', STORAGE_SHOW, { text: ({ text }) => `${text}\n` }),
     verb({
       verb: 'verify',
       summary: 'Check every file of a stopped broker for damage',
@@ -50,7 +53,8 @@ export const JOURNAL: VerbGroup = {
 
 async function showJournal({ node, form, terminal }: RunCall): Promise<number> {
   const answer = await node.ask({ verb: 'journal-status' }, JOURNAL_STATUS);
-  await terminal.out(form === 'json' ? json(answer) : statusText(answer));
+  const usage = form === 'table' && answer.silent.length === 0 ? await node.putIfPossible(STORAGE_SHOW, {}) : null;
+  await terminal.out(form === 'json' ? json(answer) : `${statusText(answer)}${usage === null ? '' : `\n${usage.text}\n`}`);
   return warnOfSilence(terminal, answer) ? EXIT.failure : EXIT.ok;
 }
 

@@ -3,7 +3,7 @@ import type { Answer } from '../../admin/questions/mqtt-sessions.js';
 import type { Question } from '../../admin/questions/question.js';
 import { BrokerError } from '../../base/errors.js';
 import { notRunning } from '../background.js';
-import { askControl } from '../control-client.js';
+import { askControl, RemoteError } from '../control-client.js';
 import type { ControlQuestion } from '../control-wire.js';
 import { STATUS_REPORT, type StatusReport } from '../status-page.js';
 import type { Terminal } from './terminal.js';
@@ -36,6 +36,16 @@ export class NodeClient {
   /** One of admin/questions. @throws as `ask`. */
   put<A extends object, R extends object>(question: Question<A, R>, ask: A): Promise<R> {
     return this.ask({ verb: 'ask', question: question.name, ask }, question.answers);
+  }
+
+  /** For details that a command can do without. @returns null if the server answers with an error. */
+  async putIfPossible<A extends object, R extends object>(question: Question<A, R>, ask: A): Promise<R | null> {
+    try {
+      return await this.put(question, ask);
+    } catch (error) {
+      if (error instanceof RemoteError) return null;
+      throw error;
+    }
   }
 
   #checked<T>(body: unknown, schema: z.ZodType<T>): T {

@@ -3,6 +3,7 @@ import { AUTH_SOURCE_LIST, AUTH_SOURCE_TEST } from '../../admin/questions/auth-s
 import { BRIDGE_LIST } from '../../admin/questions/bridges.js';
 import { NODE_SHOW, type NodePage, SETTING_LIST } from '../../admin/questions/node.js';
 import { bytesText, columns, facts, numberText, timeText } from './columns.js';
+import { HISTORY_VERB, RATES_VERB } from './history-verbs.js';
 import { showRows } from './pages.js';
 import { questionVerb } from './question-verb.js';
 import { settingRows } from './setting-rows.js';
@@ -16,7 +17,7 @@ interface SettingFlags extends LimitFlag {
 /** `robust-ctl node`: the broker as a process, and what it is connected with. */
 export const NODE: VerbGroup = {
   topic: 'node',
-  summary: 'This node: listeners, load, certificates, settings, bridges, authentication sources',
+  summary: 'This node: listeners, load, history, certificates, settings, bridges, authentication sources',
   verbs: [
     questionVerb('node show', NODE_SHOW, {
       examples: ['node show', 'node show -o json', 'node show --data-path ./data'],
@@ -36,6 +37,8 @@ export const NODE: VerbGroup = {
         );
       },
     }),
+    RATES_VERB,
+    HISTORY_VERB,
     questionVerb('node bridges', BRIDGE_LIST, {
       examples: ['node bridges', 'node bridges -o json', 'node bridges --data-path ./data'],
       columns: ['name', 'state', 'backlog', 'sent', 'received', ['LAST ERROR', faultText]],

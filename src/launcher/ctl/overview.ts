@@ -1,5 +1,6 @@
-import { OVERVIEW, type OverviewAnswer } from '../../admin/questions/overview.js';
-import { bytesText, columns, facts, numberText, rateText, secondText } from './columns.js';
+import { OVERVIEW, type OverviewPage } from '../../admin/questions/overview.js';
+import { sections, tableText } from './answer-text.js';
+import { bytesText, columns, durationText, facts, numberText, rateText, secondText } from './columns.js';
 import { questionVerb } from './question-verb.js';
 import type { Verb } from './verb.js';
 
@@ -8,7 +9,7 @@ export const OVERVIEW_VERB: Verb = questionVerb('overview', OVERVIEW, {
   text: pageText,
 });
 
-function pageText({ node, totals, rates, alarms, shards }: OverviewAnswer): string {
+function pageText({ node, totals, rates, alarms, shards, disk, protocols, dropReasons }: OverviewPage): string {
   const page = facts([
     ['Node', `${node.name}, version ${node.version}, running since ${secondText(node.startedAtMs)}`],
     ['Connections', numberText(totals.connections)],
@@ -18,10 +19,27 @@ function pageText({ node, totals, rates, alarms, shards }: OverviewAnswer): stri
     ['Received', `${rateText(rates.messagesIn)} messages/s, ${bytesText(rates.bytesIn)}/s`],
     ['Sent', `${rateText(rates.messagesOut)} messages/s, ${bytesText(rates.bytesOut)}/s`],
     ['Dropped', `${rateText(rates.drops)} messages/s`],
+    ['Disk', diskText(disk)],
     ['Alarms', alarms === 0 ? 'none' : `${numberText(alarms)}; see \`robust-ctl alarm list\``],
   ]);
   const rows = shards.map(({ shard, isServing, busy, connections, outputBytes }) => [
     ...[String(shard), isServing ? 'up' : 'down', `${Math.round(busy * 100)} %`, numberText(connections), bytesText(outputBytes)],
   ]);
-  return `${page}\n${columns(['>SHARD', 'STATE', '>BUSY', '>CONNECTIONS', '>OUTPUT BUFFERED'], rows)}`;
+  return sections(
+    page,
+    tableText(protocols, [
+      'protocol',
+      'connections',
+      ['>IN/S', (row) => rateText(row.messagesIn)],
+      ['>OUT/S', (row) => rateText(row.messagesOut)],
+    ]),
+    dropReasons.length > 0 && tableText(dropReasons, [['DROP REASON', 'reason'], 'total', ['>PER SECOND', 'rate'], 'lastAtMs']),
+    columns(['>SHARD', 'STATE', '>BUSY', '>CONNECTIONS', '>OUTPUT BUFFERED'], rows),
+  );
+}
+
+function diskText(disk: OverviewPage['disk']): string {
+  if (disk === null) return 'unknown';
+  const forecast = disk.fullInMs === null ? '' : disk.fullInMs === 0 ? ', full' : `, full in about ${durationText(disk.fullInMs)}`;
+  return `${bytesText(disk.freeBytes)} free of ${bytesText(disk.totalBytes)}${forecast}`;
 }

@@ -20,12 +20,15 @@ export async function readList<A extends PageAsk, Row>(
   const items: Row[] = [];
   const silent = new Set<number>();
   let after: string | null = '';
+  let isPartial = false;
   while (after !== null && items.length < ask.limit && !terminal.signal.aborted) {
     const page: Page<Row> = await node.put(question, { ...ask, after, limit: Math.min(PAGE_MAX, ask.limit - items.length) });
     items.push(...page.items);
     for (const shard of page.silent) silent.add(shard);
     after = page.next;
+    isPartial ||= ('isPartial' in page && page.isPartial === true) || ('isCut' in page && page.isCut === true);
   }
+  if (isPartial) terminal.err('the broker has too many entries to list them all; use a filter to find the others\n');
   return { items, isCut: after !== null, silent: [...silent] };
 }
 

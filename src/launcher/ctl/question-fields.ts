@@ -41,7 +41,7 @@ export function wordsOf(name: string): string {
 export function choicesOf(schema: Schema): readonly string[] {
   return alternativesOf(schema)
     .flatMap((alternative) => alternative.enum ?? [])
-    .filter((value) => value !== null)
+    .filter((value) => value !== null && value !== '')
     .map(String);
 }
 

@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import type { z } from 'zod';
-import { STREAM_RECORDS } from '../../admin/questions/stream-records.js';
+import { STREAM_PRODUCE, STREAM_RECORDS } from '../../admin/questions/stream-records.js';
 import { STREAM_CHANGE, STREAM_CREATE, STREAM_DELETE, STREAM_LIST, STREAM_SHOW } from '../../admin/questions/streams.js';
 import { assert } from '../../base/assert.js';
 import { tableAsMeant } from '../../settings/as-meant.js';
@@ -11,9 +11,11 @@ import {
   type StreamChanges,
   type StreamSettings,
 } from '../../settings/journal-schema.js';
+import { printable } from './columns.js';
 import { exportStream } from './export.js';
+import { questionVerb } from './question-verb.js';
 import type { WantedRecords } from './records.js';
-import { changeStream, createStream, deleteStream, describeStream, listStreams } from './stream-verbs.js';
+import { changeStream, createStream, deleteStream, describeStream, listStreams, type StreamOrder } from './stream-verbs.js';
 import { type TailStart, tailStart, tailStream } from './tail.js';
 import {
   appendList,
@@ -60,18 +62,22 @@ export const STREAMS: VerbGroup = {
   topic: 'stream',
   summary: 'Streams (Kafka topics) and their records',
   verbs: [
-    verb<TenantFlag & { readonly allTenants?: boolean }>({
+    verb<TenantFlag & { readonly allTenants?: boolean; readonly sort: StreamOrder }>({
       verb: 'list',
       summary: 'List the streams, with their size and retention',
       args: [],
-      options: [tenantOption(), new Option('--all-tenants', 'list the streams of all tenants').conflicts('tenant')],
-      examples: ['stream list', 'stream list --all-tenants -o json', 'stream list --tenant acme --data-path ./data'],
+      options: [
+        tenantOption(),
+        new Option('--all-tenants', 'list the streams of all tenants').conflicts('tenant'),
+        new Option('--sort <order>', 'sort by name, or largest first').choices(['name', 'bytes', 'records']).default('name'),
+      ],
+      examples: ['stream list', 'stream list --all-tenants --sort bytes', 'stream list --tenant acme --data-path ./data'],
       covers: [STREAM_LIST],
-      run: (call, _args, { allTenants, tenant }) => listStreams(call, allTenants === true ? null : tenant),
+      run: (call, _args, { allTenants, tenant, sort }) => listStreams(call, allTenants === true ? null : tenant, sort),
     }),
     verb<TenantFlag>({
       verb: 'describe',
-      summary: 'Show the settings of a stream, and its partitions with their offsets',
+      summary: 'Show the settings of a stream, its partitions with their offsets, and its open transactions',
       args: ['<stream>'],
       options: [tenantOption()],
       examples: ['stream describe mqtt', 'stream describe orders -o json', 'stream describe orders --config config/server.toml'],
@@ -128,6 +134,16 @@ export const STREAMS: VerbGroup = {
       examples: ['stream delete orders', 'stream delete orders --yes', 'stream delete orders --yes --if-exists'],
       covers: [STREAM_DELETE],
       run: (call, [name], flags) => deleteStream(call, { name, tenant: flags.tenant }, flags.yes === true, flags.ifExists === true),
+    }),
+    questionVerb('stream produce', STREAM_PRODUCE, {
+      args: ['name', 'payload'],
+      flags: { key: '-k, --key <key>', headers: '-H, --header <name=value>', partition: '-p, --partition <number>' },
+      examples: [
+        "stream produce orders 'hello'",
+        `stream produce orders '{"total": 12}' --key order-17 --header source=shop`,
+        "stream produce orders 'hello' --partition 3 --tenant acme -o json",
+      ],
+      text: ({ text }) => `${printable(text)}\n`,
     }),
     verb<TailFlags>({
       verb: 'tail',

@@ -1,13 +1,21 @@
+import { TENANTS } from '../../admin/questions/mqtt-rules.js';
+import { TRANSACTION_LIST } from '../../admin/questions/transactions.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import type { StreamChanges, StreamSettings } from '../../settings/journal-schema.js';
 import { formatDuration, formatSize } from '../../settings/units.js';
 import { EXIT } from '../command-line.js';
 import { RemoteError } from '../control-client.js';
+import { sections } from './answer-text.js';
 import { STREAM_CHANGE, STREAM_LIST, STREAM_PAGE, type StreamDefinition, type StreamPage } from './answers.js';
 import { bytesText, columns, counted, facts, json, numberText, printable } from './columns.js';
+import { transactionsText } from './consumer-verbs.js';
 import { type NodeClient, warnOfSilence } from './node-client.js';
 import { confirm } from './terminal.js';
 import type { RunCall } from './verb.js';
+
+const TRANSACTIONS_SHOWN = 10;
+
+export type StreamOrder = 'name' | 'bytes' | 'records';
 
 export interface NamedStream {
   readonly name: string;
@@ -15,8 +23,9 @@ export interface NamedStream {
 }
 
 /** @param tenant null lists the streams of all tenants. */
-export async function listStreams({ node, form, terminal }: RunCall, tenant: string | null): Promise<number> {
-  const answer = await node.ask({ verb: 'stream-list', tenant }, STREAM_LIST);
+export async function listStreams({ node, form, terminal }: RunCall, tenant: string | null, sort: StreamOrder): Promise<number> {
+  const listed = await node.ask({ verb: 'stream-list', tenant }, STREAM_LIST);
+  const answer = sort === 'name' ? listed : { ...listed, streams: [...listed.streams].sort((a, b) => b[sort] - a[sort]) };
   const head = [
     ...(tenant === null ? ['TENANT'] : []),
     'NAME',
@@ -42,12 +51,27 @@ export async function listStreams({ node, form, terminal }: RunCall, tenant: str
     definition.origin,
   ]);
   await terminal.out(form === 'json' ? json(answer) : columns(head, rows));
+  if (form === 'table' && tenant === DEFAULT_TENANT) {
+    const tenants = await node.putIfPossible(TENANTS.list, { after: '', limit: 2, tenant: '', prefix: '' });
+    if (tenants?.items.length === 2) terminal.err('streams of other tenants are not shown; use --all-tenants\n');
+  }
   return warnOfSilence(terminal, answer) ? EXIT.failure : EXIT.ok;
 }
 
 export async function describeStream({ node, form, terminal }: RunCall, stream: NamedStream): Promise<number> {
   const answer = await node.ask({ verb: 'stream-describe', ...stream }, STREAM_PAGE);
-  await terminal.out(form === 'json' ? json(answer) : pageText(answer));
+  const open = await node.putIfPossible(TRANSACTION_LIST, {
+    after: '',
+    limit: TRANSACTIONS_SHOWN,
+    match: '',
+    tenant: stream.tenant,
+    stream: stream.name,
+    group: '',
+  });
+  const transactions = open?.items ?? null;
+  await terminal.out(
+    form === 'json' ? json({ ...answer, transactions }) : sections(pageText(answer), transactionsText(transactions ?? [])),
+  );
   return warnOfSilence(terminal, answer) ? EXIT.failure : EXIT.ok;
 }
 

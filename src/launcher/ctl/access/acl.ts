@@ -1,15 +1,23 @@
 import { InvalidArgumentError, Option } from 'commander';
-import { firstRuleText, ruleForTheRest } from '../../../admin/questions/first-and-last.js';
+import { ruleForTheRest } from '../../../admin/questions/first-and-last.js';
 import { ACL_RULES, type AclRule } from '../../../admin/questions/mqtt-access.js';
 import { FIRST_RULE_TEST } from '../../../admin/questions/mqtt-access-test.js';
+import { RULE_DELETE_TEST, RULE_PUT_TEST } from '../../../admin/questions/rule-tests.js';
 import { ACCESS_ACTION_WORDS, isAccessAction, thingOf } from '../../../base/access-actions.js';
 import { tellDone } from '../pages.js';
 import { questionVerb } from '../question-verb.js';
-import { giveTimeToStop, offer } from '../terminal.js';
-import { type RunCall, type TenantFlag, tenant, type VerbGroup, verb, wholeNumber, type YesFlag } from '../verb.js';
+import { confirm } from '../terminal.js';
+import { type RunCall, type TenantFlag, tenant, type VerbGroup, verb, wholeNumber, type YesFlag, yes } from '../verb.js';
 import { ACL_TEST } from './acl-test.js';
+import { previewDelete, previewPut, showPreview, warningOf, warnOfRule } from './rule-preview.js';
 
-interface AddFlags extends TenantFlag, YesFlag {
+interface DryRunFlag {
+  readonly dryRun?: boolean;
+}
+
+const dryRun = (): Option => new Option('--dry-run', 'show which connected clients would be cut off, and change nothing');
+
+interface AddFlags extends TenantFlag, YesFlag, DryRunFlag {
   readonly user?: string;
   readonly client?: string;
   readonly address?: string;
@@ -42,7 +50,7 @@ export const ACL: VerbGroup = {
       verb: 'add',
       summary: 'Add or replace a rule for a user, a client, an address or all clients',
       description:
-        'Add or replace a rule for a user, a client, an address or all clients. The matching rule with the lowest order decides. Once there is a rule about ' +
+        'Add or replace a rule for a user, a client, an address or all clients. The matching rule with the lowest order decides. Once there is a rule for ' +
         'topics, everything that no rule allows is denied; the same goes for streams, consumer groups and transactional ids. For these three the filter ' +
         `is a name, or a prefix such as 'billing-*'. Actions: ${ACCESS_ACTION_WORDS.join(', ')}`,
       args: ['<name>', '<allow|deny>', '<filter>'],
@@ -58,14 +66,15 @@ export const ACL: VerbGroup = {
           .default('any'),
         new Option('--order <number>', 'priority: the matching rule with the lowest order decides').argParser(wholeNumber).default(100),
         new Option('--allow-rest', 'also add the rule "the-rest", which allows all other topics to all clients'),
-        new Option('-y, --yes', 'do not ask or pause before the first rule of a tenant'),
+        dryRun().conflicts('allowRest'),
+        new Option('-y, --yes', 'do not warn or pause before a first rule, or one that cuts off connected clients'),
       ],
       examples: [
         "acl add own-topics allow 'devices/${clientid}/#'",
-        "acl add no-guests deny '#' --address 192.168.7.0/24 --order 1",
+        "acl add no-guests deny '#' --address 192.168.7.0/24 --order 1 --dry-run",
         "acl add billing-groups allow 'billing-*' --user billing --action use-group,delete-group",
       ],
-      covers: [ACL_RULES.put, FIRST_RULE_TEST],
+      covers: [ACL_RULES.put, FIRST_RULE_TEST, RULE_PUT_TEST],
       faultOf: ([, permission], { user, client, address, action, allowRest }) => {
         if (allowRest === true && thingOf(action) !== 'topic') return '--allow-rest applies only to rules for MQTT topics';
         if (!isPermission(permission)) return 'the second argument must be allow or deny';
@@ -78,36 +87,28 @@ export const ACL: VerbGroup = {
           ...{ tenant: flags.tenant, name, order: flags.order, permission: isPermission(permission) ? permission : 'deny' },
           ...{ principal: principalOf(flags), actions: flags.action, filter, qos: flags.qos, retain: flags.retain },
         };
-        if (flags.allowRest === true || (flags.yes !== true && (await warnOfFirst(call, rule)))) await allowTheRest(call, rule.tenant);
+        if (flags.dryRun === true) return await showPreview(call, await previewPut(call, rule));
+        if (flags.allowRest === true || (flags.yes !== true && (await warnOfRule(call, rule)))) await allowTheRest(call, rule.tenant);
         return await tellDone(call, ACL_RULES.put, { ...rule, expected: null });
       },
     }),
     ACL_TEST,
-    questionVerb('acl delete', ACL_RULES.delete, {
-      confirm: ({ name }) => `Delete the rule "${name}"?`,
-      examples: ['acl delete no-guests', 'acl delete no-guests --yes', 'acl delete no-guests --tenant acme --yes -o json'],
+    verb<TenantFlag & YesFlag & DryRunFlag>({
+      verb: 'delete',
+      summary: 'Delete an access rule',
+      args: ['<name>'],
+      options: [tenant(), dryRun(), yes()],
+      examples: ['acl delete no-guests', 'acl delete own-topics --dry-run', 'acl delete no-guests --tenant acme --yes -o json'],
+      covers: [ACL_RULES.delete, RULE_DELETE_TEST],
+      run: async (call, [name], flags) => {
+        if (flags.dryRun === true) return await showPreview(call, await previewDelete(call, name, flags.tenant));
+        if (flags.yes !== true) call.terminal.err(await warningOf(previewDelete(call, name, flags.tenant)));
+        await confirm(call.terminal, flags.yes === true, `Delete the rule "${name}"?`);
+        return await tellDone(call, ACL_RULES.delete, { tenant: flags.tenant, name, expected: null });
+      },
     }),
   ],
 };
-
-/**
- * Warns before the first rule of its kind is written. A script is not held up: it is warned if clients are connected.
- * @returns whether the operator wants all other topics to stay allowed.
- */
-async function warnOfFirst({ node, terminal }: RunCall, rule: AclRule): Promise<boolean> {
-  const text = firstRuleText(rule);
-  if (text === '') return false;
-  const { isFirst, clients } = await node.put(FIRST_RULE_TEST, { tenant: rule.tenant, action: rule.actions[0] });
-  if (!isFirst) return false;
-  const affected = `This applies to ${clients} connected ${clients === 1 ? 'client' : 'clients'}`;
-  if (!terminal.isInteractive) {
-    if (clients > 0) terminal.err(`Warning: the first rule of its kind denies everything that it does not allow. ${affected}.\n`);
-    return false;
-  }
-  if (thingOf(rule.actions) === 'topic') return await offer(terminal, `${text}. ${affected}.`, 'Allow all other topics now?');
-  await giveTimeToStop(terminal, `${text}. ${affected}.`);
-  return false;
-}
 
 /** Written before the rule itself, so that no client is locked out in between. */
 async function allowTheRest({ node, terminal }: RunCall, ofTenant: string): Promise<void> {

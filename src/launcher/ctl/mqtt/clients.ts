@@ -1,17 +1,18 @@
 import { CLIENT_DISCONNECT, CLIENT_LIST, CLIENT_SHOW, type ClientRow } from '../../../admin/questions/mqtt-clients.js';
-import { bytesText, facts, numberText, rateText, secondText } from '../columns.js';
+import { trafficText } from '../client-verbs.js';
+import { bytesText, facts, numberText, secondText } from '../columns.js';
 import { questionVerb } from '../question-verb.js';
 import type { VerbGroup } from '../verb.js';
 
 export const CLIENTS: VerbGroup = {
   topic: 'client',
-  summary: 'Connected clients',
+  summary: 'Connected MQTT clients; robust-ctl client has all protocols',
   verbs: [
-    questionVerb('client list', CLIENT_LIST, {
+    questionVerb('mqtt client list', CLIENT_LIST, {
       examples: [
-        'client list --sort messagesInRate --limit 10',
-        "client list --match 'sensor-*' --address '10.0.*'",
-        "client list --user alice --listener 'mqtt.*' -o json",
+        'mqtt client list --sort messagesInRate --limit 10',
+        "mqtt client list --match 'sensor-*' --address '10.0.*'",
+        "mqtt client list --user alice --listener 'mqtt.*' -o json",
       ],
       columns: [
         'clientId',
@@ -29,17 +30,17 @@ export const CLIENTS: VerbGroup = {
         'drops',
       ],
     }),
-    questionVerb('client show', CLIENT_SHOW, {
-      examples: ['client show sensor-17', 'client show sensor-17 --tenant acme', 'client show sensor-17 -o json'],
+    questionVerb('mqtt client show', CLIENT_SHOW, {
+      examples: ['mqtt client show sensor-17', 'mqtt client show sensor-17 --tenant acme', 'mqtt client show sensor-17 -o json'],
       json: ({ client }) => client,
       text: ({ client }) => pageText(client),
     }),
-    questionVerb('client disconnect', CLIENT_DISCONNECT, {
+    questionVerb('mqtt client disconnect', CLIENT_DISCONNECT, {
       confirm: ({ clientId }) => `Disconnect "${clientId}"?`,
       examples: [
-        'client disconnect sensor-17',
-        'client disconnect sensor-17 --tenant acme --yes',
-        'client disconnect sensor-17 --yes -o json',
+        'mqtt client disconnect sensor-17',
+        'mqtt client disconnect sensor-17 --tenant acme --yes',
+        'mqtt client disconnect sensor-17 --yes -o json',
       ],
     }),
   ],
@@ -74,10 +75,6 @@ function pageText(client: ClientRow): string {
     ['Last activity', secondText(client.lastActivityAtMs)],
     ['Shard', String(client.shard)],
   ]);
-}
-
-function trafficText(messages: number, bytes: number, messageRate: number, byteRate: number): string {
-  return `${numberText(messages)} messages, ${bytesText(bytes)}; now ${rateText(messageRate)} messages/s, ${bytesText(byteRate)}/s`;
 }
 
 function addressText({ address, port }: ClientRow): string {

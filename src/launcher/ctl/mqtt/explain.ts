@@ -1,6 +1,6 @@
-import { EXPLAIN, type ExplainAnswer } from '../../../admin/questions/mqtt-explain.js';
+import { CLIENT_EXPLAIN, EXPLAIN, type ExplainAnswer, type ExplainAsk } from '../../../admin/questions/mqtt-explain.js';
 import { printable, timeText } from '../columns.js';
-import { questionVerb } from '../question-verb.js';
+import { type Layout, questionVerb } from '../question-verb.js';
 import type { Verb } from '../verb.js';
 
 /** The dashboard has the same words: dashboard/texts/en.ts. */
@@ -19,17 +19,20 @@ export const PUBLISHING: typeof VERDICTS = {
 /** What a client did last. */
 const EVENTS_SHOWN = 20;
 
-export const EXPLAIN_VERB: Verb = questionVerb('explain', EXPLAIN, {
+const LAYOUT: Layout<ExplainAsk, ExplainAnswer> = {
   args: [],
   flags: { clientId: '--client <id>', topic: '--topic <topic>' },
   examples: [
     'explain --client sensor-17 --topic commands/sensor-17',
     'explain --client sensor-17 --topic commands/all --tenant acme',
-    'explain --client dashboard --topic state/1 -o json',
+    'explain --client billing-1 --topic orders -o json',
   ],
   text: pageText,
   hasFailed: () => false,
-});
+};
+
+export const EXPLAIN_VERB: Verb = questionVerb<ExplainAsk, ExplainAnswer>('explain', CLIENT_EXPLAIN, LAYOUT);
+export const MQTT_EXPLAIN_VERB: Verb = questionVerb('mqtt explain', EXPLAIN, LAYOUT);
 
 function pageText({ verdict, sentences, publishing, isRetained, events, shard }: ExplainAnswer): string {
   const lines = [VERDICTS[verdict], ...sentences];

@@ -1,17 +1,21 @@
-import { FOLLOW, type FollowAnswer } from '../../../admin/questions/mqtt-follow.js';
+import { FOLLOW, type FollowAnswer, type FollowAsk, MESSAGE_FOLLOW } from '../../../admin/questions/mqtt-follow.js';
+import { tableText } from '../answer-text.js';
 import { columns, numberText, printable } from '../columns.js';
-import { questionVerb } from '../question-verb.js';
+import { type Layout, questionVerb } from '../question-verb.js';
 import type { Verb } from '../verb.js';
 
-export const FOLLOW_VERB: Verb = questionVerb('follow', FOLLOW, {
+const LAYOUT: Layout<FollowAsk, FollowAnswer> = {
   args: ['topic', 'payload'],
   flags: { qos: '-q, --qos <qos>', retain: '-r, --retain', clientId: '--as <client>' },
   examples: ["follow site/1/commands 'reboot'", "follow site/1/state 'on' --as sensor-17", "follow site/1/state 'on' --qos 0 -o json"],
   text: pageText,
   hasFailed: ({ isPublished }) => !isPublished,
-});
+};
 
-function pageText({ isPublished, rule, topic, stream, storedMs, receivers, more, silent }: FollowAnswer): string {
+export const FOLLOW_VERB: Verb = questionVerb('follow', MESSAGE_FOLLOW, LAYOUT);
+export const MQTT_FOLLOW_VERB: Verb = questionVerb('mqtt follow', FOLLOW, LAYOUT);
+
+function pageText({ isPublished, rule, topic, stream, storedMs, receivers, more, groups, moreGroups, silent }: FollowAnswer): string {
   if (!isPublished) return `${printable(`Not published to ${topic}: ${rule}.`)}\n`;
   const stored =
     stream === null
@@ -26,11 +30,16 @@ function pageText({ isPublished, rule, topic, stream, storedMs, receivers, more,
   const lines = [
     `Published to ${topic}: ${rule}.`,
     stored,
-    ...(receivers.length === 0 ? ['No client is subscribed.'] : []),
+    ...(receivers.length === 0 ? [groups.length === 0 ? 'No client is subscribed.' : 'No MQTT client is subscribed.'] : []),
     ...(silent.length === 0 ? [] : [`Shards that did not answer: ${silent.join(', ')}. Their receivers are missing.`]),
   ];
   const table = rows.length === 0 ? '' : `\n${columns(['CLIENT', 'OUTCOME', '>TIME', 'REASON'], rows)}`;
-  return `${lines.map(printable).join('\n')}\n${table}${more === 0 ? '' : `and ${numberText(more)} more\n`}`;
+  const readers = groups.length === 0 ? '' : `\n${tableText(groups, [['CONSUMER GROUP', 'group'], 'state', 'members', 'lag'])}`;
+  return `${lines.map(printable).join('\n')}\n${table}${moreText(more)}${readers}${moreText(moreGroups)}`;
+}
+
+function moreText(count: number): string {
+  return count === 0 ? '' : `and ${numberText(count)} more\n`;
 }
 
 function msText(ms: number | null): string {

@@ -1,4 +1,5 @@
-import { SLOW_LIST } from '../../../admin/questions/mqtt-slow.js';
+import { Option } from 'commander';
+import { SLOW_LIST, SLOW_SUBSCRIBERS } from '../../../admin/questions/mqtt-slow.js';
 import { EXIT } from '../../command-line.js';
 import { columns, json, numberText, secondText } from '../columns.js';
 import { warnOfSilence } from '../node-client.js';
@@ -8,15 +9,15 @@ export const SLOW: VerbGroup = {
   topic: 'slow',
   summary: 'Slow subscribers',
   verbs: [
-    verb<LimitFlag>({
+    verb<LimitFlag & { readonly tenant: string }>({
       verb: 'list',
       summary: 'List the slowest pairs of client and topic (mqtt.slow_subscriptions)',
       args: [],
-      options: [limit()],
+      options: [limit(), new Option('--tenant <name>', 'only this tenant').default('')],
       examples: ['mqtt slow list', 'mqtt slow list --limit 10', 'mqtt slow list -o json'],
-      covers: [SLOW_LIST],
+      covers: [SLOW_LIST, SLOW_SUBSCRIBERS],
       run: async ({ node, form, terminal }, _args, flags) => {
-        const answer = await node.put(SLOW_LIST, { limit: flags.limit });
+        const answer = await node.put(SLOW_SUBSCRIBERS, { tenant: flags.tenant, limit: flags.limit });
         if (form === 'json') await terminal.out(json(answer));
         else {
           const rows = answer.items.map(({ clientId, topic, longestMs, lastMs, count, lastAtMs }) => [
