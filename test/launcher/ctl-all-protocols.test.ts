@@ -65,7 +65,7 @@ test('stream produce: the record has its key and headers', async () => {
     { name: 'source', value: 'shop' },
     { name: 'a', value: 'b=c' },
   ]);
-  assert.match((await run(broker, 'stream', 'produce', 'orders', 'x', '--partition', '7')).err, /^RMQ-10(23|36) .*partition 7/);
+  assert.match((await run(broker, 'stream', 'produce', 'orders', 'x', '--partition', '7')).err, /^RMQ-1036 .*has partitions 0 to 0/);
 });
 
 test('what fills the disk: streams sort by size, other tenants are pointed to, and journal status explains its size', async () => {
@@ -75,6 +75,12 @@ test('what fills the disk: streams sort by size, other tenants are pointed to, a
   assert.match(err, /use --all-tenants/);
   assert.ok((await ctl('journal status')).includes((await ctl('journal usage')).slice(0, 12)));
   await eventually('the first second is sampled', async () => /^TIME +MESSAGES IN .*\n\d{4}-/.test(await ctl('node rates --seconds 60')));
+});
+
+test('tenant usage: the use of a tenant is shown against each quota that it has', async () => {
+  await ctl('tenant set small --streams 10 --storage 1GiB');
+  await ctl('stream create one --tenant small --partitions 1');
+  assert.match(await ctl('tenant usage small'), /^TENANT +CONNECTIONS .*\nsmall +0 .* 0 B of 1\.00 GiB +[12] of 10\n$/);
 });
 
 test('acl add and acl delete: the clients that a change cuts off are named before it is made', async (context) => {

@@ -87,7 +87,7 @@ test('ctl command line: what a stream cannot be is a usage error that names the 
     [/--retention-bytes 10 has no unit: write "10GiB"/, 'x', '--retention-bytes', '10'],
     [/--flush <when>.*Allowed choices/, 'x', '--flush', 'never'],
     [/flush = "none" needs storage = "memory"/, 'x', '--flush', 'none'],
-    [/compact = true with the same key/, 'x', '--compact', '--key', 'same'],
+    [/compact = true with a constant key/, 'x', '--compact', '--key', 'same'],
   ];
   for (const [message, ...args] of wrong) {
     const { exitCode, err } = refused('stream', 'create', ...args);

@@ -113,6 +113,15 @@ test('derived commands: a list reads page after page, and formats each column by
   assert.equal(ended.code, EXIT.failure);
 });
 
+test('derived commands: a question with the name of an existing command leaves that command as it is', () => {
+  const colliding = ['demo', 'stream', 'stream-tail'].map((name) => ({ ...QUESTIONS[0], name }));
+  for (const args of [['--help'], ['stream', '--help']])
+    assert.deepEqual(
+      parseCtlLine(args, '', () => colliding),
+      parseCtlLine(args, ''),
+    );
+});
+
 test('derived commands: a deletion needs a confirmation', async () => {
   await assert.rejects(run('stream widget delete orders'), /RMQ-1025/);
   assert.equal((await run('stream widget delete orders --yes -o json', { text: 'deleted' })).out, '{\n  "text": "deleted"\n}\n');

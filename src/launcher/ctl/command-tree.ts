@@ -117,6 +117,8 @@ function add(group: VerbGroup, above: readonly string[], question: AnyQuestion):
   const below = groups.find(({ topic }) => rest.startsWith(`${topic}-`));
   if (below !== undefined)
     return { ...group, groups: groups.map((one) => (one === below ? add(one, [...above, one.topic], question) : one)) };
+  // A command that already has these words keeps them. The question stays reachable by `ask`, and a test asks for a layout.
+  if (verbs.some(({ verb }) => verb === rest) || groups.some(({ topic }) => topic === rest)) return group;
   const topic = rest.slice(0, Math.max(0, rest.lastIndexOf('-')));
   if (topic === '' || verbs.some(({ verb }) => verb === topic))
     return { ...group, verbs: [...verbs, derivedVerb([...above, rest].join(' '), question)] };

@@ -79,7 +79,7 @@ export const GROUPS: VerbGroup = {
           .conflicts('to'),
         new Option('--topic <pattern>', 'only topics that match; * and ? are wildcards').default(''),
         new Option('-p, --partition <number>', 'only this partition').argParser(wholeNumber),
-        new Option('--dry-run', 'show the new offsets without setting them'),
+        new Option('--dry-run', 'show the new offsets without setting them; the group may have members'),
         tenant(),
         yes(),
       ],
@@ -150,7 +150,7 @@ async function resetGroup(call: RunCall, [group]: readonly string[], flags: Rese
     ...{ group, tenant: flags.tenant, topic: flags.topic, partition: flags.partition ?? null },
     ...{ ...placeOf(flags), after: '', limit: ROWS_MAX },
   };
-  const planned = await readList(call, GROUP_RESET_TEST, ask);
+  const planned = await readList(call, GROUP_RESET_TEST, { ...ask, whileActive: flags.dryRun === true });
   if (flags.dryRun === true) {
     await terminal.out(form === 'json' ? json(planned.items) : resetText(planned.items));
     return EXIT.ok;

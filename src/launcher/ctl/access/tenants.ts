@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Option } from 'commander';
 import { TENANT_CLEAR, TENANTS, type Tenant } from '../../../admin/questions/mqtt-rules.js';
+import { TENANT_USAGE_LIST, type TenantUsageRow } from '../../../admin/questions/tenant-usage.js';
 import { RemoteError } from '../../control-client.js';
 import { valueText } from '../answer-text.js';
 import { tellDone } from '../pages.js';
@@ -45,6 +46,21 @@ export const TENANT_VERBS: VerbGroup = {
       flags: { tenant: null },
       examples: ['tenant list', 'tenant list --limit 1000', 'tenant list -o json'],
       columns: [['TENANT', 'name'], ['QUOTAS', quotasText], 'comment'],
+    }),
+    questionVerb('tenant usage', TENANT_USAGE_LIST, {
+      args: ['tenant'],
+      examples: ['tenant usage', 'tenant usage acme', 'tenant usage -o json'],
+      columns: [
+        ['TENANT', 'name'],
+        ['>CONNECTIONS', usageOf('connections')],
+        ['>SESSIONS', usageOf('sessions')],
+        ['>SUBSCRIPTIONS', usageOf('subscriptions')],
+        ['>RETAINED', usageOf('retained')],
+        ['>MESSAGES/S', usageOf('messagesPerSecond')],
+        ['>BYTES/S', usageOf('bytesPerSecond')],
+        ['>STORAGE', usageOf('storageBytes')],
+        ['>STREAMS', usageOf('streams')],
+      ],
     }),
     verb<SetFlags>({
       verb: 'set',
@@ -128,6 +144,11 @@ function orNone(parse: (text: string) => number): (text: string) => number {
 /** Without a quota there is no limit. */
 function bytes(text: string): number {
   return amountLike('4MiB', { kind: 'size', usual: 0, min: 0, max: 2 ** 50 })(text).amount;
+}
+
+/** `3 of 10`, or only the use if there is no quota. */
+function usageOf(name: keyof Tenant['quotas']): (row: TenantUsageRow) => string {
+  return ({ usage, quotas }) => `${valueText(name, usage[name])}${quotas[name] === 0 ? '' : ` of ${valueText(name, quotas[name])}`}`;
 }
 
 function quotasText({ quotas }: Tenant): string {
