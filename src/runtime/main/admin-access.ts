@@ -1,4 +1,5 @@
 import type { AdminAccess, HealthCheck, NodeSample } from '../../admin/ports.js';
+import { SystemClock } from '../../base/clock.js';
 import { PRODUCT_VERSION } from '../../base/version.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import { COUNTER } from '../../transport/ports.js';
@@ -25,6 +26,9 @@ import type { MetadataLink } from './metadata-link.js';
 import type { SettingsInForce } from './settings-in-force.js';
 import type { Supervisor } from './supervisor.js';
 
+/** The usage of tenants takes a scan of all connections and sessions, which frequent scrapes must not repeat. */
+const TENANT_SAMPLES_FRESH_MS = 5000;
+
 /** What main knows of the node without asking anybody. */
 export interface NodeFacts {
   readonly settings: Pick<SettingsInForce, 'inForce' | 'origins'>;
@@ -48,9 +52,12 @@ export interface NodeFacts {
 
 export function adminAccess(node: NodeFacts): AdminAccess {
   const hasKafka = (): boolean => node.listeners.definitions.some(({ protocol }) => protocol === 'kafka');
+  const clock = new SystemClock();
   const polled = [
-    new PolledSamples(async () => (hasKafka() ? await node.answers.groupSamples() : [])),
-    new PolledSamples(() => node.answers.streamSamples()),
+    new PolledSamples(async () => (hasKafka() ? await node.answers.samples('groups') : []), clock),
+    new PolledSamples(async () => (hasKafka() ? await node.answers.samples('transactions') : []), clock),
+    new PolledSamples(() => node.answers.samples('streams'), clock),
+    new PolledSamples(() => node.answers.samples('tenants'), clock, TENANT_SAMPLES_FRESH_MS),
   ];
   return {
     version: PRODUCT_VERSION,

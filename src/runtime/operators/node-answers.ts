@@ -12,6 +12,7 @@ import type { CatalogueReader } from '../../metadata/ports.js';
 import type { ClusterQuestion } from '../metadata/orders.js';
 import type { PartitionExtent, PartitionPage, PartitionPlace, RecordLook } from '../shard/questions.js';
 import type { AboutNode } from './about-node.js';
+import type { SampleSource } from './answers/all-samples.js';
 import type { AskedNode } from './answers/answerer.js';
 import type { Enquiries } from './enquiries.js';
 import type {
@@ -92,16 +93,10 @@ export class NodeAnswers {
     return this.#asked.ordersDone();
   }
 
-  /** What `/metrics` says of consumer groups. */
-  async groupSamples(): Promise<readonly NodeSample[]> {
-    const { readGroupSamples } = await import('./answers/group-samples.js');
-    return await readGroupSamples(this.#asked);
-  }
-
-  /** Reads the sizes of streams for `/metrics`. */
-  async streamSamples(): Promise<readonly NodeSample[]> {
-    const { readStreamSamples } = await import('./answers/storage-samples.js');
-    return await readStreamSamples(this.#asked);
+  /** Asks the shards for one part of `/metrics`. */
+  async samples(source: SampleSource): Promise<readonly NodeSample[]> {
+    const { SAMPLE_SOURCES } = await import('./answers/all-samples.js');
+    return await SAMPLE_SOURCES[source](this.#asked);
   }
 
   /** @throws BrokerError RMQ-1018, RMQ-1022, RMQ-1023, RMQ-1024, and what answers of questions throw. */
@@ -249,7 +244,8 @@ export class NodeAnswers {
     const holder = bodies.find(([, session]) => session !== null)?.[0];
     if (holder === undefined) throw this.#noSession(clientId, silent);
     const ended = await this.#node.enquiries.ask(holder, { kind: 'end-session', clientId });
-    if (ended === null) throw new BrokerError('RMQ-1024', `(shard ${holder} has the session "${clientId}"; it may end yet)`);
+    if (ended === null)
+      throw new BrokerError('RMQ-1024', `(shard ${holder} has the session "${clientId}"; the deletion may still complete)`);
     if (!ended.body) throw this.#noSession(clientId, []);
     return { clientId };
   }
@@ -272,12 +268,12 @@ export class NodeAnswers {
 
   #streamOf(stream: StreamId): StreamDefinition {
     const definition = this.#node.reader.streamOfId(stream);
-    if (definition === null) throw new BrokerError('RMQ-1023', '(the stream was deleted meanwhile)');
+    if (definition === null) throw new BrokerError('RMQ-1023', '(the stream was deleted during the request)');
     return definition;
   }
 
   #noSession(clientId: string, silent: readonly ShardId[]): BrokerError {
-    if (silent.length > 0) return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other has the session "${clientId}")`);
+    if (silent.length > 0) return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other shard has the session "${clientId}")`);
     return new BrokerError('RMQ-1023', `(session "${clientId}")`);
   }
 }

@@ -103,7 +103,7 @@ test('node answers: a page is asked of those shards alone that have its partitio
     ],
   ]);
   await assert.rejects(answers.answer({ verb: 'stream-read', stream: 1, from: [[16, 0]] }), /RMQ-1023 .*partition 16 .* which has 16/);
-  await assert.rejects(answers.answer({ verb: 'stream-read', stream: 77, from: [] }), /RMQ-1023 .*deleted meanwhile/);
+  await assert.rejects(answers.answer({ verb: 'stream-read', stream: 77, from: [] }), /RMQ-1023 .*deleted during the request/);
 });
 
 test('node answers: sessions of all shards in one order, with what waits for them in all logs', async () => {
@@ -151,5 +151,5 @@ test('node answers: a session that nobody has is not found, unless a shard is si
   await assert.rejects(up.answer({ verb: 'session-show', clientId: 'c' }), /RMQ-1023 not found \(session "c"\)/);
   await assert.rejects(up.answer({ verb: 'session-delete', clientId: 'c' }), /RMQ-1023/);
   const down = setUp(() => null, [0]).answers;
-  await assert.rejects(down.answer({ verb: 'session-delete', clientId: 'c' }), /RMQ-1024 .*shard 0; no other has the session "c"/);
+  await assert.rejects(down.answer({ verb: 'session-delete', clientId: 'c' }), /RMQ-1024 .*shard 0; no other shard has the session "c"/);
 });

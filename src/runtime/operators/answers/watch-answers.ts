@@ -27,7 +27,7 @@ async function listAlarms({ watch }: AskedNode, ask: AlarmListAsk): Promise<Page
 
 async function startTrace(node: AskedNode, { seconds, ...order }: TraceStartAsk): Promise<{ readonly text: string }> {
   if (order.kind === 'topic' && checkFilter(order.value, Number.MAX_SAFE_INTEGER) !== 'ok')
-    throw new BrokerError('RMQ-1036', '(value: not a valid topic filter, or a shared one)');
+    throw new BrokerError('RMQ-1036', '(value: must be a valid topic filter and not a shared subscription)');
   node.watch.traces.start({ ...order, durationMs: seconds * 1000 }, node.clock.nowMs());
   await node.ordersDone(); // From now on every packet is noted.
   return { text: `trace "${order.name}" runs for ${seconds} s or until it has ${order.bytesMax} bytes` };
@@ -67,7 +67,7 @@ export const WATCH_ANSWERS: readonly Answerer[] = [
   answerer(TRACE_STOP, async (node, { name }) => {
     await node.ordersDone(); // What was noted up to now is on its way, in order.
     node.watch.traces.stop(name, node.clock.nowMs());
-    return { text: `ended the trace "${name}"` };
+    return { text: `stopped the trace "${name}"` };
   }),
   answerer(TRACE_DELETE, async ({ watch }, { name }) => {
     watch.traces.delete(name);

@@ -1,0 +1,112 @@
+# Example Prometheus alert rules for RobustMQ. Adjust the thresholds to your traffic.
+# The broker's own alarms (disk, memory, overload, certificates, refused publishes) are passed on by the two RobustMQAlarm rules.
+# Their thresholds are in [alarms] of the broker's settings, and docs/alarms.md says what to do about each.
+
+groups:
+  - name: robustmq
+    rules:
+      - alert: RobustMQDown
+        expr: up{job="robustmq"} == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped"
+          description: "Run robust-server status on the node. If the broker runs, check whether the token of Prometheus has expired."
+
+      - alert: RobustMQAlarmCritical
+        expr: robustmq_alarms_active{alarm=~"disk-full|publishes-refused|descriptors-short|overload-shedding"} > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} refuses clients or messages: {{ $labels.alarm }}"
+          description: "robust-ctl alarm list and the dashboard show the cause."
+
+      - alert: RobustMQAlarm
+        expr: robustmq_alarms_active{alarm!~"disk-full|publishes-refused|descriptors-short|overload-shedding"} > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has the alarm {{ $labels.alarm }}"
+          description: "robust-ctl alarm list and the dashboard show the cause."
+
+      - alert: RobustMQShardDown
+        expr: robustmq_shard_up == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Shard {{ $labels.shard }} of {{ $labels.instance }} is not running"
+          description: "Its partitions cannot be read or written. The log of the broker has the cause."
+
+      - alert: RobustMQNoLeader
+        expr: robustmq_raft_has_leader == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has no metadata leader"
+          description: "Users, rules and streams cannot be changed. Run robust-ctl cluster members, and start the nodes that are down."
+
+      - alert: RobustMQDiskAlmostFull
+        expr: robustmq_disk_used_bytes / robustmq_disk_total_bytes > 0.9
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          description: "Shorten the retention of the largest streams, or enlarge the disk."
+
+      - alert: RobustMQSlowDisk
+        expr: histogram_quantile(0.99, sum by (instance, le) (rate(robustmq_wal_fsync_seconds_bucket[5m]))) > 0.25
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Flushes on {{ $labels.instance }} take {{ $value | humanizeDuration }} (p99)"
+          description: "Every acknowledgement waits for a flush. Look for other load on the disk, or use a faster one."
+
+      - alert: RobustMQShardBusy
+        expr: avg_over_time(robustmq_shard_busy_ratio[5m]) > 0.9
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Shard {{ $labels.shard }} of {{ $labels.instance }} is {{ $value | humanizePercentage }} busy"
+          description: "Find the busiest clients in the dashboard, or add cores."
+
+      # A message without subscribers, an expired one, and one for a session that has ended are normal in MQTT.
+      - alert: RobustMQMessagesDropped
+        expr: sum by (instance, reason) (rate(robustmq_messages_dropped_total{reason!~"no-subscriber|expired|session-ended"}[5m])) > 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} drops {{ $value | humanize }} messages per second: {{ $labels.reason }}"
+          description: "docs/dropped-messages.md explains the reason, and robust-ctl explain checks one client."
+
+      - alert: RobustMQConsumerGroupLagging
+        expr: sum by (instance, tenant, group, topic) (robustmq_kafka_group_lag) > 10000
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Consumer group {{ $labels.group }} is {{ $value | humanize }} records behind on {{ $labels.topic }}"
+          description: "Run robust-ctl group show. The group may have no members, too few, or wait for an open transaction."
+
+      - alert: RobustMQTransactionOpenTooLong
+        expr: robustmq_kafka_oldest_transaction_seconds > 300
+        labels:
+          severity: warning
+        annotations:
+          summary: "A transaction of tenant {{ $labels.tenant }} has been open for {{ $value | humanizeDuration }}"
+          description: "It blocks consumers that read committed records. robust-ctl transaction list names its producer."
+
+      - alert: RobustMQTenantNearQuota
+        expr: robustmq_tenant_usage / robustmq_tenant_quota > 0.9
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Tenant {{ $labels.tenant }} uses {{ $value | humanizePercentage }} of its quota of {{ $labels.resource }}"
+          description: "At the quota, its clients are refused. Raise it with robust-ctl tenant set."

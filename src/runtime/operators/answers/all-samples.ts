@@ -1,0 +1,16 @@
+import type { NodeSample } from '../../../admin/ports.js';
+import type { AskedNode } from './answerer.js';
+import { readGroupSamples } from './group-samples.js';
+import { readTransactionSamples } from './open-transaction-samples.js';
+import { readStreamSamples } from './storage-samples.js';
+import { readTenantSamples } from './tenant-samples.js';
+
+export type SampleSource = 'groups' | 'streams' | 'tenants' | 'transactions';
+
+/** The parts of `/metrics` for which the shards are asked. */
+export const SAMPLE_SOURCES: Readonly<Record<SampleSource, (node: AskedNode) => Promise<readonly NodeSample[]>>> = {
+  groups: readGroupSamples,
+  streams: readStreamSamples,
+  tenants: readTenantSamples,
+  transactions: readTransactionSamples,
+};
