@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import type { Locator, Page } from 'playwright-core';
 import { GROUP_SHOW } from '../../src/admin/questions/groups.js';
+import { HISTORY_READ } from '../../src/admin/questions/history.js';
 import { STREAM_CREATE, STREAM_SHOW } from '../../src/admin/questions/streams.js';
 import { TENANT_USAGE_LIST } from '../../src/admin/questions/tenant-usage.js';
 import type { RunningNode } from '../../src/runtime/main/node.js';
@@ -10,6 +11,7 @@ import { connectClient, urlOf } from '../clients/running-broker.js';
 import { sharedBroker } from '../clients/shared-broker.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { readPartition } from '../protocols/kafka/read-partition.js';
+import { eventually } from '../resilience/deadline.js';
 import { listenerOf } from '../runtime/listener-rig.js';
 import { askOf, beginTransaction, commitOffsets, produceAged } from '../runtime/operators/answers/consumer-rig.js';
 import { accessFaults, NO_BROWSER, openDashboard } from './open-page.js';
@@ -18,6 +20,8 @@ import { accessFaults, NO_BROWSER, openDashboard } from './open-page.js';
 
 const CLICKS_MAX = 5;
 const HOUR_MS = 3_600_000;
+/** A rate needs several samples, which are five seconds apart. */
+const HISTORY_MS_MAX = 60_000;
 const IN_BROWSER = { skip: NO_BROWSER };
 let broker: RunningNode;
 let kafka: KafkaClient;
@@ -75,6 +79,17 @@ test('dashboard: the lagging group is found above MQTT sessions, and reset after
   await page.getByText('Reset 4 partitions.').waitFor();
   assert.equal((await askOf(broker, GROUP_SHOW, { group: 'billing' })).group.lag, 400);
   await page.locator('.stats').getByText('400', { exact: true }).waitFor();
+  await eventually(
+    'the charts have the new lag, and the rate of the stream',
+    async () => {
+      await produceAged(kafka, 'orders', 0, 1);
+      const { lag, lagMs } = (await askOf(broker, HISTORY_READ, { kind: 'group', name: 'billing', seconds: 300 })).series;
+      const { recordsIn } = (await askOf(broker, HISTORY_READ, { kind: 'stream', name: 'orders', seconds: 300 })).series;
+      const hasLag = lag.some((records, at) => records !== null && records >= 400 && records < 3600 && (lagMs[at] ?? 0) >= HOUR_MS);
+      return hasLag && recordsIn.some((rate) => rate !== null && rate > 0);
+    },
+    HISTORY_MS_MAX,
+  );
 });
 
 test('dashboard: a consumer that stands still leads to the open transaction that blocks it', IN_BROWSER, async (context) => {

@@ -30,7 +30,7 @@ export const STREAMS = {
   storage: {
     title: 'Disk use',
     journal: 'Journal segments',
-    pending: (size: string) => `and ${size} in the write-ahead log`,
+    pending: (size: string) => `and at least ${size} in the write-ahead log`,
     streams: 'Streams',
     streamsAbout: 'Readable records of all tenants',
     internal: 'Internal records',
@@ -185,7 +185,7 @@ export const STREAMS = {
       holds: (age: string, records: string) => `has been open for ${age} and holds back ${records} records.`,
       blocks: 'It blocks',
       cure: (timeout: string | null) =>
-        `The records become readable when its producer commits, aborts or restarts${timeout === null ? '' : `, or when it times out in ${timeout}`}.`,
+        `Consumers continue when its producer commits, aborts or restarts${timeout === null ? '' : `, or when it times out in ${timeout}`}.`,
     },
   },
 };

@@ -14,10 +14,11 @@ test('audited changes: no password, key, token or value of a setting is in what 
     recordOf({ kind: 'connector', key: connector, record: connector }),
     changedBy({ verb: 'ask', question: 'mqtt-user-put', ask: { tenant: 't', name: 'ann', password: 'S5' } }),
     changedBy({ verb: 'ask', question: 'mqtt-publish', ask: { topic: 't', payload: { base64: 'S7' } } }),
+    changedBy({ verb: 'ask', question: 'stream-produce', ask: { name: 's', key: 'S8', headers: [['token', 'S9']], payload: 'S7' } }),
     changedBy({ verb: 'cluster-join', address: 'a:1', token: 'S6' }),
   ];
   const text = JSON.stringify(written);
-  assert.doesNotMatch(text, /S[1-7]/);
+  assert.doesNotMatch(text, /S[1-9]/);
   for (const name of ['ann', 'metadata.token', 'http', 'mqtt-user-put', 'a:1', 'isSuperuser']) assert.ok(text.includes(name), name);
 });
 
