@@ -11,6 +11,8 @@ export interface AskFirstProps {
   readonly submit?: string;
   /** The primary action of its page. */
   readonly isMain?: boolean;
+  /** The dialog opens, but cannot be submitted. A notice in it should say why. */
+  readonly isDisabled?: boolean;
   /** A wider dialog, for a table with a preview. */
   readonly isWide?: boolean;
   /** Gets all fields after each edit, for a preview. */
@@ -34,6 +36,7 @@ export function AskFirst({
   submit = action,
   isMain = false,
   isWide = false,
+  isDisabled = false,
   onEdit,
   about,
   children,
@@ -72,7 +75,7 @@ export function AskFirst({
         <dialog ref={dialog} class={isWide ? 'wide' : ''} aria-label={action} onClose={() => setIsOpen(false)}>
           <h2>{action}</h2>
           <p class="quiet">{about}</p>
-          <Form submit={submit} isDanger={isDanger} onSubmit={onSubmit} onEdit={onEdit} buttons={cancel}>
+          <Form submit={submit} isDanger={isDanger} onSubmit={onSubmit} onEdit={onEdit} isDisabled={isDisabled} buttons={cancel}>
             {children}
           </Form>
         </dialog>

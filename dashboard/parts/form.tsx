@@ -163,6 +163,8 @@ export interface FormProps {
   readonly isDanger?: boolean;
   /** Puts the fields and the button in one row, for short queries without hints. */
   readonly isInline?: boolean;
+  /** The form cannot be submitted now. A notice in it should say why. */
+  readonly isDisabled?: boolean;
   /** More buttons, beside the one that submits. */
   readonly buttons?: ComponentChildren;
   /** Gets all fields after each edit, for a preview. */
@@ -176,6 +178,7 @@ export function Form({
   class: name = '',
   isDanger = false,
   isInline = false,
+  isDisabled = false,
   buttons,
   onEdit,
   children,
@@ -187,7 +190,7 @@ export function Form({
   });
   const onForm = async (event: TargetedSubmitEvent<HTMLFormElement>): Promise<void> => {
     event.preventDefault();
-    if (state.isBusy) return;
+    if (state.isBusy || isDisabled) return;
     const fields = new FormData(event.currentTarget);
     setState({ isBusy: true, done: '', problem: null });
     try {
@@ -202,7 +205,7 @@ export function Form({
       {children}
       <ProblemNotice problem={state.problem} />
       <div class="buttons">
-        <button type="submit" class={isDanger ? 'main danger' : 'main'} aria-disabled={state.isBusy}>
+        <button type="submit" class={isDanger ? 'main danger' : 'main'} aria-disabled={state.isBusy || isDisabled}>
           {submit}
         </button>
         {buttons}

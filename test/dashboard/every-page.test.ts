@@ -55,7 +55,7 @@ test('dashboard: a viewer is offered no change on any page, and no request is re
   const offers: string[] = [];
   for await (const view of tour(page, { places: DEMO_PLACES.filter((place) => !place.startsWith('#/traces')) })) {
     const buttons = await page.locator('main :is(.ask-first > button, button[type=submit])').allTextContents();
-    offers.push(...buttons.filter((text) => !/^(Explain|Search|Find|Test|Check)/.test(text)).map((text) => `${view}: ${text}`));
+    offers.push(...buttons.filter((text) => !/^(Explain|Search|Test)$/.test(text)).map((text) => `${view}: ${text}`));
   }
   assert.deepEqual(offers, []);
 });

@@ -146,7 +146,7 @@ test('dashboard: a message is followed to each of its receivers', { skip: NO_BRO
   await page.getByRole('button', { name: 'Publish' }).click();
   const way = page.getByRole('group', { name: 'Receivers' });
   for (const clientId of ['near', 'far']) await way.getByRole('row', { name: clientId }).getByText('acknowledged').waitFor();
-  await page.getByText(/in stream mqtt, partition \d+, offset \d+/).waitFor();
+  await page.getByText(/In stream mqtt, partition \d+, offset \d+/).waitFor();
   await page.getByRole('group', { name: 'Latest messages' }).getByText('hello').waitFor();
 });
 

@@ -30,7 +30,7 @@ test('dashboard: the overview marks a backlog that was not counted to its end', 
   const { page } = await openDashboard(context, await sharedBroker(...SETTINGS));
   const consumer = { kind: 'session', protocol: 'mqtt', tenant: 'default', name: 'away', filter: '', streams: [], state: 'Offline' };
   const row = { ...consumer, members: 0, lag: 7848, lagMs: 5000, isLowerBound: true, blockedMs: null };
-  const json = { items: [row], next: null, total: 1, totalLag: 7848, isPartial: false, silent: [] };
+  const json = { items: [row], next: null, total: 1, totalLag: 7848, isTotalLowerBound: true, isPartial: false, silent: [] };
   await page.route(/\/consumers\?/, (route) => route.fulfill({ json }));
   await page.reload();
   await page.getByRole('group', { name: 'Lagging consumers' }).getByText('at least 7,848').waitFor();
@@ -72,7 +72,7 @@ test('dashboard: when a rule locks publishers out, drops and an alarm lead to th
   await page.getByRole('heading', { level: 1, name: 'Alarms' }).waitFor();
   await page.locator('.notice', { hasText: 'publishes-refused' }).getByRole('link', { name: 'Recent changes' }).click();
   const change = page.getByRole('row', { name: 'no-guests' });
-  await change.getByText('Done').waitFor();
+  await change.getByText('Done', { exact: true }).waitFor();
   assert.match((await change.textContent()) ?? '', /Save access ruleno-guests of tenant plantDone/);
 });
 

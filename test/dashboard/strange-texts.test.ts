@@ -90,7 +90,7 @@ test(`dashboard: ${TEXTS} strange texts are shown as text, and nothing comes of 
 
     await Promise.all(texts.map(({ name, payload }) => publisher.publishAsync(name, payload, { qos: 1 })));
     await open(page, '#/streams/default/mqtt');
-    await checkAll(page, 'tbody .id > .foreign', names(80), 'topics');
+    await checkAll(page, 'tbody .id > .foreign', names(300), 'topics');
     const written = texts.flatMap(({ payload }) => (isUtf8(payload) ? [payload.toString()] : []));
     const beginnings = written.map((text) => text.slice(0, 140));
     await checkAll(page, 'summary > .foreign', beginnings, 'payloads');

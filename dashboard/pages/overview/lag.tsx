@@ -13,10 +13,9 @@ import { t } from '../../texts/texts.js';
 import { BLOCKED_MS_MIN, ConsumerLink, keyOfConsumer, lagText } from '../consumers/consumer-cells.js';
 
 export function lagStat(consumers: ConsumerPage | null): Stat {
-  const isLowerBound = consumers !== null && (consumers.isPartial || consumers.items.some((row) => row.isLowerBound));
   return {
     label: t.overview.lag,
-    value: `${isLowerBound ? '≥ ' : ''}${count(consumers?.totalLag)}`,
+    value: `${consumers?.isTotalLowerBound ? '≥ ' : ''}${count(consumers?.totalLag)}`,
     about: t.overview.lagAbout,
     link: linkToCause('consumers'),
   };
