@@ -9,9 +9,9 @@ import { t } from '../../texts/texts.js';
 import { startTrace, TraceLimits } from '../traces/traces.js';
 
 const HOUR_MS = 3_600_000;
-/** How long a ban lasts; 0: for ever. */
-export const BAN_MS = { hour: HOUR_MS, day: 24 * HOUR_MS, week: 168 * HOUR_MS, forever: 0 } as const;
-export type BanTime = keyof typeof BAN_MS;
+/** The durations of a ban; 0 is permanent. */
+const BAN_MS = { hour: HOUR_MS, day: 24 * HOUR_MS, week: 168 * HOUR_MS, forever: 0 } as const;
+type BanTime = keyof typeof BAN_MS;
 
 export interface ClientActionsProps {
   readonly details: ClientDetails;

@@ -37,17 +37,15 @@ export function TopicPage({ rest }: PlaceProps): JSX.Element {
         <>
           <Stats stats={statsOf(details)} />
           <div class="boxes">
-            <LatestMessages details={details} />
-            <Publish tenant={tenant} topic={topic} onPublished={() => setRound(round + 1)} />
-          </div>
-          <div class="boxes">
             <TopicClients details={details} />
             <TopicGroups details={details} />
           </div>
           <div class="boxes">
+            <Publish tenant={tenant} topic={topic} onPublished={() => setRound(round + 1)} />
             <TopicSubscribers details={details} />
-            <Retained key={round} tenant={tenant} topic={topic} />
           </div>
+          <LatestMessages details={details} />
+          <Retained key={round} tenant={tenant} topic={topic} />
         </>
       )}
     </Page>

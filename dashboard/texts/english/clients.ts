@@ -105,7 +105,6 @@ export const CLIENTS = {
     },
     events: 'Recent events',
     noEvents: 'No recent events.',
-    time: 'Time',
     event: 'Event',
     detail: 'Detail',
     filter: 'Topic filter',

@@ -9,7 +9,7 @@ export const RULES = {
   rules: {
     title: 'Rules',
     about: (tenant: string) =>
-      `Access rules for all clients of the tenant ${tenant}. The first matching rule decides. Once a kind of resource has a rule, ` +
+      `Access rules for all clients of the tenant "${tenant}". The first matching rule decides. Once a kind of resource has a rule, ` +
       'everything of that kind that no rule allows is denied.',
     none: 'No access rules',
     noneAbout: 'Every client of this tenant may use every topic, stream and consumer group.',
@@ -43,7 +43,6 @@ export const RULES = {
     patternHint: 'An exact name (billing-eu), a prefix (billing-*), or * for all',
     order: 'Order',
     orderHint: 'Rules with a lower order are checked first',
-    change: 'Change',
     create: 'New rule',
     createAbout: 'The rule applies immediately, also to connected clients.',
     created: (name: string) => `Saved the rule "${name}".`,
@@ -65,7 +64,7 @@ export const RULES = {
       `This would cut off ${affected.toLocaleString('en-GB')} of ${clients(connected)} (${protocols}).`,
     aloneCutsOff: (affected: number, connected: number, protocols: string) =>
       `Without the second rule, this would cut off ${affected.toLocaleString('en-GB')} of ${clients(connected)} (${protocols}).`,
-    harmless: (connected: number) => `None of the ${clients(connected)} would lose access to anything that it uses now.`,
+    harmless: (connected: number) => `No client would lose access to anything that it uses now (${clients(connected)} checked).`,
     noClients: 'No clients of this tenant are connected.',
     idle: (count: number) => `${clients(count)} ${plural(count, 'has', 'have')} not used any topic yet and could not be checked.`,
     offline: 'Offline clients are not checked.',

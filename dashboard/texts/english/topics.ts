@@ -5,7 +5,7 @@ import { plural } from './plural.js';
 export const TOPICS = {
   topics: {
     title: 'Topics',
-    about: (tenant: string) => `Kafka topics, and MQTT topics that had a message in the last hour, in the tenant ${tenant}.`,
+    about: (tenant: string) => `Kafka topics, and MQTT topics that had a message in the last hour, in the tenant "${tenant}".`,
     sections: 'Sections of Topics',
     tree: 'Topic tree',
     path: 'Position in the tree',

@@ -6,7 +6,7 @@ import { readClient } from './client-details-answer.js';
 import { listClients } from './client-list-answers.js';
 import type { HistorySource } from './history-source.js';
 
-/** The clients that send most are sampled too, so that they have a history before anybody opens them. */
+/** The clients that send and receive most are sampled too, so that they have a history before anybody opens them. */
 const BUSIEST = 10;
 
 export const CLIENT_HISTORY: HistorySource = {
@@ -15,9 +15,11 @@ export const CLIENT_HISTORY: HistorySource = {
   async sample(node, watched) {
     const samples: SubjectSample[] = [];
     for (const subject of watched) samples.push(...(await sampleWatched(node, subject)));
-    const { items } = await listClients(node, { ...ANY_CLIENT, sort: 'messagesInRate', after: '', limit: BUSIEST });
-    for (const client of items)
-      if (client.messagesInRate > 0) samples.push({ tenant: client.tenant, name: client.clientId, values: ratesOf(client) });
+    for (const sort of ['messagesInRate', 'messagesOutRate'] as const) {
+      const { items } = await listClients(node, { ...ANY_CLIENT, sort, after: '', limit: BUSIEST });
+      for (const client of items)
+        if (client[sort] > 0) samples.push({ tenant: client.tenant, name: client.clientId, values: ratesOf(client) });
+    }
     return samples;
   },
 };

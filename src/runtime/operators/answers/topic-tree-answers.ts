@@ -49,7 +49,7 @@ async function listTopics(node: AskedNode, { after, limit, sort, ...ask }: Topic
   };
 }
 
-async function showTopic(node: AskedNode, { tenant, topic }: TopicAsk): Promise<TopicDetails> {
+export async function showTopic(node: AskedNode, { tenant, topic }: TopicAsk): Promise<TopicDetails> {
   if (!isTopicName(topic)) throw new BrokerError('RMQ-1036', '(topic: must not contain the wildcards + and #)');
   const named = [topic, dottedName(topic)].find((name) => name !== null && node.catalogue.get('stream', { tenant, name }) !== null) ?? '';
   const { bodies, silent } = await node.askAll('topic-use', { tenant, topic, stream: named });
