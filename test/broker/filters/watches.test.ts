@@ -1,0 +1,191 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ShardContext } from '../../../src/broker/context.js';
+import { filterRows } from '../../../src/broker/filters/filter-rows.js';
+import { serveWatches } from '../../../src/broker/filters/serve-watches.js';
+import { ShardFilters } from '../../../src/broker/filters/shard-filters.js';
+import { StreamChanges } from '../../../src/broker/filters/stream-changes.js';
+import { PAGE_FILTERS_MAX } from '../../../src/broker/filters/watch-requests.js';
+import { Watches } from '../../../src/broker/filters/watches.js';
+import { Leadership } from '../../../src/broker/leadership/leadership.js';
+import { Peers } from '../../../src/broker/peers/peers.js';
+import type { StreamDefinition } from '../../../src/broker/streams/definition.js';
+import { StreamResolver } from '../../../src/broker/streams/stream-resolver.js';
+import type { GroupId, GroupLog } from '../../../src/journal/ports.js';
+import { MemoryDisk } from '../../../src/storage/memory-disk.js';
+import { openMemoryStore } from '../../../src/storage/memory-store.js';
+import { JournalRig, SETTINGS } from '../../journal/log/rig.js';
+
+const NO_CURSORS: ReadonlyMap<GroupId, unknown> = new Map();
+
+function stream(id: number, name: string): StreamDefinition {
+  const rest = { filters: [], key: '{topic}', takesQos0: true, topicConfigs: [] };
+  return { ...rest, id, tenant: 'default', name, partitions: 1, storage: 'lmdb', settings: SETTINGS, origin: 'command' };
+}
+
+/** The revision of a list of streams is its length. With four groups, streams 1 and 2 are in groups 1 and 2. */
+const BEFORE = [stream(1, 'mqtt')];
+const AFTER = [...BEFORE, stream(2, 'jobs')];
+
+/** One shard with a real journal, and without sessions. */
+class FilterRig {
+  readonly rig: JournalRig;
+  readonly filters: ShardFilters;
+  readonly watches: Watches;
+  readonly changes: StreamChanges;
+  readonly home: GroupLog;
+  readonly moving = new Map<number, { readonly home: GroupLog }>();
+  readonly #resolver: StreamResolver;
+  readonly #later: (() => void)[] = [];
+
+  constructor(disk: MemoryDisk, streams: readonly StreamDefinition[]) {
+    this.rig = new JournalRig({ store: openMemoryStore(disk) });
+    const { journal } = this.rig;
+    const allGroups = journal.groups.map(({ id }) => id);
+    const logs = { shape: journal.shape, groups: journal.groups, allGroups, group: (id: GroupId) => journal.group(id) };
+    this.#resolver = new StreamResolver(journal, streams);
+    const parts = { self: 0, shardCount: 1, seed: 1, post: () => {}, onChanged: () => {}, isQueued: () => false };
+    this.filters = new ShardFilters(parts, { journal: logs, resolver: this.#resolver, revision: streams.length });
+    let ticket = 0;
+    const peers: Peers = new Peers({ journal, send: (_to, message) => peers.onMessage(0, message), takeTicket: () => ++ticket });
+    const leadership = new Leadership(journal.groups);
+    const broker = { filters: this.filters, queues: { missingParts: () => [] } };
+    const host = { broker, journal, peers, leadership, moving: this.moving, nowMs: 0, later: (run: () => void) => this.#later.push(run) };
+    this.watches = new Watches(host);
+    this.changes = new StreamChanges({ ...host, watches: this.watches });
+    this.home = journal.sessionGroups[0];
+    serveWatches(host as unknown as ShardContext); // As far as it goes.
+    journal.onCommitted = () => leadership.onCommitted();
+    journal.onReopened = (reopened) => {
+      const repeat = peers.endLeads(reopened);
+      leadership.reopen(reopened);
+      repeat();
+    };
+    this.rig.endTurn = () => leadership.endTurn();
+  }
+
+  /** Starts with restored sessions that have these filters. */
+  static async start(disk: MemoryDisk, streams: readonly StreamDefinition[], ...filters: string[]): Promise<FilterRig> {
+    const rig = new FilterRig(disk, streams);
+    for (const filter of filters) rig.subscribe(filter);
+    rig.changes.start();
+    await rig.settle();
+    return rig;
+  }
+
+  subscribe(filter: string): void {
+    this.watches.add(this.home, filter);
+    this.watches.watch(this.home, filter, NO_CURSORS, () => {});
+  }
+
+  change(streams: readonly StreamDefinition[]): void {
+    this.#resolver.update(streams);
+    this.filters.versions.add(streams.length);
+  }
+
+  isMoving(topic: string): boolean {
+    return this.filters.versions.isMoving(topic, this.#resolver.resolve(topic) ?? assert.fail('the topic has a log'));
+  }
+
+  /** The filters that each group has a row for. */
+  get rows(): string[][] {
+    return this.rig.journal.groups.map((log) => Array.from(filterRows(log), ([filter]) => filter));
+  }
+
+  async settle(): Promise<void> {
+    // One commit may cause the next. No conversation here has more steps than this.
+    for (let step = 0; step < 10; step += 1) {
+      for (const run of this.#later.splice(0)) run();
+      await this.rig.settle();
+    }
+  }
+}
+
+test('watches: a wildcard has a row in every group and an exact filter in one, and a restarted group indexes by them alone', async () => {
+  const disk = new MemoryDisk();
+  const first = await FilterRig.start(disk, BEFORE, '#', 'jobs');
+  assert.deepEqual(first.rows, [['#'], ['#', 'jobs'], ['#'], ['#']]);
+  const second = new FilterRig(disk, BEFORE);
+  assert.deepEqual(second.filters.indexed.matching(1, 'jobs').toSorted(), ['#', 'jobs']);
+  assert.deepEqual(second.filters.indexed.matching(2, 'jobs'), ['#']);
+  assert.equal(second.isMoving('jobs'), false);
+});
+
+test('watches: positions come before the commit, and a row that is lost with its lead is written again before the confirmation', async () => {
+  const rig = await FilterRig.start(new MemoryDisk(), BEFORE);
+  const events: string[] = [];
+  rig.subscribe('jobs');
+  rig.watches.whenPlaced(() => events.push('placed'));
+  rig.watches.whenCommitted(() => events.push('committed'));
+  rig.watches.send();
+  rig.rig.journal.endLead(rig.rig.journal.groups[1]);
+  assert.deepEqual(events, ['placed']);
+  await rig.settle();
+  assert.deepEqual(events, ['placed', 'committed']);
+  assert.deepEqual(rig.rows[1], ['jobs']);
+});
+
+test('watches: row and index go with the last subscription, unless another one comes before its end is committed', async () => {
+  const rig = await FilterRig.start(new MemoryDisk(), BEFORE, 'jobs', 'jobs');
+  const log = rig.rig.journal.groups[1];
+  log.openIndex('jobs');
+  rig.watches.remove(rig.home, 'jobs');
+  await rig.settle();
+  rig.watches.remove(rig.home, 'jobs');
+  rig.subscribe('jobs');
+  await rig.settle();
+  assert.deepEqual([rig.rows[1], [...log.indexKeys()]], [['jobs'], ['jobs']]);
+  rig.watches.remove(rig.home, 'jobs');
+  await rig.settle();
+  assert.deepEqual([rig.rows[1], [...log.indexKeys()]], [[], []]);
+  assert.ok(rig.filters.isEmpty);
+});
+
+test('watches: a start removes the rows that no restored session has, however many there are', async () => {
+  const disk = new MemoryDisk();
+  const filters = Array.from({ length: 2 * PAGE_FILTERS_MAX + 1 }, (_, number) => `devices/${number}`);
+  assert.deepEqual((await FilterRig.start(disk, BEFORE, ...filters)).rows[1], filters);
+  assert.deepEqual((await FilterRig.start(disk, BEFORE, 'devices/7')).rows, [[], ['devices/7'], [], []]);
+});
+
+test('watches: indexes of older data get rows if a session reads them, also where their topic was before, and the others go', async () => {
+  const rig = new FilterRig(new MemoryDisk(), AFTER);
+  const former = rig.rig.journal.groups[1];
+  for (const filter of ['jobs', 'forgotten']) former.openIndex(filter);
+  rig.watches.add(rig.home, 'jobs');
+  rig.watches.watch(rig.home, 'jobs', new Map([1, 3].map((group) => [group, null])), () => {});
+  rig.changes.start();
+  assert.ok(rig.isMoving('any'), 'nothing is appended before the rows are there');
+  await rig.settle();
+  assert.deepEqual(rig.rows, [[], ['jobs'], ['jobs'], []]);
+  assert.deepEqual([...former.indexKeys()], ['jobs']);
+  assert.equal(rig.isMoving('any'), false);
+});
+
+test('stream changes: a topic moves until its watches are committed and a leaving session has arrived; other topics never wait', async () => {
+  const rig = await FilterRig.start(new MemoryDisk(), BEFORE, 'jobs');
+  rig.moving.set(7, { home: rig.home });
+  rig.change(AFTER);
+  assert.deepEqual(
+    ['jobs', 'other', '#'].map((filter) => rig.filters.versions.hasNewGroups(filter)),
+    [true, false, false],
+  );
+  rig.watches.watch(rig.home, 'jobs', NO_CURSORS, () => {});
+  rig.changes.onChange();
+  await rig.settle();
+  rig.changes.checkDepartures();
+  assert.deepEqual([rig.isMoving('jobs'), rig.isMoving('other'), rig.filters.versions.groupsOf('jobs')], [true, false, [1, 2]]);
+  rig.moving.delete(7);
+  rig.changes.checkDepartures();
+  await rig.settle();
+  assert.deepEqual([rig.isMoving('jobs'), rig.filters.versions.groupsOf('jobs')], [false, [2]]);
+  assert.deepEqual(rig.rows, [[], ['jobs'], ['jobs'], []]);
+});
+
+test('stream changes: a start between the two steps holds every topic until it has finished the change', async () => {
+  const disk = new MemoryDisk();
+  await FilterRig.start(disk, BEFORE, 'jobs');
+  assert.ok(new FilterRig(disk, AFTER).isMoving('other'));
+  assert.deepEqual((await FilterRig.start(disk, AFTER, 'jobs')).rows[2], ['jobs']);
+  assert.equal(new FilterRig(disk, AFTER).isMoving('jobs'), false);
+});
