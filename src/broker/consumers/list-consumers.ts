@@ -46,7 +46,12 @@ export async function listConsumers(context: ShardContext, ask: ShardConsumersAs
   let isPartial = false;
   for (const source of SOURCES) {
     if (ask.kind !== '' && ask.kind !== source.kind) continue;
-    const isComplete = await source.visit(context, ask, source.knowsWholeLag ? rank : (facts) => consumers.push(facts));
+    const isComplete = await source.visit(context, ask, (facts) => {
+      // A tenant's name may contain * or ?, and its operators must not see the tenants that it would match as a pattern.
+      if (ask.tenant !== '' && facts.tenant !== ask.tenant) return;
+      if (source.knowsWholeLag) rank(facts);
+      else consumers.push(facts);
+    });
     isPartial ||= !isComplete;
   }
   for (const facts of candidates.values()) {

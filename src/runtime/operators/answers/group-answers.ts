@@ -17,6 +17,7 @@ import {
 } from '../../../admin/questions/groups.js';
 import type { Done, Page, PageAsk } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
+import { matchesGlob } from '../../../base/glob.js';
 import { sessionKey } from '../../../base/tenant-names.js';
 import type { GroupFacts, GroupPartitionFacts } from '../../../broker/groups/ports.js';
 import type { GroupChanged } from '../../../broker/operator/change-consumer-group.js';
@@ -63,8 +64,10 @@ async function listGroups(node: AskedNode, ask: GroupListAsk, only: readonly str
 
 /** Ranks all groups by their positions, then reads the rows of one page. */
 async function listGroupsByLag(node: AskedNode, ask: GroupListAsk): Promise<Page<GroupRow>> {
-  const { groups, silent } = await readGroupPositions(node, { match: ask.match, tenant: ask.tenant });
-  const wanted = groups.filter(({ state }) => ask.state === '' || ask.state.toLowerCase() === state.toLowerCase());
+  const { groups, silent } = await readGroupPositions(node, { match: ask.match, tenant: '' });
+  const wanted = groups
+    .filter(({ tenant }) => ask.tenant === '' || matchesGlob(ask.tenant, tenant))
+    .filter(({ state }) => ask.state === '' || ask.state.toLowerCase() === state.toLowerCase());
   const spans = await spansOf(node, wanted);
   const ranked = wanted.map(({ tenant, name, positions }) => ({ key: sessionKey(tenant, name), rank: lagAt(positions, spans).records }));
   const { items, next } = rankedPage(ranked, ask);

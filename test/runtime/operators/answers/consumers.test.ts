@@ -269,6 +269,7 @@ test('roles: viewers read, operators also produce, and a token of one tenant see
     assert.deepEqual([status, text.includes('default')], [200, false], path);
   }
   assert.match((await ofAcme('/consumers'))[1], /of-acme/);
+  assert.equal((await askOf(node, CONSUMER_LIST, { tenant: 'a*' })).total, 0, 'the name of a tenant is not a pattern');
   assert.deepEqual([(await viewer('/storage'))[0], (await ofAcme('/storage'))[0]], [200, 403]);
   assert.equal((await viewer('/streams/guarded/records', { payload: 'x' }))[0], 403);
   assert.equal((await ofAcme('/streams/guarded/records', { payload: 'x', tenant: 'default' }))[0], 403);
