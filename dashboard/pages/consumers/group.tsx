@@ -50,7 +50,7 @@ export function GroupPage({ rest, query }: PlaceProps): JSX.Element {
   const actions = group && (
     <>
       <ResetOffsets path={path} group={group} topics={topics} onDone={onReset} />
-      <AskFirst isForAdmins isDanger action={t.words.delete} about={t.group.deleteAbout} onDo={onDelete}>
+      <AskFirst isForAdmins isDanger isDisabled={group.members > 0} action={t.words.delete} about={t.group.deleteAbout} onDo={onDelete}>
         <StopFirst members={group.members} />
       </AskFirst>
     </>

@@ -55,6 +55,7 @@ export function ResetOffsets({ path, group: { tenant, members }, topics, onDone 
     <AskFirst
       isMain
       isWide
+      isDisabled={members > 0}
       action={t.reset.action}
       submit={t.reset.submit}
       about={t.reset.about}
