@@ -34,6 +34,7 @@ const ROWS: readonly (readonly string[])[] = [
     'docs/sessions.md',
     'docs/topics.md',
     'docs/monitoring.md',
+    'docs/http-api.md',
     'docs/dashboard.md',
     'docs/access.md',
   ],

@@ -6,10 +6,10 @@ const HEAD = `# Dropped messages
 
 <!-- Made from src/telemetry/metrics/drops.ts by \`npm run docs\`: change it there. -->
 
-Every message that does not arrive is counted in \`robustmq_messages_dropped_total\` with one of these reasons. \`robust-ctl mqtt explain\` says which of them a client has lost
-messages to.
+Every message that does not arrive is counted in \`robustmq_messages_dropped_total\` with one of these reasons. The overview of the
+[dashboard](dashboard.md) shows them, and [\`explain\`](monitoring.md#why-did-a-message-not-arrive) finds the reason for one client.
 
-| Reason | What happened | Lost to | Settings |
+| Reason | What happened | Affects | Settings |
 | --- | --- | --- | --- |
 `;
 

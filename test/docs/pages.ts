@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { alarmsPage } from './alarms-page.js';
 import { dropsPage } from './drops-page.js';
 import { errorsPage } from './errors-page.js';
 import { settingsPage } from './settings-page.js';
@@ -12,6 +13,7 @@ export const ROOT: string = findRoot();
 export const PAGES: readonly { readonly path: string; readonly text: () => string }[] = [
   { path: 'docs/settings.md', text: settingsPage },
   { path: 'docs/dropped-messages.md', text: dropsPage },
+  { path: 'docs/alarms.md', text: alarmsPage },
   { path: 'src/ERRORS.md', text: errorsPage },
 ];
 

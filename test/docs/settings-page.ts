@@ -1,3 +1,4 @@
+import { TLS_FIELDS } from '../../src/settings/listener-schema.js';
 import { type SettingFact, settingFacts } from '../../src/settings/reference.js';
 
 /* docs/settings.md, made from the schema by `npm run docs`. */
@@ -15,20 +16,30 @@ Every setting has a default. A setting can come from several places; later ones 
 | the environment | \`ROBUST_MQ_SERVER_MQTT_TCP_PORT=1884\` |
 | the command line | \`--set mqtt.tcp.port=1884\` |
 
-\`robust-server settings WORD\` prints entries of this page, \`robust-server check FILE\` finds mistakes in a file, and \`robust-server status -o json\` says where
-each value in force came from. [\`config/server.toml\`](../config/server.toml) is a commented example.
+\`robust-server settings WORD\` prints entries of this page, \`robust-server check FILE\` finds mistakes in a file, and \`robust-server status -o json\` shows where
+each current value came from. [\`config/server.toml\`](../config/server.toml) is a commented example, and the
+[production checklist](production.md) has a complete file for a server.
 
 **Units.** Durations are written \`"10s"\` (\`ms s m h d\`), sizes \`"64MiB"\` (\`B kB MB GB TB KiB MiB GiB TiB\`). A number without a unit is milliseconds or bytes and
-gives a warning; where that cannot be meant, as in \`session_expiry_max = 3600\`, it is refused. So is \`"6M"\`, which may mean months or minutes.
+gives a warning. It is refused if another unit was clearly meant, as in \`session_expiry_max = 3600\`. So is \`"6M"\`, which may mean months or minutes.
 
-**Paths** in a file are relative to that file; those of \`--set\` and the environment are relative to the working directory. If only the working directory has the
-file or the data, that place is used, with a warning. \`~/\` is the home folder.
+**Paths** in a file are relative to that file; those of \`--set\` and the environment are relative to the working directory. If a file or data directory exists only
+relative to the working directory, that one is used, with a warning. \`~/\` is the home folder.
 
 **Secrets** can come from a file (\`token_file\`, \`password_file\`) or from a variable (\`"\${NAME}"\`): see [secrets](running.md#secrets).
 
 **Takes effect.** *At once*: \`robust-server reload\` applies a change while clients stay connected. *After a restart*: \`reload\` names the change, and the old
-value stays in force until then.
+value applies until then.
 `;
+
+const TABLE_HEAD = '| Name | Type | Default | Takes effect | Meaning |\n| --- | --- | --- | --- | --- |\n';
+
+/** Settings that many sections have alike. They are listed once, and those sections link to them. */
+interface SharedTable {
+  readonly title: string;
+  readonly intro: string;
+  readonly facts: readonly SettingFact[];
+}
 
 export function settingsPage(): string {
   const sections = new Map<string, SettingFact[]>();
@@ -36,7 +47,42 @@ export function settingsPage(): string {
     const section = sectionOf(fact.path);
     sections.set(section, [...(sections.get(section) ?? []), fact]);
   }
-  return `${HEAD}${[...sections].map(([section, facts]) => `\n## ${section}\n\n${tableOf(facts)}`).join('')}`;
+  const factsOf = (section: string): SettingFact[] => sections.get(section) ?? [];
+  const serverNames = factsOf('[[mqtt.tls.sni]]');
+  const shared: SharedTable[] = [
+    {
+      title: 'Listener settings',
+      intro: 'Every MQTT and Kafka listener has these settings.',
+      facts: factsOf('[mqtt.tcp]').filter((fact) => !['enabled', 'port'].includes(nameOf(fact))),
+    },
+    {
+      title: 'TLS settings',
+      intro: 'Every listener with TLS has these settings.',
+      facts: factsOf('[mqtt.tls]').filter((fact) => nameOf(fact) in TLS_FIELDS),
+    },
+  ];
+  const own = [...sections].filter(([, facts]) => tableOf(facts) !== tableOf(serverNames));
+  return [
+    HEAD,
+    ...own.map(([section, facts]) => `## ${section}\n\n${sectionText(facts, shared)}`),
+    ...shared.map(({ title, intro, facts }) => `## ${title}\n\n${intro}\n\n${tableOf(facts)}`),
+    `Each entry of \`sni\`, such as \`[[mqtt.tls.sni]]\`, has:\n\n${tableOf(serverNames)}`,
+  ].join('\n');
+}
+
+/** Returns the table of a section, with links in place of the rows that a shared table has. */
+function sectionText(facts: readonly SettingFact[], shared: readonly SharedTable[]): string {
+  let rest = facts;
+  const links: string[] = [];
+  for (const table of shared) {
+    const rows = new Set(table.facts.map(rowOf));
+    const same = rest.filter((fact) => rows.has(rowOf(fact)));
+    if (same.length < 2) continue; // A link would be longer than the row.
+    rest = rest.filter((fact) => !same.includes(fact));
+    const link = `[${table.title}](#${table.title.toLowerCase().replace(' ', '-')})`;
+    links.push(same.length === rows.size ? `all ${link}` : `${same.map((fact) => `\`${nameOf(fact)}\``).join(', ')} of the ${link}`);
+  }
+  return `${tableOf(rest)}${links.length === 0 ? '' : `\nIt also has ${links.join(' and ')}.\n`}`;
 }
 
 /** `[mqtt.tcp]` or `[[streams]]`, as the table begins in a file. */
@@ -48,13 +94,18 @@ function sectionOf(path: string): string {
 }
 
 function tableOf(facts: readonly SettingFact[]): string {
-  const rows = facts.map((fact) => {
-    const name = fact.path.slice(fact.path.lastIndexOf('[].') + (fact.path.includes('[].') ? 3 : 1));
-    const types = fact.types.length === 0 ? '' : ` Only for ${fact.types.join(', ')}.`;
-    const usual = fact.defaults.length === 0 ? 'required' : fact.defaults.map(code).join(' ');
-    return `| \`${name}\` | ${cell(fact.form)} | ${usual} | ${fact.change} | ${cell(fact.meaning)}.${types} |\n`;
-  });
-  return `| Name | Type | Default | Takes effect | Meaning |\n| --- | --- | --- | --- | --- |\n${rows.join('')}`;
+  return `${TABLE_HEAD}${facts.map(rowOf).join('')}`;
+}
+
+function rowOf(fact: SettingFact): string {
+  const types = fact.types.length === 0 ? '' : ` Only for ${fact.types.join(', ')}.`;
+  const usual = fact.defaults.length === 0 ? 'required' : fact.defaults.map(code).join(' ');
+  return `| \`${nameOf(fact)}\` | ${cell(fact.form)} | ${usual} | ${fact.change} | ${cell(fact.meaning)}.${types} |\n`;
+}
+
+/** Returns the name of a setting within its section. */
+function nameOf({ path }: SettingFact): string {
+  return path.includes('[].') ? path.slice(path.lastIndexOf('[].') + 3) : path.slice(path.lastIndexOf('.') + 1);
 }
 
 function code(text: string): string {

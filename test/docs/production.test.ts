@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { developmentPair } from '../../src/runtime/tls/development-authority.js';
+import { blocksOf } from './code-blocks.js';
+import { ROOT } from './pages.js';
+
+const SETTINGS = readFileSync(join(ROOT, 'config/production.toml'), 'utf8');
+
+test('production settings: the checklist shows the file as it is', () => {
+  assert.equal(blocksOf('docs/production.md').find(({ language }) => language === 'toml')?.text, SETTINGS);
+});
+
+test('production settings: with a certificate beside the file, robust-server check finds no problem and no warning', (context) => {
+  const folder = mkdtempSync(join(tmpdir(), 'robustmq-production-'));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const { cert, key } = developmentPair(join(folder, 'authority'), Date.now());
+  writeFileSync(join(folder, 'server.pem'), cert);
+  writeFileSync(join(folder, 'server.key'), key, { mode: 0o600 });
+  writeFileSync(join(folder, 'broker.toml'), SETTINGS);
+
+  // The ports and the data directory of the example may be in use on this machine.
+  const local = [`data_path=${join(folder, 'data')}`, 'mqtt.tls.port=0', 'kafka.tls.port=0', 'http.port=0', 'grpc.port=0'];
+  const args = ['check', join(folder, 'broker.toml'), '-o', 'json', ...local.flatMap((assignment) => ['--set', assignment])];
+  const { status, stdout, stderr } = spawnSync(process.execPath, [join(ROOT, 'bin/robust-server'), ...args], { encoding: 'utf8' });
+  assert.equal(status, 0, stdout + stderr);
+  const { problems, warnings } = JSON.parse(stdout);
+  assert.deepEqual({ problems, warnings }, { problems: [], warnings: [] });
+});
