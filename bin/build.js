@@ -71,7 +71,7 @@ function buildPrograms() {
   buildNative();
   require('./uws.js').takeUws();
   if (!canBundle()) {
-    process.stderr.write('esbuild is not installed, so each start reads all modules one by one: `npm install` brings it.\n');
+    process.stderr.write('esbuild is not installed, so every start loads the modules one by one. Run `npm install` to add it.\n');
     return true;
   }
   const stamp = stampOf(PROGRAMS.folders);

@@ -32,7 +32,7 @@ function stackText(error, sites) {
   try {
     head = String(error);
   } catch {
-    head = 'an error that cannot be told';
+    head = 'an error that cannot be printed';
   }
   const unknown = sites.filter((site) => bundles.has(site.getFileName()) && !places.has(placeOf(site)));
   for (const file of new Set(unknown.map((site) => site.getFileName()))) {

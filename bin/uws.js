@@ -36,7 +36,7 @@ exports.takeUws = function takeUws() {
     const found = createHash('sha256').update(bytes).digest('hex');
     fs.rmSync(target, { force: true });
     if (found !== expected) {
-      process.stderr.write(`${source} is not the one that was checked (sha256 ${found}): WebSocket will run on the package ws\n`);
+      process.stderr.write(`${source} has an unknown checksum (sha256 ${found}): WebSocket will run on the package ws\n`);
       continue;
     }
     fs.mkdirSync(TO, { recursive: true });

@@ -81,7 +81,7 @@ test('bridge: keeps to what the other side says in CONNACK', () => {
   far.acknowledge(far.publishes()[0]);
   assert.equal(far.publishes()[2].topic, 'out/third');
   assert.equal(bridge.report().dropped['too-large'], 1);
-  assert.match(bridge.report().lastDropped, /^out\/large: .*longer/);
+  assert.match(bridge.report().lastDropped, /^out\/large: .*exceeds/);
   assert.equal(near.count('puback'), 2);
   pass(1000);
   assert.equal(far.count('pingreq'), 0, 'nobody asked for a keep-alive');
