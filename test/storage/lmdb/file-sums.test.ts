@@ -102,7 +102,7 @@ test('file sums: say in which MiB a file is wrong, or that its length is', async
   ]) {
     flipBit(path, bit);
     const found = await sumFile(path);
-    assert.match(differenceOf(sums, found ?? sums) ?? '', new RegExp(`^1 of 4 MiB .*number ${piece}$`));
+    assert.match(differenceOf(sums, found ?? sums) ?? '', new RegExp(`^1 of 4 MiB .*block ${piece}$`));
     flipBit(path, bit);
   }
   const back = await sumFile(path);
