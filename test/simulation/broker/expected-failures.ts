@@ -18,8 +18,15 @@ const AFTERMATH_MS = 500;
 
 export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [];
 
-export function expectationOf({ kind, fromMs, toMs }: Finding, { faults, shardsMax }: History): ExpectedFailure | null {
-  const near = faults.filter((fault) => fault.fromMs <= toMs && fault.toMs + AFTERMATH_MS >= fromMs).map((fault) => fault.kind);
+/** The kinds of faults that can have caused the finding. */
+export function faultsNear({ fromMs, toMs }: Finding, { faults }: History): Fault[] {
+  return [...new Set(faults.filter((fault) => fault.fromMs <= toMs && fault.toMs + AFTERMATH_MS >= fromMs).map(({ kind }) => kind))];
+}
+
+export function expectationOf(finding: Finding, history: History): ExpectedFailure | null {
+  const { kind } = finding;
+  const { shardsMax } = history;
+  const near = faultsNear(finding, history);
   const fits = ({ kinds, needs, needsSeveralShards }: ExpectedFailure): boolean =>
     kinds.test(kind) && (shardsMax > 1 || !needsSeveralShards) && needs.every((any) => any.some((fault) => near.includes(fault)));
   return EXPECTED_FAILURES.find(fits) ?? null;

@@ -1,6 +1,8 @@
 import { parseArgs } from 'node:util';
 import type { Finding } from './checkers/finding.js';
 import { type Choices, drawPlan } from './draw-plan.js';
+import { faultsNear } from './expected-failures.js';
+import type { History } from './history.js';
 import { describePlan, FAULTS, isFault, type Plan } from './plan.js';
 import { type Outcome, play } from './play.js';
 import { shrink } from './shrink.js';
@@ -64,10 +66,11 @@ function commandOf(seed: number): string {
   return [PROGRAM, '--seed', seed, ...flags].join(' ');
 }
 
-function report(seed: number, failures: readonly Finding[]): void {
+function report(seed: number, failures: readonly Finding[], history: History): void {
   for (const kind of new Set(failures.map((finding) => finding.kind))) {
     const same = failures.filter((finding) => finding.kind === kind);
     print(`seed ${seed} failed: ${kind} (${same.length}): ${same[0].text}`);
+    print(`  with ${history.shardsMax} shards; faults at that time: ${faultsNear(same[0], history).join(', ') || 'none'}`);
   }
   print(`  replay: ${commandOf(seed)}`);
 }
@@ -105,7 +108,7 @@ async function main(): Promise<number> {
     const failures = failuresOf(outcome);
     if (failures.length === 0) continue;
     totals.failed += 1;
-    report(seed, failures);
+    report(seed, failures, outcome.history);
     if (totals.failed === 1 && shrinkPlays > 0 && !values.trace) await reportShrunk(whole, plan, failures[0], shrinkPlays);
   }
   for (const [name, seeds] of expectedSeeds)

@@ -120,28 +120,34 @@ export class Actor implements EventLoop {
     this.scheduler.crash ??= { actor: this.name, error };
   }
 
-  /** A duration near `usualMs`; one in twenty is up to ten times as long. */
   around(usualMs: number): number {
-    return usualMs * (0.2 + this.random.nextFraction() * (this.random.below(20) === 0 ? 10 : 1.6));
+    return around(this.random, usualMs);
   }
+}
+
+/** A duration near `usualMs`; one in twenty is up to ten times as long. */
+export function around(random: Random, usualMs: number): number {
+  return usualMs * (0.2 + random.nextFraction() * (random.below(20) === 0 ? 10 : 1.6));
 }
 
 /** Carries messages to an actor in order, each with a delay of its own. */
 export class Channel {
   readonly #receiver: Actor;
+  readonly #random: Random;
   readonly #usualMs: number;
   readonly #messages: (() => void)[] = [];
   readonly #deliver = (): void => this.#messages.shift()?.();
   #lastMs = 0;
 
-  constructor(receiver: Actor, usualMs: number) {
+  constructor(sender: string, receiver: Actor, usualMs: number) {
+    this.#random = receiver.scheduler.randomFor(`${sender} to ${receiver.name}`);
     this.#receiver = receiver;
     this.#usualMs = usualMs;
   }
 
   send(message: () => void): void {
     const { nowMs } = this.#receiver;
-    this.#lastMs = Math.max(this.#lastMs, nowMs + this.#receiver.around(this.#usualMs));
+    this.#lastMs = Math.max(this.#lastMs, nowMs + around(this.#random, this.#usualMs));
     this.#messages.push(message);
     this.#receiver.after(this.#lastMs - nowMs, this.#deliver);
   }

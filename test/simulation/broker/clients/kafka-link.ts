@@ -5,7 +5,7 @@ import { KafkaReader } from '../../../../src/protocols/kafka/wire/kafka-reader.j
 import { KafkaWriter } from '../../../../src/protocols/kafka/wire/kafka-writer.js';
 import type { Link } from '../machine/network.js';
 import type { Actor } from '../scheduler.js';
-import { SHARD_CHOICES, type Stage } from './stage.js';
+import type { Stage } from './stage.js';
 
 const LENGTH_BYTES = 4;
 const LATENCY_MS = 0.5;
@@ -57,7 +57,7 @@ export class KafkaLink {
   }
 
   #open(): Link {
-    return this.#stage.machine.dial('kafka', this.#client.random.below(SHARD_CHOICES), {
+    return this.#stage.machine.dial('kafka', {
       client: this.#client,
       latencyMs: LATENCY_MS,
       onBytes: (bytes) => this.#onBytes(bytes),

@@ -1,7 +1,7 @@
 import { generate, type Packet, parser } from 'mqtt-packet';
 import type { Link } from '../machine/network.js';
 import type { Actor } from '../scheduler.js';
-import { SHARD_CHOICES, type Stage } from './stage.js';
+import type { Stage } from './stage.js';
 
 export interface MqttLinkOptions {
   readonly client: Actor;
@@ -25,7 +25,7 @@ export class MqttLink {
       onPacket(packet);
     });
     this.#options = options;
-    this.#link = machine.dial('mqtt', client.random.below(SHARD_CHOICES), {
+    this.#link = machine.dial('mqtt', {
       client,
       latencyMs,
       onBytes: (bytes) => void packets.parse(bytes),

@@ -13,6 +13,3 @@ export interface Client {
   /** What the client still waits for; null if nothing. */
   readonly pending: string | null;
 }
-
-/** Clients ask for a shard below this number. It is a multiple of every number of shards, so all are equally likely. */
-export const SHARD_CHOICES = 12;

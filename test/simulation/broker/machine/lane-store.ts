@@ -1,3 +1,4 @@
+import type { Random } from '../../../../src/base/random.js';
 import type { MemoryDisk } from '../../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../../src/storage/memory-store.js';
 import {
@@ -10,7 +11,7 @@ import {
   StoreError,
   type WritableSegment,
 } from '../../../../src/storage/ports.js';
-import type { Actor } from '../scheduler.js';
+import { type Actor, around } from '../scheduler.js';
 
 /** The disk that all lanes share. */
 export interface DiskState {
@@ -37,6 +38,7 @@ export class LaneStore implements SegmentStore {
   readonly #inner: SegmentStore;
   readonly #disk: DiskState;
   readonly #thread: Actor;
+  readonly #random: Random;
   readonly #segmentWrites: Write[] = [];
   readonly #tableWrites: Write[] = [];
   #finishInner: () => void = () => {};
@@ -44,6 +46,7 @@ export class LaneStore implements SegmentStore {
   constructor(content: MemoryDisk, disk: DiskState, thread: Actor) {
     this.#disk = disk;
     this.#thread = thread;
+    this.#random = thread.scheduler.randomFor(`a lane of ${thread.name}`);
     this.#inner = openMemoryStore(content, {
       soon: (run) => {
         this.#finishInner = run;
@@ -60,7 +63,7 @@ export class LaneStore implements SegmentStore {
   /** The thread has ended. The first of the writes under way may be on the disk, although nobody was told. */
   abandon(): void {
     for (const writes of [this.#segmentWrites, this.#tableWrites]) {
-      const kept = this.#refuses ? 0 : this.#thread.random.below(writes.length + 1);
+      const kept = this.#refuses ? 0 : this.#random.below(writes.length + 1);
       for (const write of writes.splice(0).slice(0, kept)) if (!write.isRefused) this.#store(write, () => {});
     }
   }
@@ -114,7 +117,7 @@ export class LaneStore implements SegmentStore {
   }
 
   #flushFirst(writes: Write[]): void {
-    this.#thread.after(this.#thread.around(this.#disk.flushMs), () => {
+    this.#thread.after(around(this.#random, this.#disk.flushMs), () => {
       const [write] = writes.splice(0, 1);
       if (writes.length > 0) this.#flushFirst(writes);
       if (!this.#refuses && !write.isRefused) {

@@ -42,7 +42,9 @@ export class Machine {
     return this.#process.phase === 'serving' && this.#process.shards.supervisor.areAllServing && this.#disk.space === 'free';
   }
 
-  dial(protocol: Protocol, wantedShard: number, endpoint: Endpoint): Link {
+  /** Connects a client to a random shard. */
+  dial(protocol: Protocol, endpoint: Endpoint): Link {
+    const wantedShard = this.#actor.scheduler.randomFor(`the shard of ${endpoint.client.name}`).below(this.#process.threads.length);
     const link = this.#process.dial(protocol, wantedShard, endpoint);
     if (link !== null) return link;
     const refusal = endpoint.client.after(REFUSAL_MS, () => endpoint.onClose());

@@ -57,8 +57,8 @@ export class MetadataThread implements ShardMetadata {
   constructor(stored: StoredCatalogue, main: Actor) {
     this.#stored = stored;
     this.#main = main;
-    this.#orders = new Channel(main, COMMIT_MS);
-    this.#notices = new Channel(main, MESSAGE_MS);
+    this.#orders = new Channel('the metadata log', main, COMMIT_MS);
+    this.#notices = new Channel('the metadata thread', main, MESSAGE_MS);
     stored.onDelta = (bytes) =>
       this.#notices.send(() => {
         this.catalogue.apply(bytes);

@@ -82,8 +82,8 @@ class Wire implements Link {
     this.#thread = thread;
     this.#endpoint = endpoint;
     this.#onEnd = onEnd;
-    this.toBroker = new Channel(thread, endpoint.latencyMs);
-    this.#toClient = new Channel(endpoint.client, endpoint.latencyMs);
+    this.toBroker = new Channel(endpoint.client.name, thread, endpoint.latencyMs);
+    this.#toClient = new Channel(thread.name, endpoint.client, endpoint.latencyMs);
   }
 
   open(options: ConnectionOptions): ConnectionId {

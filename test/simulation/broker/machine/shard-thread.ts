@@ -42,8 +42,8 @@ export class ShardThread implements Thread<ShardOrder> {
     const actor = new Actor(surroundings.main.scheduler, `shard ${handOver.shard}`);
     this.actor = actor;
     this.#events = events;
-    this.#orders = new Channel(actor, MESSAGE_MS);
-    this.#notices = new Channel(surroundings.main, MESSAGE_MS);
+    this.#orders = new Channel('main', actor, MESSAGE_MS);
+    this.#notices = new Channel(actor.name, surroundings.main, MESSAGE_MS);
     actor.pause(actor.around(LOAD_MS));
     this.#orders.send(() => void this.#start(handOver, surroundings));
   }
