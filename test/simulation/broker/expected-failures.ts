@@ -16,7 +16,32 @@ export interface ExpectedFailure {
 /** The effects of a fault, such as the start of the next process, last so long. */
 const AFTERMATH_MS = 500;
 
-export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [];
+/** Faults that end the thread of a shard. */
+const ENDS: readonly Fault[] = ['kill-shard', 'kill-process', 'restart', 'reshard'];
+
+export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
+  {
+    name: 'session accepted on a full disk',
+    cause: 'So that readers can connect, CONNACK does not wait on a full disk for the rows of the session and its will.',
+    kinds: /^(session lost|will lost: .*)$/,
+    needs: [['full-disk'], ENDS],
+    needsSeveralShards: false,
+  },
+  {
+    name: 'delayed message repeated across a change of streams',
+    cause: 'A delayed QoS 2 message that is sent again is looked for only in the group that has its topic now.',
+    kinds: /^twice: delayed to /,
+    needs: [['change-stream'], [...ENDS, 'hop', 'vanish', 'full-disk', 'end-lead']],
+    needsSeveralShards: false,
+  },
+  {
+    name: 'PUBCOMP for an earlier connection',
+    cause: 'A PUBREL that waits for the disk is answered on the connection that the session has by then.',
+    kinds: /^stray answer: pubcomp$/,
+    needs: [['full-disk', 'hop', 'vanish']],
+    needsSeveralShards: false,
+  },
+];
 
 /** The kinds of faults that can have caused the finding. */
 export function faultsNear({ fromMs, toMs }: Finding, { faults }: History): Fault[] {

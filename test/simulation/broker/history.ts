@@ -106,6 +106,8 @@ export class History {
   readonly wills: Will[] = [];
   readonly subscriptions: Subscription[] = [];
   readonly lostSessions: (Span & { readonly client: string })[] = [];
+  /** PUBACK, PUBREC or PUBCOMP that answered nothing that the client had sent on that connection. */
+  readonly strayAnswers: { readonly client: string; readonly kind: string; readonly messageId: number; readonly atMs: number }[] = [];
   readonly retainedReads: RetainedRead[] = [];
   readonly produced: Produced[] = [];
   readonly transactions: Transaction[] = [];

@@ -1,8 +1,17 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { DIST, mutate } from '../find-mutants.js';
 import { drawPlan } from './draw-plan.js';
+import { expectationOf } from './expected-failures.js';
+import { History } from './history.js';
+import { MUTANTS } from './mutants.js';
 import { FAULTS, type Plan } from './plan.js';
 import { play } from './play.js';
+import { shrink } from './shrink.js';
 
 /** The first part of a seed's plan, which keeps this file quick. The long runs are those of run.ts. */
 function shortened(plan: Plan, untilMs: number): Plan {
@@ -14,9 +23,9 @@ test('simulated broker: one seed gives the same trace twice, through every kind 
   const faults = FAULTS.map((fault, at) => {
     const step = drawPlan(1, { faults: [fault], shards: 3 }).steps.find(({ kind }) => kind === fault);
     assert.ok(step !== undefined, fault);
-    return { ...step, atMs: 1000 + 200 * at };
+    return { ...step, atMs: 1000 + 150 * at };
   });
-  const plan = shortened({ ...drawn, steps: [...drawn.steps, ...faults].sort((a, b) => a.atMs - b.atMs) }, 3000);
+  const plan = shortened({ ...drawn, steps: [...drawn.steps, ...faults].sort((a, b) => a.atMs - b.atMs) }, 2500);
   const traces: string[][] = [[], []];
   const first = await play(plan, (line) => traces[0].push(line));
   const second = await play(plan, (line) => traces[1].push(line));
@@ -26,4 +35,51 @@ test('simulated broker: one seed gives the same trace twice, through every kind 
     undefined,
   );
   assert.deepEqual([second.events, second.hash, traces[1].length], [first.events, first.hash, traces[0].length]);
+});
+
+for (const [seed, shards] of [
+  [2, 1],
+  [3, 3],
+]) {
+  test(`simulated broker: seed ${seed} with ${shards} shards keeps every promise, except for the expected failures`, async () => {
+    const { failures, history } = await play(drawPlan(seed, { faults: FAULTS, shards }));
+    assert.deepEqual(failures, [], `node dist/test/simulation/broker/run.js --seed ${seed} --shards ${shards}`);
+    assert.ok(
+      history.faults.length > 0 && history.subscriptions.some(({ received }) => received.size > 50),
+      'there were faults and deliveries',
+    );
+  });
+}
+
+test('simulated broker: shrinking leaves only the steps that a failure needs', async () => {
+  const plan = drawPlan(1);
+  const needed = [plan.steps[3], plan.steps[40], plan.steps[41]];
+  const shrunk = await shrink(plan, async ({ steps }) => needed.every((step) => steps.includes(step)), 200);
+  assert.deepEqual(shrunk.steps, needed);
+});
+
+test('simulated broker: an expected failure excuses a finding only when its faults struck at that time', () => {
+  const history = new History();
+  history.shardsMax = 3;
+  const finding = { kind: 'session lost', text: '', fromMs: 3000, toMs: 4000 };
+  history.faults.push({ kind: 'full-disk', fromMs: 1000, toMs: 1000 }, { kind: 'kill-process', fromMs: 3600, toMs: 3600 });
+  assert.equal(expectationOf(finding, history), null);
+  history.faults.push({ kind: 'full-disk', fromMs: 3500, toMs: 3500 });
+  assert.notEqual(expectationOf(finding, history), null);
+  assert.equal(expectationOf({ ...finding, kind: 'offset went back' }, history), null);
+});
+
+test('simulated broker: every rule has a planted bug, and the place of each is in the program exactly once', () => {
+  assert.deepEqual([...new Set(MUTANTS.map(({ rule }) => rule))], [1, 2, 3, 4, 5]);
+  const misplaced = MUTANTS.filter((mutant) => mutate(readFileSync(join(DIST, mutant.file), 'utf8'), mutant) === null);
+  assert.deepEqual(
+    misplaced.map(({ name }) => name),
+    [],
+  );
+});
+
+test('simulated broker: a hunt that names no known bug fails', () => {
+  const hunt = fileURLToPath(new URL('./hunt.js', import.meta.url));
+  const { status, stdout } = spawnSync(process.execPath, [hunt, 'no such bug'], { encoding: 'utf8' });
+  assert.deepEqual([status, stdout], [1, '0 of 0 found\n']);
 });

@@ -1,3 +1,4 @@
+import { checkAnswers } from './answers.js';
 import { checkComplaints } from './complaints.js';
 import { checkDelays } from './delays.js';
 import { checkDelivery } from './delivery.js';
@@ -26,4 +27,5 @@ export const CHECKERS: readonly Checker[] = [
   checkRetained,
   checkDelays,
   checkRefusals,
+  checkAnswers,
 ];

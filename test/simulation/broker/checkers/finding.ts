@@ -2,6 +2,9 @@ import { matchesFilter } from '../../../../src/base/filter-match.js';
 import { type History, type Message, NEVER, type Span, type Subscription } from '../history.js';
 import type { Qos } from '../plan.js';
 
+/** The broker looks at the free space once a second, so it may treat the disk as full for so much longer than it is. */
+export const DISK_LOOK_MS = 1500;
+
 /** A broken promise. Its span is the time in which a fault can have caused it. */
 export interface Finding extends Span {
   /** The checker and the case, such as `lost: will to session`. Expected failures name it. */

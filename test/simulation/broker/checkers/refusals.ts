@@ -1,9 +1,7 @@
 import { type History, NEVER } from '../history.js';
 import type { Fault } from '../plan.js';
-import { describeMessage, type Finding } from './finding.js';
+import { DISK_LOOK_MS, describeMessage, type Finding } from './finding.js';
 
-/** The broker looks at the free space once a second. */
-const AFTERMATH_MS = 1500;
 const EXCUSES: readonly Fault[] = ['full-disk', 'kill-shard', 'end-lead', 'restart', 'reshard'];
 
 /** A publish is refused only when the broker cannot store it. In particular, none is refused because streams change. */
@@ -12,7 +10,7 @@ export function checkRefusals({ messages, faults }: History): Finding[] {
     .filter(({ refusedMs }) => refusedMs !== NEVER)
     .filter(
       ({ sentMs, refusedMs }) =>
-        !faults.some(({ kind, fromMs, toMs }) => EXCUSES.includes(kind) && fromMs <= refusedMs && toMs + AFTERMATH_MS >= sentMs),
+        !faults.some(({ kind, fromMs, toMs }) => EXCUSES.includes(kind) && fromMs <= refusedMs && toMs + DISK_LOOK_MS >= sentMs),
     )
     .map((message) => ({
       kind: `refused: ${message.source}`,

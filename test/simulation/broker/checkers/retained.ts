@@ -1,21 +1,26 @@
 import { type History, type Message, NEVER, type RetainedRead } from '../history.js';
-import { describeMessage, type Finding } from './finding.js';
+import { DISK_LOOK_MS, describeMessage, type Finding } from './finding.js';
 
 /** The last retained message wins: a new subscriber gets none that an acknowledged one had replaced before it subscribed. */
-export function checkRetained({ messages, retainedReads }: History): Finding[] {
-  return retainedReads.flatMap((read) => {
-    const writes = messages.filter(({ topic, retains }) => topic === read.topic && retains !== 'nothing');
-    const sources = writes.filter(({ name, retains }) => (read.name === null ? retains === 'empty' : name === read.name));
-    const replacing = (source: Message | null): Message | undefined => writes.findLast((write) => replaces(write, source, read));
-    const candidates = read.name === null ? [null, ...sources] : sources;
-    if (candidates.some((source) => replacing(source) === undefined)) return [];
-    const source = candidates.at(-1) ?? null;
-    const newer = replacing(source);
-    const got = `a subscriber got ${source === null ? read.name : describeMessage(source)} as retained at ${read.toMs.toFixed(1)}`;
-    const text = newer === undefined ? `${got}, which nobody retained` : `${got}, although ${describeMessage(newer)} is newer`;
-    const kind = `retained: ${source?.source ?? 'nothing'} instead of ${newer?.source ?? 'nothing'}`;
-    return [{ kind, text, fromMs: newer?.sentMs ?? 0, toMs: read.toMs }];
-  });
+export function checkRetained({ messages, retainedReads, faults }: History): Finding[] {
+  // On a full disk an acknowledged message waits in its outbox, and becomes the retained one when there is room again.
+  const isDiskFull = (read: RetainedRead): boolean =>
+    faults.some(({ kind, fromMs, toMs }) => kind === 'full-disk' && fromMs <= read.toMs && toMs + DISK_LOOK_MS >= read.fromMs);
+  return retainedReads
+    .filter((read) => !isDiskFull(read))
+    .flatMap((read) => {
+      const writes = messages.filter(({ topic, retains }) => topic === read.topic && retains !== 'nothing');
+      const sources = writes.filter(({ name, retains }) => (read.name === null ? retains === 'empty' : name === read.name));
+      const replacing = (source: Message | null): Message | undefined => writes.findLast((write) => replaces(write, source, read));
+      const candidates = read.name === null ? [null, ...sources] : sources;
+      if (candidates.some((source) => replacing(source) === undefined)) return [];
+      const source = candidates.at(-1) ?? null;
+      const newer = replacing(source);
+      const got = `a subscriber got ${source === null ? read.name : describeMessage(source)} as retained at ${read.toMs.toFixed(1)}`;
+      const text = newer === undefined ? `${got}, which nobody retained` : `${got}, although ${describeMessage(newer)} is newer`;
+      const kind = `retained: ${source?.source ?? 'nothing'} instead of ${newer?.source ?? 'nothing'}`;
+      return [{ kind, text, fromMs: newer?.sentMs ?? 0, toMs: read.toMs }];
+    });
 }
 
 /** @param source null stands for the empty topic at the beginning. */

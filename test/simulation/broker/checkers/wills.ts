@@ -1,5 +1,5 @@
 import { type History, NEVER } from '../history.js';
-import { describeMessage, describeTimes, type Finding, receiversOf } from './finding.js';
+import { DISK_LOOK_MS, describeMessage, describeTimes, type Finding, receiversOf } from './finding.js';
 
 /**
  * An accepted connection that ends without DISCONNECT has its will published, and no other connection does.
@@ -13,7 +13,7 @@ export function checkWills(history: History): Finding[] {
       const will = `the will ${describeMessage(message)}`;
       if (times.length === 0 && message.acknowledgedMs !== NEVER && receiver.isOwed(message)) {
         const kind = `will lost: of ${isPersistent ? 'persistent' : 'clean'} session to ${receiver.kind}`;
-        findings.push({ kind, text: `${receiver.key} never got ${will}`, fromMs: endedMs, toMs: NEVER });
+        findings.push({ kind, text: `${receiver.key} never got ${will}`, fromMs: message.sentMs, toMs: endedMs + DISK_LOOK_MS });
       }
       if (times.length === 0) continue;
       const text = `${receiver.key} got ${will} at ${describeTimes(times)}`;

@@ -58,7 +58,10 @@ export class MqttPublisher {
 
   onAnswer(link: MqttLink, kind: 'puback' | 'pubrec' | 'pubcomp', messageId: number, reasonCode: number): void {
     const flight = this.#flights.get(messageId);
-    if (flight === undefined) throw new Error(`${kind} ${messageId} answers no publish`);
+    if (flight === undefined || flight.isReleased !== (kind === 'pubcomp')) {
+      this.#history.strayAnswers.push({ client: this.#client.name, kind, messageId, atMs: this.#client.nowMs });
+      return;
+    }
     const { message } = flight;
     const isRefused = kind !== 'pubcomp' && reasonCode >= FIRST_ERROR_CODE;
     if (isRefused) message.refusedMs = this.#client.nowMs;

@@ -1,0 +1,64 @@
+import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { flagsFor } from './mutant-hooks.js';
+import { type BrokerMutant, MUTANTS } from './mutants.js';
+
+/*
+  node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults] [WORD...]
+
+  Plants each bug in turn (or those with a WORD in their names), and plays seeds until one fails: first the known one, then N from 1 on.
+  Fails if a bug survives. --all-faults draws from all faults, as a normal run does, and not only from those that the bug needs.
+*/
+
+const RUNNER = fileURLToPath(new URL('./run.js', import.meta.url));
+
+interface Found {
+  readonly seed: number;
+  readonly kind: string;
+}
+
+/** @returns the first failure, or null. */
+function firstFailure(nodeFlags: readonly string[], flags: readonly string[], first: number, seeds: number): Found | null {
+  const range = ['--first', String(first), '--seeds', String(seeds), '--first-failure', '--shrink', '0'];
+  const { stdout, stderr, status } = spawnSync(process.execPath, [...nodeFlags, RUNNER, ...flags, ...range], { encoding: 'utf8' });
+  const match = /^seed (\d+) failed: (.*?) \(\d+\): /m.exec(stdout);
+  if (match === null && status !== 0) throw new Error(`the runner ended without a verdict: ${stderr}`);
+  return match === null ? null : { seed: Number(match[1]), kind: match[2] };
+}
+
+const cleanSeeds = new Map<string, boolean>();
+
+function passesWithoutBug(flags: readonly string[], seed: number): boolean {
+  const key = `${flags} ${seed}`;
+  const passes = cleanSeeds.get(key) ?? firstFailure([], flags, seed, 1) === null;
+  cleanSeeds.set(key, passes);
+  return passes;
+}
+
+/** A seed counts only if it passes without the bug. */
+function search(mutant: BrokerMutant, flags: readonly string[], first: number, last: number): Found | null {
+  for (let from = first; from <= last; ) {
+    const found = firstFailure(flagsFor(mutant), flags, from, last - from + 1);
+    if (found === null || passesWithoutBug(flags, found.seed)) return found;
+    from = found.seed + 1;
+  }
+  return null;
+}
+
+const { values, positionals: words } = parseArgs({
+  allowPositionals: true,
+  options: { seeds: { type: 'string', default: '200' }, 'all-faults': { type: 'boolean', default: false } },
+});
+const chosen = MUTANTS.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)));
+let survivors = 0;
+for (const mutant of chosen) {
+  const flags = values['all-faults'] ? [] : ['--faults', mutant.faults.join(',')];
+  const known = values['all-faults'] ? null : search(mutant, flags, mutant.seed, mutant.seed);
+  const found = known ?? search(mutant, flags, 1, Number(values.seeds));
+  if (found === null) survivors += 1;
+  const fate = found === null ? 'SURVIVED' : `seed ${found.seed}`;
+  process.stdout.write(`rule ${mutant.rule}  ${mutant.name.padEnd(44)} ${fate.padEnd(10)} ${found?.kind ?? mutant.breaks}\n`);
+}
+process.stdout.write(`${chosen.length - survivors} of ${chosen.length} found\n`);
+process.exitCode = survivors === 0 && chosen.length > 0 ? 0 : 1;

@@ -1,0 +1,151 @@
+import type { Mutant } from '../mutants.js';
+import type { Fault } from './plan.js';
+
+/*
+  Planted bugs, each one change of the compiled broker. They break the five rules of src/ARCHITECTURE.md in ways that are easy to write.
+  A simulator that misses one of them would miss the real mistake too.
+*/
+
+export interface BrokerMutant extends Mutant {
+  /** The rule that it breaks. */
+  readonly rule: 1 | 2 | 3 | 4 | 5;
+  /** The faults that bring it out. With only these, many seeds find it, so that the search stays short when the broker's timing changes. */
+  readonly faults: readonly Fault[];
+  /** One that finds it with these faults. */
+  readonly seed: number;
+}
+
+const BROKER = 'src/broker';
+
+export const MUTANTS: readonly BrokerMutant[] = [
+  {
+    name: 'home depends on the number of shards',
+    rule: 1,
+    breaks: 'the offsets of a consumer group are looked for in another log group after a start with other shards',
+    file: `${BROKER}/groups/group-offsets.js`,
+    find: 'encode(group)) & 0x7fff_ffff)',
+    replace: 'encode(group)) % 1000 + Math.max(...journal.allGroups.map((id) => journal.ownerOf(id))))',
+    faults: ['reshard'],
+    seed: 1,
+  },
+  {
+    name: 'packet id kept in memory',
+    rule: 1,
+    breaks: 'a QoS 2 message that is sent again after a crash is stored again',
+    file: `${BROKER}/cursors/received-ids.js`,
+    find: 'id.log.table(RECEIVED_TABLE).put(keyOf(id), NOTHING);',
+    replace: '',
+    faults: ['kill-process'],
+    seed: 1,
+  },
+  {
+    name: 'rows of a lost entry survive',
+    rule: 2,
+    breaks: 'a group that loses records keeps the rows that say it has them',
+    file: 'src/journal/log/group.js',
+    find: 'this.tables.reopen((name) => HOUSEKEEPING_TABLES.has(name));',
+    replace: '',
+    faults: ['end-lead'],
+    seed: 1,
+  },
+  {
+    name: 'open transactions forgotten with the lead',
+    rule: 2,
+    breaks: 'a reopened group does not build its transactions again from its rows',
+    file: 'src/journal/log/group.js',
+    find: 'partition.clearTransactions();',
+    replace: 'partition.clearTransactions(); return;',
+    faults: ['end-lead'],
+    seed: 1,
+  },
+  {
+    name: 'roles outlive their lead',
+    rule: 2,
+    breaks: 'what features keep in memory is not dropped with a lost entry',
+    file: `${BROKER}/leadership/leadership.js`,
+    find: 'reopen(logs) {',
+    replace: 'reopen(logs) { for (const log of logs) for (const { lost } of this.#waiters.get(log)?.splice(0) ?? []) lost(); return;',
+    faults: ['end-lead'],
+    seed: 1,
+  },
+  {
+    name: 'outbox sends before its commit',
+    rule: 3,
+    breaks: 'the effect of a message survives a crash that takes its cause back',
+    file: `${BROKER}/outbox/group-outbox.js`,
+    find: 'leads.whenCommitted(this.#log, onCommitted,',
+    replace: 'onCommitted(); this.#deliver(line); leads.whenCommitted(this.#log, () => {},',
+    faults: ['end-lead'],
+    seed: 1,
+  },
+  {
+    name: 'inbox does not remember',
+    rule: 3,
+    breaks: 'a delivery that is repeated after a crash is applied again',
+    file: `${BROKER}/outbox/inbox.js`,
+    find: 'Math.max(row?.[0] === series ? row[1] : 0, first - 1)',
+    replace: 'first - 1',
+    faults: ['kill-process'],
+    seed: 1,
+  },
+  {
+    name: 'inbox answers before its commit',
+    rule: 3,
+    breaks: 'the source deletes a message whose effect is then lost',
+    file: `${BROKER}/outbox/inbox.js`,
+    find: 'if (log.isSaved(TABLE, key))',
+    replace: 'if (true)',
+    faults: ['end-lead'],
+    seed: 1,
+  },
+  {
+    name: 'outbox not resumed',
+    rule: 3,
+    breaks: 'a new lead does not send what the one before it had committed',
+    file: `${BROKER}/outbox/group-outbox.js`,
+    find: 'of this.#table.entries())',
+    replace: 'of [])',
+    faults: ['kill-process'],
+    seed: 1,
+  },
+  {
+    name: 'request not repeated for a new leader',
+    rule: 4,
+    breaks: 'a request that a dead shard had not answered waits for ever',
+    file: `${BROKER}/peers/peers.js`,
+    find: 'this.#parts.send(shard, message);',
+    replace: ';',
+    faults: ['kill-shard'],
+    seed: 1,
+  },
+  {
+    name: 'offsets answered before their commit',
+    rule: 4,
+    breaks: 'a consumer group is told of an offset that a crash then takes back',
+    file: 'src/protocols/kafka/answers/group-offsets.js',
+    find: 'coordinator.whenCommitted((isCommitted) =>',
+    replace: '((done) => done(true))((isCommitted) =>',
+    faults: ['end-lead'],
+    seed: 1,
+  },
+  {
+    name: 'filters not read from their rows',
+    rule: 5,
+    breaks: 'a group indexes nothing after a start until other shards tell it again',
+    file: `${BROKER}/filters/indexed-filters.js`,
+    find: 'of filterRows(log))',
+    replace: 'of [])',
+    faults: ['kill-shard'],
+    seed: 1,
+  },
+  {
+    name: 'streams change in one step',
+    rule: 5,
+    breaks: 'topics move to a group that has no rows for their filters yet',
+    file: `${BROKER}/filters/stream-changes.js`,
+    find: 'let open = groupsOnDisk.length + 1;',
+    replace: 'if (versions.hasActive) versions.activate(revision); let open = groupsOnDisk.length + 1;',
+    faults: ['change-stream', 'pause-shard'],
+    seed: 1,
+  },
+];
