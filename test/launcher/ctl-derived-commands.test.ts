@@ -21,7 +21,7 @@ const QUESTIONS: readonly AnyQuestion[] = [
   },
   {
     name: 'widget-put',
-    summary: 'Publishes a widget',
+    summary: 'Publishes a widget and checks it',
     asks: z.strictObject({
       widgetId: z.string().max(5),
       tenant: tenantAsk,
@@ -60,7 +60,7 @@ function asksOf({ asked }: StubRun): unknown[] {
 
 test('derived commands: the name, summary and field descriptions of a question become its help', () => {
   assert.match(textOf('--help'), /\n {2}widget /);
-  assert.match(textOf('widget --help'), /list \[options\] +List widgets\n +put \[options\] <widget-id> +Publish a widget\n/);
+  assert.match(textOf('widget --help'), /list \[options\] +List widgets\n +put \[options\] <widget-id> +Publish a widget and check it\n/);
   assert.match(
     textOf('widget list --help'),
     /--sort <choice> +sort order \(choices: "name", "size",\s+default:\s+"name"\)\n +--idle +only idle/,

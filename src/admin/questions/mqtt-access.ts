@@ -126,6 +126,7 @@ const value = z.string().min(1).max(255).describe('Client identifier, user, addr
 export const BANS: ResourceQuestions<Ban, BanKey> = resourceQuestions<Ban, BanKey>({
   noun: 'ban',
   plural: 'bans',
+  order: 'by tenant, kind and value',
   path: '/bans',
   formerPath: '/mqtt/bans',
   keyPath: '/{kind}/{value}',

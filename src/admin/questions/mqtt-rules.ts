@@ -74,6 +74,7 @@ const quota = z.int().min(0).default(0).describe('0: no limit');
 
 export const TENANTS: ResourceQuestions<Tenant, Pick<Tenant, 'name'>> = resourceQuestions<Tenant, Pick<Tenant, 'name'>>({
   ...{ noun: 'tenant', plural: 'tenants', path: '/tenants', keyPath: '/{name}' },
+  order: 'by name',
   value: {
     name,
     quotas: z

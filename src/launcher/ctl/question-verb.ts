@@ -166,7 +166,10 @@ function examplesOf(words: string, args: readonly Field[]): readonly [string, ..
   return [line, `${line} -o json`, `${line} --data-path ./data`];
 }
 
+/** The first word, and a second verb such as that of "and shows the result". */
+const VERBS = /^\w+|(?<= (?:and|or) )[a-z]+s(?= (?:a|an|the|it|its|their|them|when|why)\b)/g;
+
 /** The API describes ("Lists clients"), and help instructs ("List clients"). */
 function imperative(summary: string): string {
-  return summary.replace(/^\w+/, (word) => word.replace(/ies$/, 'y').replace(/(?<=sh|ch|ss|x)es$|(?<!s)s$/, ''));
+  return summary.replace(VERBS, (word) => word.replace(/ies$/, 'y').replace(/(?<=sh|ch|ss|x)es$|(?<!s)s$/, ''));
 }

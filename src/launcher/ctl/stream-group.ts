@@ -136,6 +136,7 @@ export const STREAMS: VerbGroup = {
       run: (call, [name], flags) => deleteStream(call, { name, tenant: flags.tenant }, flags.yes === true, flags.ifExists === true),
     }),
     questionVerb('stream produce', STREAM_PRODUCE, {
+      description: 'Key, value and headers are text here; for binary data or a tombstone, use `ask stream-produce`',
       args: ['name', 'payload'],
       flags: { key: '-k, --key <key>', headers: '-H, --header <name=value>', partition: '-p, --partition <number>' },
       examples: [
