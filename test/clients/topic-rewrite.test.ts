@@ -137,7 +137,7 @@ test('topic rewrite: a will goes where the rules send it', async (context) => {
 
 test('topic rewrite: a rule that makes no topic refuses the publish, and one that is no expression is not accepted', async (context) => {
   const broker = await sharedBroker(OWN);
-  await assert.rejects(put(broker, 'topic-rewrite', { name: 'bad', filter: '#', pattern: '(a+', target: 'x' }), /RMQ-1031.*without its/);
+  await assert.rejects(put(broker, 'topic-rewrite', { name: 'bad', filter: '#', pattern: '(a+', target: 'x' }), /RMQ-1031.*unmatched/);
   await put(broker, 'topic-rewrite', { name: 'wild', filter: 'w/#', pattern: '^w/(.*)$', target: 'w/+/$1', action: 'publish' });
   const publisher = await connectClient(context, urlOf(broker), { protocolVersion: 5 });
   await until('the publish is refused', async () => {

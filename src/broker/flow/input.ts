@@ -29,7 +29,7 @@ export function mayFlow(context: ShardContext, connection: Connection, meter: Co
       context.counts[DROP.rateLimited] += run.count;
       return false;
     case 'disconnect':
-      connection.end(CAUSE.rateExceeded, 'messages come faster than they may');
+      connection.end(CAUSE.rateExceeded, 'the message rate limit was exceeded');
       return false;
   }
 }

@@ -25,6 +25,6 @@ export function endStalledSessions(context: ShardContext): void {
   for (const session of stalled.sort((left, right) => left.silentSinceMs - right.silentSinceMs)) {
     if (backlogs.usedBytes <= backlogs.bytesMax / 2) return;
     backlogs.sacrifices += 1;
-    session.connection?.end(CAUSE.quotaExceeded, 'it acknowledged nothing while the broker was short of memory');
+    session.connection?.end(CAUSE.quotaExceeded, 'the client acknowledged nothing while the broker was short of memory');
   }
 }

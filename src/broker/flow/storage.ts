@@ -40,7 +40,7 @@ export function measureStorage(context: ShardContext, tick: number): void {
     tenant.storageKiB = kib;
     const isFull = quotas.rows.sum(tenant.quotaRow, GAUGE.storage) * KIB >= limits.storageBytes;
     if (isFull && !tenant.isStorageFull)
-      context.log.warn('tenant.storage-full', 'a tenant stores as much as it may: what would be kept is refused', {
+      context.log.warn('tenant.storage-full', 'a tenant has used up its storage quota; messages that would be stored are refused', {
         tenant: name,
         limitBytes: limits.storageBytes,
       });

@@ -67,7 +67,7 @@ class Parser {
 
   readAll(): ExpressionNode {
     const tree = this.#alternatives();
-    if (this.#at < this.#characters.length) throw new ExpressionFault('a ) without its (');
+    if (this.#at < this.#characters.length) throw new ExpressionFault('unmatched )');
     return tree;
   }
 
@@ -103,15 +103,15 @@ class Parser {
     const min = this.#number();
     let max = min;
     if (this.#take(',')) max = this.#next === '}' ? -1 : this.#number();
-    if (!this.#take('}')) throw new ExpressionFault('a { that begins no {n}, {n,} or {n,m}: write \\{ for the character');
-    if (max >= 0 && max < min) throw new ExpressionFault(`{${min},${max}} is the wrong way round`);
+    if (!this.#take('}')) throw new ExpressionFault('{ must begin {n}, {n,} or {n,m}; write \\{ for a literal brace');
+    if (max >= 0 && max < min) throw new ExpressionFault(`{${min},${max}} has a minimum above its maximum`);
     return [min, max];
   }
 
   #number(): number {
     let digits = '';
     while (/^\d$/.test(this.#next)) digits += this.#step();
-    if (digits === '' || digits.length > 4) throw new ExpressionFault('a { that begins no {n}, {n,} or {n,m}: write \\{ for the character');
+    if (digits === '' || digits.length > 4) throw new ExpressionFault('{ must begin {n}, {n,} or {n,m}; write \\{ for a literal brace');
     return Number(digits);
   }
 
@@ -137,7 +137,7 @@ class Parser {
         throw new ExpressionFault(`a ${character} with nothing before it`);
       case '}':
       case ']':
-        throw new ExpressionFault(`a ${character} that closes nothing: write \\${character} for the character`);
+        throw new ExpressionFault(`unmatched ${character}; write \\${character} for the literal character`);
       default:
         return { kind: 'set', set: only(character) };
     }
@@ -145,18 +145,17 @@ class Parser {
 
   #group(): ExpressionNode {
     this.#depth += 1;
-    if (this.#depth > DEPTH_MAX) throw new ExpressionFault(`groups within groups more than ${DEPTH_MAX} deep`);
+    if (this.#depth > DEPTH_MAX) throw new ExpressionFault(`groups are nested more than ${DEPTH_MAX} deep`);
     let index = -1;
     if (this.#take('?')) {
-      if (!this.#take(':'))
-        throw new ExpressionFault('a group that looks ahead, looks behind or has a name: only (...) and (?:...) are known');
+      if (!this.#take(':')) throw new ExpressionFault('lookahead, lookbehind and named groups are not supported; use (...) or (?:...)');
     } else {
       this.groups += 1;
       index = this.groups;
       if (index > GROUPS_MAX) throw new ExpressionFault(`more than ${GROUPS_MAX} groups`);
     }
     const part = this.#alternatives();
-    if (!this.#take(')')) throw new ExpressionFault('a ( without its )');
+    if (!this.#take(')')) throw new ExpressionFault('unmatched (');
     this.#depth -= 1;
     return index < 0 ? part : { kind: 'group', index, part };
   }
@@ -173,7 +172,7 @@ class Parser {
       this.#step();
       const to = this.#classMember();
       const [first, last] = [singleOf(from), singleOf(to)];
-      if (first > last) throw new ExpressionFault('a range in [] that is the wrong way round');
+      if (first > last) throw new ExpressionFault('a range in [] is out of order');
       ranges.push(first, last);
     }
     return { ranges, isNegated };
@@ -181,26 +180,28 @@ class Parser {
 
   #classMember(): CharacterSet {
     const character = this.#step();
-    if (character === '') throw new ExpressionFault('a [ without its ]');
+    if (character === '') throw new ExpressionFault('unmatched [');
     return character === '\\' ? this.#escape() : only(character);
   }
 
   #escape(): CharacterSet {
     const letter = this.#step();
-    if (letter === '') throw new ExpressionFault('a \\ with nothing behind it');
+    if (letter === '') throw new ExpressionFault('a \\ at the end of the expression');
     if (letter in CLASS_BY_LETTER) return CLASS_BY_LETTER[letter];
     if (letter in CHARACTER_BY_LETTER) return onlyPoint(CHARACTER_BY_LETTER[letter]);
     if (letter === 'x') return onlyPoint(this.#hexadecimal(2));
     if (letter === 'u') return onlyPoint(this.#hexadecimal(4));
-    if (/^[1-9]$/.test(letter)) throw new ExpressionFault('a back reference: it cannot be matched in linear time');
-    if (/^[a-z0-9]$/i.test(letter)) throw new ExpressionFault(`\\${letter} is not known here`);
+    if (/^[1-9]$/.test(letter))
+      throw new ExpressionFault('back references are not supported, because they cannot be matched in linear time');
+    if (/^[a-z0-9]$/i.test(letter)) throw new ExpressionFault(`\\${letter} is not supported`);
     return only(letter);
   }
 
   #hexadecimal(digits: number): number {
     let text = '';
     for (let i = 0; i < digits; i += 1) text += this.#step();
-    if (text.length !== digits || !/^[0-9a-f]+$/i.test(text)) throw new ExpressionFault(`\\x and \\u are followed by 2 and 4 digits`);
+    if (text.length !== digits || !/^[0-9a-f]+$/i.test(text))
+      throw new ExpressionFault(`\\x and \\u must be followed by 2 and 4 hexadecimal digits`);
     return Number.parseInt(text, 16);
   }
 

@@ -117,7 +117,7 @@ export class Expression {
 }
 
 function append(program: Instruction[], node: ExpressionNode): void {
-  if (program.length > PROGRAM_MAX) throw new ExpressionFault('too large: fewer or shorter repetitions');
+  if (program.length > PROGRAM_MAX) throw new ExpressionFault('too large; use fewer or shorter repetitions');
   switch (node.kind) {
     case 'empty':
       return;

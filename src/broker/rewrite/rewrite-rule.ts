@@ -82,7 +82,7 @@ function partsOf(target: string, groups: number): (TargetParts[number] | number)
   for (const { index, 0: found, 1: group, 2: of } of target.matchAll(/\$(?:([1-9]\d?)|\$|\{(clientid|username|host)\})/g)) {
     parts.push(target.slice(at, index));
     if (group !== undefined) {
-      if (Number(group) > groups) throw new ExpressionFault(`the target says $${group}, and the expression has ${groups} groups`);
+      if (Number(group) > groups) throw new ExpressionFault(`the target refers to $${group}, but the expression has ${groups} groups`);
       parts.push(Number(group));
     } else parts.push(of === undefined ? '$' : { of: of as Placeholder });
     at = index + found.length;

@@ -103,7 +103,7 @@ function compiled(settings: RewriteSettings, log: Logger): RewriteRule | null {
   } catch (error) {
     if (!(error instanceof ExpressionFault)) throw error;
     const { tenant, name, pattern } = settings;
-    log.warn('mqtt.rewrite-unusable', `a rule of topic rewrite is passed over: ${error.message}`, { tenant, name, pattern });
+    log.warn('mqtt.rewrite-unusable', `an invalid topic rewrite rule is ignored: ${error.message}`, { tenant, name, pattern });
     return null;
   }
 }

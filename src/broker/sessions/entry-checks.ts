@@ -52,7 +52,7 @@ export function endUnwelcome(context: ShardContext, letsStay: (listener: string,
     if (connection === null || identity === null || connection.phase !== 'connected') continue;
     const { listener, internal } = context.originOf(id);
     if (internal === undefined && !letsStay(listener, identity))
-      connection.end(CAUSE.notAuthorized, 'clients are not let in like that any more');
+      connection.end(CAUSE.notAuthorized, 'this way of logging in is no longer allowed');
   }
   if (end < connections.length) context.later(() => endUnwelcome(context, letsStay, end));
 }
@@ -63,7 +63,7 @@ export function onIdentityChanged(context: ShardContext, connectionId: Connectio
   if (connection === null || connection.phase === 'closing') return;
   const { session } = connection;
   if (session === null && connection.identity === null) return;
-  if (now === null) connection.end(CAUSE.notAuthorized, 'the account was changed or is gone');
+  if (now === null) connection.end(CAUSE.notAuthorized, 'the account was changed or deleted');
   else if (session !== null) takeIdentity(context, connection, session, now);
   else {
     connection.identity = now;

@@ -112,7 +112,7 @@ export class SessionRegistrar {
       assert(late, 'an answer has a question');
       if (outcome === REFUSED)
         this.onHolds(from, [clientId], []); // It kept what we thought it had lost.
-      else if (outcome !== null) this.#links.lost(clientId, 'its holder answered too late');
+      else if (outcome !== null) this.#links.lost(clientId, 'the shard that holds the session responded too late');
       return;
     }
     assert(contest.transfer.holder === from, 'the holder answers, nobody else');

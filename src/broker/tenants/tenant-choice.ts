@@ -35,7 +35,7 @@ export function chooseTenant(tenants: ReadonlyMap<string, unknown>, said: Introd
   const { tenant, clientId, userName } = namedBy(tenants, said) ?? { tenant: home, clientId: said.clientId, userName: said.username };
   const namesOtherTenant = tenant !== home;
   if (namesOtherTenant && origin.tenantFrom === 'certificate') return 'the client certificate belongs to another tenant';
-  if (tenant !== DEFAULT_TENANT && !tenants.has(tenant)) return 'there is no such tenant';
+  if (tenant !== DEFAULT_TENANT && !tenants.has(tenant)) return 'the tenant does not exist';
   return { tenant, clientId, userName, namesOtherTenant };
 }
 

@@ -286,8 +286,8 @@ export class AuthLink implements Authenticator {
 
 const NO_METHODS: readonly string[] = [];
 const BUSY: Refused = { kind: 'refused', why: 'busy', sentence: 'too many logins are pending' };
-const UNAVAILABLE: Refused = { kind: 'refused', why: 'unavailable', sentence: 'authentication does not answer' };
-const BAD_METHOD: Refused = { kind: 'refused', why: 'bad-method', sentence: 'this authentication method is not offered' };
+const UNAVAILABLE: Refused = { kind: 'refused', why: 'unavailable', sentence: 'the authentication thread does not respond' };
+const BAD_METHOD: Refused = { kind: 'refused', why: 'bad-method', sentence: 'the authentication method is not supported' };
 
 /** What came in is in memory of the transport: only its own bytes go to the other thread. */
 function ownCopy(facts: ConnectFacts): ConnectFacts {

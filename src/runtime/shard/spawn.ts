@@ -17,7 +17,7 @@ export function spawnShard(handOver: ShardHandOver, events: ThreadEvents<ShardNo
     ...followWorker<ShardOrder, ShardNotice>(worker, events),
     terminate: () =>
       closeHungThread(worker.threadId, (stack) => {
-        events.onNotice({ kind: 'failed', error: new Error(`ended while it stood at ${stack.join(', ') || 'some place outside of JS'}`) });
+        events.onNotice({ kind: 'failed', error: new Error(`terminated while executing ${stack.join(', ') || 'native code'}`) });
         void worker.terminate();
       }),
   };

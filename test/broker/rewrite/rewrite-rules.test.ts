@@ -77,8 +77,11 @@ test('rewrite rules: a name too long to look into is refused, not let through', 
 });
 
 test('rewrite rules: rules that cannot be applied are said in words, logged and passed over', () => {
-  assert.match(faultOfRewrite({ ...RULE, pattern: '(a' }) ?? '', /without its/);
-  assert.match(faultOfRewrite({ ...RULE, pattern: '(a)', target: '$2' }) ?? '', /the target says \$2, and the expression has 1 groups/);
+  assert.match(faultOfRewrite({ ...RULE, pattern: '(a' }) ?? '', /unmatched/);
+  assert.match(
+    faultOfRewrite({ ...RULE, pattern: '(a)', target: '$2' }) ?? '',
+    /the target refers to \$2, but the expression has 1 groups/,
+  );
   assert.equal(faultOfRewrite(RULE), null);
   const warned: string[] = [];
   const log: Logger = { ...SILENT_LOGGER, warn: (event) => warned.push(event) };
