@@ -69,13 +69,13 @@ export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
   receiverDenied: {
     reason: 'receiver-denied',
     of: 'delivery',
-    sentence: 'access rules do not allow the client to receive this topic; `robust-ctl mqtt acl list` shows them',
+    sentence: 'access rules do not allow the client to receive this topic; `robust-ctl acl list` shows them',
     settings: [],
   },
   publisherDenied: {
     reason: 'publisher-denied',
     of: 'publish',
-    sentence: 'access rules do not allow its publisher to publish to this topic; `robust-ctl mqtt acl list` shows them',
+    sentence: 'access rules do not allow its publisher to publish to this topic; `robust-ctl acl list` shows them',
     settings: [],
   },
   reservedTopic: {
@@ -148,7 +148,7 @@ export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
   storageFull: {
     reason: 'storage-full',
     of: 'publish',
-    sentence: 'the storage quota of its tenant is used up; `robust-ctl mqtt tenant list` shows it',
+    sentence: 'the storage quota of its tenant is used up; `robust-ctl tenant usage` shows it',
     settings: [],
   },
   topicTooLong: {
