@@ -83,8 +83,10 @@ export function onForgetSession(context: ShardContext, session: number): void {
 
 /** PUBREL of a session that outlives its connection: PUBCOMP when the owner of the log has forgotten the packet id. */
 export function onDurablePubrel(context: ShardContext, session: Session, durable: DurableSession, packetId: number): void {
+  const { connection } = session;
   releaseReceived(context, durable, packetId, () => {
     session.received?.remove(packetId);
-    session.onReceivedReleased(packetId);
+    // A later connection sends PUBREL again, and gets its own answer.
+    if (session.connection === connection) session.onReceivedReleased(packetId);
   });
 }
