@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { type Question, tenantAsk } from './question.js';
 
-/* Recent history of one client, stream or consumer group, for charts. */
+/* Recent history of one client, stream, consumer group or topic, for charts. */
 
-export const HISTORY_KINDS = ['client', 'stream', 'group'] as const;
+export const HISTORY_KINDS = ['client', 'stream', 'group', 'topic'] as const;
 export type HistoryKind = (typeof HISTORY_KINDS)[number];
 
 export const HISTORY_SECONDS_MAX = 86_400;
@@ -34,11 +34,11 @@ export const SERIES: z.ZodType<readonly (number | null)[]> = z.array(z.number().
 
 export const HISTORY_READ: Question<HistoryAsk, SeriesAnswer> = {
   name: 'history-read',
-  summary: 'Reads the history of a client, stream or consumer group. Sampling starts with the first request and lasts for 24 hours',
+  summary: 'Reads the history of a client, stream, consumer group or topic. Sampling starts with the first request and lasts for 24 hours',
   asks: z.strictObject({
     kind: z.enum(HISTORY_KINDS),
     tenant: tenantAsk,
-    name: z.string().max(65_535).default('').describe('Client ID, or name of the stream or consumer group'),
+    name: z.string().max(65_535).default('').describe('Client ID, or name of the stream, consumer group or topic'),
     seconds: secondsAsk,
   }),
   answers: z.looseObject({ stepSeconds: z.int(), endsAtMs: z.number(), series: z.record(z.string(), SERIES) }),

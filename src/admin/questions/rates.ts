@@ -22,10 +22,13 @@ export const RATE_SERIES: readonly RateSeries[] = [
 /** Besides `RATE_SERIES` it has the traffic of each protocol, such as `kafka.messagesIn`. */
 export type RatesAnswer = SeriesAnswer;
 
-export const RATES: Question<{ readonly seconds: number }, RatesAnswer> = {
+export const RATES: Question<{ readonly seconds: number; readonly step: number }, RatesAnswer> = {
   name: 'rates',
   summary: 'Reads the history of the node, up to 24 hours: rates in total and by protocol, connections, memory and CPU',
-  asks: z.strictObject({ seconds: secondsAsk }),
+  asks: z.strictObject({
+    seconds: secondsAsk,
+    step: z.int().min(1).max(60).default(1).describe('Average each point over at least this many seconds'),
+  }),
   answers: z.looseObject({
     stepSeconds: z.int(),
     endsAtMs: z.number(),

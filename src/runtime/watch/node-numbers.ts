@@ -85,8 +85,8 @@ export class NodeNumbers {
   }
 
   /** The node's history, for at most 24 hours. */
-  lastSeconds(seconds: number): RatesAnswer {
-    return this.#history.read(seconds, this.#clock.nowMs() - this.#clock.monotonicMs());
+  lastSeconds(seconds: number, stepSecondsMin = 1): RatesAnswer {
+    return this.#history.read(seconds, this.#clock.nowMs() - this.#clock.monotonicMs(), { stepSecondsMin });
   }
 
   /** Returns the history of one kind of subject. The first call for a kind creates it, with that sampler. */

@@ -8,6 +8,13 @@ const POINTS_MAX = 360;
 /** A gap up to this length means that the main thread was busy, and takes the value after it. A longer gap stays empty. */
 const GAP_SECONDS_MAX = 15;
 
+export interface ReadOptions {
+  /** Where the period ends; by default at the latest value. */
+  readonly lastSecond?: number;
+  /** Each point is a mean over at least this time. */
+  readonly stepSecondsMin?: number;
+}
+
 /** One series at one resolution. Step `n` is in cell `n % length`; NaN means that nothing was measured. */
 class Ring {
   readonly #cells: Float32Array;
@@ -69,11 +76,12 @@ export class RateHistory {
     this.#lastSecond = second;
   }
 
-  /** @param originMs the time since the epoch at which second 0 began. @param lastSecond where the period ends. */
-  read(seconds: number, originMs: number, lastSecond: number = this.#lastSecond): SeriesAnswer {
+  /** @param originMs the time since the epoch at which second 0 began. */
+  read(seconds: number, originMs: number, options: ReadOptions = {}): SeriesAnswer {
+    const { lastSecond = this.#lastSecond, stepSecondsMin = 1 } = options;
     const isFine = seconds <= FINE_SECONDS;
     const cellSeconds = isFine ? this.#stepSeconds : MINUTE_SECONDS;
-    const cells = Math.ceil(seconds / cellSeconds / POINTS_MAX);
+    const cells = Math.ceil(Math.max(seconds / POINTS_MAX, stepSecondsMin) / cellSeconds);
     const stepSeconds = cells * cellSeconds;
     // Steps end at fixed places, so that a chart does not flicker. Only long periods include the step that is not complete yet.
     const end = (isFine ? Math.floor : Math.ceil)((Math.floor(lastSecond / cellSeconds) + 1) / cells) * cells;

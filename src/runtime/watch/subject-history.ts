@@ -77,7 +77,7 @@ export class SubjectHistory {
     const nowMs = this.#clock.monotonicMs();
     // The period ends with the latest sample, unless sampling has stalled.
     const lastSecond = Math.max(this.#sampledSecond, Math.floor(nowMs / 1000) - 2 * SAMPLE_SECONDS);
-    return (this.#kept.get(key)?.history ?? this.#newHistory()).read(seconds, this.#clock.nowMs() - nowMs, lastSecond);
+    return (this.#kept.get(key)?.history ?? this.#newHistory()).read(seconds, this.#clock.nowMs() - nowMs, { lastSecond });
   }
 
   /** Returns the sampling that is in progress, if any. */

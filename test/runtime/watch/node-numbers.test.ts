@@ -59,6 +59,7 @@ test('rate history: the oldest first, null before the start, and what was missed
   history.note(13, all(4));
   const { stepSeconds, endsAtMs, series } = history.read(6, 1000);
   assert.deepEqual([stepSeconds, endsAtMs, series.cpu], [1, 15_000, [null, null, 1, 4, 4, 4]]);
+  assert.deepEqual(history.read(6, 1000, { stepSecondsMin: 2 }).series.cpu, [null, 2.5, 4]);
 });
 
 test('rate history: an hour is put together to steps that end at the same places, and the hour before it is forgotten', () => {

@@ -3,18 +3,20 @@ import type { NodeListener } from '../../../admin/questions/node.js';
 import { type ClientAddress, OVERVIEW, type OverviewPage } from '../../../admin/questions/overview.js';
 import { RATES } from '../../../admin/questions/rates.js';
 import { BrokerError } from '../../../base/errors.js';
-import { isSessionKey } from '../../../base/tenant-names.js';
+import { isRoutingName, isSessionKey } from '../../../base/tenant-names.js';
 import type { SubjectHistory } from '../../watch/subject-history.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { CLIENT_HISTORY } from './history-of-clients.js';
 import { GROUP_HISTORY } from './history-of-groups.js';
 import { STREAM_HISTORY } from './history-of-streams.js';
+import { TOPIC_HISTORY } from './history-of-topics.js';
 import type { HistorySource } from './history-source.js';
 
 const HISTORY_SOURCES: Readonly<Record<HistoryKind, HistorySource>> = {
   client: CLIENT_HISTORY,
   stream: STREAM_HISTORY,
   group: GROUP_HISTORY,
+  topic: TOPIC_HISTORY,
 };
 /** Listeners on TCP, with or without TLS. WebSocket listeners and Unix sockets do not match. */
 const TCP_ADDRESS = /^(?!ws)[\w+]+:\/\/(.+):(\d+)$/;
@@ -53,15 +55,17 @@ function historyOf(node: AskedNode, kind: HistoryKind): SubjectHistory {
 async function readHistory(node: AskedNode, { kind, seconds, ...subject }: HistoryAsk): Promise<SeriesAnswer> {
   // In the default tenant, such a name would be the key of another tenant's client or group.
   if (isSessionKey(subject.name)) throw new BrokerError('RMQ-1036', '(name: must not contain U+0000)');
+  if (kind === 'topic' && isRoutingName(subject.name))
+    throw new BrokerError('RMQ-1036', '(name: $tenant is reserved; name the tenant instead)');
   return historyOf(node, kind).read(subject, seconds);
 }
 
 export const OVERVIEW_ANSWERS: readonly Answerer[] = [
   answerer(OVERVIEW, showOverview),
-  answerer(RATES, async (node, { seconds }) => {
+  answerer(RATES, async (node, { seconds, step }) => {
     // An operator who looks at the node's charts may open a client or stream next, which should then have a history already.
     for (const kind of HISTORY_KINDS) historyOf(node, kind).want();
-    return node.watch.numbers.lastSeconds(seconds);
+    return node.watch.numbers.lastSeconds(seconds, step);
   }),
   answerer(HISTORY_READ, readHistory),
 ];
