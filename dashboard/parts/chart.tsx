@@ -34,7 +34,7 @@ const DASHES = [[], [7, 3], [2, 3], [9, 3, 2, 3]];
 const AXIS_FONT = '11px system-ui, sans-serif';
 const AXIS_CHARACTER_PX = 6.5;
 /** A short history is stretched over the chart, but never to fewer points than this. */
-const POINTS_MIN = 30;
+const POINTS_MIN = 12;
 
 export function Chart({ title, times: allTimes, lines: allLines, format }: ChartProps): JSX.Element {
   const place = useRef<HTMLDivElement>(null);
@@ -111,7 +111,7 @@ function optionsOf(
   return {
     width: element.clientWidth,
     height: HEIGHT,
-    padding: [8, 16, 0, 0],
+    padding: [8, 22, 0, 0],
     cursor: { y: false, points: { size: 6 }, drag: { x: false, y: false } },
     legend: { show: false },
     hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },

@@ -29,12 +29,15 @@ test('dashboard: charts have a line for each protocol, and ask for the period th
 test('dashboard: the overview marks a backlog that was not counted to its end', { skip: NO_BROWSER }, async (context) => {
   const { page } = await openDashboard(context, await sharedBroker(...SETTINGS));
   const consumer = { kind: 'session', protocol: 'mqtt', tenant: 'default', name: 'away', filter: '', streams: [], state: 'Offline' };
-  const row = { ...consumer, members: 0, lag: 7848, lagMs: 5000, isLowerBound: true, blockedMs: null };
+  const row = { ...consumer, members: 0, lag: 7848, lagMs: 5000, isLowerBound: true, blockedMs: 5000 };
   const json = { items: [row], next: null, total: 1, totalLag: 7848, isTotalLowerBound: true, isPartial: false, silent: [] };
   await page.route(/\/consumers\?/, (route) => route.fulfill({ json }));
   await page.reload();
   await page.getByRole('group', { name: 'Lagging consumers' }).getByText('at least 7,848').waitFor();
   await page.locator('.stats').getByText('≥ 7,848').waitFor();
+  await page.setViewportSize({ width: 360, height: 700 });
+  const table = `document.querySelector('.table[aria-label="Lagging consumers"]')`;
+  assert.equal(await page.evaluate(`${table}.scrollWidth - ${table}.clientWidth`), 0, 'its longest texts fit a phone');
 });
 
 test('dashboard: a disk that fills up is marked with the time until it is full', { skip: NO_BROWSER }, async (context) => {

@@ -68,5 +68,5 @@ test('dashboard: its numbers are those of /metrics and of robust-ctl', { skip: N
     assert.equal(items[0]?.[field], total, clientId);
   }
   await eventually('the metrics have all that was sent', async () => (await metric('messages_sent_total')) === 2 * MESSAGES);
-  assert.equal(await metric('messages_received_total'), MESSAGES + RESERVED);
+  assert.equal(await metric('messages_received_total'), MESSAGES + RESERVED + RECORDS);
 });

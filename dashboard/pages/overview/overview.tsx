@@ -28,6 +28,8 @@ import { Shards } from './shards.js';
 
 const NOW_MS = 2000;
 const CHARTS_MS = 5000;
+/** Clients send and fetch in batches, so the rates of single seconds are too jagged to read. */
+const STEP_SECONDS = 5;
 const ALARMS_SHOWN = 3;
 const CONSUMERS_SHOWN = 5;
 
@@ -36,7 +38,7 @@ export function OverviewPage(): JSX.Element {
   const tenant = useTenant();
   const [seconds, setSeconds] = usePeriod();
   const { value: now, problem } = useAnswer<typeof OVERVIEW>('/overview', {}, { everyMs: NOW_MS });
-  const history = useAnswer<typeof RATES>('/rates', { seconds }, { everyMs: CHARTS_MS });
+  const history = useAnswer<typeof RATES>('/rates', { seconds, step: STEP_SECONDS }, { everyMs: CHARTS_MS });
   const consumers = useAnswer<ConsumerPage>('/consumers', { tenant, sort: 'lag', limit: CONSUMERS_SHOWN }, { everyMs: CHARTS_MS });
   const protocols = now?.protocols.map(({ protocol }) => protocol) ?? [];
   const about = now && t.overview.about(now.node.name, now.node.version, duration(now.nowMs - now.node.startedAtMs));

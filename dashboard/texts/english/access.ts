@@ -8,8 +8,6 @@ export const ACCESS = {
     none: 'No users yet',
     noneAbout: 'Once a tenant has a user, the broker checks the names and passwords of its clients.',
     prefix: 'Name starts with',
-    name: 'Name',
-    comment: 'Comment',
     password: 'Password',
     login: 'Login',
     rights: 'Permissions',
@@ -34,7 +32,6 @@ export const ACCESS = {
     newPasswordAbout:
       'Clients that are connected as this user are disconnected within seconds, and need the new password to reconnect. ' +
       'To rotate a password without downtime, move the clients to a second user first.',
-    delete: 'Delete',
     deleteAbout: 'Clients that are connected as this user are disconnected. Access rules that name the user are kept.',
     clients: 'Connected clients',
     connectedFor: 'Connected for',

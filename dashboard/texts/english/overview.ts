@@ -35,8 +35,6 @@ export const OVERVIEW = {
     whyTopic: 'Topic',
     whySubmit: 'Explain',
     shards: 'Shards',
-    /** Other pages still use this one. */
-    shard: 'Shard',
     busy: 'Load',
     loadOf: (shard: number) => `Load of shard ${shard}`,
     notServing: 'Not responding',

@@ -41,7 +41,6 @@ export const PARTS = {
     rowsOf: (first: string, last: string, total: string | null) => `${first}–${last}${total === null ? '' : ` of ${total}`}`,
     cancel: 'Cancel',
     notDone: 'The server did not answer. Check whether the change was applied before you try again.',
-    tenant: 'Tenant',
     ago: (time: string) => `${time} ago`,
     forTime: (time: string) => `for ${time}`,
     never: 'Never',
