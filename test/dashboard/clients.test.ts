@@ -154,6 +154,7 @@ test('dashboard: search, the topic tree and the page of a Kafka topic lead to it
   await page.getByRole('link', { name: 'bills' }).click();
   await page.getByRole('group', { name: 'Latest messages' }).getByText('"order"').first().waitFor();
   await page.getByRole('group', { name: 'Consumer groups' }).getByRole('link', { name: 'billers' }).waitFor();
+  await page.getByRole('region', { name: 'History' }).waitFor();
   await page.getByRole('button', { name: 'Publish' }).click();
   await page.locator('.way').getByRole('link', { name: 'billers' }).waitFor();
   assert.deepEqual(await accessFaults(page), []);

@@ -111,7 +111,7 @@ function About({ details: { tenant, clientId, state, client, otherProtocols } }:
 }
 
 function statsOf({ client, backlog, session, assignments }: ClientDetails): Stat[] {
-  const isMeasured = session !== null || assignments.length > 0;
+  const isMeasured = session !== null || assignments.some(({ lag }) => lag !== null);
   const oldest = backlog.oldestMs === null ? '' : t.client.oldest(duration(backlog.oldestMs));
   const backlogStat: Stat = {
     label: t.client.backlog,

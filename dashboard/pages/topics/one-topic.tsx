@@ -4,6 +4,7 @@ import type { RETAINED_LIST, RETAINED_SHOW } from '../../../src/admin/questions/
 import type { TOPIC_DETAILS, TopicDetails } from '../../../src/admin/questions/topics.js';
 import { part } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
+import { type ChartPlan, History } from '../../parts/history.js';
 import { ProblemNotice } from '../../parts/notice.js';
 import { moment, rate, sizeRate } from '../../parts/numbers.js';
 import { Box, Page, Silent } from '../../parts/page.js';
@@ -18,6 +19,10 @@ import { TopicClients, TopicGroups, TopicSubscribers } from './topic-consumers.j
 import { agoText } from './topic-tree.js';
 
 const AGAIN_MS = 3000;
+const CHARTS: readonly ChartPlan[] = [
+  { title: t.topics.messages, format: rate, lines: [{ series: 'messagesIn', name: t.client.in }] },
+  { title: t.topics.bytes, format: sizeRate, lines: [{ series: 'bytesIn', name: t.client.in }] },
+];
 
 /** One MQTT or Kafka topic: its messages, who writes and reads it, and where it is stored. */
 export function TopicPage({ rest }: PlaceProps): JSX.Element {
@@ -40,6 +45,7 @@ export function TopicPage({ rest }: PlaceProps): JSX.Element {
             <TopicClients details={details} />
             <TopicGroups details={details} />
           </div>
+          <History kind="topic" tenant={tenant} name={topic} charts={CHARTS} />
           <div class="boxes">
             <Publish tenant={tenant} topic={topic} onPublished={() => setRound(round + 1)} />
             <TopicSubscribers details={details} />

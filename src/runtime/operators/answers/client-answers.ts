@@ -51,7 +51,7 @@ function rowOf({ key: _, ...facts }: ClientFacts, shard: ShardId): ClientRow {
 }
 
 function noClient(clientId: string, silent: readonly ShardId[]): BrokerError {
-  if (silent.length > 0) return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other has the client "${clientId}")`);
+  if (silent.length > 0) return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other shard has the client "${clientId}")`);
   return new BrokerError('RMQ-1023', `(client "${clientId}" is not connected)`, { cure: 'List the clients with `robust-ctl client list`' });
 }
 
