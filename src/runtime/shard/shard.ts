@@ -52,8 +52,7 @@ export class Shard {
     protocols: readonly OpenProtocol[],
   ): Promise<Shard> {
     const shard = new Shard(handOver, catalogue, (notice) => port.post(notice), platform, protocols);
-    await shard.#start();
-    port.onOrder((order) => shard.#onOrder(order));
+    await shard.#start(port);
     port.post({ kind: 'serving' });
     return shard;
   }
@@ -106,7 +105,7 @@ export class Shard {
     return this.#phase === 'serving' && group !== undefined && journal.endLead(group);
   }
 
-  async #start(): Promise<void> {
+  async #start(port: ShardPort): Promise<void> {
     const { engine, platform } = this.#parts;
     this.#beat();
     this.#turns.start();
@@ -115,6 +114,8 @@ export class Shard {
     // What is stored comes first: the rings may have what is newer, or is for sessions of this shard.
     const started = new Promise<void>((resolve) => this.#turns.run(() => engine.start(resolve)));
     this.#turns.workRings();
+    // The start waits for answers of the other shards. If one of them dies meanwhile, only an order brings the rings to its successor.
+    port.onOrder((order) => this.#onOrder(order));
     await started;
   }
 

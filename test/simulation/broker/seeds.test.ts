@@ -9,7 +9,7 @@ import { drawPlan } from './draw-plan.js';
 import { expectationOf } from './expected-failures.js';
 import { History } from './history.js';
 import { MUTANTS } from './mutants.js';
-import { FAULTS, type Plan } from './plan.js';
+import { FAULTS, type Plan, type Step } from './plan.js';
 import { play } from './play.js';
 import { shrink } from './shrink.js';
 
@@ -82,4 +82,20 @@ test('simulated broker: a hunt that names no known bug fails', () => {
   const hunt = fileURLToPath(new URL('./hunt.js', import.meta.url));
   const { status, stdout } = spawnSync(process.execPath, [hunt, 'no such bug'], { encoding: 'utf8' });
   assert.deepEqual([status, stdout], [1, '0 of 0 found\n']);
+});
+
+test('simulated broker: a shard that starts goes on when a peer dies whose answer it waits for', async () => {
+  const steps: Step[] = [
+    { kind: 'subscribe', client: 'witness-4', filter: 't/#', qos: 2, atMs: 500 },
+    { kind: 'pause-shard', shard: 1, forMs: 1000, atMs: 990 },
+    { kind: 'pause-shard', shard: 2, forMs: 1000, atMs: 990 },
+    { kind: 'kill-shard', shard: 0, atMs: 1000 },
+    { kind: 'kill-shard', shard: 1, atMs: 1500 },
+  ];
+  const plan = drawPlan(1, { faults: [], shards: 3 });
+  // Whichever shard has the session, one of the three runs starts it anew.
+  for (const turn of [0, 1, 2]) {
+    const turned = steps.map((step) => ('shard' in step ? { ...step, shard: step.shard + turn } : step));
+    assert.deepEqual((await play({ ...plan, steps: turned })).failures, []);
+  }
 });
