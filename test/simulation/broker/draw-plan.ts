@@ -56,13 +56,15 @@ class Planner {
     const allowed = this.#choices.faults;
     const some = allowed.filter(() => this.#chance(0.4));
     const faults = some.length === 0 || allowed.length <= 2 || this.#chance(0.1) ? allowed : some;
+    // Some seeds have few faults, since a later kill would mend what an earlier fault has left stuck.
+    const faultyShare = this.#pick([0.2, 0.5, 1]);
     this.#addClients();
     for (let atMs = FAULTS_FROM_MS; atMs < END_MS; atMs += this.#between(30, 600)) {
       const spanMs = setup.flushMs * this.#between(2, 8);
       for (let count = this.#between(4, 16); count > 0; count -= 1) this.#add(atMs, spanMs, this.#work());
       if (this.#chance(0.2)) this.#addReader(atMs);
-      if (faults.length === 0) continue;
-      for (let count = this.#pick([0, 1, 1, 1, 2, 3]); count > 0; count -= 1)
+      if (faults.length === 0 || !this.#chance(faultyShare)) continue;
+      for (let count = this.#pick([1, 1, 1, 2, 3]); count > 0; count -= 1)
         for (const action of this.#fault(this.#pick(faults))) this.#add(atMs, spanMs * 1.5, action);
     }
     return { seed: this.#random.seed, setup, profiles: this.#profiles, steps: this.#steps.sort((a, b) => a.atMs - b.atMs) };

@@ -34,13 +34,6 @@ export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
     needs: [['change-stream'], [...ENDS, 'hop', 'vanish', 'full-disk', 'end-lead']],
     needsSeveralShards: false,
   },
-  {
-    name: 'PUBCOMP for an earlier connection',
-    cause: 'A PUBREL that waits for the disk is answered on the connection that the session has by then.',
-    kinds: /^stray answer: pubcomp$/,
-    needs: [['full-disk', 'hop', 'vanish']],
-    needsSeveralShards: false,
-  },
 ];
 
 /** The kinds of faults that can have caused the finding. */

@@ -116,7 +116,7 @@ export const MUTANTS: readonly BrokerMutant[] = [
     find: 'this.#parts.send(shard, message);',
     replace: ';',
     faults: ['kill-shard'],
-    seed: 1,
+    seed: 9,
   },
   {
     name: 'offsets answered before their commit',
@@ -125,7 +125,7 @@ export const MUTANTS: readonly BrokerMutant[] = [
     file: 'src/protocols/kafka/answers/group-offsets.js',
     find: 'coordinator.whenCommitted((isCommitted) =>',
     replace: '((done) => done(true))((isCommitted) =>',
-    faults: ['end-lead'],
+    faults: ['kill-process'],
     seed: 1,
   },
   {
@@ -146,6 +146,6 @@ export const MUTANTS: readonly BrokerMutant[] = [
     find: 'let open = groupsOnDisk.length + 1;',
     replace: 'if (versions.hasActive) versions.activate(revision); let open = groupsOnDisk.length + 1;',
     faults: ['change-stream', 'pause-shard'],
-    seed: 1,
+    seed: 4,
   },
 ];
