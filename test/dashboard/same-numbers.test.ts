@@ -42,7 +42,6 @@ test('dashboard: its numbers are those of /metrics and of robust-ctl', { skip: N
   const shows = (text: string): Promise<void> => page.locator('.stats > div', { hasText: text }).waitFor();
   await shows('Connections43 MQTT · 1 Kafka');
   await shows(`Consumer lag${LAG}unread`);
-  await shows(`/s${RESERVED} since start`);
   await page
     .getByRole('row', { name: 'reserved-topic' })
     .getByRole('cell', { name: String(RESERVED), exact: true })

@@ -164,9 +164,9 @@ test('dashboard: strange Kafka client IDs, groups, transactional IDs and keys ar
   const { page } = await openDashboard(context, broker);
   await withLongPages(page);
   const cut = (length: number): string[] => names.map((name) => name.slice(0, length));
-  for (const list of ['clients', 'consumers', 'transactions']) {
+  for (const [list, length] of Object.entries({ clients: 60, consumers: 80, transactions: 80 })) {
     await show(page, `#/${list}`);
-    await checkAll(page, 'tbody th .foreign', cut(60), list);
+    await checkAll(page, 'tbody th .foreign', cut(length), list);
   }
   await show(page, '#/streams/default/strange');
   await checkAll(page, 'tbody .id > .foreign', names, 'keys');

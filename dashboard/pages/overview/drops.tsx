@@ -3,7 +3,7 @@ import type { DropRow, OverviewPage } from '../../../src/admin/questions/overvie
 import { Badge } from '../../parts/badge.js';
 import { type Cause, CauseLinks } from '../../parts/causes.js';
 import { count, moment, rate } from '../../parts/numbers.js';
-import { Box, State } from '../../parts/page.js';
+import { Box, State, type Tone } from '../../parts/page.js';
 import { capitalized, Prose } from '../../parts/prose.js';
 import { Table } from '../../parts/table.js';
 import { t } from '../../texts/texts.js';
@@ -32,15 +32,16 @@ export function causesOf({ reason, of }: DropRow): readonly Cause[] {
   return CAUSES[reason] ?? [of === 'publish' ? 'refused' : 'dropping'];
 }
 
-export function isRecent({ lastAtMs }: DropRow, { nowMs }: OverviewPage): boolean {
-  return nowMs - lastAtMs < RECENT_MS;
+/** `bad` while messages are dropped, and `warning` for a short time afterwards. */
+export function toneOf(row: DropRow | undefined, now: OverviewPage | null): Tone {
+  if (row === undefined || now === null) return 'plain';
+  return row.rate > 0 ? 'bad' : now.nowMs - row.lastAtMs < RECENT_MS ? 'warning' : 'plain';
 }
 
 /** Why messages were dropped, each reason with links to its clients or its cause. */
 export function Drops({ now }: { readonly now: OverviewPage | null }): JSX.Element {
-  const isMarked = (row: DropRow): boolean => now !== null && isRecent(row, now);
   return (
-    <Box title={t.drops.title} class={now?.dropReasons.some(isMarked) ? 'bad' : ''}>
+    <Box title={t.drops.title} class={toneOf(now?.dropReasons[0], now)}>
       <Table
         caption={t.drops.title}
         rows={now?.dropReasons ?? null}
@@ -51,7 +52,7 @@ export function Drops({ now }: { readonly now: OverviewPage | null }): JSX.Eleme
             name: t.drops.reason,
             cell: (row) => (
               <div class="lines">
-                <Badge tone={isMarked(row) ? 'bad' : 'plain'}>{row.reason}</Badge>
+                <Badge tone={toneOf(row, now)}>{row.reason}</Badge>
                 <span class="quiet">
                   <Prose of={`${capitalized(row.sentence.split('; `')[0])}.`} />
                 </span>
@@ -59,7 +60,7 @@ export function Drops({ now }: { readonly now: OverviewPage | null }): JSX.Eleme
               </div>
             ),
           },
-          { name: t.drops.now, isNumber: true, cell: (row) => <State tone={isMarked(row) ? 'bad' : 'plain'}>{rate(row.rate)}</State> },
+          { name: t.drops.now, isNumber: true, cell: (row) => <State tone={row.rate > 0 ? 'bad' : 'plain'}>{rate(row.rate)}</State> },
           { name: t.drops.total, isNumber: true, cell: ({ total }) => count(total) },
           { name: t.drops.last, isNumber: true, cell: ({ lastAtMs }) => moment(lastAtMs) },
         ]}

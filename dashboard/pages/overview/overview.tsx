@@ -11,7 +11,7 @@ import { linkToCause } from '../../parts/causes.js';
 import { Field, Form, textOf } from '../../parts/form.js';
 import { ChartGrid, Charts, usePeriod } from '../../parts/history.js';
 import { ProblemNotice } from '../../parts/notice.js';
-import { count, duration, rate, sizeRate } from '../../parts/numbers.js';
+import { count, duration, moment, rate, sizeRate } from '../../parts/numbers.js';
 import { Box, Page, Silent } from '../../parts/page.js';
 import { type Stat, Stats } from '../../parts/stats.js';
 import { isOfAll, ownTenant } from '../../shell/operator.js';
@@ -21,7 +21,7 @@ import { t } from '../../texts/texts.js';
 import { ActiveAlarm } from '../alarms/active-alarm.js';
 import { BusiestClients } from './busiest.js';
 import { Disk, diskStat } from './disk.js';
-import { causesOf, Drops, isRecent } from './drops.js';
+import { causesOf, Drops, toneOf } from './drops.js';
 import { LaggingConsumers, lagStat } from './lag.js';
 import { resourceCharts, trafficCharts } from './node-charts.js';
 import { Shards } from './shards.js';
@@ -64,7 +64,8 @@ export function OverviewPage(): JSX.Element {
 
 function statsOf(now: NodeNow | null, consumers: ConsumerPage | null): Stat[] {
   const reasons = now?.dropReasons ?? [];
-  const isDropping = now !== null && reasons.some((row) => isRecent(row, now));
+  const dropTone = toneOf(reasons[0], now);
+  const dropped = now && t.overview.dropsSinceStart(count(reasons.reduce((sum, { total }) => sum + total, 0)));
   return [
     { label: t.overview.messagesIn, value: rate(now?.rates.messagesIn), about: sizeRate(now?.rates.bytesIn), link: linkToCause('busiest') },
     {
@@ -83,8 +84,8 @@ function statsOf(now: NodeNow | null, consumers: ConsumerPage | null): Stat[] {
     {
       label: t.overview.drops,
       value: rate(now?.rates.drops),
-      about: now && t.overview.dropsSinceStart(count(reasons.reduce((sum, { total }) => sum + total, 0))),
-      tone: isDropping ? 'bad' : 'plain',
+      about: dropTone === 'warning' ? t.overview.lastDrop(moment(reasons[0].lastAtMs)) : dropped,
+      tone: dropTone,
       link: linkToCause(reasons.length === 0 ? 'dropping' : causesOf(reasons[0])[0]),
     },
     diskStat(now?.disk ?? null),

@@ -14,6 +14,7 @@ export const OVERVIEW = {
     lagAbout: 'unread messages',
     drops: 'Drops',
     dropsSinceStart: (count: string) => `${count} since start`,
+    lastDrop: (time: string) => `Last drop at ${time}`,
     dropped: 'Dropped',
     total: 'Total',
     cpu: 'CPU',
