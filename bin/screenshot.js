@@ -4,7 +4,7 @@
   Takes pictures of the dashboard, on a broker with three shards and MQTT and Kafka traffic (test/dashboard/demo-traffic.ts).
   It needs the package chromium.
 
-    npm run screenshot                     retakes docs/images/dashboard.png, after five minutes of traffic
+    npm run screenshot                     retakes docs/images/dashboard.png, after 90 seconds of traffic
     npm run screenshot -- --all FOLDER     writes every page, tab and dialog to FOLDER: light, dark, and at 360 px
 
     --only REGEX      with --all: only pages whose address matches, such as 'streams|consumers'
@@ -40,7 +40,7 @@ async function main() {
       set: { type: 'string', multiple: true, default: [] },
     },
   });
-  const seconds = Number(values.seconds ?? (values.all === undefined ? 300 : 15));
+  const seconds = Number(values.seconds ?? (values.all === undefined ? 90 : 15));
   const looks = values.looks.split(',');
   const only = new RegExp(values.only);
   if (!(seconds >= 0)) throw new Error('--seconds must be a number');
