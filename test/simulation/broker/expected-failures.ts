@@ -34,6 +34,14 @@ export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
     needs: [['change-stream'], [...ENDS, 'hop', 'vanish', 'full-disk', 'end-lead']],
     needsSeveralShards: false,
   },
+  {
+    name: 'claim before its row',
+    cause:
+      'A member claims a QoS 2 message from a reopened queue before its session has committed that it holds it, and then its shard ends.',
+    kinds: /^lost: \w+ to queue$/,
+    needs: [['full-disk'], ['kill-shard', 'end-lead'], ENDS],
+    needsSeveralShards: false,
+  },
 ];
 
 /** The kinds of faults that can have caused the finding. */

@@ -76,7 +76,7 @@ export const MUTANTS: readonly BrokerMutant[] = [
     find: 'leads.whenCommitted(this.#log, onCommitted,',
     replace: 'onCommitted(); this.#deliver(line); leads.whenCommitted(this.#log, () => {},',
     faults: ['end-lead'],
-    seed: 1,
+    seed: 6,
   },
   {
     name: 'inbox does not remember',
