@@ -42,6 +42,14 @@ export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
     needs: [['full-disk'], ['kill-shard', 'end-lead'], ENDS],
     needsSeveralShards: false,
   },
+  {
+    name: 'PUBREL before its row',
+    cause:
+      'A subscriber that returns on a full disk is sent a PUBREL that its committed rows do not have, so a start sends the PUBLISH again.',
+    kinds: /^twice: \w+ to (session|queue)$/,
+    needs: [['full-disk'], ENDS],
+    needsSeveralShards: false,
+  },
 ];
 
 /** The kinds of faults that can have caused the finding. */
