@@ -1,7 +1,6 @@
 import type { DurableInterestMessage } from './filters/durable-interest.js';
 import type { RetainedPlace, ShardId, StoredMessage } from './model.js';
 import type { ClaimOutcome, QueueMessage } from './ports.js';
-import type { RetainedValue } from './retained/retained-in-flight.js';
 import type { ExclusiveMessage } from './sessions/exclusive-topics.js';
 
 /** Messages between the brokers of two shards. Small, rare; encoded by msgpackr in runtime/links/envelope.ts. */
@@ -23,7 +22,6 @@ export type PeerMessage =
       readonly ticket: number;
       readonly retained: readonly StoredMessage[];
       readonly more: readonly RetainedPlace[];
-      readonly published: readonly RetainedValue[];
     }
   | { readonly kind: 'interest-remove'; readonly filter: string }
   /** Of groups by the receiver's number: how many members of the sender are free, and how many messages they have in hand. */

@@ -316,22 +316,6 @@ test('shard broker: a message delivered here before a subscribe and not yet with
   );
 });
 
-test('shard broker: a new subscriber does not get the stored value after a newer one that it has got live', () => {
-  const node = new SimulatedNode(1, new SeededRandom(1));
-  const subscriber = new Subscriber('s', 0);
-  node.retain(0, messageOf('t', 1));
-  const results = subscribe(node, subscriber, 't');
-  node.deliver(0, 0); // The store has the first value, and the subscription still waits.
-  node.publish(0, 't', 2);
-  node.retain(0, messageOf('t', 2));
-  node.deliver(0, 0);
-  assert.deepEqual(subscriber.live, [{ topic: 't', sequence: 2 }]);
-  assert.deepEqual(
-    results[0].retained.map((message) => message.receivedAtMs),
-    [2],
-  );
-});
-
 test('shard broker: a subscribe that needs no message itself waits while its filter is still being told', () => {
   const node = new SimulatedNode(2, new SeededRandom(1));
   const first = subscribe(node, new Subscriber('first', 0), 't', { retainHandling: 2 });

@@ -181,11 +181,10 @@ export class SimulatedNode {
   /** Sends a retained message that was published on a shard to its store, which takes a while even on the same shard. */
   retain(shard: ShardId, message: StoredMessage, done: (isKept: boolean) => void = () => {}): void {
     const owner = ownerOf(message.topic, this.shardCount);
-    const write = this.brokers[shard].retained.inFlight.begin(message.topic, message);
-    write.onPublished();
+    const end = this.brokers[shard].retained.inFlight.begin(message.topic);
     const store = (): void => {
       done(this.#stores[owner].put(message, this.nowMs));
-      this.#cross(owner, shard, { kind: 'retained-write', arrive: write.end });
+      this.#cross(owner, shard, { kind: 'retained-write', arrive: end });
     };
     this.#cross(shard, owner, { kind: 'retained-write', arrive: store });
   }

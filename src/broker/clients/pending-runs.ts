@@ -67,6 +67,8 @@ export class PendingRun {
   isEarly = false;
   /** A QoS 2 publish that came again, or one that is refused: nothing of it was appended. */
   isRepeated = false;
+  /** QoS 0 of a client of this shard that takes the way of an append only to keep its order (publish/passing-runs.ts). */
+  isPassing = false;
   outcome: Appended = 0;
   /** Why it was not taken, where the outcome alone does not say it. */
   refusal: Cause = CAUSE.none;
@@ -86,6 +88,10 @@ export class UnacknowledgedRuns {
   /** Messages in the line, and those of them that have QoS 1. */
   length = 0;
   ofQos1 = 0;
+  /** For publish/passing-runs.ts: a mask of the log groups of unanswered runs, the passing runs, and their bytes since there were none. */
+  groups = 0;
+  passing = 0;
+  passingBytes = 0;
 
   push(run: PendingRun): void {
     assert(run.nextOfConnection === null && run !== this.#last, 'a run stands in one line, once');
@@ -144,6 +150,7 @@ export class PendingRuns {
     run.isUnheard = false;
     run.isEarly = false;
     run.isRepeated = false;
+    run.isPassing = false;
     run.outcome = 0;
     run.refusal = CAUSE.none;
     run.onOutcome = null;
@@ -153,9 +160,14 @@ export class PendingRuns {
 
   /** The run waits for the commit of the batch. */
   push(run: PendingRun, batch: OpenBatch): void {
+    this.pushAt(run, batch.partition.group, batch.commit);
+  }
+
+  /** The run waits for a commit of the group that is not durable yet. */
+  pushAt(run: PendingRun, log: GroupLog, commit: CommitNumber): void {
     assert(run.next === null && run !== this.#last, 'a run waits once');
-    run.log = batch.partition.group;
-    run.commit = batch.commit;
+    run.log = log;
+    run.commit = commit;
     if (this.#last === null) this.#first = run;
     else this.#last.next = run;
     this.#last = run;

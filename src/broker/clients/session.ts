@@ -8,7 +8,7 @@ import type { DeliveryMarks } from '../observe/delivery-marks.js';
 import type { SessionDrops } from '../observe/session-drops.js';
 import type { SessionRefusals } from '../observe/session-refusals.js';
 import type { Replay } from '../replay/replay-state.js';
-import type { RetainedReplay } from '../retained/retained-rest.js';
+import type { OpenRetained, RetainedReplay } from '../retained/retained-rest.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import { Outbound } from '../sessions/outbound.js';
 import type { PublishMemory } from '../sessions/publish-memory.js';
@@ -72,6 +72,8 @@ export abstract class Session {
   /** Retained messages that are still to be asked for, and whether that is under way; null: none. */
   retainedReplays: RetainedReplay[] | null = null;
   isAskingRetained = false;
+  /** Null unless it has subscribed, and its client may not have all retained messages yet. */
+  retainedDelivery: OpenRetained<Session> | null = null;
   /** Of its connection; null: none. */
   replays: Replay[] | null = null;
   received: ReceivedIds | null = null;

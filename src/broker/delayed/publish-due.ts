@@ -42,7 +42,7 @@ function takeDue(context: ShardContext, group: DueMessages): GroupPublish[] {
     group.take(nowMs, (dueMs, batch) => {
       const message = batch === null ? null : messageOf(batch, nowMs);
       if (message === null)
-        context.log.error('delayed.lost', 'a delayed message could not be read and is passed over', { group: group.log.id, dueMs });
+        context.log.error('delayed.lost', 'a delayed message could not be read and was skipped', { group: group.log.id, dueMs });
       else if (message.expiresAtMs > 0 && message.expiresAtMs <= nowMs) counts[DROP.expired] += 1;
       else {
         due.push([message.tenant, message.frame, null]);

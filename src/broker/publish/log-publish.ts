@@ -20,7 +20,8 @@ import { acknowledgeRepeated, stage } from './answer-run.js';
 import { APPENDED, type Appended } from './appended.js';
 import { holdRun, isHeld } from './held-runs.js';
 import { filtersIn } from './late-appends.js';
-import { retainWithRun } from './retain-with-run.js';
+import { beginPassing, noteGroup } from './passing-runs.js';
+import { retainPassing, retainWithRun } from './retain-with-run.js';
 import { drop, finish, settle } from './settle.js';
 import { routeOf, spread } from './spread.js';
 import { tellAppended } from './tell-appended.js';
@@ -180,7 +181,9 @@ function logStretch(
     pending.own = pending.session?.durable?.uid ?? 0;
     pending.isForOwn = isForOwn;
   }
-  if (connection !== null && run.qos > 0) {
+  if (connection !== null) noteGroup(connection, target);
+  if (connection !== null && run.qos === 0 && !target.takesQos0) beginPassing(context, connection, pending);
+  else if (connection !== null && run.qos > 0) {
     pending.ackQos = run.qos;
     pending.isUnheard = route.isUnheard;
     pending.users += 1;
@@ -203,6 +206,10 @@ export function appendHere(context: ShardContext, pending: PendingRun, target: L
   const { slab, offset } = pending;
   assert(slab !== null, 'the frames are staged');
   pending.users += 1;
+  if (qosOf(slab.bytes[offset]) === 0 && !target.takesQos0) {
+    passBehind(context, pending, target);
+    return;
+  }
   const log = pending.sessionUid === 0 ? undefined : journal.group(target.group);
   const id = log === undefined ? null : { log, session: pending.sessionUid, packetId: packetIdOf(slab.bytes, offset) };
   if (id !== null && isReceived(id)) {
@@ -219,6 +226,19 @@ export function appendHere(context: ShardContext, pending: PendingRun, target: L
   }
   if (id !== null) receive(id);
   append(context, pending, target, hasProperties);
+}
+
+/** Delivers a run without a record, behind those that wait for the group's commit. A full disk must not hold it up. */
+function passBehind(context: ShardContext, pending: PendingRun, target: LogTarget): void {
+  const { journal } = context;
+  const log = journal.group(target.group);
+  if (pending.slab !== null && (pending.slab.bytes[pending.offset] & PUBLISH_RETAIN) !== 0) retainPassing(context, pending);
+  if (log !== undefined && log.writtenCommit > log.durableCommit && journal.state === 'writable') {
+    context.pending.pushAt(pending, log, log.writtenCommit);
+    return;
+  }
+  deliverPending(context, pending);
+  finish(context, pending, APPENDED.durable);
 }
 
 function append(context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean): void {
@@ -308,7 +328,7 @@ export function onCommitted(context: ShardContext, commit: number): void {
     const pending: PendingRun = next;
     next = pending.next;
     pending.next = null;
-    if (pending.batch !== null) deliverPending(context, pending);
+    if (pending.slab !== null) deliverPending(context, pending);
     finish(context, pending, APPENDED.durable);
   }
   const latencyMs = context.commitTimes.take(commit);
@@ -340,14 +360,14 @@ export function onOwnerReplaced(context: ShardContext, owner: ShardId): void {
     const { target } = pending;
     if (target?.owner !== owner) continue;
     context.remotePending.delete(ticket);
-    if (pending.ackQos === 2 && pending.sessionUid === 0) finish(context, pending, APPENDED.failed);
+    if (pending.isPassing || (pending.ackQos === 2 && pending.sessionUid === 0)) finish(context, pending, APPENDED.failed);
     else request(context, pending, target);
   }
 }
 
 function deliverPending(context: ShardContext, pending: PendingRun): void {
   const { slab, batch, from, publisher, tenant } = pending;
-  assert(slab !== null && batch !== null && tenant !== null, 'what is delivered was appended');
+  assert(slab !== null && tenant !== null, 'what is delivered is staged, and has a tenant');
   let { topic } = pending;
   if (context.transport.topicGenerations[topic] !== pending.generation) {
     // The topic's number was given to another one meanwhile.
@@ -355,9 +375,11 @@ function deliverPending(context: ShardContext, pending: PendingRun): void {
   }
   const run = context.run;
   run.set(slab.space, slab.bytes, pending.offset, pending.length, pending.count, pending.version);
-  run.logGroup = batch.partition.group.id;
-  run.sequence = batch.baseSequence + pending.recordIndex;
-  run.orderUs = pending.orderUs;
+  if (batch !== null) {
+    run.logGroup = batch.partition.group.id;
+    run.sequence = batch.baseSequence + pending.recordIndex;
+    run.orderUs = pending.orderUs;
+  }
   run.publisherHash = pending.publisherHash;
   const { connection } = pending;
   const isHere = connection !== null && connection.session === pending.session;
@@ -371,6 +393,6 @@ function deliverPending(context: ShardContext, pending: PendingRun): void {
   }
   const route = routeOf(context, tenant, topic);
   // The route names the queues of the topic's present group only.
-  if (route.log?.group !== run.logGroup) context.broker.queues.onLateRecords(run.logGroup);
+  if (batch !== null && route.log?.group !== run.logGroup) context.broker.queues.onLateRecords(run.logGroup);
   spread(context, isHere ? connection : null, topic, route);
 }

@@ -21,6 +21,7 @@ import { mayPublish } from '../sessions/rights.js';
 import type { Tenant } from '../tenants/tenants.js';
 import { acknowledgeWhen } from './answer-run.js';
 import { logRun } from './log-publish.js';
+import { mayOvertake } from './passing-runs.js';
 import { retainLast, routeOf, spread } from './spread.js';
 
 /*
@@ -29,6 +30,7 @@ import { retainLast, routeOf, spread } from './spread.js';
     refused   too much, too fast, not its topic to write, no room          the protocol says why, if it can
     logged    appended, and delivered and acknowledged when it is durable  log-publish.ts
     passed    QoS 0, or a tenant without a log: delivered at once          spread.ts
+              unless it would overtake a logged one                        passing-runs.ts
 */
 
 /**
@@ -73,7 +75,8 @@ function take(
     return refused(context, connection, route.topic, 'publisherDenied', CAUSE.notAuthorized);
   if (tenant.isStorageFull && isKept(run, target)) return refused(context, connection, route.topic, 'storageFull', CAUSE.storageFull);
   tenant.routes.count(topic, run.count, run.length, context.nowMs);
-  if (target !== null && (run.qos > 0 || target.takesQos0)) logRun(context, connection, topic, route, target, hasProperties);
+  if (target !== null && (run.qos > 0 || target.takesQos0 || mayOvertake(connection, target)))
+    logRun(context, connection, topic, route, target, hasProperties);
   else if (run.qos === 2) passOnce(context, connection, topic, route);
   else if (run.retain === 1) passRetained(context, connection, topic, route);
   else {

@@ -4,6 +4,7 @@ import type { PendingRun } from '../clients/pending-runs.js';
 import type { ShardContext } from '../context.js';
 import type { LogTarget } from '../model.js';
 import { mayRetainFrom, retainDirectly, retainedOf, retainFrom } from '../retained/retain.js';
+import type { RetainedChange } from '../retained/retained-group.js';
 import { drop, settle } from './settle.js';
 import { durableLogOf } from './source-group.js';
 import { routeOf } from './spread.js';
@@ -13,15 +14,12 @@ import { routeOf } from './spread.js';
  * @returns false if it cannot be retained. Nothing was written then, and the run must be refused.
  */
 export function retainWithRun(context: ShardContext, pending: PendingRun, target: LogTarget): boolean {
-  const { slab, tenant, offset, length, count, version, orderUs } = pending;
-  assert(slab !== null && tenant !== null, 'a run for a log is staged, and has a tenant');
-  const { routing: topic } = routeOf(context, tenant, pending.topic);
   const source = durableLogOf(context.journal, target.group);
-  const change = { topic, message: retainedOf(topic, { bytes: slab.bytes, offset, length, count, version }, context.nowMs), orderUs };
-  if (!mayRetainFrom(context, source, topic)) {
+  const change = changeOf(context, pending);
+  if (!mayRetainFrom(context, source, change.topic)) {
     // No acknowledgement slows QoS 0 down, and nobody would send it again.
-    const isQos0 = qosOf(slab.bytes[offset]) === 0;
-    if (isQos0) retainDirectly(context, { ...change, isBestEffort: true }, () => {});
+    const isQos0 = pending.slab !== null && qosOf(pending.slab.bytes[pending.offset]) === 0;
+    if (isQos0) retainPassing(context, pending);
     return isQos0;
   }
   pending.waits += 1;
@@ -31,4 +29,16 @@ export function retainWithRun(context: ShardContext, pending: PendingRun, target
     drop(context, pending);
   });
   return true;
+}
+
+/** Retains the last message of a run of QoS 0 without an outbox. */
+export function retainPassing(context: ShardContext, pending: PendingRun): void {
+  retainDirectly(context, { ...changeOf(context, pending), isBestEffort: true }, () => {});
+}
+
+function changeOf(context: ShardContext, pending: PendingRun): RetainedChange {
+  const { slab, tenant, offset, length, count, version, orderUs } = pending;
+  assert(slab !== null && tenant !== null, 'a run for a log is staged, and has a tenant');
+  const { routing: topic } = routeOf(context, tenant, pending.topic);
+  return { topic, message: retainedOf(topic, { bytes: slab.bytes, offset, length, count, version }, context.nowMs), orderUs };
 }

@@ -8,6 +8,7 @@ import type { ShardContext } from '../context.js';
 import { releaseByAnswers } from '../flow/throttle.js';
 import { notePublishRefused } from '../observe/note-refusals.js';
 import { APPENDED, type Appended } from './appended.js';
+import { endPassing } from './passing-runs.js';
 
 /* What follows the commit of a publish: its acknowledgement or refusal, in the order in which publishes came. */
 
@@ -28,6 +29,7 @@ export function settle(context: ShardContext, pending: PendingRun): void {
     return;
   }
   if (connection === null || ackQos === 0) {
+    if (connection !== null && pending.isPassing) endPassing(context, connection);
     pending.onOutcome?.(pending.outcome, pending);
     return;
   }

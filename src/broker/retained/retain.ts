@@ -42,7 +42,7 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
   const { broker, journal, leadership, outbox, peers } = context;
   const beginLead = (log: GroupLog): RetainedGroup => {
     // New subscribers have missed the publishes whose changes are still in the outbox.
-    outbox.whenSettled(log, broker.retained.inFlight.begin(null, null).end);
+    outbox.whenSettled(log, broker.retained.inFlight.begin(null));
     return new RetainedGroup(context, log, targets());
   };
   const onDisk = journal.groups.filter(({ id }) => !journal.isVolatile(id));
@@ -98,21 +98,19 @@ export function mayRetainFrom(context: ShardContext, source: GroupLog, topic: st
  */
 export function retainFrom(context: ShardContext, source: GroupLog, change: RetainedChange, done: () => void, usesReserve = false): void {
   const { topic, message, orderUs } = change;
-  const write = context.broker.retained.inFlight.begin(topic, message);
+  const end = context.broker.retained.inFlight.begin(topic);
   const packed: PackedMessage | null = message && [message.frame, message.version, message.receivedAtMs, message.expiresAtMs];
-  context.leadership.whenCommitted(source, write.onPublished, () => {}); // The outbox ends a write that is lost.
   context.outbox.send(source, retainedGroupOf(context, topic), RETAIN, [topic, packed, orderUs, usesReserve], () => {
-    write.end();
+    end();
     done();
   });
 }
 
 /** Asks the group to make the change. `done` is called when it is committed or refused. */
 export function retainDirectly(context: ShardContext, change: DirectChange, done: (status: RetainStatus) => void): void {
-  const write = context.broker.retained.inFlight.begin(change.topic, change.message);
-  write.onPublished();
+  const end = context.broker.retained.inFlight.begin(change.topic);
   context.peers.ask(RETAIN_DIRECTLY, retainedGroupOf(context, change.topic), change, (status) => {
-    write.end();
+    end();
     done(status ?? 'not-stored');
   });
 }

@@ -1,28 +1,10 @@
 import { matchesFilter } from '../../base/filter-match.js';
-import type { ShardId, StoredMessage } from '../model.js';
+import type { ShardId } from '../model.js';
 
 /** A subscription waits at most this long for a write, which may be behind a disk without any room. */
 const WAIT_MS_MAX = 5000;
-/** Limits of one answer of `published`. */
-const PUBLISHED_MAX = 256;
-const PUBLISHED_BYTES_MAX = 128 * 1024;
-
-/** The new retained message of a topic, or null if it was deleted. */
-export type RetainedValue = readonly [topic: string, message: StoredMessage | null];
-
-/** One write on its way to the log group that keeps its topic. */
-export interface RetainedWrite {
-  /** Subscribers get the message live now. */
-  readonly onPublished: () => void;
-  /** The write has arrived, or nobody should wait for it any longer. */
-  readonly end: () => void;
-}
-
-interface TopicWrites {
-  count: number;
-  /** The value of the last write that subscribers got live. */
-  published: RetainedValue | null;
-}
+/** With more topics in flight, a filter with wildcards waits without being compared. */
+const MATCHED_TOPICS_MAX = 1024;
 
 interface Waiter {
   readonly asker: ShardId;
@@ -35,15 +17,14 @@ interface Waiter {
  * The retained messages that have left this shard and are not yet in the store of their log group.
  *
  * A new subscriber must get the last message of a topic either live or as the retained one. So it reads the stores only when every shard
- * routes to it, and has seen its earlier writes arrive (`afterStored`). Later writes reach it live, and the stores are a commit behind
- * them, so `published` corrects what it has read.
+ * routes to it, and has seen its earlier writes arrive (`afterStored`). Later writes reach it live.
  */
 export class RetainedInFlight {
   readonly #clock: { nowMs(): number };
   /** The open writes by ticket, oldest first. */
   readonly #writes = new Map<number, { readonly topic: string | null; readonly sinceMs: number }>();
-  /** The key null stands for writes whose topics are not known. */
-  readonly #topics = new Map<string | null, TopicWrites>();
+  /** How many writes each topic has. The key null stands for writes whose topics are not known. */
+  readonly #topics = new Map<string | null, number>();
   #waiters: Waiter[] = [];
   #ticketLast = 0;
 
@@ -55,39 +36,22 @@ export class RetainedInFlight {
     return this.#writes.size;
   }
 
-  /** @param topic null for what an outbox had when its lead began. */
-  begin(topic: string | null, message: StoredMessage | null): RetainedWrite {
+  /**
+   * @param topic null for what an outbox had when its lead began.
+   * @returns the function to call when the write has arrived, or nobody should wait for it any longer.
+   */
+  begin(topic: string | null): () => void {
     this.#ticketLast += 1;
     const ticket = this.#ticketLast;
     this.#writes.set(ticket, { topic, sinceMs: this.#clock.nowMs() });
-    const writes = this.#topics.get(topic) ?? { count: 0, published: null };
-    writes.count += 1;
-    this.#topics.set(topic, writes);
-    return {
-      onPublished: () => {
-        if (topic !== null) writes.published = [topic, message];
-      },
-      end: () => this.#end(ticket),
-    };
+    this.#topics.set(topic, (this.#topics.get(topic) ?? 0) + 1);
+    return () => this.#end(ticket);
   }
 
   /** Calls `run` when the writes so far have arrived, or at once if none of them can match the filter. */
   afterStored(filter: string, asker: ShardId, run: () => void): void {
-    if (this.#topics.has(null) || this.#matching(filter).next().done !== true) this.#waiters.push({ asker, ticket: this.#ticketLast, run });
+    if (this.#mayMatch(filter)) this.#waiters.push({ asker, ticket: this.#ticketLast, run });
     else run();
-  }
-
-  /** Lists values that subscribers have got live, and that the stores may not have yet. */
-  published(filter: string): RetainedValue[] {
-    const values: RetainedValue[] = [];
-    let bytes = 0;
-    for (const { published } of this.#matching(filter)) {
-      if (published === null) continue;
-      values.push(published);
-      bytes += published[1]?.frame.length ?? 0;
-      if (values.length >= PUBLISHED_MAX || bytes >= PUBLISHED_BYTES_MAX) break;
-    }
-    return values;
   }
 
   /** The shard has died, so its subscriptions need no answer. */
@@ -102,21 +66,20 @@ export class RetainedInFlight {
     }
   }
 
-  *#matching(filter: string): Generator<TopicWrites> {
-    if (filter.includes('+') || filter.includes('#')) {
-      for (const [topic, writes] of this.#topics) if (topic !== null && matchesFilter(filter, topic)) yield writes;
-      return;
-    }
-    const writes = this.#topics.get(filter);
-    if (writes !== undefined) yield writes;
+  #mayMatch(filter: string): boolean {
+    if (this.#topics.has(null)) return true;
+    if (!filter.includes('+') && !filter.includes('#')) return this.#topics.has(filter);
+    if (this.#topics.size > MATCHED_TOPICS_MAX) return true;
+    for (const topic of this.#topics.keys()) if (topic !== null && matchesFilter(filter, topic)) return true;
+    return false;
   }
 
   #end(ticket: number): void {
     const write = this.#writes.get(ticket);
     if (write === undefined) return;
     this.#writes.delete(ticket);
-    const writes = this.#topics.get(write.topic);
-    if (writes !== undefined && writes.count > 1) writes.count -= 1;
+    const count = this.#topics.get(write.topic) ?? 1;
+    if (count > 1) this.#topics.set(write.topic, count - 1);
     else this.#topics.delete(write.topic);
     if (this.#waiters.length === 0) return;
     const oldest = this.#writes.keys().next().value ?? this.#ticketLast + 1;

@@ -3,12 +3,15 @@ import { isPlainFrame } from '../../wire/frame/frame.js';
 import { encodeSubscriptionIdentifiers } from '../../wire/frame/properties.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { noteRecord } from '../cursors/turn.js';
 import { describeRun } from '../messages/run-view.js';
+import type { Delivery } from '../messages/stored-run.js';
 import type { StoredMessage, SubscribeRequest, SubscribeResult } from '../model.js';
 import { offerCurrentValues } from '../observe/current-values.js';
 import { enqueue } from '../sessions/enqueue.js';
 import { mayReceive } from '../sessions/rights.js';
 import { readRetainedPage } from './retain.js';
+import { RetainedDelivery } from './retained-delivery.js';
 import type { RetainedReplay } from './retained-rest.js';
 
 /*
@@ -18,6 +21,74 @@ import type { RetainedReplay } from './retained-rest.js';
 
 /** The next page is asked for when fewer messages than this wait. */
 const QUEUE_LOW = 256;
+
+/**
+ * Subscribes, and keeps the retained messages of the results in order with the live ones from now on.
+ * @param done calls `end` once, when it has passed the results to `replayRetained` or given them up.
+ */
+export function subscribeInOrder(
+  context: ShardContext,
+  session: Session,
+  requests: readonly SubscribeRequest[],
+  done: (results: readonly SubscribeResult[], end: () => void) => void,
+): void {
+  const delivery = openDelivery(context, session);
+  delivery.subscribing += 1;
+  for (const { filter } of requests) delivery.onSubscribe(filter);
+  context.broker.subscribe(session, requests, (results) => {
+    for (const [i, { retained, more }] of results.entries()) {
+      const { filter, options } = requests[i];
+      if (session.durable !== null && options.qos > 0 && retained.length + more.length > 0) delivery.unfinished.add(filter);
+    }
+    done(results, () => {
+      delivery.subscribing -= 1;
+      goOnWithRetained(context, session);
+    });
+  });
+}
+
+/** A session from an earlier process reads the retained messages of these subscriptions again when its client is back. */
+export function restartRetained(context: ShardContext, session: Session, requests: readonly SubscribeRequest[]): void {
+  if (requests.length === 0 || !context.limits.retainsMessages) return;
+  const { journal } = context;
+  const groups = journal.allGroups.filter((group) => !journal.isVolatile(group));
+  session.retainedReplays = requests.map((request) => ({ request, places: groups.map((group) => ({ group, epoch: 0, node: 0 })) }));
+  const { unfinished } = openDelivery(context, session);
+  for (const { filter } of requests) unfinished.add(filter);
+}
+
+/** A session from another shard goes on with its retained messages. @param deliveries all that it has queued or in flight. */
+export function resumeRetained(
+  context: ShardContext,
+  session: Session,
+  unfinished: readonly string[],
+  deliveries: readonly Delivery[],
+): void {
+  const delivery = openDelivery(context, session);
+  for (const filter of unfinished) delivery.unfinished.add(filter);
+  for (const { run, retain, log } of deliveries) if (retain === 1 && log === null) delivery.onQueued(run);
+}
+
+function openDelivery(context: ShardContext, session: Session): RetainedDelivery {
+  const delivery = deliveryOf(session) ?? new RetainedDelivery(context, session);
+  session.retainedDelivery = delivery;
+  return delivery;
+}
+
+function deliveryOf({ retainedDelivery }: Session): RetainedDelivery | null {
+  return retainedDelivery instanceof RetainedDelivery ? retainedDelivery : null;
+}
+
+function maybeEndDelivery(context: ShardContext, session: Session): void {
+  const delivery = deliveryOf(session);
+  if (delivery === null || !delivery.isDelivered) return;
+  if (delivery.unfinished.size > 0) noteRecord(context, session);
+  delivery.unfinished.clear();
+  // Live messages of QoS 0 may wait in the queue, and later ones must stay behind them.
+  if (delivery.isInPlan && session.queue?.isEmpty === false) return;
+  session.retainedDelivery = null;
+  if (delivery.isInPlan) context.sessionEpoch += 1;
+}
 
 export function replayRetained(context: ShardContext, session: Session, request: SubscribeRequest, result: SubscribeResult): void {
   if (!context.limits.retainsMessages) return;
@@ -31,8 +102,9 @@ export function replayRetained(context: ShardContext, session: Session, request:
   session.drain();
 }
 
-/** Asks for the next page, if it is time. Called when the queue got shorter. */
+/** Asks for the next page, if it is time. Called when the queue got shorter, or the client has acknowledged something. */
 export function goOnWithRetained(context: ShardContext, session: Session): void {
+  maybeEndDelivery(context, session);
   if (session.retainedReplays === null || session.isAskingRetained || session.slot < 0 || session.isCongested) return;
   if (session.queue !== null && session.queue.length >= QUEUE_LOW) return;
   session.isAskingRetained = true;
@@ -42,6 +114,7 @@ export function goOnWithRetained(context: ShardContext, session: Session): void 
 /** The filter was unsubscribed. */
 export function dropRetainedReplay(session: Session, filter: string): void {
   keepReplays(session, ({ request }) => request.filter !== filter);
+  deliveryOf(session)?.onUnsubscribe(filter);
 }
 
 function keepReplays(session: Session, isKept: (replay: RetainedReplay) => boolean): void {
@@ -70,8 +143,10 @@ function askNext(context: ShardContext, session: Session): void {
 /** Plain ones of one QoS go as one run: a page is one copy and one block, not hundreds. */
 function enqueueRetained(context: ShardContext, session: Session, request: SubscribeRequest, messages: readonly StoredMessage[]): void {
   let line: StoredMessage[] = [];
-  for (const message of messages) {
-    if (!mayReceive(context, session, plainName(message.topic))) continue;
+  const delivery = openDelivery(context, session);
+  for (const read of messages) {
+    const message = delivery.latestOf(request.filter, read);
+    if (message === null || !mayReceive(context, session, plainName(message.topic))) continue;
     if (message.version === 5 && !isPlainFrame(message.frame, 0)) enqueueRun(context, session, request, [message]);
     else {
       if (line.length > 0 && (line[0].frame[0] !== message.frame[0] || line[0].version !== message.version)) {
@@ -92,4 +167,5 @@ function enqueueRun(context: ShardContext, session: Session, request: SubscribeR
   const sentQos = Math.min(qos, (frame[0] >> 1) & 3) as 0 | 1 | 2;
   const identifiers = identifier === 0 ? null : encodeSubscriptionIdentifiers([identifier]);
   enqueue(context, session, { run, qos: sentQos, retain: 1, identifiers, log: null });
+  deliveryOf(session)?.onQueued(run);
 }

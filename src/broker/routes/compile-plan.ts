@@ -1,6 +1,6 @@
 import { hashOfBytes } from '../../base/fnv.js';
 import { hasDisallowedCodePoint } from '../../wire/utf8.js';
-import type { Protocol } from '../clients/protocol.js';
+import type { FanOut, Protocol } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { isDelayedTopic } from '../delayed/delayed-topic.js';
@@ -22,6 +22,7 @@ export function planOf(context: ShardContext, route: Route<Session>): Plan {
 
 function compilePlan(context: ShardContext, route: Route<Session>): Plan {
   const allowed = new Map<Protocol, Receiver<Session>[]>();
+  const apart: FanOut[] = [];
   let denied = 0;
   let own: Map<Session, boolean> | null = null;
   for (const receiver of route.receivers) {
@@ -34,6 +35,10 @@ function compilePlan(context: ShardContext, route: Route<Session>): Plan {
       denied += 1;
       continue;
     }
+    if (session.retainedDelivery !== null) {
+      apart.push(session.retainedDelivery.fanOut(receiver, route.routing));
+      continue;
+    }
     const receivers = allowed.get(session.protocol);
     if (receivers === undefined) allowed.set(session.protocol, [receiver]);
     else receivers.push(receiver);
@@ -42,7 +47,7 @@ function compilePlan(context: ShardContext, route: Route<Session>): Plan {
     epoch: context.sessionEpoch,
     topic: route.topic,
     tenantNumber: context.tenantOf(route.tenant).number,
-    fanOuts: [...allowed].map(([protocol, receivers]) => protocol.fanOut(receivers)),
+    fanOuts: [...allowed].map(([protocol, receivers]) => protocol.fanOut(receivers)).concat(apart),
     own,
     taps: context.live?.tapsOf(route.tenant, route.topic) ?? null,
     topicHash: route.shared.length === 0 ? 0 : topicHashOf(route.topic),

@@ -1,7 +1,6 @@
 import { assert } from '../../base/assert.js';
 import type { RetainedPlace, ShardId, StoredMessage, SubscribeResult, SubscribeStatus } from '../model.js';
 import type { PeerMessage } from '../peer-messages.js';
-import type { RetainedValue } from '../retained/retained-in-flight.js';
 import type { RetainedMessages } from '../retained/retained-messages.js';
 
 /** The ticket of a message that wants no answer. */
@@ -18,9 +17,9 @@ export interface RoundLinks {
 
 type InterestAdd = Extract<PeerMessage, { kind: 'interest-add' }>;
 type InterestAdded = Extract<PeerMessage, { kind: 'interest-added' }>;
-type Found = Pick<InterestAdded, 'retained' | 'more' | 'published'>;
+type Found = Pick<InterestAdded, 'retained' | 'more'>;
 
-const NOTHING_FOUND: Found = { retained: [], more: [], published: [] };
+const NOTHING_FOUND: Found = { retained: [], more: [] };
 
 /** One SUBSCRIBE: its `done` is called when all of its requests have their result. */
 export class SubscribeOrder {
@@ -49,7 +48,6 @@ interface Round {
   readonly wantsRetained: boolean;
   readonly retained: StoredMessage[];
   readonly more: RetainedPlace[];
-  readonly published: RetainedValue[];
   readonly awaited: Set<ShardId>;
   readonly settled: (retained: readonly StoredMessage[], more: readonly RetainedPlace[]) => void;
 }
@@ -80,7 +78,7 @@ export class SubscribeRounds {
 
   /** @param isAnnounced the peers have been told of this filter before; they may not have answered yet. */
   start(filter: string, isAnnounced: boolean, wantsRetained: boolean, settled: Round['settled']): void {
-    const round: Round = { filter, phase: 'interest', wantsRetained, retained: [], more: [], published: [], awaited: new Set(), settled };
+    const round: Round = { filter, phase: 'interest', wantsRetained, retained: [], more: [], awaited: new Set(), settled };
     // For retained messages the first round is needed even if everybody routes by the filter: what was published and delivered here
     // just before may not have reached its owner.
     if (isAnnounced && !wantsRetained && this.#rounds.size === 0) settled(round.retained, round.more);
@@ -124,7 +122,6 @@ export class SubscribeRounds {
       wantsRetained: false,
       retained: [],
       more: [],
-      published: [],
       awaited,
       settled: () => {},
     });
@@ -169,7 +166,7 @@ export class SubscribeRounds {
     if (round.phase === 'interest') this.#finishInterest(round);
     else {
       take(round, this.#findHere(round.filter));
-      round.settled(latestOf(round), round.more);
+      round.settled(round.retained, round.more);
     }
   }
 
@@ -185,19 +182,11 @@ export class SubscribeRounds {
   #findHere(filter: string): Found {
     const { retained } = this.#links;
     const { messages, more } = retained.first(filter);
-    return { retained: messages, more, published: retained.inFlight.published(filter) };
+    return { retained: messages, more };
   }
 }
 
-function take(round: Round, { retained, more, published }: Found): void {
+function take(round: Round, { retained, more }: Found): void {
   round.retained.push(...retained);
   round.more.push(...more);
-  round.published.push(...published);
-}
-
-/** The subscriber has got some values live that the stores do not have yet. Their older ones must not follow those. */
-function latestOf({ retained, published }: Round): readonly StoredMessage[] {
-  if (published.length === 0) return retained;
-  const latest = new Map(published);
-  return retained.flatMap((message) => (latest.has(message.topic) ? (latest.get(message.topic) ?? []) : message));
 }

@@ -52,7 +52,7 @@ export function drainSession(context: ShardContext, session: Session): void {
     pull(context, session);
     if (durable.downgraded !== null && durable.isLive && session.isReady) dropDowngraded(context, durable);
   }
-  if (session.retainedReplays !== null) goOnWithRetained(context, session);
+  if (session.retainedDelivery !== null) goOnWithRetained(context, session);
   if (session.replays !== null) goOnWithReplays(context, session);
   if (session.isReady && session.waiters !== null) releaseWaiters(context, session);
 }

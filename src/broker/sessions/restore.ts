@@ -6,6 +6,7 @@ import { noteRecord } from '../cursors/turn.js';
 import { countInTenant } from '../flow/entry.js';
 import type { ShardId } from '../model.js';
 import type { RestoredSession } from '../ports.js';
+import { restartRetained } from '../retained/retained-replay.js';
 import { claimShared } from '../shared/claims.js';
 import { joinShared } from '../shared/membership.js';
 import { DurableSession } from './durable-session.js';
@@ -148,6 +149,12 @@ function restoreSession(context: ShardContext, home: GroupLog, clientId: string,
   };
   open += 1;
   restoreExclusive(context, session, requests);
+  const unfinished = new Set(row.unfinishedRetained);
+  restartRetained(
+    context,
+    session,
+    requests.filter(({ filter }) => unfinished.has(filter)),
+  );
   context.broker.subscribe(session, requests, settle);
   const kept = requests.filter(isKept).map(({ filter }) => [filter, since.get(filter) ?? []] as const);
   open += 1;

@@ -40,6 +40,8 @@ export interface SessionRow {
   readonly will: Will | null;
   /** When the will is due, if it waits. */
   readonly willAtMs: number;
+  /** The filters whose retained messages the client may not have completely. Since format 9, and only if there are some. */
+  readonly unfinishedRetained?: readonly string[];
 }
 
 export interface ProgressRow {
@@ -53,6 +55,7 @@ export interface ProgressRow {
 }
 
 export function writeSession(context: ShardContext, session: Session, durable: DurableSession): void {
+  const unfinishedRetained = [...(session.retainedDelivery?.unfinished ?? [])];
   const row: SessionRow = {
     uid: durable.uid,
     owner: session.owner,
@@ -65,6 +68,7 @@ export function writeSession(context: ShardContext, session: Session, durable: D
     subscriptions: context.broker.subscriptionsOf(session),
     will: session.connection?.will ?? session.pendingWill,
     willAtMs: session.pendingWill === null ? 0 : session.pendingWillAtMs,
+    ...(unfinishedRetained.length === 0 ? {} : { unfinishedRetained }),
   };
   durable.home.table(SESSION_TABLE).put(session.key, pack(row));
 }

@@ -9,6 +9,7 @@ import { keptBytesMaxOf } from '../limits.js';
 import { MessageQueue, type QueueEntry } from '../messages/message-queue.js';
 import type { Delivery } from '../messages/stored-run.js';
 import type { SubscribeRequest } from '../model.js';
+import { resumeRetained } from '../retained/retained-replay.js';
 import type { RetainedReplay } from '../retained/retained-rest.js';
 import { claimShared } from '../shared/claims.js';
 import { joinShared } from '../shared/membership.js';
@@ -34,6 +35,8 @@ interface SessionState {
   readonly queue: readonly QueueEntry[];
   /** Retained messages that are still to be asked for. */
   readonly retained: readonly RetainedReplay[];
+  /** The filters of `RetainedDelivery.unfinished`; null if the client has all retained messages. */
+  readonly unfinishedRetained: readonly string[] | null;
   readonly received: readonly number[];
   readonly durable: DurableState | null;
   /** Shared subscriptions that messages in flight are of, by number. */
@@ -69,6 +72,7 @@ export function encodeSessionState(context: ShardContext, session: Session): Uin
     inFlight,
     queue: session.queue?.entries() ?? [],
     retained: session.retainedReplays ?? [],
+    unfinishedRetained: session.retainedDelivery === null ? null : [...session.retainedDelivery.unfinished],
     received: session.received?.toArray() ?? [],
     durable: session.durable === null ? null : encodeDurable(session.durable),
     shares: session.shares?.keys ?? [],
@@ -144,6 +148,10 @@ export function decodeSessionState(context: ShardContext, clientId: string, byte
     for (const { delivery, frame, offset, remaining } of state.queue) session.queue.append(delivery, offset, remaining, frame);
   }
   if (state.retained.length > 0) session.retainedReplays = [...state.retained];
+  if (state.unfinishedRetained !== null) {
+    const deliveries = [...state.inFlight, ...state.queue].flatMap(({ delivery }) => delivery ?? []);
+    resumeRetained(context, session, state.unfinishedRetained, deliveries);
+  }
   if (state.received.length > 0) {
     const received = session.openReceived();
     for (const packetId of state.received) received.add(packetId);

@@ -3,7 +3,7 @@ import type { ShardContext } from '../context.js';
 import { noteRecord, whenSaved } from '../cursors/turn.js';
 import { awaitRows } from '../flow/patience.js';
 import type { SubscribeRequest, SubscribeResult } from '../model.js';
-import { dropRetainedReplay } from '../retained/retained-replay.js';
+import { dropRetainedReplay, subscribeInOrder } from '../retained/retained-replay.js';
 import { leaveShared } from '../shared/membership.js';
 import { claimExclusive, releaseExclusive } from './exclusive.js';
 import { addFilters, announceFilters, dropFilter } from './life.js';
@@ -37,7 +37,7 @@ function subscribeFree(
   done: (results: readonly SubscribeResult[]) => void,
 ): void {
   announceFilters(session, requests);
-  context.broker.subscribe(session, requests, (results) => {
+  subscribeInOrder(context, session, requests, (results, end) => {
     for (const [i, { status }] of results.entries()) {
       if (status === 'granted') continue;
       releaseExclusive(context, session, requests[i].filter);
@@ -52,9 +52,12 @@ function subscribeFree(
         fresh.map(({ filter }) => filter),
       );
       done(results.map((result) => ({ ...result, status: 'quota-exceeded' })));
+      end();
     });
     const grant = (): void => {
-      if (isInTime()) done(results);
+      if (!isInTime()) return;
+      done(results);
+      end();
     };
     const granted = requests.filter((_, i) => results[i].status === 'granted');
     addFilters(context, session, granted, () => {

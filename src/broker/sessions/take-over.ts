@@ -84,7 +84,7 @@ export function judgeClaim(context: ShardContext, clientId: string, owner: strin
   const known = context.sessions.get(clientId)?.owner ?? null;
   if (known === null || known === owner) return 'mine';
   if (known !== ANONYMOUS) return 'taken';
-  context.log.info('session.unowned-ended', 'a session that was opened without a name ends: a user connects with its client id', {
+  context.log.info('session.unowned-ended', 'ended an anonymous session because a user connected with its client id', {
     ...splitSessionKey(clientId),
     user: owner,
   });

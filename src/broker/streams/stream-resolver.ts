@@ -4,6 +4,7 @@ import type { GroupId, StreamId } from '../../journal/ports.js';
 import type { LogTarget, ShardId } from '../model.js';
 import { TopicTrie } from '../routes/topic-trie.js';
 import { CATCH_ALL, RETAINED, type StreamDefinition } from './definition.js';
+import { edgeNodeOf } from './edge-node.js';
 import { keyOf, WHOLE_TOPIC } from './key-template.js';
 import { partitionOfKey } from './murmur2.js';
 import { dottedName } from './topic-name.js';
@@ -123,7 +124,10 @@ export class StreamResolver {
 
   #target(stream: StreamDefinition, key: string, keyIsTopic: boolean, takesQos0: boolean): LogTarget {
     const bytes = new TextEncoder().encode(key);
-    return this.#targetAt(stream, partitionOfKey(bytes, stream.partitions), bytes, keyIsTopic, takesQos0);
+    // Compaction needs all records of a key in one partition, also those of Kafka producers and of earlier versions.
+    const edgeNode = keyIsTopic && !stream.settings.isCompacted ? edgeNodeOf(key) : null;
+    const partition = partitionOfKey(edgeNode === null ? bytes : new TextEncoder().encode(edgeNode), stream.partitions);
+    return this.#targetAt(stream, partition, bytes, keyIsTopic, takesQos0);
   }
 
   #targetAt(stream: StreamDefinition, partition: number, key: Uint8Array, keyIsTopic: boolean, takesQos0: boolean): LogTarget {

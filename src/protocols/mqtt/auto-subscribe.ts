@@ -2,7 +2,7 @@ import { routingFilter } from '../../base/tenant-names.js';
 import { subscriptionsLeft } from '../../broker/flow/entry.js';
 import type { SubscribeRequest, SubscriptionOptions } from '../../broker/model.js';
 import { isReplay } from '../../broker/replay/replay-filter.js';
-import { replayRetained } from '../../broker/retained/retained-replay.js';
+import { replayRetained, subscribeInOrder } from '../../broker/retained/retained-replay.js';
 import { namesOf } from '../../broker/rewrite/rewrite-names.js';
 import { isExclusive } from '../../broker/sessions/exclusive.js';
 import { addFilters } from '../../broker/sessions/life.js';
@@ -42,7 +42,7 @@ export function autoSubscribe(context: MqttContext, session: MqttSession, done: 
     done(null);
     return;
   }
-  context.shard.broker.subscribe(session, requests, (results) => {
+  subscribeInOrder(context.shard, session, requests, (results, end) => {
     if (session.hasEnded) return;
     const granted = requests.filter((_, i) => results[i].status === 'granted');
     const then = (): void => {
@@ -50,6 +50,7 @@ export function autoSubscribe(context: MqttContext, session: MqttSession, done: 
         if (results[i].status === 'granted') tellSubscribed(context, session, request, results[i].isNew);
         replayRetained(context.shard, session, request, results[i]);
       }
+      end();
     };
     addFilters(context.shard, session, granted, () => done(then));
   });

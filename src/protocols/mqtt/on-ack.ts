@@ -96,7 +96,8 @@ function onFinished(
     if (session.durable?.isProgressDirty) context.shard.lateProgress.add(session);
   }
   if (finished < count && isAnyInFlight(outbound, firstPacketId, count)) refuseKind(context, connection);
-  else if ((session.queue !== null && !session.queue.isEmpty) || session.durable?.isLive === false) session.drain();
+  else if ((session.queue !== null && !session.queue.isEmpty) || session.durable?.isLive === false || session.retainedDelivery !== null)
+    session.drain();
   return finished;
 }
 

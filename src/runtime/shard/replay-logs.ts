@@ -3,6 +3,7 @@ import { isOfCopies } from '../../broker/publish/copies.js';
 import type { ReplayLog, ReplayLogs } from '../../broker/replay/ports.js';
 import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../broker/streams/definition.js';
 import { ownTopicOf } from '../../broker/streams/held-topics.js';
+import { partitionOfKey } from '../../broker/streams/murmur2.js';
 import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
 import { partitionKeyOf, partitionOf, streamOf } from '../../journal/partition-key.js';
 import type { PartitionLog } from '../../journal/ports.js';
@@ -29,7 +30,11 @@ export function replayLogs(journal: ShardJournal, resolver: StreamResolver): Rep
     const others = partitionsOf(streams.filter(({ name }) => ownTopicOf(name) === filter)).filter(
       ({ log }) => log.hasWholeBatches && log !== home,
     );
-    return home === undefined || stream === undefined ? others : [sourceOf(resolver, stream, home), ...others];
+    if (target === null || stream === undefined) return others;
+    // Kafka producers, and versions up to format 8, choose the partition of a Sparkplug topic by the whole topic.
+    const byKey = journal.find(partitionKeyOf(target.stream, partitionOfKey(target.key, stream.partitions)));
+    const homes = [...new Set([byKey, home])].flatMap((log) => (log === undefined ? [] : sourceOf(resolver, stream, log)));
+    return [...homes, ...others];
   };
 }
 

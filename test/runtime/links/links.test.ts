@@ -119,14 +119,14 @@ test('links: bytes that are not in the arena arrive as well', () => {
 test('links: control messages keep their binary fields', () => {
   const { a, b } = openPair();
   const message = { topic: 't', frame: Uint8Array.of(0x30, 0, 255), version: 5, receivedAtMs: Date.now(), expiresAtMs: 0 } as const;
-  a.links.send(1, { kind: 'interest-added', ticket: 7, retained: [message], more: [], published: [] });
+  a.links.send(1, { kind: 'interest-added', ticket: 7, retained: [message], more: [] });
   a.links.send(1, { kind: 'claimed', ticket: 8, clientId: 'é', outcome: null });
   settle(a, b);
   const [first, second] = b.got.map((got) => got.what);
   assert.ok(first.kind === 'interest-added');
   assert.deepEqual(
     { ...first, retained: first.retained.map((each) => ({ ...each, frame: [...each.frame] })) },
-    { kind: 'interest-added', ticket: 7, retained: [{ ...message, frame: [0x30, 0, 255] }], more: [], published: [] },
+    { kind: 'interest-added', ticket: 7, retained: [{ ...message, frame: [0x30, 0, 255] }], more: [] },
   );
   assert.deepEqual(second, { kind: 'claimed', ticket: 8, clientId: 'é', outcome: null });
 });
