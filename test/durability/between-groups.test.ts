@@ -3,6 +3,7 @@ import { statfsSync } from 'node:fs';
 import { after, before, type TestContext, test } from 'node:test';
 import { BatchWriter } from '../../src/journal/batch/batch-writer.js';
 import { PRODUCE } from '../../src/protocols/kafka/messages/records.js';
+import { CREATE_TOPICS } from '../../src/protocols/kafka/messages/topics.js';
 import { RawClient } from '../clients/raw-client.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { readPartition } from '../protocols/kafka/read-partition.js';
@@ -103,6 +104,26 @@ test('between groups: what was under way at a crash happens once, and before wha
   assert.deepEqual(new Set(await retainedOf(context, 'state/#', devices.length)), new Set(['Online']), 'no will follows a birth');
   const heard = await payloadsOf(context, acknowledge(await resume(context, 'monitor')), 2 * devices.length, 'state/mark');
   assert.equal(heard.filter((payload) => payload === 'Offline').length, devices.length, 'each will comes once');
+});
+
+test('between groups: a delayed message of QoS 2 that comes again after a change of streams is published once', async (context) => {
+  const names = ['a', 'b', 'c'];
+  const reader = await RawClient.connect(context, broker.url);
+  await reader.subscribe('late/#', 0);
+  const send = async (dup: boolean): Promise<RawClient> => {
+    const client = await resume(context, 'repeater');
+    for (const [at, name] of names.entries())
+      await client.publish({ topic: `$delayed/1/late/${name}`, payload: 'once', qos: 2, dup }, 1 + at);
+    return client;
+  };
+  await send(false);
+  const topics = names.map((name) => ({ name: `late.${name}`, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }));
+  await (await KafkaClient.connect(broker.portOf('kafka.tcp'))).ask(CREATE_TOPICS, 4, { topics, timeoutMs: 30_000, validateOnly: false });
+  const again = await send(true);
+  for (const [at, name] of names.entries()) await again.publish({ topic: `$delayed/1/late/${name}`, payload: 'mark' }, 10 + at);
+  const countOf = (text: string): number => reader.publishes.filter(({ payload }) => payload.toString() === text).length;
+  await reader.until(() => countOf('mark') === names.length, 'the marks');
+  assert.equal(countOf('once'), names.length);
 });
 
 test('between groups: a persistent session gets the retained messages that it had not acknowledged before a crash', async (context) => {

@@ -10,6 +10,7 @@ import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { findRepeated } from '../cursors/repeated-ids.js';
 import { throttleByJournal } from '../flow/throttle.js';
 import { acknowledgeRepeated, stage } from '../publish/answer-run.js';
 import { APPENDED } from '../publish/appended.js';
@@ -58,7 +59,8 @@ function takeFrame(
   const { durable } = session;
   const packetId = qos === 2 ? packetIdOf(bytes, offset) : 0;
   // The owner of the log knows what it has of a session that outlives its connection; of others we know it ourselves (§4.3.3).
-  if (qos === 2 && !session.openReceived().add(packetId) && durable === null) {
+  const isKnown = qos === 2 && !session.openReceived().add(packetId);
+  if (isKnown && durable === null) {
     acknowledgeRepeated(context, connection, session, offset, length);
     return;
   }
@@ -69,11 +71,22 @@ function takeFrame(
     onAnswer(context, pending, CAUSE.notStored);
     return;
   }
-  if (qos === 2) durable?.noteReceived(packetId, group, (bytes[offset] & PUBLISH_DUPLICATE) !== 0);
+  const isRepeated = isKnown || (bytes[offset] & PUBLISH_DUPLICATE) !== 0;
+  if (qos === 2) durable?.noteReceived(packetId, group, isRepeated);
   const uid = qos === 2 ? (durable?.uid ?? 0) : 0;
   const request: DelayRequest = { frame, version, dueMs, tenant: session.tenant, publisher: session.clientId, session: uid };
   const kind = qos === 2 && uid === 0 ? DELAY_ONCE : DELAY;
-  context.peers.ask(kind, group, request, (refusal) => onAnswer(context, pending, refusal ?? CAUSE.notStored));
+  const ask = (): void => void context.peers.ask(kind, group, request, (refusal) => onAnswer(context, pending, refusal ?? CAUSE.notStored));
+  if (uid === 0 || !isRepeated) {
+    ask();
+    return;
+  }
+  // A change of streams may have moved the topic since the first try.
+  findRepeated(context, uid, packetId, (isFound) => {
+    if (isFound) onAnswer(context, pending, CAUSE.none);
+    else if (connection.phase === 'connected') ask();
+    else onAnswer(context, pending, CAUSE.notStored); // The client sends it again, and may have finished it on another connection by now.
+  });
 }
 
 /**
