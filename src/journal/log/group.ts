@@ -209,7 +209,7 @@ export class Group implements GroupLog, RecordsOwner {
     return this.#sequenceMark.covers(this.records.endOf(segment), this.records.nextAssigned);
   }
 
-  /** A commit failed. No entry has its sequences, and whoever comes now waits behind them. */
+  /** A commit failed. No entry has its sequences, and a start does not give them again once this row is saved. */
   onLost(): void {
     this.#sequenceMark.write(this.records.nextAssigned);
   }

@@ -65,7 +65,7 @@ export class Records implements BlockKeeper {
   #pageSegment = 0;
   /** The next sequence to be given. */
   nextAssigned: Sequence = 1;
-  /** Everything below is durable or lost. */
+  /** The end of the last durable entry. Readers store it, so it never passes lost sequences, which a start may give again. */
   committed: Sequence = 1;
   /** Of the batches that `collect` closed last. */
   closedBytes = 0;
@@ -150,7 +150,6 @@ export class Records implements BlockKeeper {
   onLost(commit: CommitNumber): void {
     const flight = this.#takeFlight(commit);
     if (flight === undefined) return;
-    this.committed = Math.max(this.committed, flight.end);
     this.hasLost = true;
   }
 

@@ -4,6 +4,7 @@ import { SeededRandom } from '../../../src/base/random.js';
 import type { PartitionSettings } from '../../../src/journal/ports.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
+import { FaultyStore } from '../../storage/faulty-store.js';
 import { MortalStore } from './mortal-store.js';
 import { JournalRig, SETTINGS } from './rig.js';
 
@@ -82,6 +83,22 @@ test('journal: what was deleted stays until a crash could not bring it back, and
   const again = rigOn(disk);
   const { logStart, nextOffset } = again.journal.partition(STREAM, 0, SETTINGS);
   assert.deepEqual([logStart, nextOffset, again.read(STREAM, 0, 150).length], [150, 200, 50]);
+  await again.journal.close();
+});
+
+test('journal: a position that a reader took after a lost commit does not pass the records of the next start', async () => {
+  const disk = new MemoryDisk();
+  const store = new FaultyStore(openMemoryStore(disk));
+  const rig = new JournalRig({ store });
+  const id = rig.journal.groupOf(STREAM, 0);
+  await addIndexed(rig, 0);
+  store.fillDisk();
+  await addIndexed(rig, 0);
+  const position = rig.journal.group(id)?.nextSequence ?? Number.NaN;
+  await store.crash();
+  const again = rigOn(disk);
+  await addIndexed(again, 0);
+  assert.ok((again.journal.group(id)?.index('filter')?.last ?? 0) >= position);
   await again.journal.close();
 });
 
