@@ -349,7 +349,7 @@ export class BrokerEngine {
     context.nowMs = nowMs;
     // A restored session may be an outdated copy, whose will and end are not due.
     if (this.#areAllServing) context.deadlines.advance(nowMs, (session) => onDeadline(context, session));
-    context.streamChanges.checkDepartures();
+    context.streamChanges.onTick();
     releaseRuns(context);
     releaseStalled(context);
     watchOverload(context);

@@ -1,6 +1,6 @@
 import type { ShardContext } from '../context.js';
 import type { RequestKind } from '../peers/ports.js';
-import { isReceived } from './received-ids.js';
+import { answerRepetition, isReceived } from './received-ids.js';
 
 type MessageId = readonly [session: number, packetId: number];
 
@@ -16,14 +16,23 @@ interface Search {
 /** The searches of each shard that have not been sent yet. */
 const unasked = new WeakMap<ShardContext, Search[]>();
 
-export function serveRepeated({ peers, leadership }: ShardContext): void {
-  peers.serve(FIND_RECEIVED, (ids, call) => {
-    const { log } = call;
-    const found = ids.flatMap(([session, packetId], at) => (isReceived({ log, session, packetId }) ? [at] : []));
-    const answer = (): void => call.answer(found);
+export function serveRepeated(context: ShardContext): void {
+  context.peers.serve(FIND_RECEIVED, (ids, call) => {
+    const found: number[] = [];
+    let open = 1;
     // After a lost commit this call is closed, and the request comes again.
-    if (found.length === 0) answer();
-    else leadership.whenCommitted(log, answer, answer);
+    const settle = (): void => {
+      open -= 1;
+      if (open === 0) call.answer(found);
+    };
+    for (const [at, [session, packetId]] of ids.entries()) {
+      const id = { log: call.log, session, packetId };
+      if (!isReceived(id)) continue;
+      found.push(at);
+      open += 1;
+      answerRepetition(context, id, settle);
+    }
+    settle();
   });
 }
 

@@ -3,6 +3,7 @@ import type { Leads } from '../leadership/ports.js';
 import type { GroupRequests, RequestKind } from '../peers/ports.js';
 import type { SharedQueueOwner } from '../shared/ports.js';
 import type { ShardFilters } from './shard-filters.js';
+import { Stalls } from './stalls.js';
 import { WATCH } from './watch-requests.js';
 import type { Watches } from './watches.js';
 
@@ -20,7 +21,7 @@ const MOVE_MS_MAX = 30_000;
 
 interface Host {
   readonly broker: { readonly filters: ShardFilters; readonly queues: Pick<SharedQueueOwner, 'missingParts'> };
-  readonly journal: Pick<Journal, 'sessionGroups'>;
+  readonly journal: Pick<Journal, 'sessionGroups' | 'hasReserve'>;
   readonly peers: GroupRequests;
   readonly leadership: Leads;
   readonly watches: Watches;
@@ -50,6 +51,9 @@ interface Departures {
 export class StreamChanges {
   /** Set once by the engine: a revision has become active, and held publishes may go on. */
   onActive: () => void = () => {};
+  readonly stalls: Stalls;
+  /** A full disk keeps a change from becoming active, so publishes to moving topics are refused instead of held. */
+  isStalled = false;
   readonly #context: Host;
   #hasStarted = false;
   /** Work that waits until this shard has heard of a revision. */
@@ -59,6 +63,7 @@ export class StreamChanges {
 
   constructor(context: Host) {
     this.#context = context;
+    this.stalls = new Stalls(context);
     const { versions } = context.broker.filters;
     if (context.journal.sessionGroups.some((home) => readActive(home) === versions.revision)) versions.activate(versions.revision);
     context.peers.serve(PREPARE, ({ revision }, call) => this.#whenHeard(revision, () => this.#report(call.log, (to) => call.answer(to))));
@@ -103,7 +108,12 @@ export class StreamChanges {
     this.#askHomes(() => watches.resumeUnwatching());
   }
 
-  /** Called when a session has arrived at its next home, and on every tick. */
+  onTick(): void {
+    this.stalls.onTick();
+    this.checkDepartures();
+  }
+
+  /** A session may have arrived at its next home. */
   checkDepartures(): void {
     const { moving, nowMs } = this.#context;
     for (const departures of this.#departures) {
@@ -145,11 +155,16 @@ export class StreamChanges {
     const { broker, peers, journal } = this.#context;
     const { versions, groupsOnDisk } = broker.filters;
     const { revision } = versions;
+    const endWait = this.stalls.wait(() => {
+      this.isStalled = true;
+    });
     let open = groupsOnDisk.length + 1;
     const settle = (): void => {
       open -= 1;
       if (open > 0) return;
+      endWait();
       if (versions.activate(revision)) {
+        if (versions.isSettled) this.isStalled = false;
         for (const home of journal.sessionGroups) writeActive(home, revision);
         broker.filters.onChanged();
         this.onActive();

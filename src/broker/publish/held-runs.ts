@@ -79,7 +79,7 @@ function maybeRelease(context: ShardContext, pending: PendingRun, reason: HoldRe
     pending.target = log;
     append(context, pending, log, pending.version === 5 && pending.count === 1);
     drop(context, pending);
-  } else if (context.journal.state === 'writable') return false;
+  } else if (context.journal.state === 'writable' && !context.streamChanges.isStalled) return false;
   else finish(context, pending, APPENDED.full); // On a full disk the change may not become active for a long time.
   return true;
 }

@@ -12,6 +12,13 @@ export function filtersIn({ broker }: ShardContext, route: Route<Session>, group
   return route.log?.group === group ? route.durable : broker.filters.indexed.matching(group, route.routing);
 }
 
+/** Tells queues of the committed run in `context.run`. The route's plan has only the queues of the topic's present group. */
+export function noteLateRun(context: ShardContext, route: Route<Session>): void {
+  const { logGroup, sequence, count } = context.run;
+  for (const filter of filtersIn(context, route, logGroup))
+    for (const queue of context.broker.queues.ofFilter(filter)) queue.note(logGroup, sequence, count, 0);
+}
+
 /** Whether the message has to wait, because a change of streams is moving its topic. */
 export function isOfMovingTopic(context: ShardContext, tenant: string, frame: Uint8Array): boolean {
   if (context.broker.filters.versions.isSettled) return false;

@@ -19,7 +19,7 @@ import { NO_NUMBER, type Tenant } from '../tenants/tenants.js';
 import { acknowledgeRepeated, stage } from './answer-run.js';
 import { APPENDED, type Appended } from './appended.js';
 import { holdRun, isHeld } from './held-runs.js';
-import { filtersIn } from './late-appends.js';
+import { filtersIn, noteLateRun } from './late-appends.js';
 import { beginPassing, noteGroup } from './passing-runs.js';
 import { retainPassing, retainWithRun } from './retain-with-run.js';
 import { drop, finish, settle } from './settle.js';
@@ -392,7 +392,6 @@ function deliverPending(context: ShardContext, pending: PendingRun): void {
     run.publisher = publisher;
   }
   const route = routeOf(context, tenant, topic);
-  // The route names the queues of the topic's present group only.
-  if (batch !== null && route.log?.group !== run.logGroup) context.broker.queues.onLateRecords(run.logGroup);
+  if (batch !== null && route.isIndexed && route.log?.group !== run.logGroup) noteLateRun(context, route);
   spread(context, isHere ? connection : null, topic, route);
 }

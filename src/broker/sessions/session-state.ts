@@ -176,23 +176,27 @@ export function restoreSubscriptions(context: ShardContext, { session, subscript
     // The other shards delete their rows of the session next. Ours must be written first, also if its client has gone meanwhile.
     noteRecord(context, session);
     noteProgress(context, session);
-    if (durable === null) return;
-    // They unwatch its filters too, so our watches must be committed.
-    context.watches.whenAllCommitted(() => whenSaved(context, durable, () => tellMoved(context, session, durable)));
+  };
+  const release = (): void => {
+    if (durable !== null) whenSaved(context, durable, () => tellMoved(context, session, durable));
   };
   context.broker.subscribe(session, requests, () => {
     if (session.hasEnded) {
       told();
+      release();
       return;
     }
     joinShared(context, session, requests, () => {
       if (durable === null || session.hasEnded) {
         told();
+        release();
         return;
       }
       const { coming } = durable;
       durable.coming = [];
       resumeFilters(context, session, durable, coming, told);
+      // The other shards unwatch its filters too, so our watches must be committed.
+      context.watches.whenCommitted(release);
     });
   });
 }

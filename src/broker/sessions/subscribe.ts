@@ -43,7 +43,11 @@ function subscribeFree(
       releaseExclusive(context, session, requests[i].filter);
       session.durable?.opening.delete(requests[i].filter);
     }
-    const isInTime = awaitRows(context, () => {
+    const refuse = (): void => {
+      // Each of the two waits may end first.
+      endWait();
+      isInTime();
+      isRefused = true;
       // The disk has no room for what would be promised. What the session had before stays.
       const fresh = requests.filter((_, i) => results[i].status === 'granted' && results[i].isNew);
       unsubscribeSession(
@@ -53,9 +57,13 @@ function subscribeFree(
       );
       done(results.map((result) => ({ ...result, status: 'quota-exceeded' })));
       end();
-    });
+    };
+    let isRefused = false;
+    const isInTime = awaitRows(context, refuse);
+    const endWait = context.streamChanges.stalls.wait(refuse);
     const grant = (): void => {
-      if (!isInTime()) return;
+      endWait();
+      if (!isInTime() || isRefused) return;
       done(results);
       end();
     };

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
+import { z } from 'zod';
 import { askControl } from '../../../src/launcher/control-client.js';
 import { RawClient } from '../../clients/raw-client.js';
 import { DurableBroker } from '../../durability/durable-broker.js';
@@ -10,6 +11,8 @@ after(() => broker.dispose());
 
 /** Enough topics for every shard to have some before a change and after it. */
 const TOPICS = 12;
+
+const DELAYED = z.object({ items: z.array(z.unknown()) });
 
 function topicsBelow(prefix: string): string[] {
   return Array.from({ length: TOPICS }, (_, number) => `${prefix}/${number}`);
@@ -126,8 +129,9 @@ test('stream changes: QoS 2 that is repeated after its topic has moved is stored
   await leave(reader);
   const send = async (dup: boolean): Promise<void> => {
     const client = await resume(context, 'pay-writer');
-    const codes = topics.map((topic, at) => client.publish({ topic, payload: 'once', qos: 2, dup }, at + 1));
-    assert.deepEqual(await Promise.all(codes), new Array(TOPICS).fill(0));
+    const names = [...topics, ...topics.map((topic) => `$delayed/3600/${topic}`)];
+    const codes = names.map((topic, at) => client.publish({ topic, payload: 'once', qos: 2, dup }, at + 1));
+    assert.deepEqual(await Promise.all(codes), new Array(names.length).fill(0));
   };
   await send(false);
   await change('stream-create', { name: 'pay', filters: ['pay/#'], partitions: 1 });
@@ -135,9 +139,11 @@ test('stream changes: QoS 2 that is repeated after its topic has moved is stored
   await broker.kill();
   // The settings change the stream before the shards start, which is the state after a crash between the two steps.
   broker.set('streams=[{"name":"pay","filters":["pay/#"],"partitions":7}]');
-  broker.set('runtime.shards=2');
+  broker.set('runtime.shards=2'); // Two shards: one fewer than before, so that one of them leads two homes.
   await broker.start();
   await send(true);
   await publishAll(context, topics, 'last');
   assert.deepEqual(await receive(await resume(context, 'pay-reader'), topics, 2 * TOPICS), new Array(TOPICS).fill(['once', 'last']));
+  const delayed = await askControl(broker.dataPath, { verb: 'ask', question: 'mqtt-delayed-list', ask: {} }, 20_000);
+  assert.equal(DELAYED.parse(delayed?.body).items.length, TOPICS);
 });

@@ -35,7 +35,10 @@ class FilterRig {
   readonly changes: StreamChanges;
   readonly home: GroupLog;
   readonly moving = new Map<number, { readonly home: GroupLog }>();
+  /** What the journal says of its disk. */
+  hasReserve = true;
   readonly #resolver: StreamResolver;
+  readonly #host: { nowMs: number };
   readonly #later: (() => void)[] = [];
 
   constructor(disk: MemoryDisk, streams: readonly StreamDefinition[]) {
@@ -52,7 +55,16 @@ class FilterRig {
     const broker = { filters: this.filters, queues: { missingParts: () => [] } };
     const host = { broker, journal, peers, leadership, moving: this.moving, nowMs: 0, later: (run: () => void) => this.#later.push(run) };
     this.watches = new Watches(host);
-    this.changes = new StreamChanges({ ...host, watches: this.watches });
+    const hasReserve = (): boolean => this.hasReserve;
+    const shardJournal = {
+      sessionGroups: journal.sessionGroups,
+      get hasReserve(): boolean {
+        return hasReserve();
+      },
+    };
+    const changesHost = { ...host, journal: shardJournal, watches: this.watches };
+    this.#host = changesHost;
+    this.changes = new StreamChanges(changesHost);
     this.home = journal.sessionGroups[0];
     serveWatches(host as unknown as ShardContext); // As far as it goes.
     journal.onCommitted = () => leadership.onCommitted();
@@ -81,6 +93,11 @@ class FilterRig {
   change(streams: readonly StreamDefinition[]): void {
     this.#resolver.update(streams);
     this.filters.versions.add(streams.length);
+  }
+
+  passSecond(): void {
+    this.#host.nowMs += 1000;
+    this.changes.onTick();
   }
 
   isMoving(topic: string): boolean {
@@ -180,6 +197,20 @@ test('stream changes: a topic moves until its watches are committed and a leavin
   await rig.settle();
   assert.deepEqual([rig.isMoving('jobs'), rig.filters.versions.groupsOf('jobs')], [false, [2]]);
   assert.deepEqual(rig.rows, [[], ['jobs'], ['jobs'], []]);
+});
+
+test('stream changes: a full disk is reported to those who wait for it, and the change ends when there is room', async () => {
+  const rig = await FilterRig.start(new MemoryDisk(), BEFORE, 'jobs');
+  rig.change(AFTER);
+  rig.watches.watch(rig.home, 'jobs', NO_CURSORS, () => {});
+  rig.changes.onChange();
+  rig.passSecond();
+  assert.equal(rig.changes.isStalled, false, 'a disk that is only slow');
+  rig.hasReserve = false;
+  rig.passSecond();
+  assert.ok(rig.changes.isStalled);
+  await rig.settle();
+  assert.deepEqual([rig.changes.isStalled, rig.isMoving('jobs')], [false, false]);
 });
 
 test('stream changes: a start between the two steps holds every topic until it has finished the change', async () => {

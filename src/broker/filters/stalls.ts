@@ -1,0 +1,58 @@
+import type { GroupId, Journal } from '../../journal/ports.js';
+import type { GroupRequests, RequestKind } from '../peers/ports.js';
+
+/** The answer is true if the group cannot even commit rows, because its disk is full. */
+const IS_STALLED: RequestKind<null, boolean> = { name: 'is-stalled', whenLeadEnds: 'ask-again' };
+/** A commit that takes less is not looked into. */
+const PATIENCE_MS = 1000;
+
+interface Host {
+  readonly broker: { readonly filters: { readonly homes: readonly GroupId[] } };
+  readonly journal: Pick<Journal, 'hasReserve'>;
+  readonly peers: GroupRequests;
+  readonly nowMs: number;
+}
+
+interface Waiter {
+  readonly sinceMs: number;
+  readonly onStalled: () => void;
+}
+
+/** Tells those who wait for the commits of other shards when one of their disks is full, since that may last. It asks only while they wait long. */
+export class Stalls {
+  readonly #host: Host;
+  /** Oldest first. */
+  readonly #waiters = new Set<Waiter>();
+  readonly #asked = new Set<GroupId>();
+
+  constructor(host: Host) {
+    this.#host = host;
+    host.peers.serve(IS_STALLED, (_request, call) => call.answer(!host.journal.hasReserve));
+  }
+
+  /** @returns a function that ends the wait. */
+  wait(onStalled: () => void): () => void {
+    const waiter: Waiter = { sinceMs: this.#host.nowMs, onStalled };
+    this.#waiters.add(waiter);
+    return () => this.#waiters.delete(waiter);
+  }
+
+  onTick(): void {
+    const { broker, peers } = this.#host;
+    const [oldest] = this.#waiters;
+    if (oldest === undefined || !this.#isLate(oldest)) return;
+    for (const home of broker.filters.homes) {
+      if (this.#asked.has(home)) continue;
+      this.#asked.add(home);
+      peers.ask(IS_STALLED, home, null, (isStalled) => {
+        this.#asked.delete(home);
+        if (isStalled !== true) return;
+        for (const waiter of this.#waiters) if (this.#isLate(waiter) && this.#waiters.delete(waiter)) waiter.onStalled();
+      });
+    }
+  }
+
+  #isLate({ sinceMs }: Waiter): boolean {
+    return this.#host.nowMs - sinceMs >= PATIENCE_MS;
+  }
+}
