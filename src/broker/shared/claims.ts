@@ -1,13 +1,14 @@
 import { pack, unpack } from 'msgpackr';
-import type { GroupLog } from '../../journal/ports.js';
+import type { GroupId, GroupLog } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { noteProgress, whenSaved } from '../cursors/turn.js';
 import type { ShardId } from '../model.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import { AWAITS_PUBACK } from '../sessions/outbound.js';
 import { readProgress, readSession } from '../sessions/rows.js';
 import { takeUp } from '../sessions/set-aside.js';
-import { groupOfPlace, isShared, shareOf } from './places.js';
+import { groupOfPlace, isHandedOver, isShared, shareOf } from './places.js';
 import type { Claim, Shares } from './shares.js';
 
 /*
@@ -22,13 +23,23 @@ export type Claimant = Pick<ShardContext, 'ownerOfGroup' | 'takeTicket' | 'keptT
   readonly broker: Pick<ShardContext['broker'], 'sendQueueMessage'>;
 };
 
-/** Tells owners what a session has. @param isNewOwner records in memory went with the one before. */
-export function claimShared(context: ShardContext, session: Session, owners: readonly ShardId[], isNewOwner: boolean): void {
+/**
+ * Tells owners what a session has.
+ * @param isNewOwner records in memory went with the one before.
+ * @param isSaved whether the session's rows have its deliveries from a group. Others are told when they are saved.
+ */
+export function claimShared(
+  context: ShardContext,
+  session: Session,
+  owners: readonly ShardId[],
+  isNewOwner: boolean,
+  isSaved: (group: GroupId) => boolean = () => true,
+): void {
   const { shares } = session;
   if (shares === null) return;
   session.outbound?.forEachPlace((_id, state, place, sequence) => {
     const key = state === AWAITS_PUBACK || !isShared(place) ? undefined : shares.at(shareOf(place))?.key;
-    if (key !== undefined) shares.claim([key, groupOfPlace(place), sequence]);
+    if (key !== undefined && isSaved(groupOfPlace(place))) shares.claim([key, groupOfPlace(place), sequence]);
   });
   for (const { group, sequence, shared } of session.durable?.restored?.flights ?? [])
     if (shared !== undefined) shares.claim([shared, group, sequence]);
@@ -110,12 +121,40 @@ export function tellReady(context: ShardContext): void {
   for (const owner of context.shards) context.broker.sendQueueMessage(owner, { kind: 'shared-ready' });
 }
 
-/** Tells an owner whose queues were opened again all that the sessions of this shard have, or had when they ended or left. */
-export function claimAgain(context: ShardContext, owner: ShardId, isNewOwner: boolean): void {
-  claimForEnded(context, isNewOwner);
-  for (const session of context.sessions.values()) claimShared(context, session, [owner], isNewOwner);
-  claimForMoving(context, owner);
-  context.doneLines.flush();
+/**
+ * Tells an owner whose queues were opened again all that the sessions of this shard have of them, or had when they ended or left.
+ * A claim settles its message for good, so it waits until the session's rows have the message.
+ * @param isOpened whether the queues of a group were opened again. They give nothing before `done`.
+ */
+export function claimAgain(
+  context: ShardContext,
+  owner: ShardId,
+  isNewOwner: boolean,
+  isOpened: (group: GroupId) => boolean,
+  done: () => void,
+): void {
+  let open = 1;
+  const settle = (): void => {
+    open -= 1;
+    if (open > 0) return;
+    claimForEnded(context, isNewOwner);
+    for (const session of context.sessions.values()) claimShared(context, session, [owner], isNewOwner, isOpened);
+    claimForMoving(context, owner);
+    context.doneLines.flush();
+    done();
+  };
+  for (const session of context.sessions.values()) {
+    if (session.durable === null || session.shares === null) continue;
+    let isUnsaved = false;
+    session.outbound?.forEachPlace((_id, state, place) => {
+      isUnsaved ||= state !== AWAITS_PUBACK && isShared(place) && !isHandedOver(place) && isOpened(groupOfPlace(place));
+    });
+    if (!isUnsaved) continue;
+    open += 1;
+    noteProgress(context, session);
+    whenSaved(context, session.durable, settle);
+  }
+  settle();
 }
 
 function claimForEnded(context: ShardContext, isNewOwner: boolean): void {

@@ -212,8 +212,8 @@ export function onQueueOwnerReplaced(context: ShardContext, owner: ShardId): voi
 
 /** What sessions have of the queues of an owner that was replaced, also those that came back from the dead shard or are on their way. Then it may begin to give. */
 export function claimFromSuccessor(context: ShardContext, owner: ShardId): void {
-  claimAgain(context, owner, true);
-  context.broker.sendQueueMessage(owner, { kind: 'shared-ready' });
+  const isOwned = (group: GroupId): boolean => context.ownerOfGroup(group) === owner;
+  claimAgain(context, owner, true, isOwned, () => context.broker.sendQueueMessage(owner, { kind: 'shared-ready' }));
 }
 
 /** A group's queues have been reopened: they give again what no client has been sent yet. */

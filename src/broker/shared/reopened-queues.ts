@@ -16,11 +16,13 @@ export function leadQueues(context: ShardContext): void {
   const { broker, peers, leadership, journal } = context;
   peers.serve(CLAIM_AGAIN, ({ group }, call) => {
     // The first home of a shard speaks for all its sessions.
-    if (call.log === journal.sessionGroups[0]) {
-      releaseUnsent(context, group);
-      claimAgain(context, context.ownerOfGroup(group), false);
+    const answer = (): void => call.answer(true);
+    if (call.log !== journal.sessionGroups[0]) {
+      answer();
+      return;
     }
-    call.answer(true);
+    releaseUnsent(context, group);
+    claimAgain(context, context.ownerOfGroup(group), false, (one) => one === group, answer);
   });
   leadership.add((log) => {
     const onClaimed = broker.queues.beginLead(log);
