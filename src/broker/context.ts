@@ -284,7 +284,12 @@ export class ShardContext {
     this.memberChoice = new MemberChoice(isKeptFrom);
     const { journal, broker, clock, random } = parts;
     this.leadership = new Leadership(journal.groups);
-    this.peers = new Peers({ journal, send: (to, message) => broker.sendQueueMessage(to, message), takeTicket: () => this.takeTicket() });
+    this.peers = new Peers({
+      self: broker.shard,
+      journal,
+      send: (to, message) => broker.sendQueueMessage(to, message),
+      takeTicket: () => this.takeTicket(),
+    });
     const onUnreadable = (source: GroupId, error: unknown): void =>
       setAside(this, 'message between log groups', `from group ${source}`, describeError(error));
     const logs = [...journal.groups, ...journal.sessionGroups];

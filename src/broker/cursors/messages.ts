@@ -29,6 +29,7 @@ import { onWeighWaiting } from './weigh.js';
 export function onQueueMessage(context: ShardContext, from: ShardId, message: QueueMessage): void {
   switch (message.kind) {
     case 'request':
+    case 'front-request':
     case 'response':
       context.peers.onMessage(from, message);
       return;

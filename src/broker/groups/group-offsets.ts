@@ -1,6 +1,5 @@
 import { pack, unpack } from 'msgpackr';
-import type { GroupId, GroupLog, Journal, StateTable } from '../../journal/ports.js';
-import { murmur2 } from '../streams/murmur2.js';
+import type { GroupLog, StateTable } from '../../journal/ports.js';
 
 /*
   How far groups are, durable with the commit of the turn:
@@ -10,7 +9,6 @@ import { murmur2 } from '../streams/murmur2.js';
   Groups are spread over those of the journal for good, and so over shards, like the partitions of a stream 0, which there is not.
 */
 const OFFSET_TABLE = 'group-offset';
-const NO_STREAM = 0;
 const SEPARATOR = '\0';
 /** Rows have it in their keys. */
 const GROUP_ID_BYTES_MAX = 400;
@@ -29,11 +27,6 @@ type OffsetIndex = Map<string, Map<string, Set<number>>>;
 
 export function isGroupId(id: string): boolean {
   return id !== '' && Buffer.byteLength(id) <= GROUP_ID_BYTES_MAX && !id.includes(SEPARATOR);
-}
-
-/** Where the journal keeps what is of a consumer group. @param group by sessionKey of tenant-names.ts. */
-export function homeOfGroup(journal: Journal, group: string): GroupId {
-  return journal.groupOf(NO_STREAM, murmur2(new TextEncoder().encode(group)) & 0x7fff_ffff);
 }
 
 /** The offsets of the consumer groups whose home is one log group. */

@@ -1,13 +1,19 @@
 import { assert } from '../../base/assert.js';
 import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
 import type { ShardId } from '../model.js';
-import type { Call, GroupRequests, PeerRequestMessage, RequestKind } from './ports.js';
+import type { Call, Front, FrontKind, FrontRequests, GroupRequests, PeerRequestMessage, RequestKind } from './ports.js';
 
 type RequestMessage = Extract<PeerRequestMessage, { kind: 'request' }>;
 type Policy = RequestKind<never, unknown>['whenLeadEnds'];
+type LeaderHooks = Parameters<GroupRequests['onNewLeader']>[0];
+type FrontServer = (request: unknown, answer: (answer: unknown) => void) => void;
+
+/** The ticket of a request that wants no answer. */
+const NO_ANSWER = 0;
 
 export interface PeersParts {
-  readonly journal: Pick<Journal, 'group' | 'ownerOf'>;
+  readonly self: ShardId;
+  readonly journal: Pick<Journal, 'group' | 'ownerOf' | 'allGroups'>;
   /** A message to this shard itself is handled within the call. */
   readonly send: (to: ShardId, message: PeerRequestMessage) => void;
   readonly takeTicket: () => number;
@@ -16,7 +22,7 @@ export interface PeersParts {
 interface Asked {
   readonly leader: ShardId;
   readonly policy: Policy;
-  readonly message: RequestMessage;
+  readonly message: PeerRequestMessage;
   readonly done: (answer: unknown) => void;
 }
 
@@ -38,7 +44,7 @@ class OpenCall implements Call<unknown> {
     this.message = message;
     this.#open = open;
     this.#send = send;
-    open.add(this);
+    if (message.ticket !== NO_ANSWER) open.add(this);
   }
 
   get isOpen(): boolean {
@@ -51,9 +57,13 @@ class OpenCall implements Call<unknown> {
 }
 
 /** Requests to the leaders of log groups: those that this shard has asked, and those that it has to answer. */
-export class Peers implements GroupRequests {
+export class Peers implements GroupRequests, FrontRequests {
+  readonly self: Front;
   readonly #parts: PeersParts;
   readonly #servers = new Map<string, Server>();
+  readonly #frontServers = new Map<string, FrontServer>();
+  readonly #leaderHooks: LeaderHooks[] = [];
+  readonly #frontHooks: ((front: Front) => void)[] = [];
   /** Unanswered requests of this shard by ticket, oldest first. */
   readonly #asked = new Map<number, Asked>();
   /** Unanswered requests to this shard, oldest first. */
@@ -61,6 +71,7 @@ export class Peers implements GroupRequests {
 
   constructor(parts: PeersParts) {
     this.#parts = parts;
+    this.self = parts.self;
   }
 
   serve<Request, Answer>(kind: RequestKind<Request, Answer>, take: (request: Request, call: Call<Answer>) => void): void {
@@ -79,13 +90,46 @@ export class Peers implements GroupRequests {
     return ticket;
   }
 
+  tell<Request>(kind: RequestKind<Request, never>, group: GroupId, body: Request): void {
+    const { journal, send } = this.#parts;
+    send(journal.ownerOf(group), { kind: 'request', ticket: NO_ANSWER, name: kind.name, group, body });
+  }
+
   forget(ticket: number): void {
     this.#asked.delete(ticket);
   }
 
+  onNewLeader(hooks: LeaderHooks): void {
+    this.#leaderHooks.push(hooks);
+  }
+
+  serveFront<Request, Answer>(kind: FrontKind<Request, Answer>, take: (request: Request, answer: (answer: Answer) => void) => void): void {
+    assert(!this.#frontServers.has(kind.name), 'a kind of request has one server');
+    this.#frontServers.set(kind.name, take as FrontServer); // The name tells the types.
+  }
+
+  askFront<Request, Answer>(kind: FrontKind<Request, Answer>, front: Front, body: Request, done?: (answer: Answer | null) => void): void {
+    const ticket = done === undefined ? NO_ANSWER : this.#parts.takeTicket();
+    const message: PeerRequestMessage = { kind: 'front-request', ticket, name: kind.name, body };
+    if (done !== undefined) this.#asked.set(ticket, { leader: front, policy: 'unknown', message, done: done as Asked['done'] });
+    this.#parts.send(front, message);
+  }
+
+  onFrontLost(hook: (front: Front) => void): void {
+    this.#frontHooks.push(hook);
+  }
+
   onMessage(from: ShardId, message: PeerRequestMessage): void {
     if (message.kind === 'response') this.#settle(message.ticket, message.body);
-    else this.#take(from, message);
+    else if (message.kind === 'request') this.#take(from, message);
+    else {
+      const { name, ticket, body } = message;
+      const take = this.#frontServers.get(name);
+      assert(take !== undefined, 'every shard serves every kind of request');
+      take(body, (answer) => {
+        if (ticket !== NO_ANSWER) this.#parts.send(from, { kind: 'response', ticket, body: answer });
+      });
+    }
   }
 
   /**
@@ -106,9 +150,14 @@ export class Peers implements GroupRequests {
   /** A shard has died, and its successor leads its groups. */
   onShardReplaced(shard: ShardId): void {
     for (const call of this.#open) if (call.from === shard) this.#open.delete(call);
+    const { journal, send } = this.#parts;
+    const groups = journal.allGroups.filter((group) => journal.ownerOf(group) === shard);
     const unanswered = [...this.#asked.values()].filter(({ leader }) => leader === shard);
+    for (const { before } of this.#leaderHooks) before?.(groups);
     // Repetitions go first, so that what the callbacks ask cannot overtake them.
-    for (const { policy, message } of unanswered) if (policy === 'ask-again') this.#parts.send(shard, message);
+    for (const { policy, message } of unanswered) if (policy === 'ask-again') send(shard, message);
+    for (const { after } of this.#leaderHooks) after?.(groups);
+    for (const hook of this.#frontHooks) hook(shard);
     for (const { policy, message } of unanswered) if (policy === 'unknown') this.#settle(message.ticket, null);
   }
 

@@ -14,9 +14,16 @@ export interface RequestKind<Request, Answer> {
   readonly signature?: (request: Request) => Answer;
 }
 
+/** The half of a shard that has connections and sessions. A group learns of a front from its requests, and only compares or stores it. */
+export type Front = number;
+
+/** A kind of request from the leader of a group to one front. */
+export type FrontKind<Request, Answer> = Pick<RequestKind<Request, Answer>, 'name' | 'signature'>;
+
 /** One request at the group's leader. */
 export interface Call<Answer> {
   readonly log: GroupLog;
+  readonly from: Front;
   /** False once it is answered, its lead has ended, or its caller has died. */
   readonly isOpen: boolean;
   /** Does nothing unless the call is open. */
@@ -25,6 +32,7 @@ export interface Call<Answer> {
 
 export type PeerRequestMessage =
   | { readonly kind: 'request'; readonly ticket: number; readonly name: string; readonly group: GroupId; readonly body: unknown }
+  | { readonly kind: 'front-request'; readonly ticket: number; readonly name: string; readonly body: unknown }
   /** A body of null means that the outcome is unknown. */
   | { readonly kind: 'response'; readonly ticket: number; readonly body: unknown };
 
@@ -38,6 +46,24 @@ export interface GroupRequests {
    * @returns a ticket for `forget`.
    */
   ask<Request, Answer>(kind: RequestKind<Request, Answer>, group: GroupId, request: Request, done: (answer: Answer | null) => void): number;
+  /** Like `ask`, in the same order, but there is no answer. The request is lost if the leader dies first. */
+  tell<Request>(kind: RequestKind<Request, never>, group: GroupId, request: Request): void;
   /** The answer is no longer wanted, and the request is not repeated. */
   forget(ticket: number): void;
+  /**
+   * Calls back when groups have a new leader that knows nothing of this front. What `before` sends arrives before the requests that are
+   * repeated, and what `after` sends arrives behind them.
+   */
+  onNewLeader(hooks: { before?(groups: readonly GroupId[]): void; after?(groups: readonly GroupId[]): void }): void;
+}
+
+/** The way from the leader of a group back to a front. Requests and answers to one front stay in order. */
+export interface FrontRequests {
+  /** The front of this shard. */
+  readonly self: Front;
+  serveFront<Request, Answer>(kind: FrontKind<Request, Answer>, take: (request: Request, answer: (answer: Answer) => void) => void): void;
+  /** @param done gets null if the front dies first. Without it no answer is sent. */
+  askFront<Request, Answer>(kind: FrontKind<Request, Answer>, front: Front, request: Request, done?: (answer: Answer | null) => void): void;
+  /** Calls back when a front has died with all its connections. Its successor has the same name, and has not been heard yet. */
+  onFrontLost(hook: (front: Front) => void): void;
 }

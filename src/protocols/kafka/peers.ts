@@ -2,7 +2,7 @@ import type { Identity, Rights, RightsBook } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
 import { sessionKey } from '../../base/tenant-names.js';
 import type { ProtocolPeer } from '../../broker/clients/protocol.js';
-import { homeOfGroup } from '../../broker/groups/group-offsets.js';
+import { homeOf } from '../../broker/leadership/home-group.js';
 import type { ShardId } from '../../broker/model.js';
 import { PacedQueue, whenTurnAllows } from '../../broker/turn-budget.js';
 import { WireViolation } from '../../wire/violation.js';
@@ -227,7 +227,7 @@ export class Peers implements ProtocolPeer {
     return {
       self,
       all: broker.shards,
-      ofGroup: (groupId) => broker.journal.ownerOf(homeOfGroup(broker.journal, sessionKey(tenantName, groupId))),
+      ofGroup: (groupId) => broker.journal.ownerOf(homeOf(broker.journal, sessionKey(tenantName, groupId))),
       ofPartition: ({ name, topicId }, partition) => {
         const topic = name === null || name === '' ? topics.findById(tenantName, topicId) : topics.find(tenantName, name);
         const isThere = topic !== null && partition >= 0 && partition < topic.partitionCount;

@@ -126,6 +126,7 @@ const PEER_MESSAGE_KINDS: Readonly<Record<PeerMessage['kind'], true>> = {
   survey: true,
   surveyed: true,
   request: true,
+  'front-request': true,
   response: true,
   pulled: true,
   replay: true,

@@ -50,7 +50,7 @@ class FilterRig {
     const parts = { self: 0, shardCount: 1, seed: 1, post: () => {}, onChanged: () => {}, isQueued: () => false };
     this.filters = new ShardFilters(parts, { journal: logs, resolver: this.#resolver, revision: streams.length });
     let ticket = 0;
-    const peers: Peers = new Peers({ journal, send: (_to, message) => peers.onMessage(0, message), takeTicket: () => ++ticket });
+    const peers: Peers = new Peers({ self: 0, journal, send: (_to, message) => peers.onMessage(0, message), takeTicket: () => ++ticket });
     const leadership = new Leadership(journal.groups);
     const broker = { filters: this.filters, queues: { missingParts: () => [] } };
     const host = { broker, journal, peers, leadership, moving: this.moving, nowMs: 0, later: (run: () => void) => this.#later.push(run) };

@@ -40,7 +40,12 @@ class Shard {
     this.#leadership = leads;
     let ticket = random.nextU32() >>> 2;
     const places = { group: (id: number) => journal.group(id), ownerOf: (id: number) => id };
-    this.peers = new Peers({ journal: places, send: (_to, message) => send(message), takeTicket: () => ++ticket });
+    this.peers = new Peers({
+      self: 0,
+      journal: { ...places, allGroups: [] },
+      send: (_to, message) => send(message),
+      takeTicket: () => ++ticket,
+    });
     const onUnreadable = (_source: number, error: unknown): number => this.unreadable.push(error);
     this.outbox = new Outboxes({ leads, peers: this.peers, journal, clock, random, onUnreadable }, [this.log]);
     this.outbox.handle(NUMBER, (value) => {

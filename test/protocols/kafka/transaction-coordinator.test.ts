@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sessionKey } from '../../../src/base/tenant-names.js';
-import { homeOfGroup } from '../../../src/broker/groups/group-offsets.js';
+import { homeOf } from '../../../src/broker/leadership/home-group.js';
 import { Outboxes } from '../../../src/broker/outbox/outboxes.js';
 import { Peers } from '../../../src/broker/peers/peers.js';
 import { ERROR } from '../../../src/protocols/kafka/error-codes.js';
@@ -28,7 +28,7 @@ class Scene {
     const { context, kafka } = this.rig;
     const { journal, leadership: leads, clock, random } = context;
     let ticket = 0;
-    const peers: Peers = new Peers({ journal, send: (_to, message) => peers.onMessage(0, message), takeTicket: () => ++ticket });
+    const peers: Peers = new Peers({ self: 0, journal, send: (_to, message) => peers.onMessage(0, message), takeTicket: () => ++ticket });
     const outbox = new Outboxes({ leads, peers, journal, clock, random, onUnreadable: () => assert.fail('unreadable') }, journal.groups);
     this.#outbox = outbox;
     Object.assign(context, { outbox });
@@ -110,7 +110,7 @@ test('transactions: a decision that format 8 stored without its markers is told 
   const { journal, nowMs } = old.context;
   const times = { timeoutMs: 60_000, startedMs: nowMs, usedMs: nowMs };
   const row = storedTransaction({ ...times, producerId: 7, epoch: 0, lastEpoch: -1, phase: 'PrepareCommit', topics: TOPICS, groups: [] });
-  journal.group(homeOfGroup(journal, KEY))?.table('transactional-id').put(KEY, row);
+  journal.group(homeOf(journal, KEY))?.table('transactional-id').put(KEY, row);
   await old.journal.settle();
   for (const expected of [['commit'], []]) {
     const scene = new Scene(disk);
@@ -151,7 +151,7 @@ test('transactions: a producer whose epochs have run out gets a new id, also whe
   const producer = { producerId: 7, epoch: 32_700 };
   const times = { timeoutMs: 60_000, startedMs: nowMs, usedMs: nowMs };
   const row = storedTransaction({ ...times, ...producer, lastEpoch: -1, phase: 'Ongoing', topics: TOPICS, groups: [] });
-  journal.group(homeOfGroup(journal, KEY))?.table('transactional-id').put(KEY, row);
+  journal.group(homeOf(journal, KEY))?.table('transactional-id').put(KEY, row);
   await old.journal.settle();
   const end = (): Promise<GivenProducer> => new Scene(disk).ask((home, done) => home.endWithNewEpoch(KEY, producer, true, done));
   const given = await end();

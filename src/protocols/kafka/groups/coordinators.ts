@@ -1,7 +1,7 @@
 import { assert } from '../../../base/assert.js';
 import type { ShardContext } from '../../../broker/context.js';
-import { homeOfGroup } from '../../../broker/groups/group-offsets.js';
 import type { ConsumerGroups, GroupView, OffsetsOfShard } from '../../../broker/groups/ports.js';
+import { homeOf } from '../../../broker/leadership/home-group.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { KafkaTopics } from '../ports.js';
 import { Coordinator } from './coordinator.js';
@@ -35,7 +35,7 @@ export class Coordinators implements ConsumerGroups {
     const byHome = leadership.add((log) => new Coordinator(context, log, topics, () => this.#admitGroup()), homes);
     this.#byHome = byHome;
     this.offsets = {
-      isHere: (id) => byHome.has(homeOfGroup(journal, id)),
+      isHere: (id) => byHome.has(homeOf(journal, id)),
       commit: (id, ...offset) => this.of(id).offsets.commit(id, ...offset),
       find: (id, topicId, partition) => this.of(id).offsets.find(id, topicId, partition),
       topicsOf: (id) => this.of(id).offsets.topicsOf(id),
@@ -54,7 +54,7 @@ export class Coordinators implements ConsumerGroups {
 
   /** The group's coordinator of this moment. Do not keep it beyond the turn, because its lead may end. */
   of(id: string): Coordinator {
-    const coordinator = this.#byHome.get(homeOfGroup(this.#context.journal, id));
+    const coordinator = this.#byHome.get(homeOf(this.#context.journal, id));
     assert(coordinator !== undefined, 'a request about a group goes to the leader of its home');
     return coordinator;
   }

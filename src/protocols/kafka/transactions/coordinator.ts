@@ -1,7 +1,7 @@
 import { assert } from '../../../base/assert.js';
 import { sessionKey } from '../../../base/tenant-names.js';
-import { homeOfGroup } from '../../../broker/groups/group-offsets.js';
 import type { CoordinatedTransaction } from '../../../broker/groups/ports.js';
+import { homeOf } from '../../../broker/leadership/home-group.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { KafkaContext } from '../route.js';
 import type { Transaction } from './transaction.js';
@@ -25,7 +25,7 @@ export class TransactionCoordinator {
 
   /** The result must not be kept, because it ends with the lead of its group. */
   homeOf(tenant: string, id: string): TransactionalIds {
-    const home = this.#homes.get(homeOfGroup(this.#kafka.broker.journal, sessionKey(tenant, id)));
+    const home = this.#homes.get(homeOf(this.#kafka.broker.journal, sessionKey(tenant, id)));
     assert(home !== undefined, 'an id is asked about where it is');
     return home;
   }

@@ -1,6 +1,6 @@
 import { sessionKey } from '../../../base/tenant-names.js';
 import type { ShardContext } from '../../../broker/context.js';
-import { homeOfGroup } from '../../../broker/groups/group-offsets.js';
+import { homeOf } from '../../../broker/leadership/home-group.js';
 import type { RequestKind } from '../../../broker/peers/ports.js';
 import type { Producer } from '../../../broker/publish/transactions.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
@@ -28,7 +28,7 @@ const TRANSACTION_STEP: RequestKind<TransactionRequest, ErrorCode> = { name: 'tr
 
 /** @param done gets COORDINATOR_NOT_AVAILABLE if the outcome is unknown. */
 export function askCoordinator({ peers, journal }: ShardContext, request: TransactionRequest, done: (errorCode: ErrorCode) => void): void {
-  const home = homeOfGroup(journal, sessionKey(request.tenant, request.id));
+  const home = homeOf(journal, sessionKey(request.tenant, request.id));
   peers.ask(TRANSACTION_STEP, home, request, (errorCode) => done(errorCode ?? ERROR.coordinatorNotAvailable));
 }
 

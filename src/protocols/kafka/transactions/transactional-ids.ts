@@ -1,6 +1,6 @@
 import { sessionKey, splitSessionKey } from '../../../base/tenant-names.js';
-import { homeOfGroup } from '../../../broker/groups/group-offsets.js';
 import type { CoordinatedTransaction } from '../../../broker/groups/ports.js';
+import { homeOf } from '../../../broker/leadership/home-group.js';
 import type { GroupRole } from '../../../broker/leadership/ports.js';
 import type { OutboxKind, OutboxOutcome } from '../../../broker/outbox/ports.js';
 import { awaitAll } from '../../../broker/publish/await-all.js';
@@ -160,7 +160,7 @@ export class TransactionalIds implements GroupRole {
       done(fault);
       return;
     }
-    const home = homeOfGroup(journal, sessionKey(splitSessionKey(key).tenant, groupId));
+    const home = homeOf(journal, sessionKey(splitSessionKey(key).tenant, groupId));
     // The end of the transaction before must reach the consumer group first, or it would settle the new offsets.
     const { awaitMore, end } = awaitAll(() => {
       if (this.#hasEnded) done(LEAD_ENDED);
@@ -294,7 +294,7 @@ export class TransactionalIds implements GroupRole {
     sendMarks(broker, this.#log, isCommitted ? 'commit' : 'abort', prepared, this.#sourcesOf(key, topics), awaitMore);
     for (const groupId of groups) {
       const group = sessionKey(splitSessionKey(key).tenant, groupId);
-      outbox.send(this.#log, homeOfGroup(journal, group), SETTLE_OFFSETS, [group, producerId, epoch, isCommitted], awaitMore());
+      outbox.send(this.#log, homeOf(journal, group), SETTLE_OFFSETS, [group, producerId, epoch, isCommitted], awaitMore());
     }
     leadership.whenCommitted(this.#log, end, end);
   }
