@@ -29,6 +29,8 @@ export interface Message {
 export interface Will {
   readonly message: Message;
   readonly isPersistent: boolean;
+  /** When CONNACK came. */
+  acceptedMs: number;
   endedMs: number;
   saidDisconnect: boolean;
 }
@@ -105,6 +107,7 @@ export class History {
   readonly messages: Message[] = [];
   readonly wills: Will[] = [];
   readonly subscriptions: Subscription[] = [];
+  /** From the CONNACK that began a persistent session to the one that did not have it. */
   readonly lostSessions: (Span & { readonly client: string })[] = [];
   /** PUBACK, PUBREC or PUBCOMP that answered nothing that the client had sent on that connection. */
   readonly strayAnswers: { readonly client: string; readonly kind: string; readonly messageId: number; readonly atMs: number }[] = [];

@@ -27,7 +27,7 @@ export class MqttClient implements Client {
   readonly #subscriber: MqttSubscriber;
   #connection: Connection | null = null;
   #return: Timer | null = null;
-  /** When the broker last said that it has the session. */
+  /** When the persistent session began. */
   #sessionMs: number = NEVER;
   #count = 0;
 
@@ -114,7 +114,7 @@ export class MqttClient implements Client {
     const retains = will.isRetained ? 'payload' : 'nothing';
     const message = newMessage({ name: this.#nextName(), source: 'will', client: this.#actor.name, topic, qos, retains });
     message.sentMs = this.#actor.nowMs;
-    const made: Will = { message, isPersistent, endedMs: NEVER, saidDisconnect: false };
+    const made: Will = { message, isPersistent, acceptedMs: NEVER, endedMs: NEVER, saidDisconnect: false };
     this.#stage.history.messages.push(message);
     this.#stage.history.wills.push(made);
     return made;
@@ -173,7 +173,8 @@ export class MqttClient implements Client {
       if (this.#sessionMs !== NEVER) this.#stage.history.lostSessions.push({ client, fromMs: this.#sessionMs, toMs: nowMs });
       this.#subscriber.onSessionEnded();
     }
-    if (this.#profile.isPersistent) this.#sessionMs = nowMs;
+    if (this.#profile.isPersistent && (!sessionPresent || this.#sessionMs === NEVER)) this.#sessionMs = nowMs;
+    if (connection.will !== null) connection.will.acceptedMs = nowMs;
     connection.isAccepted = true;
     this.#subscriber.ask(connection.link);
     this.#publisher.resume(connection.link, sessionPresent);
