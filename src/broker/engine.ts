@@ -54,7 +54,7 @@ import { compileRewrites } from './rewrite/rewrite-rules.js';
 import { planOf } from './routes/compile-plan.js';
 import { type BrokerRules, takeClientQuotas, takeRules } from './rules.js';
 import { endBanned, endExpired, endUnwelcome, onIdentityChanged } from './sessions/entry-checks.js';
-import { onExclusiveLost } from './sessions/exclusive.js';
+import { serveExclusive } from './sessions/exclusive.js';
 import { relocateFilters } from './sessions/life.js';
 import { resumeWills } from './sessions/publish-will.js';
 import { restoreSessions, takeBackSessions } from './sessions/restore.js';
@@ -102,7 +102,6 @@ export class BrokerEngine {
     };
     broker.directory.onReturn = (isMeant) => takeBackSessions(context, isMeant);
     broker.directory.onOrphan = (clientId, state) => keepOrphan(context, clientId, state);
-    broker.exclusive.onLost = (filter, key) => onExclusiveLost(context, filter, key);
     broker.onSubscribed = (filter, amount) => countInTenant(context, tenantOfFilter(filter), 'subscriptions', amount);
     broker.queues.host = new SessionQueueHost(context);
     broker.onQueueMessage = (from, message) => onQueueMessage(context, from, message);
@@ -118,6 +117,7 @@ export class BrokerEngine {
     handlePublishes(context);
     handleCopies(context);
     handleMarks(context);
+    serveExclusive(context);
     context.streamChanges.onActive = () => {
       releaseRuns(context);
       context.outbox.onTick();
@@ -147,7 +147,6 @@ export class BrokerEngine {
   /** Every shard has restored its sessions. */
   onAllServing(): void {
     this.#areAllServing = true;
-    this.context.broker.exclusive.onAllServing();
   }
 
   /** Which tenants there are. The sessions of those that are gone end. */

@@ -1,7 +1,6 @@
 import type { DurableInterestMessage } from './filters/durable-interest.js';
 import type { RetainedPlace, ShardId, StoredMessage } from './model.js';
 import type { ClaimOutcome, QueueMessage } from './ports.js';
-import type { ExclusiveMessage } from './sessions/exclusive-topics.js';
 
 /** Messages between the brokers of two shards. Small, rare; encoded by msgpackr in runtime/links/envelope.ts. */
 export type PeerMessage =
@@ -45,6 +44,5 @@ export type PeerMessage =
   | { readonly kind: 'return'; readonly peer: ShardId }
   /** A later state of the session is on another shard. */
   | { readonly kind: 'outdated'; readonly clientId: string }
-  | ExclusiveMessage
   | DurableInterestMessage
   | QueueMessage;

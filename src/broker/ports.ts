@@ -13,7 +13,6 @@ import type { PeerMessage } from './peer-messages.js';
 import type { PeerRequestMessage } from './peers/ports.js';
 import type { ReplayMessage } from './replay/ports.js';
 import type { RetainedFound, RetainedMessages } from './retained/retained-messages.js';
-import type { ExclusiveTopics } from './sessions/exclusive-topics.js';
 import type { SharedChoice, SharedPolicy, SharedQueueMessage, SharedQueueOwner } from './shared/ports.js';
 
 /**
@@ -89,8 +88,6 @@ export interface Broker<S> {
   /** The tenant was deleted: its retained messages go, of this shard. */
   forgetTenant(tenant: string): void;
   readonly directory: SessionDirectory;
-  /** Filters that one session of the node has at a time. */
-  readonly exclusive: ExclusiveTopics;
   /** Filters of sessions that outlive their connection. */
   readonly filters: ShardFilters;
   /** False while the successor of a dead shard has not heard what the clients of the others subscribe to. What it publishes would miss them. */

@@ -11,7 +11,6 @@ import { Interest } from './routes/interest.js';
 import { NO_ANSWER, SubscribeOrder, SubscribeRounds } from './routes/subscribe-rounds.js';
 import type { Subscription } from './routes/subscription.js';
 import { Subscriptions } from './routes/subscriptions.js';
-import { ExclusiveTopics } from './sessions/exclusive-topics.js';
 import { ShardDirectory } from './sessions/session-directory.js';
 import { SessionRegistrar } from './sessions/session-registrar.js';
 import type { BrokerLimits, ShardBrokerOptions } from './shard-broker-options.js';
@@ -27,7 +26,6 @@ const NO_FILTERS: readonly string[] = [];
 export class ShardBroker<S> implements Broker<S> {
   readonly shard: ShardId;
   readonly directory: ShardDirectory;
-  readonly exclusive: ExclusiveTopics;
   readonly filters: ShardFilters;
   readonly queues: SharedQueues;
   readonly retained: RetainedMessages;
@@ -73,7 +71,6 @@ export class ShardBroker<S> implements Broker<S> {
     const policies = options.sharedPolicies ?? BY_TURNS;
     this.queues = new SharedQueues({ self, shardCount, post, log, seed: hashSeed, filters: this.filters, policies });
     this.#lacksLiveInterest = options.replacesDead === true;
-    this.exclusive = new ExclusiveTopics({ self, shardCount, post });
     this.directory = new ShardDirectory({ self, shardCount, post });
     const adopt = (clientId: string, state: Uint8Array): void => this.directory.adopt(clientId, state);
     const lost = (clientId: string, why: string): void => log.warn('session.lost', 'the state of a session was dropped', { clientId, why });
@@ -202,7 +199,7 @@ export class ShardBroker<S> implements Broker<S> {
 
   /** What waits for an answer of another shard; 0 at rest. */
   get waitingCount(): number {
-    return this.#rounds.openCount + this.retained.inFlight.count + this.directory.waitingCount + this.exclusive.waitingCount;
+    return this.#rounds.openCount + this.retained.inFlight.count + this.directory.waitingCount;
   }
 
   #subscribeOne(subscriber: S, request: SubscribeRequest, order: SubscribeOrder, index: number): void {
@@ -289,11 +286,6 @@ export class ShardBroker<S> implements Broker<S> {
         if (this.#interest.isComplete) this.#lacksLiveInterest = false;
         this.#registrar.onHolds(from, message.clientIds, message.claimedAtMs);
         return;
-      case 'exclusive-claim':
-      case 'exclusive-claimed':
-      case 'exclusive-release':
-        this.exclusive.onMessage(from, message);
-        return;
       case 'durable-interest':
         this.filters.interest.onMessage(from, message);
         return;
@@ -328,7 +320,6 @@ export class ShardBroker<S> implements Broker<S> {
     this.#interest.forget(peer);
     this.#groups.forgetPeer(peer);
     this.#version += 1;
-    this.exclusive.onPeerReplaced(peer);
     this.retained.inFlight.forgetAsker(peer);
     this.#rounds.onPeerReplaced(peer, this.#announcements.filters());
     this.filters.interest.onPeerReplaced(peer);

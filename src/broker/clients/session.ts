@@ -72,6 +72,8 @@ export abstract class Session {
   /** Retained messages that are still to be asked for, and whether that is under way; null: none. */
   retainedReplays: RetainedReplay[] | null = null;
   isAskingRetained = false;
+  /** The exclusive filters whose claims are under way. Null if it has never claimed one. */
+  claimedFilters: string[] | null = null;
   /** Null unless it has subscribed, and its client may not have all retained messages yet. */
   retainedDelivery: OpenRetained<Session> | null = null;
   /** Of its connection; null: none. */

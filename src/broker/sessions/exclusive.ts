@@ -1,15 +1,30 @@
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { noteRecord } from '../cursors/turn.js';
+import { awaitRows } from '../flow/patience.js';
+import { homeOf } from '../leadership/home-group.js';
 import type { SubscribeRequest } from '../model.js';
+import type { FrontKind, RequestKind } from '../peers/ports.js';
+import { ExclusiveFilters, type ExclusiveParts } from './exclusive-filters.js';
 import { dropFilter } from './life.js';
+import { readSession } from './rows.js';
 
 /*
   Exclusive subscriptions: of all sessions that subscribe to `$exclusive/<filter>`, one has it at a time, on the whole node; it gets what a
-  subscription to the filter gets. The filter is the key: `a/+` and `a/b` are two.
+  subscription to the filter gets. The filter is the key: `a/+` and `a/b` are two. The filter's home decides (exclusive-filters.ts).
 */
 
 export const EXCLUSIVE_PREFIX = '$exclusive/';
+/** A claim is refused if the filter's home takes longer, as it does on a disk without any room. */
+const CLAIM_MS_MAX = 10_000;
+
+type Claim = readonly [filter: string, key: string];
+
+const CLAIM: RequestKind<Claim, boolean> = { name: 'exclusive-claim', whenLeadEnds: 'ask-again' };
+const RELEASE: RequestKind<string, never> = { name: 'exclusive-release', whenLeadEnds: 'unknown' };
+/** Asks a front whether a session has a filter. If the session is not there, its home answers from its row. */
+const IS_HELD_HERE: FrontKind<Claim, boolean | 'absent'> = { name: 'exclusive-held' };
+const IS_HELD_BY_ROW: RequestKind<Claim, boolean> = { name: 'exclusive-held', whenLeadEnds: 'ask-again' };
 
 export function isExclusive(filter: string): boolean {
   return filter.startsWith(EXCLUSIVE_PREFIX);
@@ -20,61 +35,108 @@ export function withoutExclusive(filter: string): string {
   return isExclusive(filter) ? filter.slice(EXCLUSIVE_PREFIX.length) : filter;
 }
 
-/** Claims what is exclusive of these. `done` with those that the session may have. */
+export function serveExclusive(context: ShardContext): void {
+  const { journal, leadership, peers } = context;
+  const isHeld: ExclusiveParts['isHeld'] = (filter, [key, front], done) => {
+    const onFront = (answer: boolean | 'absent' | null): void => {
+      if (typeof answer === 'boolean') done(answer);
+      else peers.ask(IS_HELD_BY_ROW, homeOf(journal, key), [filter, key], (isInRow) => done(isInRow === true));
+    };
+    // An earlier process may have had more fronts.
+    if (context.shards.includes(front)) peers.askFront(IS_HELD_HERE, front, [filter, key], onFront);
+    else onFront('absent');
+  };
+  const parts: ExclusiveParts = { leads: leadership, isHeld, later: (run) => context.later(run) };
+  const onDisk = journal.groups.filter(({ id }) => !journal.isVolatile(id));
+  const homes = leadership.add((log) => new ExclusiveFilters(parts, log), onDisk);
+  peers.serve(CLAIM, ([filter, key], call) => homes.get(call.log.id)?.claim(filter, [key, call.from], (granted) => call.answer(granted)));
+  peers.serve(RELEASE, (filter, { log }) => homes.get(log.id)?.check(filter));
+  peers.serve(IS_HELD_BY_ROW, ([filter, key], call) => call.answer(has(readSession(call.log, key)?.subscriptions ?? [], filter)));
+  peers.serveFront(IS_HELD_HERE, ([filter, key], answer) => {
+    const session = context.sessions.get(key);
+    if (session === undefined || session.hasEnded) answer('absent');
+    else answer(session.claimedFilters?.includes(filter) === true || has(context.broker.subscriptionsOf(session), filter));
+  });
+  peers.onFrontLost(() => {
+    for (const home of homes.values()) home.sweep();
+  });
+}
+
+/** Claims what is exclusive of these. `done` says which the session may not have, and subscribes to the others within its call. */
 export function claimExclusive(
   context: ShardContext,
   session: Session,
   requests: readonly SubscribeRequest[],
   done: (isRefused: (request: SubscribeRequest) => boolean) => void,
 ): void {
-  const refused = new Set<SubscribeRequest>();
   // What becomes a plain subscription is anybody's again.
-  for (const { filter, options } of requests) if (options.isExclusive !== true) context.broker.exclusive.release(filter, session.key);
+  for (const { filter, options } of requests) if (options.isExclusive !== true) releaseExclusive(context, session, filter);
   const claimed = requests.filter(({ options }) => options.isExclusive === true);
-  let open = claimed.length + 1;
-  const settle = (): void => {
-    open -= 1;
-    if (open > 0) return;
-    // It ended meanwhile, when this was not yet its own.
-    if (session.hasEnded) for (const { filter } of claimed) context.broker.exclusive.release(filter, session.key);
-    else done((request) => refused.has(request));
+  if (claimed.length === 0) {
+    if (!session.hasEnded) done(() => false);
+    return;
+  }
+  const refused = new Set(claimed);
+  const filters = claimed.map(({ filter }) => filter);
+  const claiming = session.claimedFilters ?? [];
+  session.claimedFilters = claiming;
+  for (const filter of filters) claiming.push(filter);
+  const finish = (): void => {
+    if (!session.hasEnded) done((request) => refused.has(request));
+    for (const filter of filters) claiming.splice(claiming.indexOf(filter), 1);
   };
+  const isInTime = awaitRows(context, finish, CLAIM_MS_MAX);
+  let open = claimed.length;
   for (const request of claimed)
-    context.broker.exclusive.claim(request.filter, session.key, (isGranted) => {
-      if (!isGranted) refused.add(request);
-      settle();
+    context.peers.ask(CLAIM, homeOf(context.journal, request.filter), [request.filter, session.key], (isGranted) => {
+      if (isGranted === true) refused.delete(request);
+      open -= 1;
+      if (open > 0) return;
+      const isWanted = isInTime();
+      if (isWanted) finish();
+      if (!isWanted || session.hasEnded) for (const filter of filters) release(context, filter);
     });
-  settle();
 }
 
-/** The session is here with what it held, after a restart or from another shard. */
+/** The session is here with what it held, after a restart or from another shard. Its row may be older than another session's claim. */
 export function restoreExclusive(context: ShardContext, session: Session, requests: readonly SubscribeRequest[]): void {
-  for (const { filter, options } of requests) if (options.isExclusive === true) context.broker.exclusive.restore(filter, session.key);
-}
-
-/** It is unsubscribed from, or was not granted after all. */
-export function releaseExclusive(context: ShardContext, session: Session, filter: string): void {
-  context.broker.exclusive.release(filter, session.key);
-}
-
-/** The session ends here; if it moves, it holds everything where it goes. Before its subscriptions are forgotten. */
-export function leaveExclusive(context: ShardContext, session: Session): void {
-  const { exclusive } = context.broker;
-  for (const { filter, options } of context.broker.subscriptionsOf(session)) {
+  for (const { filter, options } of requests) {
     if (options.isExclusive !== true) continue;
-    if (session.isMoving) exclusive.handOver(filter, session.key);
-    else exclusive.release(filter, session.key);
+    session.claimedFilters ??= [];
+    const claiming = session.claimedFilters;
+    claiming.push(filter);
+    // The claim may be answered at once, so it waits until the session has its subscriptions.
+    context.later(() =>
+      context.peers.ask(CLAIM, homeOf(context.journal, filter), [filter, session.key], (isGranted) => {
+        claiming.splice(claiming.indexOf(filter), 1);
+        if (isGranted !== true) onExclusiveLost(context, session, filter);
+      }),
+    );
   }
 }
 
-/** Somebody else got it while nobody knew of this session: it has one subscription less. */
-export function onExclusiveLost(context: ShardContext, filter: string, key: string): void {
-  const session = context.sessions.get(key);
-  if (session === undefined) return;
-  const isStill = context.broker
-    .subscriptionsOf(session)
-    .some((request) => request.filter === filter && request.options.isExclusive === true);
-  if (!isStill) return;
+/** The filter is unsubscribed from, becomes a plain subscription, or was not granted after all. */
+export function releaseExclusive(context: ShardContext, session: Session, filter: string): void {
+  if (session.claimedFilters !== null) release(context, filter);
+}
+
+/** The session ends here, or moves. Before its subscriptions are forgotten. */
+export function leaveExclusive(context: ShardContext, session: Session): void {
+  if (session.claimedFilters === null) return;
+  for (const { filter, options } of context.broker.subscriptionsOf(session)) if (options.isExclusive === true) release(context, filter);
+}
+
+/** The home asks back whether the session still has the filter, so it is told when this turn's changes are made. */
+function release(context: ShardContext, filter: string): void {
+  context.later(() => context.peers.tell(RELEASE, homeOf(context.journal, filter), filter));
+}
+
+function has(subscriptions: readonly SubscribeRequest[], filter: string): boolean {
+  return subscriptions.some((request) => request.filter === filter && request.options.isExclusive === true);
+}
+
+function onExclusiveLost(context: ShardContext, session: Session, filter: string): void {
+  if (session.hasEnded || !has(context.broker.subscriptionsOf(session), filter)) return;
   context.broker.unsubscribe(session, [filter]);
   if (session.durable !== null) dropFilter(context, session.durable, filter);
   noteRecord(context, session);
