@@ -21,28 +21,6 @@ const ENDS: readonly Fault[] = ['kill-shard', 'kill-process', 'restart', 'reshar
 
 export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
   {
-    name: 'session accepted on a full disk',
-    cause: 'So that readers can connect, CONNACK does not wait on a full disk for the rows of the session and its will.',
-    kinds: /^(session lost|will lost: .*)$/,
-    needs: [['full-disk'], ENDS],
-    needsSeveralShards: false,
-  },
-  {
-    name: 'delayed message repeated across a change of streams',
-    cause: 'A delayed QoS 2 message that is sent again is looked for only in the group that has its topic now.',
-    kinds: /^twice: delayed to /,
-    needs: [['change-stream'], [...ENDS, 'hop', 'vanish', 'full-disk', 'end-lead']],
-    needsSeveralShards: false,
-  },
-  {
-    name: 'claim before its row',
-    cause:
-      'A member claims a QoS 2 message from a reopened queue before its session has committed that it holds it, and then its shard ends.',
-    kinds: /^lost: \w+ to queue$/,
-    needs: [['full-disk'], ['kill-shard', 'end-lead'], ENDS],
-    needsSeveralShards: false,
-  },
-  {
     name: 'PUBREL before its row',
     cause:
       'A subscriber that returns on a full disk is sent a PUBREL that its committed rows do not have, so a start sends the PUBLISH again.',

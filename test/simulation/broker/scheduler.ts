@@ -4,7 +4,7 @@ import { type Random, SeededRandom } from '../../../src/base/random.js';
 import { crc32c } from '../../../src/wire/crc32c.js';
 import { EventQueue } from '../event-queue.js';
 
-/** The wall clock at the start of every run. */
+/** The wall clock at the start of a simulated run. */
 export const EPOCH_MS = 1_800_000_000_000;
 /** One round of an event loop. */
 const ROUND_MS = 0.02;
@@ -17,15 +17,17 @@ export class Scheduler implements Clock {
   /** An error that nobody caught. It ends the run. */
   crash: { readonly actor: string; readonly error: unknown } | null = null;
   readonly #seed: number;
+  readonly #epochMs: number;
   readonly #uses = new Map<string, number>();
 
-  constructor(seed: number, print: ((line: string) => void) | null) {
+  constructor(seed: number, print: ((line: string) => void) | null, epochMs: number = EPOCH_MS) {
     this.#seed = seed;
+    this.#epochMs = epochMs;
     this.trace = print === null ? null : (line) => print(`${this.monotonicMs().toFixed(2).padStart(9)} ${line}`);
   }
 
   nowMs(): number {
-    return EPOCH_MS + Math.floor(this.queue.nowMs);
+    return this.#epochMs + Math.floor(this.queue.nowMs);
   }
 
   monotonicMs(): number {

@@ -1,5 +1,6 @@
 import { type History, NEVER } from '../history.js';
 import { DISK_LOOK_MS, describeMessage, describeTimes, type Finding, receiversOf } from './finding.js';
+import { mayNeverBeStored } from './full-disk.js';
 
 /**
  * An accepted connection that ends without DISCONNECT has its will published, and no other connection does.
@@ -8,10 +9,10 @@ import { DISK_LOOK_MS, describeMessage, describeTimes, type Finding, receiversOf
 export function checkWills(history: History): Finding[] {
   const findings: Finding[] = [];
   for (const receiver of receiversOf(history))
-    for (const { message, isPersistent, endedMs, saidDisconnect } of history.wills) {
+    for (const { message, isPersistent, acceptedMs, endedMs, saidDisconnect } of history.wills) {
       const times = receiver.timesOf(message);
       const will = `the will ${describeMessage(message)}`;
-      if (times.length === 0 && message.acknowledgedMs !== NEVER && receiver.isOwed(message)) {
+      if (times.length === 0 && message.acknowledgedMs !== NEVER && receiver.isOwed(message) && !mayNeverBeStored(history, acceptedMs)) {
         const kind = `will lost: of ${isPersistent ? 'persistent' : 'clean'} session to ${receiver.kind}`;
         findings.push({ kind, text: `${receiver.key} never got ${will}`, fromMs: message.sentMs, toMs: endedMs + DISK_LOOK_MS });
       }

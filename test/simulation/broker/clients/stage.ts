@@ -5,7 +5,7 @@ import type { Scheduler } from '../scheduler.js';
 /** What every client is given. */
 export interface Stage {
   readonly scheduler: Scheduler;
-  readonly machine: Machine;
+  readonly machine: Pick<Machine, 'dial' | 'isHealthy'>;
   readonly history: History;
 }
 
