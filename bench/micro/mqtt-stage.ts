@@ -160,6 +160,7 @@ export class MqttStage {
       delayed: new DelayedMessages(NO_JOURNAL, 0),
       quotas: NO_LIMITS,
       overload: { lagMaxMs: Number.POSITIVE_INFINITY, memoryMaxBytes: 1, memoryBytes: () => 0 },
+      streams: { streams: [] },
       replayLogs: () => [],
       storageUse: () => new Map(),
       retained: { resolve: unused, targets: unused },

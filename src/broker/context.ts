@@ -58,6 +58,7 @@ import { WillFences } from './sessions/will-fences.js';
 import { DoneLines } from './shared/done-lines.js';
 import { type IsKeptFrom, MemberChoice } from './shared/member-choice.js';
 import type { Share } from './shared/shares.js';
+import type { StreamDefinition } from './streams/definition.js';
 import { type Tenant, Tenants } from './tenants/tenants.js';
 import type { MovingSession, PatientAnswer, PendingJoin } from './waiting.js';
 
@@ -93,6 +94,7 @@ export interface BrokerParts {
   readonly accessEvents?: AccessEvents;
   readonly delayed: Delayed;
   readonly replayLogs: ReplayLogs;
+  readonly streams: { readonly streams: Iterable<StreamDefinition> };
   readonly storageUse: StorageUse;
   /** Where the retained message of a topic is kept, and all those places. */
   readonly retained: { resolve(topic: string): LogTarget; targets(): readonly LogTarget[] };

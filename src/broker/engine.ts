@@ -45,6 +45,10 @@ import { onAppend } from './publish/serve-append.js';
 import { deliver } from './publish/spread.js';
 import { handleCopies } from './publish/store-copy.js';
 import { handleMarks } from './publish/transactions.js';
+import { deliverToPersistent } from './pushes/deliver-missed.js';
+import { LivePushes } from './pushes/live-pushes.js';
+import { PushMarker } from './pushes/push-marker.js';
+import { serveMissed } from './pushes/serve-missed.js';
 import type { ClientQuota } from './quotas/client-quotas.js';
 import { onReplayOwnerReplaced } from './replay/replay.js';
 import { forgetReplaysOf, wakeReplays } from './replay/serve-replay.js';
@@ -86,6 +90,8 @@ export class BrokerEngine {
   wantsTurn = false;
   #ticks = 0;
   #areAllServing = false;
+  readonly #pushes: LivePushes;
+  readonly #marks: PushMarker;
   readonly #retained: () => readonly LogTarget[];
 
   constructor(parts: BrokerParts) {
@@ -112,6 +118,9 @@ export class BrokerEngine {
     runLinks.onAppended = (_from, ticket, outcome) => onAppended(context, ticket, outcome);
     runLinks.onLinkRelieved = (shard) => releaseLink(context, shard);
     serveSessions(context);
+    this.#pushes = new LivePushes(context);
+    this.#marks = new PushMarker(context);
+    serveMissed(context, parts.streams);
     serveBatches(context);
     serveDelays(context);
     handlePublishes(context);
@@ -198,6 +207,7 @@ export class BrokerEngine {
 
   /** Sessions that the journal has are here again. `done` when every shard knows what they want. */
   start(done: () => void): void {
+    this.#marks.onTick();
     startRetained(this.context, this.#retained);
     const restored = restoreSessions(this.context, done);
     tellReady(this.context); // Before others may claim a session: it would take along what the queues do not know of yet.
@@ -287,7 +297,8 @@ export class BrokerEngine {
     }
     const route =
       routes.find(topic, generation) ?? routes.compile(topic, generation, routes.nameOf(topic, generation) ?? topicOfFrame(bytes, offset));
-    deliver(context, planOf(context, route));
+    if (this.#pushes.admit(route)) deliver(context, planOf(context, route));
+    else deliverToPersistent(context, route);
   }
 
   /** A run of another shard's client for a log of this shard; likewise. Answered by `RunLinks.answerAppend`. */
@@ -361,6 +372,8 @@ export class BrokerEngine {
     releaseMetered(context);
     writeLateProgress(context);
     serveAgain(context);
+    this.#pushes.onTick();
+    this.#marks.onTick();
     context.outbox.onTick();
     gateOf(context).onTick();
     publishDue(context);

@@ -62,6 +62,12 @@ export interface SubscribeRequest {
   readonly options: SubscriptionOptions;
 }
 
+/** A subscription that exists. */
+export interface HeldSubscription extends SubscribeRequest {
+  /** When it was made, in milliseconds since the epoch. */
+  readonly sinceMs: number;
+}
+
 export type SubscribeStatus = 'granted' | 'quota-exceeded';
 
 export interface SubscribeResult {

@@ -8,7 +8,7 @@ import type { Appended } from './publish/appended.js';
 
 import type { GroupId, Sequence } from '../journal/ports.js';
 import type { ShardFilters } from './filters/shard-filters.js';
-import type { GroupPositions, LogTarget, Receiver, ShardId, SubscribeRequest, SubscribeResult } from './model.js';
+import type { GroupPositions, HeldSubscription, LogTarget, Receiver, ShardId, SubscribeRequest, SubscribeResult } from './model.js';
 import type { PeerMessage } from './peer-messages.js';
 import type { PeerRequestMessage } from './peers/ports.js';
 import type { ReplayMessage } from './replay/ports.js';
@@ -78,7 +78,7 @@ export interface Broker<S> {
   forget(subscriber: S): void;
   subscriptionsOf(subscriber: S): readonly SubscribeRequest[];
   /** How a subscriber gets the messages of a routing name by those of its subscriptions that are meant; null: not at all. Routes say it of all. */
-  receiverOf(subscriber: S, routing: string, isMeant: (subscription: SubscribeRequest) => boolean): Receiver<S> | null;
+  receiverOf(subscriber: S, routing: string, isMeant: (subscription: HeldSubscription) => boolean): Receiver<S> | null;
   /** Set once by the engine: so many subscriptions of the filter were added, or taken away. */
   onSubscribed: (filter: string, amount: number) => void;
   /** The retained messages of the groups that this shard leads. They are written by retained/retain.ts. */
@@ -184,8 +184,6 @@ export type QueueMessage =
       readonly messagesMax: number;
       readonly bytesMax: number;
     }
-  /** Runs of the sender's logs found the link full: sessions have not been pushed all. */
-  | { readonly kind: 'runs-dropped' }
   /** How much there is for the filters, at most. */
   | { readonly kind: 'count-waiting'; readonly ticket: number; readonly filters: FilterPositions; readonly from: GroupPositions }
   | {

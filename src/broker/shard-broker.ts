@@ -32,6 +32,7 @@ export class ShardBroker<S> implements Broker<S> {
   onSubscribed: Broker<S>['onSubscribed'] = () => {};
   onQueueMessage: Broker<S>['onQueueMessage'] = () => assert(false, 'the protocol sets it');
   readonly #links: PeerLinks;
+  readonly #clock: ShardBrokerOptions['clock'];
   readonly #groups: SharedGroups<S>;
   readonly #subscriptions: Subscriptions<S>;
   readonly #announcements: Announcements<S>;
@@ -48,6 +49,7 @@ export class ShardBroker<S> implements Broker<S> {
     assert(self >= 0 && self < shardCount, 'a shard is one of its node');
     this.shard = self;
     this.#links = links;
+    this.#clock = clock;
     this.#resolveLog = resolveLog;
     this.#groups = new SharedGroups(self, hashSeed, options.sharedPolicies);
     this.#subscriptions = new Subscriptions(limits.subscriptionsMax, this.#groups, hashSeed);
@@ -211,7 +213,7 @@ export class ShardBroker<S> implements Broker<S> {
     const isAnnounced = !isNew || (!shared && this.#subscriptions.hasFilter(filter));
     if (known !== undefined) {
       this.#subscriptions.replaceOptions(known, options);
-    } else if (this.#subscriptions.add(subscriber, filter, options) === null) {
+    } else if (this.#subscriptions.add(subscriber, filter, options, this.#clock.nowMs()) === null) {
       order.settle(index, 'quota-exceeded', true, NOTHING_RETAINED, NO_PLACES);
       return;
     } else this.onSubscribed(filter, 1);

@@ -1,3 +1,4 @@
+import type { GroupId } from '../../journal/ports.js';
 import { isBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import type { ShardId } from '../model.js';
@@ -23,7 +24,6 @@ import { onWeighWaiting } from './weigh.js';
     weigh-waiting      -> weighed                   exactly
     survey             -> surveyed                  about how much that is, for many sessions
     replay             -> replayed                  what the log has for a filter, from a place on
-    runs-dropped                                    from an owner: what it pushed has gaps
     forget-session, session-moved                   it has ended; its rows are on another shard now
 */
 export function onQueueMessage(context: ShardContext, from: ShardId, message: QueueMessage): void {
@@ -31,14 +31,12 @@ export function onQueueMessage(context: ShardContext, from: ShardId, message: Qu
     case 'request':
     case 'front-request':
     case 'response':
+    case 'runs-dropped':
       context.peers.onMessage(from, message);
       return;
     case 'pull':
       if (context.runLinks.isFull(from)) context.unserved.push(() => onQueueMessage(context, from, message));
       else serveWhenReadable(context, () => onPull(context, from, message));
-      return;
-    case 'runs-dropped':
-      onRunsDropped(context, from);
       return;
     case 'count-waiting':
       serveWhenReadable(context, () => onCountWaiting(context, from, message));
@@ -94,6 +92,7 @@ export function onQueueMessage(context: ShardContext, from: ShardId, message: Qu
 /** Registers the requests that sessions send to the groups that they read. */
 export function serveSessions(context: ShardContext): void {
   serveReleases(context.peers, context.leadership);
+  context.peers.onPushesDropped((groups) => onRunsDropped(context, groups));
   context.peers.serve(FETCH_RECORDS, (sequences, call) => serveWhenReadable(context, () => onFetch(context, sequences, call)));
 }
 
@@ -114,12 +113,12 @@ export function serveAgain(context: ShardContext): void {
 }
 
 /** Sessions pull what they were not pushed. */
-function onRunsDropped(context: ShardContext, owner: ShardId): void {
+function onRunsDropped(context: ShardContext, groups: readonly GroupId[]): void {
   for (const session of context.sessions.values()) {
     const { durable } = session;
     if (durable === null) continue;
     for (const cursor of durable.cursors.values()) {
-      if (cursor.owner !== owner) continue;
+      if (!groups.includes(cursor.group)) continue;
       durable.isLive = false;
       cursor.isLive = false;
     }

@@ -22,7 +22,7 @@ export interface PeersParts {
 interface Asked {
   readonly leader: ShardId;
   readonly policy: Policy;
-  readonly message: PeerRequestMessage;
+  readonly message: Extract<PeerRequestMessage, { ticket: number }>;
   readonly done: (answer: unknown) => void;
 }
 
@@ -63,6 +63,7 @@ export class Peers implements GroupRequests, FrontRequests {
   readonly #servers = new Map<string, Server>();
   readonly #frontServers = new Map<string, FrontServer>();
   readonly #leaderHooks: LeaderHooks[] = [];
+  readonly #dropHooks: ((groups: readonly GroupId[]) => void)[] = [];
   readonly #frontHooks: ((front: Front) => void)[] = [];
   /** Unanswered requests of this shard by ticket, oldest first. */
   readonly #asked = new Map<number, Asked>();
@@ -103,6 +104,21 @@ export class Peers implements GroupRequests, FrontRequests {
     this.#leaderHooks.push(hooks);
   }
 
+  onPushesDropped(hook: (groups: readonly GroupId[]) => void): void {
+    this.#dropHooks.push(hook);
+  }
+
+  byLeader<Item>(items: Iterable<Item>, groupOf: (item: Item) => GroupId): Item[][] {
+    const batches = new Map<ShardId, Item[]>();
+    for (const item of items) {
+      const leader = this.#parts.journal.ownerOf(groupOf(item));
+      const batch = batches.get(leader);
+      if (batch === undefined) batches.set(leader, [item]);
+      else batch.push(item);
+    }
+    return [...batches.values()];
+  }
+
   serveFront<Request, Answer>(kind: FrontKind<Request, Answer>, take: (request: Request, answer: (answer: Answer) => void) => void): void {
     assert(!this.#frontServers.has(kind.name), 'a kind of request has one server');
     this.#frontServers.set(kind.name, take as FrontServer); // The name tells the types.
@@ -110,7 +126,7 @@ export class Peers implements GroupRequests, FrontRequests {
 
   askFront<Request, Answer>(kind: FrontKind<Request, Answer>, front: Front, body: Request, done?: (answer: Answer | null) => void): void {
     const ticket = done === undefined ? NO_ANSWER : this.#parts.takeTicket();
-    const message: PeerRequestMessage = { kind: 'front-request', ticket, name: kind.name, body };
+    const message: Asked['message'] = { kind: 'front-request', ticket, name: kind.name, body };
     if (done !== undefined) this.#asked.set(ticket, { leader: front, policy: 'unknown', message, done: done as Asked['done'] });
     this.#parts.send(front, message);
   }
@@ -122,6 +138,7 @@ export class Peers implements GroupRequests, FrontRequests {
   onMessage(from: ShardId, message: PeerRequestMessage): void {
     if (message.kind === 'response') this.#settle(message.ticket, message.body);
     else if (message.kind === 'request') this.#take(from, message);
+    else if (message.kind === 'runs-dropped') for (const hook of this.#dropHooks) hook(this.#groupsOf(from));
     else {
       const { name, ticket, body } = message;
       const take = this.#frontServers.get(name);
@@ -150,8 +167,8 @@ export class Peers implements GroupRequests, FrontRequests {
   /** A shard has died, and its successor leads its groups. */
   onShardReplaced(shard: ShardId): void {
     for (const call of this.#open) if (call.from === shard) this.#open.delete(call);
-    const { journal, send } = this.#parts;
-    const groups = journal.allGroups.filter((group) => journal.ownerOf(group) === shard);
+    const { send } = this.#parts;
+    const groups = this.#groupsOf(shard);
     const unanswered = [...this.#asked.values()].filter(({ leader }) => leader === shard);
     for (const { before } of this.#leaderHooks) before?.(groups);
     // Repetitions go first, so that what the callbacks ask cannot overtake them.
@@ -159,6 +176,11 @@ export class Peers implements GroupRequests, FrontRequests {
     for (const { after } of this.#leaderHooks) after?.(groups);
     for (const hook of this.#frontHooks) hook(shard);
     for (const { policy, message } of unanswered) if (policy === 'unknown') this.#settle(message.ticket, null);
+  }
+
+  #groupsOf(shard: ShardId): GroupId[] {
+    const { journal } = this.#parts;
+    return journal.allGroups.filter((group) => journal.ownerOf(group) === shard);
   }
 
   #take(from: ShardId, message: RequestMessage): void {

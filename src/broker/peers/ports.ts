@@ -33,6 +33,8 @@ export interface Call<Answer> {
 export type PeerRequestMessage =
   | { readonly kind: 'request'; readonly ticket: number; readonly name: string; readonly group: GroupId; readonly body: unknown }
   | { readonly kind: 'front-request'; readonly ticket: number; readonly name: string; readonly body: unknown }
+  /** Logged runs of the sender's groups found the link full. */
+  | { readonly kind: 'runs-dropped' }
   /** A body of null means that the outcome is unknown. */
   | { readonly kind: 'response'; readonly ticket: number; readonly body: unknown };
 
@@ -55,6 +57,13 @@ export interface GroupRequests {
    * repeated, and what `after` sends arrives behind them.
    */
   onNewLeader(hooks: { before?(groups: readonly GroupId[]): void; after?(groups: readonly GroupId[]): void }): void;
+  /** Calls back when a full link has dropped runs that these groups pushed to this front. It may drop more before the next answer comes. */
+  onPushesDropped(hook: (groups: readonly GroupId[]) => void): void;
+  /**
+   * Splits items into batches whose groups have one leader now. A request that names several groups goes to the first of its batch, and
+   * the server passes over those that it does not lead.
+   */
+  byLeader<Item>(items: Iterable<Item>, groupOf: (item: Item) => GroupId): Item[][];
 }
 
 /** The way from the leader of a group back to a front. Requests and answers to one front stay in order. */

@@ -20,17 +20,17 @@ export function planOf(context: ShardContext, route: Route<Session>): Plan {
   return made;
 }
 
-function compilePlan(context: ShardContext, route: Route<Session>): Plan {
+/** Makes the fan-outs of some receivers of a route. `denied` counts those whom the rules keep the topic from. */
+export function compileFanOuts(
+  context: ShardContext,
+  route: Route<Session>,
+  receivers: readonly Receiver<Session>[],
+): Pick<Plan, 'fanOuts' | 'denied'> {
   const allowed = new Map<Protocol, Receiver<Session>[]>();
   const apart: FanOut[] = [];
   let denied = 0;
-  let own: Map<Session, boolean> | null = null;
-  for (const receiver of route.receivers) {
+  for (const receiver of receivers) {
     const session = receiver.subscriber;
-    if (receiver.noLocal || receiver.own !== null) {
-      own ??= new Map();
-      own.set(session, receiver.own !== null && receiver.own.qos > 0);
-    }
     if (session.slot >= 0 && isKeptFrom(context, session, route)) {
       denied += 1;
       continue;
@@ -39,15 +39,26 @@ function compilePlan(context: ShardContext, route: Route<Session>): Plan {
       apart.push(session.retainedDelivery.fanOut(receiver, route.routing));
       continue;
     }
-    const receivers = allowed.get(session.protocol);
-    if (receivers === undefined) allowed.set(session.protocol, [receiver]);
-    else receivers.push(receiver);
+    const ofProtocol = allowed.get(session.protocol);
+    if (ofProtocol === undefined) allowed.set(session.protocol, [receiver]);
+    else ofProtocol.push(receiver);
+  }
+  return { fanOuts: [...allowed].map(([protocol, some]) => protocol.fanOut(some)).concat(apart), denied };
+}
+
+function compilePlan(context: ShardContext, route: Route<Session>): Plan {
+  const { fanOuts, denied } = compileFanOuts(context, route, route.receivers);
+  let own: Map<Session, boolean> | null = null;
+  for (const receiver of route.receivers) {
+    if (!receiver.noLocal && receiver.own === null) continue;
+    own ??= new Map();
+    own.set(receiver.subscriber, receiver.own !== null && receiver.own.qos > 0);
   }
   return {
     epoch: context.sessionEpoch,
     topic: route.topic,
     tenantNumber: context.tenantOf(route.tenant).number,
-    fanOuts: [...allowed].map(([protocol, receivers]) => protocol.fanOut(receivers)).concat(apart),
+    fanOuts,
     own,
     taps: context.live?.tapsOf(route.tenant, route.topic) ?? null,
     topicHash: route.shared.length === 0 ? 0 : topicHashOf(route.topic),
@@ -60,6 +71,7 @@ function compilePlan(context: ShardContext, route: Route<Session>): Plan {
       members: group.members.map((member) => member.subscriber.protocol.fanOutToOne(member)),
     })),
     queues: route.durable.flatMap((filter) => context.broker.queues.ofFilter(filter)),
+    split: null,
   };
 }
 

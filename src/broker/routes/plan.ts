@@ -33,6 +33,20 @@ export interface Plan {
   readonly own: ReadonlyMap<Session, boolean> | null;
   /** Operators who look at its messages; null: there are none. */
   readonly taps: readonly OpenTap[] | null;
+  /** Made when the shard first has to catch up on the topic (pushes/deliver-missed.ts). */
+  split: SplitPlan | null;
+}
+
+/** The receivers of this shard, by how they get what was not pushed to them. */
+export interface SplitPlan {
+  /** Persistent sessions, which pull it. */
+  readonly persistent: readonly FanOut[];
+  /** Clean sessions, which get it from the front. */
+  readonly clean: readonly FanOut[];
+  readonly cleanCount: number;
+  /** When the latest subscription of a clean session was made, in milliseconds since the epoch. */
+  readonly latestSinceMs: number;
+  readonly hasNoLocal: boolean;
 }
 
 /** The members of a shared subscription on this shard, each alone, in the order of `group.members`. */
@@ -49,4 +63,5 @@ export function releasePlan(route: Route<Session>): void {
   route.plan = null;
   if (plan === null) return;
   for (const fanOut of plan.fanOuts) fanOut.release();
+  if (plan.split !== null) for (const fanOut of [...plan.split.persistent, ...plan.split.clean]) fanOut.release();
 }

@@ -21,14 +21,17 @@ export class Subscription<S> {
   readonly subscriber: S;
   /** As it was subscribed, `$share/...` included. */
   readonly filter: string;
+  /** When it was made, in milliseconds since the epoch. */
+  readonly sinceMs: number;
   #flags = 0;
   #identifier = 0;
   /** Neighbours in the ring of the filter; itself if it is alone. */
   previous: Subscription<S>;
   next: Subscription<S>;
 
-  constructor(subscriber: S, filter: string, options: SubscriptionOptions) {
+  constructor(subscriber: S, filter: string, options: SubscriptionOptions, sinceMs = 0) {
     this.subscriber = subscriber;
+    this.sinceMs = sinceMs;
     this.filter = filter;
     this.previous = this;
     this.next = this;

@@ -43,9 +43,9 @@ export class Subscriptions<S> {
   }
 
   /** Null if the subscriber has as many as it may. It must not have this filter yet. */
-  add(subscriber: S, filter: string, options: SubscriptionOptions): Subscription<S> | null {
+  add(subscriber: S, filter: string, options: SubscriptionOptions, nowMs = 0): Subscription<S> | null {
     const held = this.#bySubscriber.get(subscriber);
-    const subscription = new Subscription(subscriber, filter, options);
+    const subscription = new Subscription(subscriber, filter, options, nowMs);
     if (held === undefined) {
       this.#bySubscriber.set(subscriber, subscription);
     } else if (held instanceof Subscription) {

@@ -19,6 +19,7 @@ export interface LinkLimits {
   /**
    * Bytes of runs that may wait for a peer that does not keep up. Publishers are held back from the first of them, so only what
    * was read already can gather here: about one read per publisher. Beyond it runs are dropped and counted.
+   * With 0, no run passes at all.
    */
   readonly runBytesMax: number;
   /** Bytes of everything that may wait. Control messages cannot be dropped: beyond it the peer counts as stuck. */
@@ -83,7 +84,8 @@ export class OutboundLink {
    * @returns false if the link is congested; the frames were taken unless the outbox is at its limit (`droppedMessages`).
    */
   sendFrames(type: number, head: Int32Array, bytes: Uint8Array, offset: number, length: number): boolean {
-    if (this.#outbox.byteLength + length > this.#limits.runBytesMax && !this.#outbox.isEmpty) {
+    const { runBytesMax } = this.#limits;
+    if (this.#outbox.byteLength + length > runBytesMax && (!this.#outbox.isEmpty || runBytesMax === 0)) {
       this.droppedMessages += head[HEAD_COUNT];
       return false;
     }

@@ -94,7 +94,7 @@ export function buildShard(
   const { settings, shard, peers } = handOver;
   const cells = new ThreadCells(handOver.cells);
   const log = new PortLogger(post, cells);
-  const { clock, waits } = platform;
+  const { clock, waits, linkLimits: limits } = platform;
   const transport = openTransport(handOver, platform);
   const spareTime = new SpareTime();
   const journal = openJournal(handOver, (stream) => catalogue.isDeleted(stream), platform, log, spareTime);
@@ -109,7 +109,7 @@ export function buildShard(
     metrics: new ShardMetrics(handOver.metrics),
     transport,
     spareTime,
-    links: new Links({ self: shard, peers, fromMain: handOver.fromMain, cells, spaces: transport, arena: transport.arena, waits }),
+    links: new Links({ self: shard, peers, fromMain: handOver.fromMain, cells, spaces: transport, arena: transport.arena, waits, limits }),
     journal,
     resolver,
     auth: new AuthLink({
@@ -181,6 +181,7 @@ function openEngine(parts: BaseParts, broker: ShardBroker<Session>, rules: MqttR
     originOf: (connection) => origins.of(connection),
     delayed,
     replayLogs: replayLogs(journal, resolver),
+    streams: resolver,
     storageUse: storageUse(journal, resolver),
     retained: { resolve: (topic) => resolver.retained(topic), targets: () => resolver.retainedTargets() },
   });

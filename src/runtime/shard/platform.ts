@@ -8,6 +8,7 @@ import type { SegmentStore } from '../../storage/ports.js';
 import { NativeTransport } from '../../transport/native/native-transport.js';
 import { NodeTransport, type NodeTransportOptions } from '../../transport/node/node-transport.js';
 import type { Transport } from '../../transport/ports.js';
+import { LINK_LIMITS_DEFAULT, type LinkLimits } from '../links/outbound-link.js';
 import { GarbageWatch } from './garbage-watch.js';
 import type { ShardHandOver } from './orders.js';
 
@@ -17,6 +18,7 @@ export interface ShardPlatform {
   readonly random: Random;
   readonly loop: EventLoop;
   readonly waits: CellWaits;
+  readonly linkLimits: LinkLimits;
   readonly garbage: Pick<GarbageWatch, 'look'>;
   openArrivals(anchor: ClockAnchor): ArrivalClock;
   /** Opens the store of one lane of the journal. @throws StoreError. */
@@ -33,6 +35,7 @@ export function systemPlatform({ transportKind, peers }: ShardHandOver): ShardPl
     random: new SystemRandom(),
     loop: SYSTEM_LOOP,
     waits: SYSTEM_WAITS,
+    linkLimits: LINK_LIMITS_DEFAULT,
     garbage: new GarbageWatch(peers.length),
     openArrivals: (anchor) => new ArrivalClock(anchor),
     openStore: openLmdbStore,

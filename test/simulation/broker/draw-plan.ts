@@ -74,6 +74,7 @@ class Planner {
     const early = (action: Action): void => this.#add(BEGIN_MS, 100, action);
     for (let count = 0; count < 4; count += 1) this.#addReader(BEGIN_MS);
     early({ kind: 'subscribe', client: this.#client('witness', true), filter: 't/#', qos: 2 });
+    for (let count = 0; count < 2; count += 1) early({ kind: 'subscribe', client: this.#client('watcher', false), filter: 't/#', qos: 2 });
     for (const group of ['a', 'b']) {
       const filter = `$share/${group}/${this.#filter()}`;
       for (let count = this.#between(0, 3); count > 0; count -= 1)
@@ -126,6 +127,7 @@ class Planner {
       case 'vanish':
         return some(() => ({ kind, client: mqttClient(), awayMs: awayMs() }));
       case 'pause-shard':
+      case 'full-link':
         return [{ kind, shard, forMs: this.#pick([5, 20, 80, 300]) }];
       case 'kill-shard':
         return [{ kind, shard }];

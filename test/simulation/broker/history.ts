@@ -44,6 +44,8 @@ export interface Subscription {
   readonly receiver: 'session' | 'queue' | 'live';
   /** The members of a shared subscription have the same one. */
   readonly key: string;
+  /** When SUBSCRIBE was first sent. */
+  readonly askedMs: number;
   /** When SUBACK came. */
   fromMs: number;
   /** It has ended, so the broker may have dropped what waited for it. */

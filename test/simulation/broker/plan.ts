@@ -17,6 +17,7 @@ export const FAULTS = [
   'full-disk',
   'end-lead',
   'change-stream',
+  'full-link',
 ] as const;
 export type Fault = (typeof FAULTS)[number];
 
@@ -75,6 +76,8 @@ export type Action =
     }
   | { readonly kind: 'consume'; readonly client: string }
   | { readonly kind: 'pause-shard'; readonly shard: number; readonly forMs: number }
+  /** The links from the shard to all others drop runs, as they do at their limit. */
+  | { readonly kind: 'full-link'; readonly shard: number; readonly forMs: number }
   | { readonly kind: 'kill-shard'; readonly shard: number }
   | { readonly kind: 'kill-process' }
   | { readonly kind: 'restart' }

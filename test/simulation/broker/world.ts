@@ -90,6 +90,9 @@ export class World implements Stage {
       case 'pause-shard':
         machine.pauseShard(step.shard, step.forMs);
         return;
+      case 'full-link':
+        machine.fillLinks(step.shard, step.forMs);
+        return;
       case 'kill-shard':
         machine.killShard(step.shard);
         return;

@@ -4,6 +4,7 @@ import { checkDelays } from './delays.js';
 import { checkDelivery } from './delivery.js';
 import { checkExactlyOnce } from './exactly-once.js';
 import type { Checker } from './finding.js';
+import { checkLive } from './live.js';
 import { checkLog } from './log.js';
 import { checkOffsets } from './offsets.js';
 import { checkProgress } from './progress.js';
@@ -22,6 +23,7 @@ export const CHECKERS: readonly Checker[] = [
   checkOffsets,
   checkTransactions,
   checkDelivery,
+  checkLive,
   checkExactlyOnce,
   checkWills,
   checkRetained,

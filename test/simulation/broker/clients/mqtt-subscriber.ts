@@ -92,6 +92,7 @@ export class MqttSubscriber {
       qos,
       receiver: isShared ? 'queue' : ownReceiver,
       key: isShared ? filter : `${this.#client.name} (subscription ${this.#history.subscriptions.length})`,
+      askedMs: this.#client.nowMs,
       fromMs: NEVER,
       isEnded: false,
       received: new Map(),

@@ -61,6 +61,11 @@ export class Machine {
     threads[shard % threads.length].actor.pause(forMs);
   }
 
+  fillLinks(shard: number, forMs: number): void {
+    const { threads } = this.#process;
+    threads[shard % threads.length].fillLinks(forMs);
+  }
+
   /** @param shards of the next process; null for as many as before. */
   killProcess(shards: number | null): void {
     if (this.#process.phase === 'ended') return;

@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import { ArrivalClock } from '../../../../src/base/arrival-clock.js';
 import { BrokerError } from '../../../../src/base/errors.js';
 import type { GroupId } from '../../../../src/journal/ports.js';
+import { LINK_LIMITS_DEFAULT } from '../../../../src/runtime/links/outbound-link.js';
 import type { ShardHandOver, ShardNotice, ShardOrder } from '../../../../src/runtime/shard/orders.js';
 import type { ShardPlatform } from '../../../../src/runtime/shard/platform.js';
 import type { Shard, ShardPort } from '../../../../src/runtime/shard/shard.js';
@@ -35,6 +36,8 @@ export class ShardThread implements Thread<ShardOrder> {
   readonly #orders: Channel;
   readonly #notices: Channel;
   readonly #stores: LaneStore[] = [];
+  readonly #linkLimits = { ...LINK_LIMITS_DEFAULT };
+  #linkFaults = 0;
   #takeOrder: (order: ShardOrder) => void = () => {};
   #shard: Shard | null = null;
 
@@ -65,6 +68,15 @@ export class ShardThread implements Thread<ShardOrder> {
     return this.actor.isAlive && this.#shard?.endLead(group) === true;
   }
 
+  fillLinks(forMs: number): void {
+    this.#linkLimits.runBytesMax = 0;
+    this.#linkFaults += 1;
+    this.actor.after(forMs, () => {
+      this.#linkFaults -= 1;
+      if (this.#linkFaults === 0) this.#linkLimits.runBytesMax = LINK_LIMITS_DEFAULT.runBytesMax;
+    });
+  }
+
   async #start(handOver: ShardHandOver, surroundings: Surroundings): Promise<void> {
     const port: ShardPort = {
       post: (notice) => this.#notices.send(() => this.#events.onNotice(notice)),
@@ -88,6 +100,7 @@ export class ShardThread implements Thread<ShardOrder> {
       random: actor.scheduler.randomFor(`${actor.name} product`),
       loop: actor,
       waits: doorbells.waitsOf(actor),
+      linkLimits: this.#linkLimits,
       garbage: { look: () => {} },
       openArrivals: (anchor) => new ArrivalClock(anchor, actor.scheduler, 0),
       openStore: ({ directory }) => {
