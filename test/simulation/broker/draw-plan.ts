@@ -65,16 +65,28 @@ class Planner {
       if (this.#chance(0.2)) this.#addReader(atMs);
       if (faults.length === 0 || !this.#chance(faultyShare)) continue;
       for (let count = this.#pick([1, 1, 1, 2, 3]); count > 0; count -= 1)
-        for (const action of this.#fault(this.#pick(faults))) this.#add(atMs, spanMs * 1.5, action);
+        for (const action of this.#fault(this.#pick(faults))) {
+          const faultMs = this.#add(atMs, spanMs * 1.5, action);
+          if (action.kind === 'change-stream') this.#raceWithChange(faultMs, allowed.includes('pause-shard'));
+        }
     }
     return { seed: this.#random.seed, setup, profiles: this.#profiles, steps: this.#steps.sort((a, b) => a.atMs - b.atMs) };
   }
 
+  /** A change of streams takes a few milliseconds. Topics that may move get messages then, often while one shard is late to hear of it. */
+  #raceWithChange(atMs: number, mayPause: boolean): void {
+    if (mayPause && this.#chance(0.5)) this.#add(atMs, 1, { kind: 'pause-shard', shard: this.#random.below(12), forMs: 40 });
+    for (const topic of TOPICS)
+      this.#add(atMs, 30, { kind: 'publish', client: this.#pick(this.#writers), topic, qos: 2, count: 1, manner: 'plain' });
+  }
+
   #addClients(): void {
-    const early = (action: Action): void => this.#add(BEGIN_MS, 100, action);
-    for (let count = 0; count < 4; count += 1) this.#addReader(BEGIN_MS);
+    const early = (action: Action): number => this.#add(BEGIN_MS, 100, action);
+    for (let count = 0; count < 2; count += 1) this.#addReader(BEGIN_MS);
     early({ kind: 'subscribe', client: this.#client('witness', true), filter: 't/#', qos: 2 });
     for (let count = 0; count < 2; count += 1) early({ kind: 'subscribe', client: this.#client('watcher', false), filter: 't/#', qos: 2 });
+    // Only the group of its topic indexes an exact filter, so these have to follow every change of streams.
+    for (const filter of TOPICS) early({ kind: 'subscribe', client: this.#client('follower', true), filter, qos: 2 });
     for (const group of ['a', 'b']) {
       const filter = `$share/${group}/${this.#filter()}`;
       for (let count = this.#between(0, 3); count > 0; count -= 1)
@@ -159,8 +171,11 @@ class Planner {
     return this.#pick(this.#chance(0.5) ? TOPICS : WILDCARDS);
   }
 
-  #add(fromMs: number, spanMs: number, action: Action): void {
-    this.#steps.push({ ...action, atMs: fromMs + Math.floor(this.#random.nextFraction() * spanMs * 10) / 10 });
+  /** @returns the time of the step. */
+  #add(fromMs: number, spanMs: number, action: Action): number {
+    const atMs = fromMs + Math.floor(this.#random.nextFraction() * spanMs * 10) / 10;
+    this.#steps.push({ ...action, atMs });
+    return atMs;
   }
 
   #pick<Item>(items: readonly Item[]): Item {

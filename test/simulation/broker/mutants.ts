@@ -129,6 +129,16 @@ export const MUTANTS: readonly BrokerMutant[] = [
     seed: 1,
   },
   {
+    name: 'front does not catch up',
+    rule: 4,
+    breaks: 'a clean subscriber misses the runs that a full link has dropped',
+    file: `${BROKER}/pushes/live-pushes.js`,
+    find: 'position === undefined || position.isBehind)',
+    replace: 'true)',
+    faults: ['full-link'],
+    seed: 1,
+  },
+  {
     name: 'filters not read from their rows',
     rule: 5,
     breaks: 'a group indexes nothing after a start until other shards tell it again',

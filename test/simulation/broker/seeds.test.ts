@@ -86,16 +86,17 @@ test('simulated broker: a hunt that names no known bug fails', () => {
 
 test('simulated broker: a shard that starts goes on when a peer dies whose answer it waits for', async () => {
   const steps: Step[] = [
-    { kind: 'subscribe', client: 'witness-4', filter: 't/#', qos: 2, atMs: 500 },
+    { kind: 'subscribe', client: 'witness', filter: 't/#', qos: 2, atMs: 500 },
     { kind: 'pause-shard', shard: 1, forMs: 1000, atMs: 990 },
     { kind: 'pause-shard', shard: 2, forMs: 1000, atMs: 990 },
     { kind: 'kill-shard', shard: 0, atMs: 1000 },
     { kind: 'kill-shard', shard: 1, atMs: 1500 },
   ];
   const plan = drawPlan(1, { faults: [], shards: 3 });
+  const profiles = { witness: { version: 5, isPersistent: true, latencyMs: 0.5, receiveMax: 20, will: null } } as const;
   // Whichever shard has the session, one of the three runs starts it anew.
   for (const turn of [0, 1, 2]) {
     const turned = steps.map((step) => ('shard' in step ? { ...step, shard: step.shard + turn } : step));
-    assert.deepEqual((await play({ ...plan, steps: turned })).failures, []);
+    assert.deepEqual((await play({ ...plan, profiles, steps: turned })).failures, []);
   }
 });
