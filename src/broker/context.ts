@@ -21,6 +21,7 @@ import { StreamChanges } from './filters/stream-changes.js';
 import { Watches } from './filters/watches.js';
 import { Overload, type OverloadLimits } from './flow/overload.js';
 import type { ConsumerGroups, CoordinatedTransaction } from './groups/ports.js';
+import { SessionHomes } from './homes/session-homes.js';
 import { Leadership } from './leadership/leadership.js';
 import type { ShardLimits } from './limits.js';
 import { FrameMemories } from './messages/frame-memory.js';
@@ -53,14 +54,14 @@ import type { ReplayLogs } from './replay/ports.js';
 import type { OpenReplay, Replay } from './replay/replay-state.js';
 import { releasePlan } from './routes/plan.js';
 import { RouteCache } from './routes/route-cache.js';
+import { SessionHolder } from './sessions/holder.js';
 import { setAside } from './sessions/set-aside.js';
-import { WillFences } from './sessions/will-fences.js';
 import { DoneLines } from './shared/done-lines.js';
 import { type IsKeptFrom, MemberChoice } from './shared/member-choice.js';
 import type { Share } from './shared/shares.js';
 import type { StreamDefinition } from './streams/definition.js';
 import { type Tenant, Tenants } from './tenants/tenants.js';
-import type { MovingSession, PatientAnswer, PendingJoin } from './waiting.js';
+import type { PatientAnswer, PendingJoin } from './waiting.js';
 
 /** Of sessions whose rows name none. */
 export const DEFAULT_PROTOCOL = 'mqtt';
@@ -204,20 +205,21 @@ export class ShardContext {
   readonly journalWaiters: ConnectionId[] = [];
   /** All shards of the node. */
   readonly shards: readonly ShardId[];
-  /** Sessions whose rows somebody waits for, and those whose progress is written now and then. */
-  readonly dirtySessions: Set<Session> = new Set();
+  /** Sessions whose progress is written now and then. */
   readonly lateProgress: Set<Session> = new Set();
   /** Questions to the logs of this shard that have to wait: the process has no descriptor left, or the link back is full. */
   readonly unserved: (() => void)[] = [];
   readonly frameMemories: FrameMemories = new FrameMemories();
   readonly pullAnswer: PullAnswer = new PullAnswer();
-  readonly wills: WillFences = new WillFences();
   /** Answers to clients that wait for the disk, the oldest first. */
   readonly lateAnswers: Set<PatientAnswer> = new Set();
   /** The groups that this shard leads, requests to the leader of any group, and the way from one group into another. */
   readonly leadership: Leadership;
   readonly peers: Peers;
   readonly outbox: Outboxes;
+  /** The sessions whose homes this shard leads, and those that its front holds. */
+  readonly homes: SessionHomes;
+  readonly holder: SessionHolder;
   /** Messages that wait here to be published. */
   readonly delayed: Delayed;
   /** Replays that owners of logs are asked for, by ticket; and those that others ask the logs of this shard for. */
@@ -225,7 +227,7 @@ export class ShardContext {
   readonly openReplays: Map<string, OpenReplay> = new Map();
   readonly replayLogs: ReplayLogs;
   readonly storageUse: StorageUse;
-  /** The filters of this shard's sessions, changes of streams, and the publishes that wait for those. */
+  /** The filters of the sessions whose homes are here, changes of streams, and the publishes that wait for those. */
   readonly watches: Watches = new Watches(this);
   readonly streamChanges: StreamChanges;
   readonly heldRuns: Map<Connection | null, { readonly orderUs: number; maybeRelease(): boolean }[]> = new Map();
@@ -233,10 +235,6 @@ export class ShardContext {
   /** Questions to owners of logs, by ticket. */
   readonly pulls: Map<number, Session> = new Map();
   isPullingHere = false;
-  /** Sessions that another shard is taking over, by uid. */
-  readonly moving: Map<number, MovingSession> = new Map();
-  /** Likewise: what they subscribe to here is withdrawn when all shards know that it is subscribed there. Nobody is told meanwhile that nobody listens. */
-  readonly leftBehind: Map<number, Session> = new Map();
   /** Work that can wait, in pieces that are short: see `later`. */
   readonly spare: (() => void)[] = [];
   /** Set by the engine: there is some. */
@@ -294,8 +292,9 @@ export class ShardContext {
     });
     const onUnreadable = (source: GroupId, error: unknown): void =>
       setAside(this, 'message between log groups', `from group ${source}`, describeError(error));
-    const logs = [...journal.groups, ...journal.sessionGroups];
-    this.outbox = new Outboxes({ leads: this.leadership, peers: this.peers, journal, clock, random, onUnreadable }, logs);
+    this.outbox = new Outboxes({ leads: this.leadership, peers: this.peers, journal, clock, random, onUnreadable }, journal.groups);
+    this.homes = new SessionHomes(this);
+    this.holder = new SessionHolder(this);
     this.streamChanges = new StreamChanges(this);
   }
 

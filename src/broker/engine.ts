@@ -7,7 +7,7 @@ import type { Protocol } from './clients/protocol.js';
 import { type BrokerParts, ShardContext } from './context.js';
 import { onLogOwnerReplaced, onQueueMessage, serveAgain, serveSessions } from './cursors/messages.js';
 import { serveRepeated } from './cursors/repeated-ids.js';
-import { writeLateProgress, writeRows } from './cursors/turn.js';
+import { writeLateProgress } from './cursors/turn.js';
 import { publishDue } from './delayed/publish-due.js';
 import { serveDelays } from './delayed/serve-delay.js';
 import { serveWatches } from './filters/serve-watches.js';
@@ -59,12 +59,9 @@ import { planOf } from './routes/compile-plan.js';
 import { type BrokerRules, takeClientQuotas, takeRules } from './rules.js';
 import { endBanned, endExpired, endUnwelcome, onIdentityChanged } from './sessions/entry-checks.js';
 import { serveExclusive } from './sessions/exclusive.js';
-import { relocateFilters } from './sessions/life.js';
-import { resumeWills } from './sessions/publish-will.js';
-import { restoreSessions, takeBackSessions } from './sessions/restore.js';
 import { isKeptFrom, onRightsChanged } from './sessions/rights.js';
 import { onDeadline } from './sessions/session-end.js';
-import { dropOutdated, judgeClaim, keepOrphan, onSurrender } from './sessions/take-over.js';
+import { serveHomes } from './sessions/take-over.js';
 import { tellReady } from './shared/claims.js';
 import { claimFromSuccessor, onQueueOwnerReplaced } from './shared/membership.js';
 import { SessionQueueHost } from './shared/queue-host.js';
@@ -89,7 +86,6 @@ export class BrokerEngine {
   /** There is more to do at once, and nothing that will bring a turn. */
   wantsTurn = false;
   #ticks = 0;
-  #areAllServing = false;
   readonly #pushes: LivePushes;
   readonly #marks: PushMarker;
   readonly #retained: () => readonly LogTarget[];
@@ -100,14 +96,6 @@ export class BrokerEngine {
     this.#retained = parts.retained.targets;
     const { broker, runLinks } = parts;
     context.rates.onPassedOver = (connection, count) => passedOver(context, connection, count);
-    broker.directory.onSurrender = (clientId, discard, claimant, answer) => onSurrender(context, clientId, discard, claimant, answer);
-    broker.directory.judgeClaim = (clientId, owner) => judgeClaim(context, clientId, owner);
-    broker.directory.onOutdated = (clientId) => {
-      context.streamChanges.onSessionOutdated();
-      dropOutdated(context, clientId);
-    };
-    broker.directory.onReturn = (isMeant) => takeBackSessions(context, isMeant);
-    broker.directory.onOrphan = (clientId, state) => keepOrphan(context, clientId, state);
     broker.onSubscribed = (filter, amount) => countInTenant(context, tenantOfFilter(filter), 'subscriptions', amount);
     broker.queues.host = new SessionQueueHost(context);
     broker.onQueueMessage = (from, message) => onQueueMessage(context, from, message);
@@ -118,6 +106,7 @@ export class BrokerEngine {
     runLinks.onAppended = (_from, ticket, outcome) => onAppended(context, ticket, outcome);
     runLinks.onLinkRelieved = (shard) => releaseLink(context, shard);
     serveSessions(context);
+    serveHomes(context);
     this.#pushes = new LivePushes(context);
     this.#marks = new PushMarker(context);
     serveMissed(context, parts.streams);
@@ -145,17 +134,13 @@ export class BrokerEngine {
   /** Set once by the runtime: there is work that can wait, and it calls `onSpareTurn` soon. */
   set onSpareWork(tell: () => void) {
     this.context.onSpareWork = tell;
+    if (this.context.spare.length > 0) tell();
   }
 
   /** Within a turn: what operators set is other from now on. @param letsStay if who may come in is, too; else null. */
   takeRules(rules: BrokerRules, letsStay: ((listener: string, identity: Identity) => boolean) | null): void {
     takeRules(this.context, rules);
     if (letsStay !== null) endUnwelcome(this.context, letsStay);
-  }
-
-  /** Every shard has restored its sessions. */
-  onAllServing(): void {
-    this.#areAllServing = true;
   }
 
   /** Which tenants there are. The sessions of those that are gone end. */
@@ -201,19 +186,24 @@ export class BrokerEngine {
   /** Topics may go to other logs from now on: whoever waits for one of them follows it there. */
   onStreamsChanged(): void {
     const { versions } = this.context.broker.filters;
-    relocateFilters(this.context, (filter) => versions.hasNewGroups(filter));
+    this.context.homes.relocate((filter) => versions.hasNewGroups(filter));
     this.context.streamChanges.onChange();
   }
 
-  /** Sessions that the journal has are here again. `done` when every shard knows what they want. */
-  start(done: () => void): void {
+  /** Opens what the groups of this shard have stored. It waits for no other shard. */
+  start(): void {
+    const { context } = this;
+    const { broker, peers, shards } = context;
     this.#marks.onTick();
-    startRetained(this.context, this.#retained);
-    const restored = restoreSessions(this.context, done);
-    tellReady(this.context); // Before others may claim a session: it would take along what the queues do not know of yet.
-    this.context.streamChanges.start();
-    this.context.broker.directory.announce([...restored, ...resumeWills(this.context)]);
-    this.context.outbox.onTick();
+    startRetained(context, this.#retained);
+    // Only the successor of a dead shard meets fronts that have outlived the previous leader of its groups.
+    const replacesDead = !broker.knowsLiveInterest;
+    context.homes.start((front) => replacesDead && front !== peers.self && front < shards.length);
+    context.holder.endReport(broker.filters.groupsOnDisk);
+    tellReady(context);
+    context.streamChanges.start();
+    broker.endAnnouncements();
+    context.outbox.onTick();
   }
 
   get sessionCount(): number {
@@ -260,7 +250,7 @@ export class BrokerEngine {
       doneLines.flush();
       this.wantsTurn = broker.queues.turn() || !doneLines.isEmpty;
     }
-    writeRows(context);
+    context.holder.saves.flush();
     if (context.leadership.endTurn()) this.wantsTurn = true; // They may have changed something.
   }
 
@@ -338,8 +328,8 @@ export class BrokerEngine {
   onPeerReplaced(peer: ShardId): void {
     const { context } = this;
     for (const { peerRoutes } of context.tenants.all()) peerRoutes.get(peer)?.clear();
-    onOwnerReplaced(context, peer);
     context.peers.onShardReplaced(peer);
+    onOwnerReplaced(context, peer);
     onLogOwnerReplaced(context, peer);
     for (const protocol of context.protocolPeers.values()) protocol.onReplaced(peer);
     forgetReplaysOf(context, peer);
@@ -348,8 +338,9 @@ export class BrokerEngine {
     releaseLink(context, peer);
   }
 
-  /** After the routes know too: sessions that were on their way to the dead shard are here again. */
+  /** After the routes know too: the homes restore the sessions that the dead shard held. */
   onSessionsReturned(peer: ShardId): void {
+    this.context.peers.onFrontReplaced(peer);
     claimFromSuccessor(this.context, peer);
   }
 
@@ -357,8 +348,8 @@ export class BrokerEngine {
   onTick(nowMs: number): void {
     const { context } = this;
     context.nowMs = nowMs;
-    // A restored session may be an outdated copy, whose will and end are not due.
-    if (this.#areAllServing) context.deadlines.advance(nowMs, (session) => onDeadline(context, session));
+    context.homes.onTick(nowMs);
+    context.deadlines.advance(nowMs, (session) => onDeadline(context, session));
     context.streamChanges.onTick();
     releaseRuns(context);
     releaseStalled(context);

@@ -87,7 +87,8 @@ export interface Broker<S> {
   firstRetained(filter: string): RetainedFound;
   /** The tenant was deleted: its retained messages go, of this shard. */
   forgetTenant(tenant: string): void;
-  readonly directory: SessionDirectory;
+  /** Tells every shard that it has heard all subscriptions that this shard has from before its start. */
+  endAnnouncements(): void;
   /** Filters of sessions that outlive their connection. */
   readonly filters: ShardFilters;
   /** False while the successor of a dead shard has not heard what the clients of the others subscribe to. What it publishes would miss them. */
@@ -104,52 +105,8 @@ export interface Broker<S> {
   readonly subscriptionCount: number;
   readonly retainedCount: number;
   retainedBytesOf(tenant: string): number;
-  /** Expires retained messages, times out claims. */
+  /** Expires retained messages and unwanted queues. */
   onTick(nowMs: number): void;
-}
-
-/** The session belongs to another principal: it was not touched. */
-export const REFUSED = 'refused';
-/** mine: it goes to whoever claims it. taken: it stays as it is. unowned: it ends, and whoever claims begins a new one. */
-export type ClaimVerdict = 'mine' | 'taken' | 'unowned';
-/** The state of an earlier session that was held elsewhere; null: there is none, or it is here already. */
-export type ClaimOutcome = Uint8Array | null | typeof REFUSED;
-
-/** A session that the journal has kept. */
-export interface RestoredSession {
-  readonly clientId: string;
-  readonly claimedAtMs: number;
-}
-
-/**
- * Which shard holds the session of a client identifier: exactly one. The registrar of an identifier is shard hash(clientId) mod shards;
- * claims of one identifier are served one after another there.
- */
-export interface SessionDirectory {
-  /** Set once by the engine: gives up a session that this shard holds (ends its connection with `session taken over`), and answers with its state, or null if there is none or `discard` asks to end it. When the claimant is this very shard the session may stay as it is: only its connection goes, and the answer is null. */
-  onSurrender: (clientId: string, discard: boolean, claimant: ShardId, answer: (state: Uint8Array | null) => void) => void;
-  /**
-   * A client connects on this shard. `done` when no other shard or connection has the session any more: with the state of the earlier
-   * session if it was held elsewhere and `discard` is false, else null; or at once with REFUSED if the session is another principal's. For a
-   * session held by this very shard onSurrender is called too.
-   * @param owner the principal that claims: the name of a user, empty for nobody.
-   * @returns a ticket for `cancelClaim`.
-   */
-  claim(clientId: string, owner: string, discard: boolean, done: (outcome: ClaimOutcome) => void): number;
-  /** Set once by the engine: what becomes of the session that this shard holds when the principal claims it. */
-  judgeClaim: (clientId: string, owner: string) => ClaimVerdict;
-  /** The connection went away while its claim waited: `done` is not called; the session state that arrives is dropped or kept by `onOrphan`. */
-  cancelClaim(ticket: number): void;
-  /** State that arrived for a claim that was cancelled: the protocol keeps it as an offline session of this shard. */
-  onOrphan: (clientId: string, state: Uint8Array) => void;
-  /** Set once by the engine: sessions whose state went with a shard that died, not durable there, are here again as far as meant. @returns those. */
-  onReturn: (isMeant: (clientId: string, claimant: ShardId) => boolean) => readonly RestoredSession[];
-  /** Set once by the engine: what it restored of this session is outdated, because the process ended while it moved. It is dropped in silence. */
-  onOutdated: (clientId: string) => void;
-  /** At the start: sessions that this shard holds from before, and when they were claimed last. Told to every registrar, also that there are none. */
-  announce(sessions: readonly RestoredSession[]): void;
-  /** The session ended; nobody holds the identifier now. Ignored if this shard does not hold it. */
-  release(clientId: string): void;
 }
 
 /** Filters of a session, and from where on in groups where it is still before that. */
@@ -236,9 +193,7 @@ export type QueueMessage =
   /** From the engine of a protocol to that of another shard: what it says is its own business. */
   | { readonly kind: 'protocol'; readonly protocol: string; readonly body: unknown }
   | ReplayMessage
-  | { readonly kind: 'forget-session'; readonly session: number }
-  /** The session has its rows on another shard now. */
-  | { readonly kind: 'session-moved'; readonly clientId: string; readonly session: number };
+  | { readonly kind: 'forget-session'; readonly session: number };
 
 /** How a broker reaches the other shards of its node. First in, first out per peer. */
 export interface PeerLinks {

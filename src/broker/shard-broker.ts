@@ -11,8 +11,6 @@ import { Interest } from './routes/interest.js';
 import { NO_ANSWER, SubscribeOrder, SubscribeRounds } from './routes/subscribe-rounds.js';
 import type { Subscription } from './routes/subscription.js';
 import { Subscriptions } from './routes/subscriptions.js';
-import { ShardDirectory } from './sessions/session-directory.js';
-import { SessionRegistrar } from './sessions/session-registrar.js';
 import type { BrokerLimits, ShardBrokerOptions } from './shard-broker-options.js';
 import type { SharedChoice } from './shared/ports.js';
 import { BY_TURNS, isShared, SharedGroups } from './shared/shared-groups.js';
@@ -25,7 +23,6 @@ const NO_FILTERS: readonly string[] = [];
 /** One shard's broker: its own subscriptions, what its peers told it, and the conversations with them. No timers, no I/O. */
 export class ShardBroker<S> implements Broker<S> {
   readonly shard: ShardId;
-  readonly directory: ShardDirectory;
   readonly filters: ShardFilters;
   readonly queues: SharedQueues;
   readonly retained: RetainedMessages;
@@ -38,7 +35,6 @@ export class ShardBroker<S> implements Broker<S> {
   readonly #announcements: Announcements<S>;
   readonly #interest: Interest;
   readonly #rounds: SubscribeRounds;
-  readonly #registrar: SessionRegistrar;
   readonly #resolveLog: (topic: string) => LogTarget | null;
   #version = 1;
   #lacksLiveInterest: boolean;
@@ -73,10 +69,6 @@ export class ShardBroker<S> implements Broker<S> {
     const policies = options.sharedPolicies ?? BY_TURNS;
     this.queues = new SharedQueues({ self, shardCount, post, log, seed: hashSeed, filters: this.filters, policies });
     this.#lacksLiveInterest = options.replacesDead === true;
-    this.directory = new ShardDirectory({ self, shardCount, post });
-    const adopt = (clientId: string, state: Uint8Array): void => this.directory.adopt(clientId, state);
-    const lost = (clientId: string, why: string): void => log.warn('session.lost', 'the state of a session was dropped', { clientId, why });
-    this.#registrar = new SessionRegistrar({ self, shardCount, post, adopt, lost }, awaitsHolds, clock.nowMs());
     links.onMessage = (from, message) => this.#onMessage(from, message);
     links.onPeerReplaced = (peer) => this.#onPeerReplaced(peer);
   }
@@ -124,15 +116,17 @@ export class ShardBroker<S> implements Broker<S> {
     const shards = this.#interest.shardsOf(routing);
     const shared = this.#groups.groupsOf(routing);
     const durable = log?.owner === this.shard ? this.filters.indexed.matching(log.group, routing) : NO_FILTERS;
+    // A queue tells its filter only after it has begun, which may be later than the SUBACK of its member.
+    const isIndexed = durable.length > 0 || !this.#interest.isComplete || shared.length > 0 || this.filters.interest.matches(routing);
     return {
       routing,
       ...{ topic: plainName(routing), tenant: tenantOf(routing), version: this.#version },
       ...{ receivers, shards, shared },
-      isUnheard: receivers.length + shards.length + shared.length === 0 && this.#interest.isComplete,
+      // A session on its way to another front has no subscriptions for a moment, but its filters stay indexed.
+      isUnheard: receivers.length + shards.length === 0 && !isIndexed,
       log,
       isMoving: log !== null && this.filters.versions.isMoving(routing, log),
-      // A queue tells its filter only after it has begun, which may be later than the SUBACK of its member.
-      isIndexed: durable.length > 0 || !this.#interest.isComplete || shared.length > 0 || this.filters.interest.matches(routing),
+      isIndexed,
       durable,
       plan: null,
     };
@@ -189,19 +183,22 @@ export class ShardBroker<S> implements Broker<S> {
     this.queues.onStreamsChanged();
   }
 
+  endAnnouncements(): void {
+    for (let shard = 0; shard < this.#links.shardCount; shard += 1) this.#post(shard, { kind: 'interest-told' });
+  }
+
   sendQueueMessage(to: ShardId, message: QueueMessage): void {
     this.#post(to, message);
   }
 
   onTick(nowMs: number): void {
     this.retained.onTick(nowMs);
-    this.#registrar.onTick(nowMs);
     this.queues.onTick(nowMs);
   }
 
   /** What waits for an answer of another shard; 0 at rest. */
   get waitingCount(): number {
-    return this.#rounds.openCount + this.retained.inFlight.count + this.directory.waitingCount;
+    return this.#rounds.openCount + this.retained.inFlight.count;
   }
 
   #subscribeOne(subscriber: S, request: SubscribeRequest, order: SubscribeOrder, index: number): void {
@@ -262,31 +259,9 @@ export class ShardBroker<S> implements Broker<S> {
       case 'shared-loads':
         for (const [group, free, load] of message.loads) this.#groups.byNumber(group)?.onLoad(from, free, load);
         return;
-      case 'claim':
-        this.#registrar.onClaim(from, message);
-        return;
-      case 'surrender':
-        this.directory.onSurrenderAsked(from, message);
-        return;
-      case 'surrendered':
-        this.#registrar.onSurrendered(from, message.ticket, message.clientId, message.outcome);
-        return;
-      case 'claimed':
-        this.directory.onClaimed(message.ticket, message.clientId, message.outcome);
-        return;
-      case 'release':
-        this.#registrar.onRelease(from, message.clientId);
-        return;
-      case 'return':
-        this.directory.onReturnAsked(from, message.peer);
-        return;
-      case 'outdated':
-        this.directory.onOutdatedHere(message.clientId);
-        return;
-      case 'holds':
-        if (this.#interest.onAllTold(from)) this.#version += 1; // It told what its sessions want before.
+      case 'interest-told':
+        if (this.#interest.onAllTold(from)) this.#version += 1;
         if (this.#interest.isComplete) this.#lacksLiveInterest = false;
-        this.#registrar.onHolds(from, message.clientIds, message.claimedAtMs);
         return;
       case 'durable-interest':
         this.filters.interest.onMessage(from, message);
@@ -326,8 +301,6 @@ export class ShardBroker<S> implements Broker<S> {
     this.#rounds.onPeerReplaced(peer, this.#announcements.filters());
     this.filters.interest.onPeerReplaced(peer);
     this.queues.onPeerReplaced(peer);
-    // Last: sessions that come back ask the successor for themselves.
-    this.directory.onPeerReplaced(peer);
-    this.#registrar.onPeerReplaced(peer);
+    this.#post(peer, { kind: 'interest-told' });
   }
 }

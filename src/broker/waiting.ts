@@ -1,4 +1,3 @@
-import type { GroupLog } from '../journal/ports.js';
 import type { ShardId } from './model.js';
 import type { QueueMessage } from './ports.js';
 
@@ -11,14 +10,6 @@ export interface PatientAnswer {
   readonly slowMsMax: number;
   readonly late: () => void;
   isLate: boolean;
-}
-
-/** A session that went to another shard, whose rows are still here too. */
-export interface MovingSession {
-  readonly clientId: string;
-  readonly claimant: ShardId;
-  readonly home: GroupLog;
-  readonly filters: readonly string[];
 }
 
 /** Of joins that wait for an answer. */

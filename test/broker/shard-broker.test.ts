@@ -30,11 +30,6 @@ test('shard broker: with one shard every answer comes before the call returns', 
   const subscriber = new Subscriber('s', 0);
   const [result] = subscribe(node, subscriber, 'a/+');
   assert.deepEqual([result.status, result.isNew, result.retained.map((message) => message.topic)], ['granted', true, ['a/b']]);
-  let claims = 0;
-  node.sessions[0].connect('c', false, () => {
-    claims += 1;
-  });
-  assert.equal(claims, 1);
   assert.equal(broker.waitingCount, 0);
 });
 
@@ -58,7 +53,7 @@ test('shard broker: retain handling 0 sends always, 1 only to a new subscription
 });
 
 test('shard broker: a limit refuses single requests of a subscribe and grants the others', () => {
-  const node = new SimulatedNode(2, new SeededRandom(1), false, {
+  const node = new SimulatedNode(2, new SeededRandom(1), {
     subscriptionsMax: 2,
     retained: { messagesMax: 2, bytesMax: 0, payloadBytesMax: 0, expiryMs: 0 },
   });
@@ -97,7 +92,7 @@ test('shard broker: routes change only with a new version, and a version covers 
 });
 
 test('shard broker: each shard has its share of the limit of retained messages', () => {
-  const node = new SimulatedNode(2, new SeededRandom(1), false, {
+  const node = new SimulatedNode(2, new SeededRandom(1), {
     subscriptionsMax: 2,
     retained: { messagesMax: 2, bytesMax: 0, payloadBytesMax: 0, expiryMs: 0 },
   });

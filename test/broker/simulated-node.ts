@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { SeededRandom } from '../../src/base/random.js';
 import type { ShardId, StoredMessage } from '../../src/broker/model.js';
 import type { PeerMessage } from '../../src/broker/peer-messages.js';
-import { type PeerLinks, REFUSED } from '../../src/broker/ports.js';
+import type { PeerLinks } from '../../src/broker/ports.js';
 import type { RetainedLimits, RetainedStore } from '../../src/broker/retained/retained.js';
 import { ownerOf } from '../../src/broker/routes/level-hash.js';
 import { ShardBroker } from '../../src/broker/shard-broker.js';
@@ -37,72 +37,6 @@ export interface NodeLimits {
   readonly retained: RetainedLimits;
 }
 
-/** The client sessions of one shard, as a protocol would keep them: a token per identifier stands for the session's state. */
-export class FakeSessions {
-  readonly tokens: Map<string, string> = new Map();
-  readonly orphans: string[] = [];
-  /** What was given to another shard, which never makes it durable. */
-  readonly given: Map<string, { readonly token: string; readonly claimant: ShardId }> = new Map();
-  keepsGiven = false;
-  /** Answers the protocol has not given yet; null: it answers at once. */
-  readonly delayed: (() => void)[] | null;
-  readonly #broker: ShardBroker<Subscriber>;
-  #tokenLast = 0;
-
-  constructor(broker: ShardBroker<Subscriber>, isSlow: boolean) {
-    this.#broker = broker;
-    this.delayed = isSlow ? [] : null;
-    broker.directory.onSurrender = (clientId, discard, claimant, answer) => {
-      const token = this.tokens.get(clientId);
-      let state: Uint8Array | null = null;
-      if (discard || claimant !== broker.shard) this.tokens.delete(clientId);
-      if (!discard && claimant !== broker.shard && token !== undefined) {
-        state = new TextEncoder().encode(token);
-        if (this.keepsGiven) this.given.set(clientId, { token, claimant });
-      }
-      if (this.delayed === null) answer(state);
-      else this.delayed.push(() => answer(state));
-    };
-    broker.directory.onReturn = (isMeant) => {
-      const returned: { clientId: string; claimedAtMs: number }[] = [];
-      for (const [clientId, { token, claimant }] of this.given) {
-        if (!isMeant(clientId, claimant) || this.tokens.has(clientId)) continue;
-        this.given.delete(clientId);
-        this.tokens.set(clientId, token);
-        returned.push({ clientId, claimedAtMs: 1 });
-      }
-      return returned;
-    };
-    broker.directory.onOutdated = (clientId) => {
-      this.tokens.delete(clientId);
-    };
-    broker.directory.onOrphan = (clientId, state) => {
-      assert.ok(!this.tokens.has(clientId), 'an orphan comes where no session is');
-      this.orphans.push(clientId);
-      this.tokens.set(clientId, new TextDecoder().decode(state));
-    };
-  }
-
-  /** A client connects; `onDone` once it has its session, old or new. */
-  connect(clientId: string, discard: boolean, onDone: () => void): number {
-    return this.#broker.directory.claim(clientId, '', discard, (state) => {
-      assert.ok(state !== REFUSED, 'nobody owns a session here');
-      if (state !== null) this.tokens.set(clientId, new TextDecoder().decode(state));
-      else if (discard || !this.tokens.has(clientId)) this.tokens.set(clientId, this.#newToken());
-      onDone();
-    });
-  }
-
-  end(clientId: string): void {
-    if (this.tokens.delete(clientId)) this.#broker.directory.release(clientId);
-  }
-
-  #newToken(): string {
-    this.#tokenLast += 1;
-    return `${this.#broker.shard}.${this.#tokenLast}`;
-  }
-}
-
 class SimulatedLinks implements PeerLinks {
   readonly self: ShardId;
   readonly shardCount: number;
@@ -126,7 +60,6 @@ class SimulatedLinks implements PeerLinks {
 export class SimulatedNode {
   readonly choice: EasyChoice<Subscriber> = new EasyChoice();
   readonly brokers: ShardBroker<Subscriber>[] = [];
-  readonly sessions: FakeSessions[] = [];
   readonly shardCount: number;
   nowMs = 1_000_000;
   messageCount = 0;
@@ -136,19 +69,16 @@ export class SimulatedNode {
   readonly #queues: Crossing[][];
   readonly #random: SeededRandom;
   readonly #limits: NodeLimits;
-  readonly #isSlow: boolean;
 
   constructor(
     shardCount: number,
     random: SeededRandom,
-    isSlow = false,
     limits: NodeLimits = { subscriptionsMax: 100, retained: { messagesMax: 1000, bytesMax: 0, payloadBytesMax: 0, expiryMs: 0 } },
     isDurable = false,
   ) {
     this.shardCount = shardCount;
     this.#random = random;
     this.#limits = limits;
-    this.#isSlow = isSlow;
     this.#queues = Array.from({ length: shardCount * shardCount }, () => []);
     for (let shard = 0; shard < shardCount; shard += 1) this.#start(shard, isDurable);
   }
@@ -189,18 +119,11 @@ export class SimulatedNode {
     this.#cross(shard, owner, { kind: 'retained-write', arrive: store });
   }
 
-  /** Delivers one message of a random pair, or lets a slow protocol give one answer. False if there is none. */
+  /** Delivers one message of a random pair. False if there is none. */
   step(): boolean {
     const queues = this.#queues.map((queue, index) => ({ queue, index })).filter(({ queue }) => queue.length > 0);
-    const slow = this.sessions.filter((sessions) => sessions.delayed !== null && sessions.delayed.length > 0);
-    const choices = queues.length + slow.length;
-    if (choices === 0) return false;
-    const choice = this.#random.below(choices);
-    if (choice >= queues.length) {
-      slow[choice - queues.length].delayed?.shift()?.();
-      return true;
-    }
-    const { queue, index } = queues[choice];
+    if (queues.length === 0) return false;
+    const { queue, index } = queues[this.#random.below(queues.length)];
     const crossing = queue.shift();
     assert.ok(crossing !== undefined);
     this.#arrive(Math.floor(index / this.shardCount), index % this.shardCount, crossing);
@@ -223,10 +146,6 @@ export class SimulatedNode {
     }
   }
 
-  holdersOf(clientId: string): ShardId[] {
-    return this.brokers.filter((broker) => broker.directory.holds(clientId)).map((broker) => broker.shard);
-  }
-
   /** @param awaitsHolds it has sessions from before, or may have: here it says that it has none. */
   #start(shard: ShardId, awaitsHolds: boolean): void {
     const links = new SimulatedLinks(shard, this.shardCount, (to, message) => {
@@ -242,8 +161,7 @@ export class SimulatedNode {
     });
     this.brokers[shard] = broker;
     this.#stores[shard] = broker.retained.open(shard, () => {});
-    this.sessions[shard] = new FakeSessions(broker, this.#isSlow);
-    if (awaitsHolds) broker.directory.announce([]);
+    if (awaitsHolds) broker.endAnnouncements();
   }
 
   /** What is sent to a successor the sender has not heard of goes into the dead shard's ring. */

@@ -52,8 +52,6 @@ export abstract class Connection implements ObservedConnection {
   readonly countedRows: number[] = [];
   /** Milliseconds since the epoch when its credentials end; 0: never. */
   expiresAtMs = 0;
-  /** Ticket of the session claim while `claiming`. */
-  claimTicket = -1;
   /** Null until it publishes to an MQTT topic. */
   published: PublishedTopics | null = null;
   /** Null unless its protocol has called `observe`. */

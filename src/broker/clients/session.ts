@@ -10,6 +10,7 @@ import type { SessionRefusals } from '../observe/session-refusals.js';
 import type { Replay } from '../replay/replay-state.js';
 import type { OpenRetained, RetainedReplay } from '../retained/retained-rest.js';
 import type { DurableSession } from '../sessions/durable-session.js';
+import type { Holding } from '../sessions/holding.js';
 import { Outbound } from '../sessions/outbound.js';
 import type { PublishMemory } from '../sessions/publish-memory.js';
 import { ReceivedIds } from '../sessions/received.js';
@@ -29,7 +30,7 @@ export const EXPIRY_NEVER = 0xffffffff;
  * broker. Queues and in-flight state are made when first needed: an idle client costs this object alone.
  */
 export abstract class Session {
-  /** By which the broker, the directory and the tables know it (base/tenant-names.ts). */
+  /** By which the broker and the tables know it (base/tenant-names.ts). */
   readonly key: string;
   readonly tenant: string;
   readonly clientId: string;
@@ -57,7 +58,7 @@ export abstract class Session {
   /** One of its filters matches topics that it may not receive: each topic is looked at. */
   isGuarded = false;
   publishMemory: PublishMemory | null = null;
-  /** When a connection had the session last, or has it now: since the epoch, rising. Of two states of a session the later counts. */
+  /** When a connection had the session last, or has it now: since the epoch, rising. */
   claimedAtMs = 0;
   /** Seconds the session lives after its connection; 0: it ends with it. */
   expirySeconds = 0;
@@ -65,8 +66,8 @@ export abstract class Session {
   endsAtMs = 0;
   /** What the journal has of it; null if it ends with its connection. */
   durable: DurableSession | null = null;
-  /** It ends with its connection, but its will is in the journal. */
-  hasTransientRow = false;
+  /** Null once this front has given the session up or lost it. */
+  holding: Holding | null = null;
   outbound: Outbound | null = null;
   queue: MessageQueue | null = null;
   /** Retained messages that are still to be asked for, and whether that is under way; null: none. */
@@ -94,9 +95,7 @@ export abstract class Session {
   drops: SessionDrops | null = null;
   /** What its client wanted to publish and subscribe to, and could not; null: nothing was refused. */
   refusals: SessionRefusals | null = null;
-  /** It is being given up to another connection: the session directory knows. */
-  isLeaving = false;
-  /** Its state is on the way to another shard, and its rows stay until they are there too. */
+  /** It goes on at another front, so its end here changes no rows. */
   isMoving = false;
   /** It came from another shard, and its filters are not all here: what has to wait for them. Null: they are. */
   whenArrived: (() => void)[] | null = null;

@@ -3,6 +3,7 @@ import { topicOfFrame } from '../../wire/frame/frame.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { DurableSession } from '../sessions/durable-session.js';
+import { noteRecord } from './turn.js';
 
 /*
   A subscription that is replaced by one with QoS 0 loses no message by that (MQTT-3.8.4-4), though nothing is kept for QoS 0. Its filter stays indexed
@@ -18,7 +19,7 @@ export function isOfDowngraded(context: ShardContext, session: Session, bytes: U
 }
 
 /** Nothing is kept for them any more. */
-export function dropDowngraded(context: ShardContext, durable: DurableSession): void {
-  for (const filter of durable.downgraded ?? []) if (durable.filters.delete(filter)) context.watches.remove(durable.home, filter);
+export function dropDowngraded(context: ShardContext, session: Session, durable: DurableSession): void {
+  for (const filter of durable.downgraded ?? []) if (durable.filters.delete(filter)) noteRecord(context, session);
   durable.downgraded = null;
 }

@@ -5,7 +5,7 @@ import type { ShardId } from '../model.js';
 import type { QueueMessage } from '../ports.js';
 import { onReplayed } from '../replay/replay.js';
 import { onReplay, onReplayEnd } from '../replay/serve-replay.js';
-import { onSessionMoved, relocateFilters } from '../sessions/life.js';
+import { relocateFilters } from '../sessions/follow.js';
 import { onJoined, onKept } from '../shared/membership.js';
 import { onGiven } from '../shared/on-given.js';
 import { onCountWaiting, onWaiting, onWeighed, ownerAnswered } from './backlog.js';
@@ -24,7 +24,7 @@ import { onWeighWaiting } from './weigh.js';
     weigh-waiting      -> weighed                   exactly
     survey             -> surveyed                  about how much that is, for many sessions
     replay             -> replayed                  what the log has for a filter, from a place on
-    forget-session, session-moved                   it has ended; its rows are on another shard now
+    forget-session                                  it has ended
 */
 export function onQueueMessage(context: ShardContext, from: ShardId, message: QueueMessage): void {
   switch (message.kind) {
@@ -82,9 +82,6 @@ export function onQueueMessage(context: ShardContext, from: ShardId, message: Qu
       return;
     case 'forget-session':
       onForgetSession(context, message.session);
-      return;
-    case 'session-moved':
-      onSessionMoved(context, message.session);
       return;
   }
 }
@@ -145,5 +142,5 @@ export function onLogOwnerReplaced(context: ShardContext, owner: ShardId): void 
     pull(context, session);
     session.drain();
   }
-  relocateFilters(context, () => true);
+  relocateFilters(context);
 }

@@ -1,8 +1,6 @@
-import { assert } from '../../base/assert.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { DurableSession } from '../sessions/durable-session.js';
-import { writeProgress, writeSession } from '../sessions/rows.js';
 import { handOverHeld } from '../shared/hand-over.js';
 
 /** The session's row changed: it is written at the end of the turn. */
@@ -10,7 +8,7 @@ export function noteRecord(context: ShardContext, session: Session): void {
   const { durable } = session;
   if (durable === null || session.hasEnded) return;
   durable.isRecordDirty = true;
-  context.dirtySessions.add(session);
+  context.holder.saves.noteChanged(session);
 }
 
 /** How far the session is: written at the end of the turn. */
@@ -18,7 +16,7 @@ export function noteProgress(context: ShardContext, session: Session): void {
   const { durable } = session;
   if (durable === null || session.hasEnded) return;
   durable.isProgressDirty = true;
-  context.dirtySessions.add(session);
+  context.holder.saves.noteChanged(session);
 }
 
 /** Packet ids of QoS 2, and of what follows it: the client hears of them when the row that names them is durable. */
@@ -27,7 +25,7 @@ export function holdPublishes(context: ShardContext, session: Session, firstPack
   if (durable === null) return;
   for (let i = 0; i < count; i += 1) durable.heldPublishes.push(((firstPacketId - 1 + i) % 65535) + 1);
   durable.isProgressDirty = true;
-  context.dirtySessions.add(session);
+  context.holder.saves.noteChanged(session);
 }
 
 export function holdRelease(context: ShardContext, session: Session, packetId: number): void {
@@ -35,45 +33,29 @@ export function holdRelease(context: ShardContext, session: Session, packetId: n
   if (durable === null) return;
   durable.heldReleases.push(packetId);
   durable.isProgressDirty = true;
-  context.dirtySessions.add(session);
+  context.holder.saves.noteChanged(session);
 }
 
-/** Calls `done` when the rows that this turn gives the session are durable. A lane group has no records, so it never loses rows. */
-export function whenSaved({ leadership }: ShardContext, { home }: Pick<DurableSession, 'home'>, done: () => void): void {
-  leadership.whenCommitted(home, done, () => assert(false, 'the lead of a lane group ends only with its shard'));
+/** Calls `done` when the home has committed the session's next change. It is never called if this front loses the session before that. */
+export function whenSaved({ holder }: ShardContext, session: Session, done: () => void): void {
+  holder.unsavedOf(session)?.waiters.push(done);
 }
 
-/** End of a turn: rows of sessions that somebody waits for ride in the commit of the turn. */
-export function writeRows(context: ShardContext): void {
-  if (context.dirtySessions.size === 0) return;
-  for (const session of context.dirtySessions) {
-    const { durable } = session;
-    if (durable === null || session.hasEnded) continue;
-    if (durable.isRecordDirty) writeSession(context, session, durable);
-    if (durable.isProgressDirty) writeProgress(session, durable);
-    durable.isRecordDirty = false;
-    durable.isProgressDirty = false;
-    context.lateProgress.delete(session);
-    if (durable.heldPublishes.length === 0 && durable.heldReleases.length === 0) continue;
-    const { heldPublishes: publishes, heldReleases: releases } = durable;
-    const connection = session.slot;
-    whenSaved(context, durable, () => sendHeld(session, connection, publishes, releases));
-    durable.heldCommits += 1;
-    durable.heldPublishes = [];
-    durable.heldReleases = [];
-  }
-  context.dirtySessions.clear();
+/** The session's progress is being saved. @returns what sends the packets that waited for it, or null if there are none. */
+export function takeHeld(session: Session, durable: DurableSession): (() => void) | null {
+  const { heldPublishes: publishes, heldReleases: releases } = durable;
+  if (publishes.length === 0 && releases.length === 0) return null;
+  const connection = session.slot;
+  durable.heldCommits += 1;
+  durable.heldPublishes = [];
+  durable.heldReleases = [];
+  return () => sendHeld(session, connection, publishes, releases);
 }
 
 /** Progress that nobody waits for: written now and then, so that a thousand acknowledgements cost one row. */
-export function writeLateProgress(context: ShardContext): void {
-  for (const session of context.lateProgress) {
-    const { durable } = session;
-    if (durable === null || session.hasEnded || !durable.isProgressDirty) continue;
-    context.dirtySessions.add(session);
-  }
-  context.lateProgress.clear();
-  writeRows(context);
+export function writeLateProgress({ lateProgress, holder }: ShardContext): void {
+  for (const session of lateProgress) if (session.durable?.isProgressDirty === true) holder.saves.noteChanged(session);
+  lateProgress.clear();
 }
 
 /** @param connection the session's connection when the packets were held. */

@@ -1,4 +1,3 @@
-import { isSessionGroup } from '../../journal/placement.js';
 import type { GroupId, GroupLog } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
 import type { Call } from '../peers/ports.js';
@@ -37,7 +36,7 @@ function onWatch({ broker, leadership }: ShardContext, request: Watch, call: Cal
   const watched = [...filters, ...kept];
   for (const filter of watched) indexed.watch(log, filter, home);
   for (const [key, group] of queues) broker.queues.extend(key, group);
-  const logs = isSessionGroup(log.id) ? [] : indexed.withSibling(log);
+  const logs = indexed.withSibling(log);
   const positions = logs.map(({ id, nextSequence }) => [id, nextSequence] as const);
   if (!awaitsCommit) {
     call.answer({ positions, kept, isCommitted: queues.length === 0 && watched.every((filter) => isFilterRowSaved(log, filter)) });

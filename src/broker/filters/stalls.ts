@@ -7,7 +7,7 @@ const IS_STALLED: RequestKind<null, boolean> = { name: 'is-stalled', whenLeadEnd
 const PATIENCE_MS = 1000;
 
 interface Host {
-  readonly broker: { readonly filters: { readonly homes: readonly GroupId[] } };
+  readonly broker: { readonly filters: { readonly oneOfEachLeader: readonly GroupId[] } };
   readonly journal: Pick<Journal, 'hasReserve'>;
   readonly peers: GroupRequests;
   readonly nowMs: number;
@@ -41,11 +41,11 @@ export class Stalls {
     const { broker, peers } = this.#host;
     const [oldest] = this.#waiters;
     if (oldest === undefined || !this.#isLate(oldest)) return;
-    for (const home of broker.filters.homes) {
-      if (this.#asked.has(home)) continue;
-      this.#asked.add(home);
-      peers.ask(IS_STALLED, home, null, (isStalled) => {
-        this.#asked.delete(home);
+    for (const group of broker.filters.oneOfEachLeader) {
+      if (this.#asked.has(group)) continue;
+      this.#asked.add(group);
+      peers.ask(IS_STALLED, group, null, (isStalled) => {
+        this.#asked.delete(group);
         if (isStalled !== true) return;
         for (const waiter of this.#waiters) if (this.#isLate(waiter) && this.#waiters.delete(waiter)) waiter.onStalled();
       });

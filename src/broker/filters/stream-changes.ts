@@ -1,4 +1,6 @@
+import { isMemoryGroup } from '../../journal/placement.js';
 import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
+import type { SessionHomes } from '../homes/session-homes.js';
 import type { Leads } from '../leadership/ports.js';
 import type { GroupRequests, RequestKind } from '../peers/ports.js';
 import type { SharedQueueOwner } from '../shared/ports.js';
@@ -13,28 +15,15 @@ const PREPARE: RequestKind<{ readonly revision: number }, number> = { name: 'pre
 /* Table `streams` of each home: 'active' -> the revision that every home had prepared, as a big-endian 64-bit float. */
 const TABLE = 'streams';
 const ACTIVE = 'active';
-/** Format 8 kept the filters of other shards here. */
-const RETIRED_TABLE = 'durable-filter';
-
-/** A session that has not arrived at its next home by then was lost on the way. */
-const MOVE_MS_MAX = 30_000;
 
 interface Host {
   readonly broker: { readonly filters: ShardFilters; readonly queues: Pick<SharedQueueOwner, 'missingParts'> };
-  readonly journal: Pick<Journal, 'sessionGroups' | 'hasReserve'>;
+  readonly journal: Pick<Journal, 'groups' | 'hasReserve'>;
   readonly peers: GroupRequests;
   readonly leadership: Leads;
   readonly watches: Watches;
-  /** Sessions on their way to another home, by their numbers. */
-  readonly moving: ReadonlyMap<number, { readonly home: GroupLog }>;
+  readonly homes: Pick<SessionHomes, 'of'>;
   readonly nowMs: number;
-}
-
-/** A report that waits for sessions on their way to other homes. */
-interface Departures {
-  readonly sessions: Set<number>;
-  readonly untilMs: number;
-  readonly done: () => void;
 }
 
 /*
@@ -59,34 +48,31 @@ export class StreamChanges {
   /** Work that waits until this shard has heard of a revision. */
   #unheard: { readonly revision: number; readonly run: () => void }[] = [];
   readonly #awaitingActive: (() => void)[] = [];
-  readonly #departures = new Set<Departures>();
+  /** The homes that this shard leads. */
+  readonly #homes: readonly GroupLog[];
 
   constructor(context: Host) {
     this.#context = context;
+    this.#homes = context.journal.groups.filter(({ id }) => !isMemoryGroup(id));
     this.stalls = new Stalls(context);
     const { versions } = context.broker.filters;
-    if (context.journal.sessionGroups.some((home) => readActive(home) === versions.revision)) versions.activate(versions.revision);
+    if (this.#homes.some((home) => readActive(home) === versions.revision)) versions.activate(versions.revision);
     context.peers.serve(PREPARE, ({ revision }, call) => this.#whenHeard(revision, () => this.#report(call.log, (to) => call.answer(to))));
   }
 
-  /** The sessions of this shard are restored, and their filters are being watched. */
+  /** The homes of this shard have opened their rows, and their filters are being watched. */
   start(): void {
-    const { journal, broker, watches } = this.#context;
+    const { broker, watches } = this.#context;
     this.#hasStarted = true;
     if (!broker.filters.versions.hasActive) this.#extendQueues(() => true);
     this.#onHeard();
     this.#activate(() => {
       broker.filters.indexed.dropUnclaimed();
-      watches.resumeUnwatching();
-      for (const home of journal.sessionGroups) {
-        const retired = home.table(RETIRED_TABLE);
-        for (const [filter] of [...retired.entries()]) retired.delete(filter);
-        for (const group of broker.filters.groupsOnDisk) watches.sweep(home.id, group);
-      }
+      for (const home of this.#homes) for (const group of broker.filters.groupsOnDisk) watches.sweep(home.id, group);
     });
   }
 
-  /** The streams have changed, and the sessions of this shard are following their topics. */
+  /** The streams have changed, and the homes of this shard are following their topics. */
   onChange(): void {
     if (!this.#hasStarted) return;
     const { versions } = this.#context.broker.filters;
@@ -101,29 +87,8 @@ export class StreamChanges {
     else this.#awaitingActive.push(done);
   }
 
-  /** Another home has a later state of a session. Its watches may not be committed yet, so ours stay until every home has reported. */
-  onSessionOutdated(): void {
-    const { watches } = this.#context;
-    watches.pauseUnwatching();
-    this.#askHomes(() => watches.resumeUnwatching());
-  }
-
   onTick(): void {
     this.stalls.onTick();
-    this.checkDepartures();
-  }
-
-  /** A session may have arrived at its next home. */
-  checkDepartures(): void {
-    const { moving, nowMs } = this.#context;
-    for (const departures of this.#departures) {
-      const { sessions, untilMs, done } = departures;
-      for (const uid of sessions) {
-        if (moving.has(uid)) break;
-        sessions.delete(uid);
-      }
-      if ((sessions.size === 0 || nowMs >= untilMs) && this.#departures.delete(departures)) done();
-    }
   }
 
   #extendQueues(isMeant: (filter: string) => boolean): void {
@@ -131,28 +96,23 @@ export class StreamChanges {
     for (const [home, key, group] of broker.queues.missingParts(isMeant)) watches.extendQueue(home, key, group);
   }
 
-  /** Reports when the home's watches and positions are committed, also those of the sessions that are leaving it. */
+  /** Reports when the home's watches and starts are committed, and the holders of its sessions know the starts. */
   #report(home: GroupLog, answer: (revision: number) => void): void {
-    const context = this.#context;
-    const { revision } = context.broker.filters.versions;
-    this.#whenSaved(home, () => {
-      const sessions = new Set([...context.moving].filter(([, session]) => session.home === home).map(([uid]) => uid));
-      // A session comes back if its next home dies, and then it is watched here again.
-      const done = (): void => this.#whenSaved(home, () => answer(revision));
-      if (sessions.size === 0) answer(revision);
-      else this.#departures.add({ sessions, untilMs: context.nowMs + MOVE_MS_MAX, done });
-    });
-  }
-
-  #whenSaved(home: GroupLog, done: () => void): void {
-    const { watches, leadership } = this.#context;
+    const { broker, watches, homes, leadership } = this.#context;
+    const { revision } = broker.filters.versions;
     // After a lost commit the request comes again.
-    watches.whenAllCommitted(() => leadership.whenCommitted(home, done, () => {}));
+    const commit = (): void =>
+      leadership.whenCommitted(
+        home,
+        () => answer(revision),
+        () => {},
+      );
+    watches.whenAllCommitted(() => homes.of(home).filters.whenTold(commit));
   }
 
   /** Makes the latest revision active when the homes have prepared it, and the groups have committed this shard's earlier appends. */
   #activate(done: () => void): void {
-    const { broker, peers, journal } = this.#context;
+    const { broker, peers } = this.#context;
     const { versions, groupsOnDisk } = broker.filters;
     const { revision } = versions;
     const endWait = this.stalls.wait(() => {
@@ -165,7 +125,7 @@ export class StreamChanges {
       endWait();
       if (versions.activate(revision)) {
         if (versions.isSettled) this.isStalled = false;
-        for (const home of journal.sessionGroups) writeActive(home, revision);
+        for (const home of this.#homes) writeActive(home, revision);
         broker.filters.onChanged();
         this.onActive();
         for (const run of this.#awaitingActive.splice(0)) run();
@@ -179,7 +139,7 @@ export class StreamChanges {
 
   #askHomes(done: () => void): void {
     const { broker, peers } = this.#context;
-    const { versions, homes } = broker.filters;
+    const { versions, groupsOnDisk: homes } = broker.filters;
     const { revision } = versions;
     let open = homes.length;
     let latest = revision;

@@ -46,8 +46,8 @@ export class WatchRound {
     return this.#kept.get(group)?.has(filter) === true;
   }
 
-  /** @param homes all homes of the node. Their answers prove that every shard has heard the durable interest that was told before. */
-  send(peers: GroupRequests, homes: readonly GroupId[]): void {
+  /** @param witnesses a group of each leader. Their answers prove that every leader has heard the durable interest that was told before. */
+  send(peers: GroupRequests, witnesses: readonly GroupId[]): void {
     for (const [home, byGroup] of this.#byHome)
       for (const [group, { filters, formerFilters, queues }] of byGroup) {
         const empty: Watch = { ...NO_WISHES, home, awaitsCommit: false };
@@ -56,7 +56,7 @@ export class WatchRound {
         for (const page of pagesOf(queues, ([key]) => key)) this.#ask(peers, group, { ...empty, queues: page });
       }
     this.#byHome.clear();
-    for (const home of homes) this.#ask(peers, home, { ...NO_WISHES, home, awaitsCommit: false });
+    for (const group of witnesses) this.#ask(peers, group, { ...NO_WISHES, home: group, awaitsCommit: false });
     this.#onePlaced();
   }
 

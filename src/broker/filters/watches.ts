@@ -46,8 +46,6 @@ export class Watches {
   readonly #inFlight = new Set<WatchRound>();
   /** Wants whose end is committed, with their count of ends at that time. */
   #ended: (readonly [Want, number])[] = [];
-  /** No unwatch is sent while this is above 0. It begins at 1, until every home has watched the filters of its restored sessions. */
-  #pauses = 1;
 
   constructor(host: Host) {
     this.#host = host;
@@ -74,8 +72,9 @@ export class Watches {
     const onCommitted = (): void => {
       if (this.#ended.push(ended) === 1) this.#host.later(() => this.#unwatchEnded());
     };
-    // If the change is lost, the session has the filter again.
-    this.#host.leadership.whenCommitted(home, onCommitted, () => {});
+    // A change that is lost is written again in the turn of the loss.
+    const wait = (): void => this.#host.leadership.whenCommitted(home, onCommitted, wait);
+    wait();
   }
 
   /**
@@ -83,11 +82,11 @@ export class Watches {
    * @param read the groups that the session reads. Those that still have an index of the filter keep it for the session.
    * @param placed gets the next sequences of the groups that have the filter.
    */
-  watch(home: GroupLog, filter: string, read: ReadonlyMap<GroupId, unknown>, placed: (positions: GroupPositions) => void): void {
+  watch(home: GroupLog, filter: string, read: readonly GroupId[], placed: (positions: GroupPositions) => void): void {
     const want = this.#wantOf(home, filter);
     const round = this.#round();
     const groups = this.#host.broker.filters.versions.groupsOf(filter);
-    const former = [...read.keys()].filter((group) => !groups.includes(group));
+    const former = read.filter((group) => !groups.includes(group));
     for (const group of [...groups, ...former]) {
       const sibling = durableSiblingOf(group);
       const { filters, formerFilters } = round.wishesFor(home.id, sibling);
@@ -141,16 +140,7 @@ export class Watches {
     this.#open = null;
     this.#inFlight.add(round);
     round.onCommitted.unshift(() => this.#inFlight.delete(round));
-    round.send(this.#host.peers, this.#host.broker.filters.homes);
-  }
-
-  pauseUnwatching(): void {
-    this.#pauses += 1;
-  }
-
-  resumeUnwatching(): void {
-    this.#pauses -= 1;
-    this.#unwatchEnded();
+    round.send(this.#host.peers, this.#host.broker.filters.oneOfEachLeader);
   }
 
   /** Removes the home from the rows that none of its sessions needs. */
@@ -169,7 +159,7 @@ export class Watches {
   }
 
   #unwatchEnded(): void {
-    if (this.#pauses > 0 || this.#ended.length === 0) return;
+    if (this.#ended.length === 0) return;
     this.send(); // An unwatch must not overtake the watch of the same filter.
     const byHome = new Map<GroupId, Map<GroupId, string[]>>();
     for (const [{ home, filter, subscriptions, groups, ends }, endsThen] of this.#ended.splice(0)) {

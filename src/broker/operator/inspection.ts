@@ -179,12 +179,12 @@ export function countBacklogs(context: ShardContext, positions: readonly Session
 export function endSessionByOperator(context: ShardContext, key: string, done: () => void): boolean {
   const session = context.sessions.get(key);
   if (session === undefined) return false;
-  const { durable } = session;
+  const isDurable = session.durable !== null;
+  // The session's next change is its last one, which deletes its rows.
+  if (isDurable) whenSaved(context, session, done);
   if (session.connection !== null) session.connection.end(CAUSE.administrative, 'an operator ended the session');
   endSession(context, session);
-  // In this turn, whose commit has what was deleted.
-  if (durable !== null) whenSaved(context, durable, done);
-  else done();
+  if (!isDurable) done();
   return true;
 }
 

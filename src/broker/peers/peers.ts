@@ -174,8 +174,15 @@ export class Peers implements GroupRequests, FrontRequests {
     // Repetitions go first, so that what the callbacks ask cannot overtake them.
     for (const { policy, message } of unanswered) if (policy === 'ask-again') send(shard, message);
     for (const { after } of this.#leaderHooks) after?.(groups);
-    for (const hook of this.#frontHooks) hook(shard);
-    for (const { policy, message } of unanswered) if (policy === 'unknown') this.#settle(message.ticket, null);
+    for (const { policy, message } of unanswered)
+      if (policy === 'unknown' && message.kind === 'request') this.#settle(message.ticket, null);
+  }
+
+  /** The second step after a shard's death, when routes have forgotten it too: what its front held may be taken up elsewhere. */
+  onFrontReplaced(front: Front): void {
+    const unanswered = [...this.#asked.values()].filter(({ leader, message }) => leader === front && message.kind === 'front-request');
+    for (const hook of this.#frontHooks) hook(front);
+    for (const { message } of unanswered) this.#settle(message.ticket, null);
   }
 
   #groupsOf(shard: ShardId): GroupId[] {

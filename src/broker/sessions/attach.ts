@@ -7,12 +7,14 @@ import { fetchFlights } from '../cursors/flights.js';
 import { noteProgress, whenSaved } from '../cursors/turn.js';
 import { awaitRows } from '../flow/patience.js';
 import { releaseWaiters } from '../flow/throttle.js';
-import { type ClaimOutcome, REFUSED } from '../ports.js';
+import { REFUSED } from '../homes/requests.js';
 import { endReplays } from '../replay/replay.js';
 import { onSharedOffline, onSharedOnline } from '../shared/membership.js';
-import { dropTransient, onOffline, onOnline, openDurable } from './life.js';
+import type { ClaimOutcome } from './holder.js';
+import { onOffline, onOnline, openDurable } from './life.js';
 import { dropForbidden, takeIdentity } from './rights.js';
 import { endSession, keepSession, scheduleExpiry, scheduleWill } from './session-end.js';
+import { keepOrphan } from './take-over.js';
 
 /*
   A client comes and goes. In this order, each step called by its protocol:
@@ -25,7 +27,8 @@ import { endSession, keepSession, scheduleExpiry, scheduleWill } from './session
 */
 
 /**
- * Claims the session of a client for a connection, wherever it is. Not called back if the connection is gone by then.
+ * Claims the session of a client for a connection, wherever it is. Not called back if the connection is gone by then. If `done`
+ * attaches no session, the claim is given back.
  * @param discard an earlier session ends.
  * @param done with the state of a session that was on another shard; null: it is here, or there is none; REFUSED: it is another user's.
  */
@@ -38,14 +41,14 @@ export function claimSession(
   done: (outcome: ClaimOutcome) => void,
 ): void {
   connection.phase = 'claiming';
-  connection.claimTicket = context.broker.directory.claim(key, identity.user, discard, (outcome) => {
-    connection.claimTicket = -1;
-    if (connection.phase !== 'claiming') return;
-    if (outcome === REFUSED) {
-      const { tenant, clientId, user, address } = identity;
-      context.accessEvents.refused({ what: 'session', why: 'it is that of another user', tenant, clientId, user, address });
-    }
-    done(outcome);
+  const { tenant, clientId, user, address } = identity;
+  context.holder.claim({ key, owner: user, discard }, (outcome) => {
+    if (connection.phase === 'claiming') {
+      if (outcome === REFUSED)
+        context.accessEvents.refused({ what: 'session', why: 'it is that of another user', tenant, clientId, user, address });
+      done(outcome);
+    } else if (outcome !== null && outcome !== REFUSED) keepOrphan(context, key, outcome);
+    if (outcome !== REFUSED) context.holder.release(key);
   });
 }
 
@@ -94,8 +97,15 @@ export function whenReady(
         if (isInTime()) maybeEnter();
       };
       noteProgress(context, session); // All this may have taken turns: there must be a commit to wait for.
-      if ((session.durable === null && connection.will === null) || context.journal.state === 'full') enterInTime();
-      else whenSaved(context, session.durable ?? { home: context.journal.sessionGroups[0] }, enterInTime);
+      if ((session.durable === null && connection.will === null) || context.journal.state === 'full') {
+        enterInTime();
+        return;
+      }
+      const endWait = context.streamChanges.stalls.wait(enterInTime);
+      whenSaved(context, session, () => {
+        endWait();
+        enterInTime();
+      });
     });
   });
 }
@@ -125,7 +135,6 @@ export function detachSession(context: ShardContext, connection: Connection, wil
   session.updateReady();
   releaseWaiters(context, session);
   if (willIsDue && connection.will !== null) scheduleWill(context, session, connection.will);
-  else dropTransient(context, session);
   connection.will = null;
   if (session.expirySeconds === 0) endSession(context, session);
   else {

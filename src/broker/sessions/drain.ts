@@ -50,7 +50,7 @@ export function drainSession(context: ShardContext, session: Session): void {
   const { durable } = session;
   if (durable !== null) {
     pull(context, session);
-    if (durable.downgraded !== null && durable.isLive && session.isReady) dropDowngraded(context, durable);
+    if (durable.downgraded !== null && durable.isLive && session.isReady) dropDowngraded(context, session, durable);
   }
   if (session.retainedDelivery !== null) goOnWithRetained(context, session);
   if (session.replays !== null) goOnWithReplays(context, session);

@@ -1,4 +1,4 @@
-import type { GroupId, GroupLog, Sequence } from '../../journal/ports.js';
+import type { GroupId, Sequence } from '../../journal/ports.js';
 import { GroupCursor } from '../cursors/group-cursor.js';
 import type { Backlog, QueueRoom } from '../cursors/queue-room.js';
 import type { LogPlaces } from '../messages/stored-run.js';
@@ -19,8 +19,6 @@ export interface RestoredFlight {
 export class DurableSession {
   /** Random, for good: names the session to the owners of logs. */
   readonly uid: number;
-  /** Where its rows are. */
-  readonly home: GroupLog;
   readonly cursors: Map<GroupId, GroupCursor> = new Map();
   /** It has caught up in every group: what is committed goes straight to it. Else what comes is merged (merge.ts). */
   isLive = false;
@@ -56,9 +54,8 @@ export class DurableSession {
   waitingInLogs = 0;
   oldestInLogsMs = 0;
 
-  constructor(uid: number, home: GroupLog) {
+  constructor(uid: number) {
     this.uid = uid;
-    this.home = home;
   }
 
   /** Something waits for its row: what follows waits with it, or it would overtake. */

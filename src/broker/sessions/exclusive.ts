@@ -7,7 +7,7 @@ import type { SubscribeRequest } from '../model.js';
 import type { FrontKind, RequestKind } from '../peers/ports.js';
 import { ExclusiveFilters, type ExclusiveParts } from './exclusive-filters.js';
 import { dropFilter } from './life.js';
-import { readSession } from './rows.js';
+import { sessionRowOf } from './rows.js';
 
 /*
   Exclusive subscriptions: of all sessions that subscribe to `$exclusive/<filter>`, one has it at a time, on the whole node; it gets what a
@@ -51,7 +51,10 @@ export function serveExclusive(context: ShardContext): void {
   const homes = leadership.add((log) => new ExclusiveFilters(parts, log), onDisk);
   peers.serve(CLAIM, ([filter, key], call) => homes.get(call.log.id)?.claim(filter, [key, call.from], (granted) => call.answer(granted)));
   peers.serve(RELEASE, (filter, { log }) => homes.get(log.id)?.check(filter));
-  peers.serve(IS_HELD_BY_ROW, ([filter, key], call) => call.answer(has(readSession(call.log, key)?.subscriptions ?? [], filter)));
+  peers.serve(IS_HELD_BY_ROW, ([filter, key], call) => {
+    const stored = context.homes.rowsOf(call.log, key);
+    call.answer(stored !== null && has(sessionRowOf(stored.session)?.subscriptions ?? [], filter));
+  });
   peers.serveFront(IS_HELD_HERE, ([filter, key], answer) => {
     const session = context.sessions.get(key);
     if (session === undefined || session.hasEnded) answer('absent');
@@ -138,6 +141,6 @@ function has(subscriptions: readonly SubscribeRequest[], filter: string): boolea
 function onExclusiveLost(context: ShardContext, session: Session, filter: string): void {
   if (session.hasEnded || !has(context.broker.subscriptionsOf(session), filter)) return;
   context.broker.unsubscribe(session, [filter]);
-  if (session.durable !== null) dropFilter(context, session.durable, filter);
+  if (session.durable !== null) dropFilter(session.durable, filter);
   noteRecord(context, session);
 }

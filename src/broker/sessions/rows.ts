@@ -1,5 +1,5 @@
 import { pack, unpack } from 'msgpackr';
-import type { GroupId, GroupLog, Sequence } from '../../journal/ports.js';
+import type { GroupId, Sequence } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { DEFAULT_PROTOCOL } from '../context.js';
@@ -12,13 +12,11 @@ import { AWAITS_PUBCOMP, AWAITS_PUBREC } from './outbound.js';
 import type { Will } from './will.js';
 
 /*
-  What is kept of a session, in two tables of the group of its shard. Keys are those of sessions (base/tenant-names.ts), values are of msgpack:
+  What is kept of a session, in two tables of its home (homes/home-rows.ts). The values are msgpack:
 
     session    what changes with its connections and subscriptions: SessionRow
     progress   what changes with its messages: ProgressRow
 */
-const SESSION_TABLE = 'session';
-const PROGRESS_TABLE = 'progress';
 
 /** Only a will is kept: the session ends with its connection. */
 export const TRANSIENT = 0;
@@ -54,7 +52,12 @@ export interface ProgressRow {
   readonly claims?: readonly Claim[];
 }
 
-export function writeSession(context: ShardContext, session: Session, durable: DurableSession): void {
+/** Filters whose messages are kept while the client is away. */
+export function isKept({ filter, options }: SubscribeRequest): boolean {
+  return options.qos > 0 && !filter.startsWith('$share/');
+}
+
+export function encodeSession(context: ShardContext, session: Session, durable: DurableSession): Uint8Array {
   const unfinishedRetained = [...(session.retainedDelivery?.unfinished ?? [])];
   const row: SessionRow = {
     uid: durable.uid,
@@ -70,22 +73,22 @@ export function writeSession(context: ShardContext, session: Session, durable: D
     willAtMs: session.pendingWill === null ? 0 : session.pendingWillAtMs,
     ...(unfinishedRetained.length === 0 ? {} : { unfinishedRetained }),
   };
-  durable.home.table(SESSION_TABLE).put(session.key, pack(row));
+  return pack(row);
 }
 
 /** A session that ends with its connection is kept as long as its will is. */
-export function writeTransient(home: GroupLog, session: Session, will: Will): void {
-  const { key, version, owner, isSuperuser } = session;
+export function encodeTransient(session: Session, will: Will): Uint8Array {
+  const { version, owner, isSuperuser } = session;
   const nothing = { claimedAtMs: 0, expirySeconds: 0, endsAtMs: 0, subscriptions: [], willAtMs: 0 };
   const row: SessionRow = { uid: TRANSIENT, owner, isSuperuser, ...protocolOf(session), version, will, ...nothing };
-  home.table(SESSION_TABLE).put(key, pack(row));
+  return pack(row);
 }
 
 function protocolOf({ protocol }: Session): { readonly protocol?: string } {
   return protocol.name === DEFAULT_PROTOCOL ? {} : { protocol: protocol.name };
 }
 
-export function writeProgress(session: Session, durable: DurableSession): void {
+export function encodeProgress(session: Session, durable: DurableSession): Uint8Array {
   durable.forgetSince();
   const flights: RestoredFlight[] = [];
   session.outbound?.forEachPlace((packetId, state, group, sequence) => {
@@ -103,25 +106,16 @@ export function writeProgress(session: Session, durable: DurableSession): void {
       const { group, floor, stretches } = cursor;
       return stretches.length === 0 ? [group, floor, settled] : [group, floor, settled, stretches];
     }),
-    since: durable.positions().filter(([, since]) => since.length > 0),
+    since: [...durable.positions(), ...durable.coming].filter(([, since]) => since.length > 0),
     flights,
     nextPacketId: durable.restored?.nextPacketId ?? session.outbound?.nextPacketId ?? 1,
     ...(session.shares === null || session.shares.claims.size === 0 ? {} : { claims: [...session.shares.claims.values()] }),
   };
-  durable.home.table(PROGRESS_TABLE).put(session.key, pack(row));
+  return pack(row);
 }
 
-export function deleteRows(home: GroupLog, clientId: string): void {
-  home.table(SESSION_TABLE).delete(clientId);
-  home.table(PROGRESS_TABLE).delete(clientId);
-}
-
-/** With null where the row has another form than any version gave it. */
-export function* readSessions(home: GroupLog): Generator<readonly [clientId: string, row: SessionRow | null]> {
-  for (const [clientId, value] of [...home.table(SESSION_TABLE).entries()]) yield [clientId, sessionRowOf(value)];
-}
-
-function sessionRowOf(value: Uint8Array): SessionRow | null {
+/** Null if the row has another form than any version gave it. */
+export function sessionRowOf(value: Uint8Array): SessionRow | null {
   try {
     const row: unknown = unpack(value);
     return isSessionRow(row) ? row : null;
@@ -137,12 +131,25 @@ function isSessionRow(row: unknown): row is SessionRow {
   return [uid, claimedAtMs, expirySeconds, endsAtMs, willAtMs].every((field) => typeof field === 'number') && Array.isArray(subscriptions);
 }
 
-export function readSession(home: GroupLog, clientId: string): SessionRow | null {
-  const value = home.table(SESSION_TABLE).get(clientId);
-  return value === undefined ? null : sessionRowOf(value);
+/** @throws if the row is damaged. */
+export function progressRowOf(value: Uint8Array): ProgressRow {
+  return unpack(value) as ProgressRow;
 }
 
-export function readProgress(home: GroupLog, clientId: string): ProgressRow | null {
-  const value = home.table(PROGRESS_TABLE).get(clientId);
-  return value === undefined ? null : (unpack(value) as ProgressRow);
+/** The filters of a session row whose messages are kept. A damaged row has none. */
+export function keptFiltersOf(session: Uint8Array): string[] {
+  try {
+    return (sessionRowOf(session)?.subscriptions ?? []).filter(isKept).map(({ filter }) => filter);
+  } catch {
+    return [];
+  }
+}
+
+/** The groups in which a progress row has a cursor. A damaged row has none. */
+export function cursorGroupsOf(progress: Uint8Array): GroupId[] {
+  try {
+    return progressRowOf(progress).cursors.map(([group]) => group);
+  } catch {
+    return [];
+  }
 }

@@ -6,7 +6,7 @@ import { countInTenant } from '../flow/entry.js';
 import { releaseWaiters } from '../flow/throttle.js';
 import { endShared } from '../shared/membership.js';
 import { leaveExclusive } from './exclusive.js';
-import { dropTransient, endDurable } from './life.js';
+import { endDurable } from './life.js';
 import { publishWill } from './publish-will.js';
 import type { Will } from './will.js';
 
@@ -15,7 +15,6 @@ export function scheduleWill(context: ShardContext, session: Session, will: Will
   const delaySeconds = Math.min(will.delaySeconds, session.expirySeconds);
   if (delaySeconds === 0) {
     publishWill(context, session, will);
-    dropTransient(context, session);
     return;
   }
   session.pendingWill = will;
@@ -58,6 +57,7 @@ export function onDeadline(context: ShardContext, session: Session): void {
 export function keepSession(context: ShardContext, session: Session): void {
   if (context.sessions.get(session.key) === undefined) countInTenant(context, session.tenant, 'sessions', 1);
   context.sessions.set(session.key, session);
+  context.holder.bind(session);
   session.chargeTo(context.overload.backlogs);
 }
 
@@ -72,9 +72,8 @@ export function endSession(context: ShardContext, session: Session): void {
   if (!session.isMoving) context.counts[DROP.sessionEnded] += session.queue?.length ?? 0;
   endShared(context, session);
   leaveExclusive(context, session);
-  if (session.isMoving && session.durable !== null) context.leftBehind.set(session.durable.uid, session);
-  else context.broker.forget(session);
-  if (!session.isMoving) endDurable(context, session);
+  context.broker.forget(session);
+  endDurable(context, session);
   if (context.sessions.get(session.key) === session) {
     context.sessions.delete(session.key);
     countInTenant(context, session.tenant, 'sessions', -1);
@@ -82,7 +81,5 @@ export function endSession(context: ShardContext, session: Session): void {
   const will = session.pendingWill;
   session.pendingWill = null;
   if (will !== null) publishWill(context, session, will);
-  // While the session is being surrendered the directory knows already.
-  const { key } = session;
-  if (!session.isLeaving) context.wills.after(key, () => context.broker.directory.release(key));
+  context.holder.giveUp(session, 'ends');
 }

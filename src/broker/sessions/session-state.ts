@@ -17,7 +17,7 @@ import { handedOver, isShared } from '../shared/places.js';
 import type { Claim } from '../shared/shares.js';
 import { DurableSession } from './durable-session.js';
 import { restoreExclusive } from './exclusive.js';
-import { resumeFilters } from './life.js';
+import { resumeFilters } from './follow.js';
 import { type InFlight, Outbound } from './outbound.js';
 
 /*
@@ -105,7 +105,7 @@ function encodeDurable(durable: DurableSession): DurableState {
 }
 
 function decodeDurable(context: ShardContext, state: DurableState): DurableSession {
-  const durable = new DurableSession(state.uid, context.journal.sessionGroups[0]);
+  const durable = new DurableSession(state.uid);
   for (const [group, next, taken, stretches] of state.cursors) {
     const cursor = durable.cursorAt(group, context.ownerOfGroup(group), next);
     for (const [sequence, isSettled] of taken) cursor.takeAhead(sequence, isSettled);
@@ -166,45 +166,31 @@ export function decodeSessionState(context: ShardContext, clientId: string, byte
 export function restoreSubscriptions(context: ShardContext, { session, subscriptions }: MovedSession, done: () => void): void {
   const requests = subscriptions.map(({ filter, options }) => ({ filter, options: { ...options, retainHandling: 2 as const } }));
   restoreExclusive(context, session, requests);
+  arrive(context, session, requests, done);
+}
+
+/** Gives a session that is new on this front its subscriptions, its queues and the positions of the filters in `coming`. */
+export function arrive(context: ShardContext, session: Session, requests: readonly SubscribeRequest[], done: () => void): void {
   const { durable } = session;
   const waiting: (() => void)[] = [];
   session.whenArrived = waiting;
-  const told = (): void => {
+  let open = 3;
+  const settle = (): void => {
+    open -= 1;
+    if (open > 0) return;
     session.whenArrived = null;
     if (!session.hasEnded) done();
     for (const goOn of waiting) goOn();
-    // The other shards delete their rows of the session next. Ours must be written first, also if its client has gone meanwhile.
-    noteRecord(context, session);
-    noteProgress(context, session);
+    if (session.shares !== null) whenSaved(context, session, () => claimShared(context, session, context.shards, false));
   };
-  const release = (): void => {
-    if (durable !== null) whenSaved(context, durable, () => tellMoved(context, session, durable));
-  };
-  context.broker.subscribe(session, requests, () => {
-    if (session.hasEnded) {
-      told();
-      release();
-      return;
-    }
-    joinShared(context, session, requests, () => {
-      if (durable === null || session.hasEnded) {
-        told();
-        release();
-        return;
-      }
-      const { coming } = durable;
-      durable.coming = [];
-      resumeFilters(context, session, durable, coming, told);
-      // The other shards unwatch its filters too, so our watches must be committed.
-      context.watches.whenCommitted(release);
-    });
-  });
-}
-
-/** Shards that had the session, this one too, give up what they kept of it. If it was taken further meanwhile, whoever has it then says so. */
-function tellMoved(context: ShardContext, session: Session, durable: DurableSession): void {
-  if (session.hasEnded && session.isMoving) return;
-  if (!session.hasEnded) claimShared(context, session, context.shards, false);
-  for (const shard of context.shards)
-    context.broker.sendQueueMessage(shard, { kind: 'session-moved', clientId: session.key, session: durable.uid });
+  context.broker.subscribe(session, requests, settle);
+  joinShared(context, session, requests, settle);
+  noteRecord(context, session);
+  noteProgress(context, session);
+  if (durable === null) settle();
+  else {
+    const { coming } = durable;
+    durable.coming = [];
+    resumeFilters(context, session, durable, coming, settle);
+  }
 }

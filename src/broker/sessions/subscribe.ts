@@ -70,7 +70,7 @@ function subscribeFree(
     const granted = requests.filter((_, i) => results[i].status === 'granted');
     addFilters(context, session, granted, () => {
       if (session.durable === null) grant();
-      else whenSaved(context, session.durable, grant); // What is promised here outlives this process: the rows first.
+      else whenSaved(context, session, grant); // What is promised here outlives this process: the rows first.
     });
   });
 }
@@ -83,7 +83,7 @@ export function unsubscribeSession(context: ShardContext, session: Session, filt
     dropRetainedReplay(session, filter);
     releaseExclusive(context, session, filter);
     leaveShared(context, session, filter);
-    if (durable !== null) dropFilter(context, durable, filter);
+    if (durable !== null) dropFilter(durable, filter);
   }
   noteRecord(context, session);
   return existed;

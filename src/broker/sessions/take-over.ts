@@ -4,73 +4,94 @@ import { COUNT } from '../../telemetry/metrics/slots.js';
 import { CAUSE } from '../cause.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import type { ShardId } from '../model.js';
+import { PLACE, REFUSED, RESTORE, REVOKE, SURRENDER, type Surrender, type Surrendered } from '../homes/requests.js';
 import { TAKEN_OVER } from '../observe/turned-away.js';
-import type { ClaimVerdict } from '../ports.js';
 import { whenKept } from '../shared/membership.js';
-import { leaveDurable, onSessionMoved } from './life.js';
-import { awaitWill } from './publish-will.js';
+import { takeStarts } from './follow.js';
+import { restoreSession } from './restore.js';
 import { endSession, keepSession, scheduleExpiry } from './session-end.js';
 import { decodeSessionState, encodeSessionState, restoreSubscriptions } from './session-state.js';
 
+/** Has this front answer the homes of sessions. Called once, before the shard starts. */
+export function serveHomes(context: ShardContext): void {
+  const { peers, holder, sessions } = context;
+  holder.onFenced = (session) => dropFenced(context, session);
+  peers.serveFront(SURRENDER, (surrender, answer) => onSurrender(context, surrender, answer));
+  peers.serveFront(REVOKE, (hold) => holder.fence(hold));
+  peers.serveFront(RESTORE, (restore, answer) => answer(restoreSession(context, restore)));
+  peers.serveFront(PLACE, (placed, answer) => {
+    for (const [key, starts] of placed) {
+      const session = sessions.get(key);
+      if (session !== undefined) takeStarts(context, session, starts);
+    }
+    answer(true);
+  });
+}
+
 /**
- * Another connection claims a session of this shard (MQTT-3.1.4-3): its connection here hears 0x8E and goes. A session that outlives its
- * connection moves to the claimant, or stays where it is if the claimant is on this shard. The claimant waits until the will of the
- * earlier connection is in its log.
+ * Another connection claims a session of this front (MQTT-3.1.4-3): its connection here hears 0x8E and goes. A session that outlives its
+ * connection moves to the claimant, or stays where it is if the claimant is this front.
  */
-export function onSurrender(
-  context: ShardContext,
-  clientId: string,
-  discard: boolean,
-  claimant: ShardId,
-  answer: (state: Uint8Array | null) => void,
-): void {
-  const session = context.sessions.get(clientId);
-  if (session === undefined) {
-    awaitWill(context, clientId, () => answer(null));
+function onSurrender(context: ShardContext, surrender: Surrender, answer: (outcome: Surrendered) => void): void {
+  const session = context.holder.find(surrender)?.session ?? null;
+  if (session === null) {
+    answer('gone');
     return;
   }
-  session.isLeaving = true;
+  const verdict = judgeClaim(context, session, surrender.owner);
+  if (verdict === 'taken') {
+    answer(REFUSED);
+    return;
+  }
   if (session.connection !== null) {
     context.counts[COUNT.sessionsTakenOver] += 1;
     session.connection.end(CAUSE.takenOver, TAKEN_OVER);
   }
-  if (session.hasEnded || discard) {
-    endSession(context, session);
-    awaitWill(context, clientId, () => answer(null));
-  } else awaitWill(context, clientId, () => passOn(context, session, claimant, answer));
+  if (surrender.discard || verdict === 'unowned') endSession(context, session);
+  if (session.hasEnded) answer('gone');
+  else if (!surrender.isOwn) whenKept(context, session, () => answer(session.hasEnded ? 'gone' : giveAway(context, session)));
+  // Without its filters it would take what waits for messages that are not its own.
+  else if (session.whenArrived === null) answer(keep(context, session));
+  else session.whenArrived.push(() => answer(keep(context, session)));
 }
 
-function passOn(context: ShardContext, session: Session, claimant: ShardId, answer: (state: Uint8Array | null) => void): void {
-  if (session.hasEnded) {
-    answer(null); // It expired while the claim waited for its will.
-    return;
-  }
-  if (claimant === context.broker.shard) {
-    session.isLeaving = false;
-    // Without its filters it would take what waits for messages that are not its own.
-    if (session.whenArrived === null) answer(null);
-    else session.whenArrived.push(() => answer(null));
-    return;
-  }
-  whenKept(context, session, () => answer(session.hasEnded ? null : giveAway(context, session, claimant)));
+function keep({ holder }: ShardContext, session: Session): Surrendered {
+  const { holding } = session;
+  if (holding === null) return 'gone';
+  // The home must have the will of the earlier connection before it lets the next one in.
+  if (holding.unsaved !== null) holder.saves.sendNow(holding, session, null);
+  return 'kept';
 }
 
-/** @returns all that the session is, for the shard where it goes on. */
-function giveAway(context: ShardContext, session: Session, claimant: ShardId): Uint8Array {
-  session.isMoving = true;
+/** @returns all that the session is, for the front where it goes on. */
+function giveAway(context: ShardContext, session: Session): Uint8Array {
   const state = encodeSessionState(context, session);
-  if (session.durable !== null) onSessionMoved(context, session.durable.uid); // It may have gone once before, and come back.
-  leaveDurable(context, session, claimant);
-  session.pendingWill = null; // The client is back: its will is not due.
-  endSession(context, session);
+  // The rows keep a will that waits for its delay, in case the client does not arrive.
+  context.holder.giveUp(session, 'leaves');
+  dropCopy(context, session);
   return state;
 }
 
+/** The home has given the session to another front, or has restored it from its rows. */
+function dropFenced(context: ShardContext, session: Session): void {
+  context.log.warn('session.lost', 'a shard dropped its copy of a session, which goes on from its stored state', {
+    clientId: session.key,
+    why: 'the session has a later holder',
+  });
+  session.isMoving = true;
+  session.connection?.end(CAUSE.takenOver, TAKEN_OVER);
+  dropCopy(context, session);
+}
+
+function dropCopy(context: ShardContext, session: Session): void {
+  session.isMoving = true;
+  session.pendingWill = null;
+  endSession(context, session);
+}
+
 /** Its new connection went away while the session moved: it waits here for the next one. */
-export function keepOrphan(context: ShardContext, clientId: string, state: Uint8Array): void {
-  const moved = decodeSessionState(context, clientId, state);
-  moved.session.claimedAtMs += 1; // After a crash its rows here count, and not those of the shard that it left.
+export function keepOrphan(context: ShardContext, key: string, state: Uint8Array): void {
+  const moved = decodeSessionState(context, key, state);
   keepSession(context, moved.session);
   restoreSubscriptions(context, moved, () => {});
   scheduleExpiry(context, moved.session);
@@ -80,25 +101,12 @@ export function keepOrphan(context: ShardContext, clientId: string, state: Uint8
  * A session is its owner's; one that an earlier version kept without goes to whoever comes first. One that nobody in particular opened keeps no user
  * out, but what waits in it was meant for anybody: it ends, and the user begins a new one.
  */
-export function judgeClaim(context: ShardContext, clientId: string, owner: string): ClaimVerdict {
-  const known = context.sessions.get(clientId)?.owner ?? null;
-  if (known === null || known === owner) return 'mine';
-  if (known !== ANONYMOUS) return 'taken';
+function judgeClaim(context: ShardContext, session: Session, owner: string): 'mine' | 'taken' | 'unowned' {
+  if (session.owner === null || session.owner === owner) return 'mine';
+  if (session.owner !== ANONYMOUS) return 'taken';
   context.log.info('session.unowned-ended', 'ended an anonymous session because a user connected with its client id', {
-    ...splitSessionKey(clientId),
+    ...splitSessionKey(session.key),
     user: owner,
   });
   return 'unowned';
-}
-
-/** At the start: another shard has a later state of the session, with the same number or, after a clean start, another one. */
-export function dropOutdated(context: ShardContext, clientId: string): void {
-  const session = context.sessions.get(clientId);
-  if (session === undefined || session.durable === null) return;
-  session.isLeaving = true;
-  session.isMoving = true;
-  leaveDurable(context, session, context.broker.shard);
-  session.pendingWill = null;
-  endSession(context, session);
-  onSessionMoved(context, session.durable.uid);
 }

@@ -134,7 +134,7 @@ export function endShared(context: ShardContext, session: Session): void {
     if (session.isMoving) shares.finish(place);
     else shares.settle(place, sequence);
   });
-  if (!session.isMoving && session.durable !== null) outliveSession(context, session.durable, shares);
+  if (!session.isMoving && session.durable !== null) outliveSession(context, shares);
   for (const share of [...shares.current]) leave(context, session, share);
 }
 
@@ -165,7 +165,7 @@ function keepQos2(context: ShardContext, session: Session, shares: Shares): void
     if (state !== AWAITS_PUBACK && isShared(place) && !isHandedOver(place)) kept.push({ packetId, place, sequence });
   });
   if (outbound === null || durable === null || kept.length === 0) return;
-  whenSaved(context, durable, () => {
+  whenSaved(context, session, () => {
     for (const { packetId, place, sequence } of kept) {
       if (!session.hasEnded && outbound.handOver(packetId) !== null) shares.keep(place, sequence);
     }
@@ -190,7 +190,7 @@ export function whenKept(context: ShardContext, session: Session, done: () => vo
   }
   const isInTime = awaitRows(context, done, KEPT_MS_MAX);
   noteProgress(context, session); // There must be a commit to wait for.
-  whenSaved(context, session.durable, () => {
+  whenSaved(context, session, () => {
     if (isInTime()) done();
   });
 }

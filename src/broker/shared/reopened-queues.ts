@@ -13,11 +13,11 @@ const CLAIM_AGAIN: RequestKind<{ readonly group: GroupId }, true> = { name: 'sha
  * Messages of QoS 1 that members hold are given again.
  */
 export function leadQueues(context: ShardContext): void {
-  const { broker, peers, leadership, journal } = context;
+  const { broker, peers, leadership } = context;
   peers.serve(CLAIM_AGAIN, ({ group }, call) => {
     // The first home of a shard speaks for all its sessions.
     const answer = (): void => call.answer(true);
-    if (call.log !== journal.sessionGroups[0]) {
+    if (!broker.filters.oneOfEachLeader.includes(call.log.id)) {
       answer();
       return;
     }
@@ -33,7 +33,7 @@ export function leadQueues(context: ShardContext): void {
 }
 
 function askHomes({ peers, broker }: ShardContext, group: GroupId, done: () => void): void {
-  const { homes } = broker.filters;
+  const { oneOfEachLeader: homes } = broker.filters;
   let open = homes.length;
   for (const home of homes)
     peers.ask(CLAIM_AGAIN, home, { group }, () => {

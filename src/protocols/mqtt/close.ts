@@ -103,7 +103,6 @@ export function forgetConnection(context: MqttContext, connection: MqttConnectio
 
 /** Nobody waits for what a connection asked for on its way in. */
 function stopEntering(context: MqttContext, connection: MqttConnection): void {
-  if (connection.phase === 'claiming') context.shard.broker.directory.cancelClaim(connection.claimTicket);
   abandonAuthentication(context, connection);
   leaveQuotas(context.shard, connection);
 }

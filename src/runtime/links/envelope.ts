@@ -105,14 +105,7 @@ const PEER_MESSAGE_KINDS: Readonly<Record<PeerMessage['kind'], true>> = {
   'shared-claim': true,
   'shared-kept': true,
   'shared-ready': true,
-  claim: true,
-  surrender: true,
-  surrendered: true,
-  claimed: true,
-  release: true,
-  holds: true,
-  return: true,
-  outdated: true,
+  'interest-told': true,
   'durable-interest': true,
   'runs-dropped': true,
   pull: true,
@@ -130,7 +123,6 @@ const PEER_MESSAGE_KINDS: Readonly<Record<PeerMessage['kind'], true>> = {
   replayed: true,
   'replay-end': true,
   'forget-session': true,
-  'session-moved': true,
 };
 
 /** @param bytes memory of its own, kept by the message: binary fields are views of it. */

@@ -244,10 +244,7 @@ export class Supervisor {
     const startMs = shard.thread.becomeServing();
     if (startMs === null) return;
     this.#options.log.debug('shard.serving', 'a shard is ready', { shard: shard.number, startMs });
-    if (this.areAllServing) {
-      this.#hasStarted = true;
-      this.postToAll({ kind: 'all-serving' });
-    }
+    if (this.areAllServing) this.#hasStarted = true;
     this.onShardServing(shard.number);
     this.onChange();
   }

@@ -90,8 +90,6 @@ export type ShardOrder =
   | { readonly kind: 'stream-changed'; readonly ticket: number; readonly fault: StreamFault }
   /** What became of `change-catalogue`: of each command why not, in words, or null. */
   | { readonly kind: 'catalogue-changed'; readonly ticket: number; readonly faults: readonly (string | null)[] }
-  /** Every shard serves: all of them know all subscriptions. Also said again when one was replaced. */
-  | { readonly kind: 'all-serving' }
   /** The way to authentication; null: its thread died, and is started again. */
   | { readonly kind: 'auth'; readonly port: MessagePort | null }
   /** What the server itself says under `$SYS`. `areCurrent`: the numbers as they are now, kept for later subscribers. */

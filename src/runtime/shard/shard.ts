@@ -112,11 +112,9 @@ export class Shard {
     this.#timer = platform.loop.every(TICK_MS, () => this.#onTick());
     await this.#listeners.start();
     // What is stored comes first: the rings may have what is newer, or is for sessions of this shard.
-    const started = new Promise<void>((resolve) => this.#turns.run(() => engine.start(resolve)));
+    this.#turns.run(() => engine.start());
     this.#turns.workRings();
-    // The start waits for answers of the other shards. If one of them dies meanwhile, only an order brings the rings to its successor.
     port.onOrder((order) => this.#onOrder(order));
-    await started;
   }
 
   #openListeners(): ShardListeners {
@@ -209,9 +207,6 @@ export class Shard {
         return;
       case 'tls':
         this.#listeners.setMaterial(order.tag, order.material);
-        return;
-      case 'all-serving':
-        this.#turns.run(() => engine.onAllServing());
         return;
       case 'stream-changed':
         this.#turns.run(() => this.#parts.streamRequests.onAnswer(order.ticket, order.fault));

@@ -4,12 +4,11 @@ import type { Session } from '../../../src/broker/clients/session.js';
 import type { ShardContext } from '../../../src/broker/context.js';
 import { pull } from '../../../src/broker/cursors/pull.js';
 import { DurableSession } from '../../../src/broker/sessions/durable-session.js';
-import type { GroupLog } from '../../../src/journal/ports.js';
 
 const PAGES = 100_000;
 
 test('pull: pages of the own shard that have nothing for the session follow each other in turns, not on the stack', () => {
-  const durable = new DurableSession(1, {} as GroupLog);
+  const durable = new DurableSession(1);
   durable.cursorAt(0, 0, 1);
   const session = { durable, slot: 0, isCongested: false, queue: null } as unknown as Session; // As far as it goes.
   const spare: (() => void)[] = [];

@@ -7,6 +7,7 @@ import { ShardFilters } from '../../../src/broker/filters/shard-filters.js';
 import { StreamChanges } from '../../../src/broker/filters/stream-changes.js';
 import { PAGE_FILTERS_MAX } from '../../../src/broker/filters/watch-requests.js';
 import { Watches } from '../../../src/broker/filters/watches.js';
+import type { SessionHome } from '../../../src/broker/homes/session-home.js';
 import { Leadership } from '../../../src/broker/leadership/leadership.js';
 import { Peers } from '../../../src/broker/peers/peers.js';
 import type { StreamDefinition } from '../../../src/broker/streams/definition.js';
@@ -16,7 +17,7 @@ import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import { JournalRig, SETTINGS } from '../../journal/log/rig.js';
 
-const NO_CURSORS: ReadonlyMap<GroupId, unknown> = new Map();
+const NO_CURSORS: readonly GroupId[] = [];
 
 function stream(id: number, name: string): StreamDefinition {
   const rest = { filters: [], key: '{topic}', takesQos0: true, topicConfigs: [] };
@@ -34,7 +35,8 @@ class FilterRig {
   readonly watches: Watches;
   readonly changes: StreamChanges;
   readonly home: GroupLog;
-  readonly moving = new Map<number, { readonly home: GroupLog }>();
+  /** Set while a holder has not taken the starts of its sessions. */
+  untold: (() => void)[] | null = null;
   /** What the journal says of its disk. */
   hasReserve = true;
   readonly #resolver: StreamResolver;
@@ -45,7 +47,7 @@ class FilterRig {
     this.rig = new JournalRig({ store: openMemoryStore(disk) });
     const { journal } = this.rig;
     const allGroups = journal.groups.map(({ id }) => id);
-    const logs = { shape: journal.shape, groups: journal.groups, allGroups, group: (id: GroupId) => journal.group(id) };
+    const logs = { ownerOf: () => 0, groups: journal.groups, allGroups, group: (id: GroupId) => journal.group(id) };
     this.#resolver = new StreamResolver(journal, streams);
     const parts = { self: 0, shardCount: 1, seed: 1, post: () => {}, onChanged: () => {}, isQueued: () => false };
     this.filters = new ShardFilters(parts, { journal: logs, resolver: this.#resolver, revision: streams.length });
@@ -53,19 +55,21 @@ class FilterRig {
     const peers: Peers = new Peers({ self: 0, journal, send: (_to, message) => peers.onMessage(0, message), takeTicket: () => ++ticket });
     const leadership = new Leadership(journal.groups);
     const broker = { filters: this.filters, queues: { missingParts: () => [] } };
-    const host = { broker, journal, peers, leadership, moving: this.moving, nowMs: 0, later: (run: () => void) => this.#later.push(run) };
+    const host = { broker, journal, peers, leadership, nowMs: 0, later: (run: () => void) => this.#later.push(run) };
     this.watches = new Watches(host);
     const hasReserve = (): boolean => this.hasReserve;
     const shardJournal = {
-      sessionGroups: journal.sessionGroups,
+      groups: journal.groups,
       get hasReserve(): boolean {
         return hasReserve();
       },
     };
-    const changesHost = { ...host, journal: shardJournal, watches: this.watches };
+    const whenTold = (done: () => void): void => void (this.untold?.push(done) ?? done());
+    const homes = { of: () => ({ filters: { whenTold } }) as unknown as SessionHome }; // As far as it goes.
+    const changesHost = { ...host, homes, journal: shardJournal, watches: this.watches };
     this.#host = changesHost;
     this.changes = new StreamChanges(changesHost);
-    this.home = journal.sessionGroups[0];
+    this.home = journal.groups[0];
     serveWatches(host as unknown as ShardContext); // As far as it goes.
     journal.onCommitted = () => leadership.onCommitted();
     journal.onReopened = (reopened) => {
@@ -170,7 +174,7 @@ test('watches: indexes of older data get rows if a session reads them, also wher
   const former = rig.rig.journal.groups[1];
   for (const filter of ['jobs', 'forgotten']) former.openIndex(filter);
   rig.watches.add(rig.home, 'jobs');
-  rig.watches.watch(rig.home, 'jobs', new Map([1, 3].map((group) => [group, null])), () => {});
+  rig.watches.watch(rig.home, 'jobs', [1, 3], () => {});
   rig.changes.start();
   assert.ok(rig.isMoving('any'), 'nothing is appended before the rows are there');
   await rig.settle();
@@ -179,9 +183,9 @@ test('watches: indexes of older data get rows if a session reads them, also wher
   assert.equal(rig.isMoving('any'), false);
 });
 
-test('stream changes: a topic moves until its watches are committed and a leaving session has arrived; other topics never wait', async () => {
+test('stream changes: a topic moves until its watches are committed and holders know their starts; other topics never wait', async () => {
   const rig = await FilterRig.start(new MemoryDisk(), BEFORE, 'jobs');
-  rig.moving.set(7, { home: rig.home });
+  rig.untold = [];
   rig.change(AFTER);
   assert.deepEqual(
     ['jobs', 'other', '#'].map((filter) => rig.filters.versions.hasNewGroups(filter)),
@@ -190,10 +194,9 @@ test('stream changes: a topic moves until its watches are committed and a leavin
   rig.watches.watch(rig.home, 'jobs', NO_CURSORS, () => {});
   rig.changes.onChange();
   await rig.settle();
-  rig.changes.checkDepartures();
   assert.deepEqual([rig.isMoving('jobs'), rig.isMoving('other'), rig.filters.versions.groupsOf('jobs')], [true, false, [1, 2]]);
-  rig.moving.delete(7);
-  rig.changes.checkDepartures();
+  for (const done of rig.untold) done();
+  rig.untold = null;
   await rig.settle();
   assert.deepEqual([rig.isMoving('jobs'), rig.filters.versions.groupsOf('jobs')], [false, [2]]);
   assert.deepEqual(rig.rows, [[], ['jobs'], ['jobs'], []]);

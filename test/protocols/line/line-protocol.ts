@@ -7,9 +7,9 @@ import type { FanOut, Protocol } from '../../../src/broker/clients/protocol.js';
 import { Session } from '../../../src/broker/clients/session.js';
 import type { ShardContext } from '../../../src/broker/context.js';
 import type { BrokerEngine } from '../../../src/broker/engine.js';
+import { REFUSED } from '../../../src/broker/homes/requests.js';
 import type { Delivery } from '../../../src/broker/messages/stored-run.js';
 import type { Receiver } from '../../../src/broker/model.js';
-import { REFUSED } from '../../../src/broker/ports.js';
 import { APPENDED } from '../../../src/broker/publish/appended.js';
 import { publishRun } from '../../../src/broker/publish/publish.js';
 import { publishBatch } from '../../../src/broker/publish/publish-batch.js';
@@ -128,7 +128,6 @@ class LineConnection extends Connection {
 
   close(): void {
     if (this.phase === 'closing') return;
-    if (this.phase === 'claiming') this.#context.broker.directory.cancelClaim(this.claimTicket);
     this.phase = 'closing';
     detachSession(this.#context, this, false);
     this.#context.commands.close(this.id, 0);

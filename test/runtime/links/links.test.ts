@@ -120,7 +120,7 @@ test('links: control messages keep their binary fields', () => {
   const { a, b } = openPair();
   const message = { topic: 't', frame: Uint8Array.of(0x30, 0, 255), version: 5, receivedAtMs: Date.now(), expiresAtMs: 0 } as const;
   a.links.send(1, { kind: 'interest-added', ticket: 7, retained: [message], more: [] });
-  a.links.send(1, { kind: 'claimed', ticket: 8, clientId: 'é', outcome: null });
+  a.links.send(1, { kind: 'response', ticket: 8, body: { key: 'é', state: null } });
   settle(a, b);
   const [first, second] = b.got.map((got) => got.what);
   assert.ok(first.kind === 'interest-added');
@@ -128,7 +128,7 @@ test('links: control messages keep their binary fields', () => {
     { ...first, retained: first.retained.map((each) => ({ ...each, frame: [...each.frame] })) },
     { kind: 'interest-added', ticket: 7, retained: [{ ...message, frame: [0x30, 0, 255] }], more: [] },
   );
-  assert.deepEqual(second, { kind: 'claimed', ticket: 8, clientId: 'é', outcome: null });
+  assert.deepEqual(second, { kind: 'response', ticket: 8, body: { key: 'é', state: null } });
 });
 
 test('links: what is longer than a record of the ring comes in parts, and gives its space back', () => {
@@ -136,17 +136,17 @@ test('links: what is longer than a record of the ring comes in parts, and gives 
   const spacesBefore = b.spaces.count;
   const state = Uint8Array.from({ length: 20_000 }, (_, index) => index & 0xff);
   forward(a.links, 1, 0, 5, 6, 4, 2, a.arena, 3, 30_000);
-  a.links.send(1, { kind: 'surrendered', ticket: 1, clientId: 'c', outcome: state });
+  a.links.send(1, { kind: 'response', ticket: 1, body: state });
   forward(a.links, 1, 0, 5, 6, 4, 1, a.arena, 0, 10);
   settle(a, b);
   assert.deepEqual(
     b.got.map((got) => got.what.kind),
-    ['run', 'surrendered', 'run'],
+    ['run', 'response', 'run'],
   );
-  const [run, surrendered] = b.got.map((got) => got.what);
-  assert.ok(run.kind === 'run' && surrendered.kind === 'surrendered' && surrendered.outcome instanceof Uint8Array);
+  const [run, response] = b.got.map((got) => got.what);
+  assert.ok(run.kind === 'run' && response.kind === 'response' && response.body instanceof Uint8Array);
   assert.deepEqual(run.bytes, [...a.arena.subarray(3, 30_003)]);
-  assert.deepEqual([...surrendered.outcome], [...state]);
+  assert.deepEqual([...response.body], [...state]);
   assert.equal(b.spaces.count, spacesBefore);
 });
 
@@ -198,7 +198,7 @@ test('links: behind logged runs that were dropped the peer hears so, once until 
 test('links: a replaced peer is told of once, its last words come first, and the link to its successor is empty', () => {
   const { a, b, cells } = openPair();
   while (forward(a.links, 1, 0, 1, 1, 4, 1, a.arena, 0, 300));
-  b.links.send(0, { kind: 'release', clientId: 'last words' });
+  b.links.send(0, { kind: 'interest-remove', filter: 'last words' });
   const incoming = createRing(RING_BYTES);
   const outgoing = createRing(RING_BYTES);
   let submits = 0;
@@ -207,15 +207,15 @@ test('links: a replaced peer is told of once, its last words come first, and the
     assert.deepEqual(a.replaced, []);
   });
   assert.equal(submits, 1);
-  assert.deepEqual(a.got, [{ from: 1, what: { kind: 'release', clientId: 'last words' } }]);
+  assert.deepEqual(a.got, [{ from: 1, what: { kind: 'interest-remove', filter: 'last words' } }]);
   assert.deepEqual(a.replaced, [1]);
   assert.deepEqual(a.relieved, [1]);
 
   const successor = openEnd(1, [{ incoming: outgoing, outgoing: incoming }, null], cells);
-  successor.links.send(0, { kind: 'release', clientId: 'hello' });
-  a.links.send(1, { kind: 'holds', clientIds: ['x'], claimedAtMs: [] });
+  successor.links.send(0, { kind: 'interest-remove', filter: 'hello' });
+  a.links.send(1, { kind: 'interest-told' });
   settle(a, successor);
-  assert.deepEqual(successor.got, [{ from: 0, what: { kind: 'holds', clientIds: ['x'], claimedAtMs: [] } }]);
+  assert.deepEqual(successor.got, [{ from: 0, what: { kind: 'interest-told' } }]);
   assert.equal(a.got.length, 2);
 });
 
@@ -232,14 +232,13 @@ test('links: everything arrives once and in order, however the two sides take tu
       let sent = 0;
       for (const { kind, size } of steps) {
         if (kind === 'run') forward(a.links, 1, 0, sent++, 0, 4, 1, a.arena, size & 3, size);
-        else if (kind === 'control')
-          a.links.send(1, { kind: 'claim', ticket: sent++, clientId: 'x'.repeat(size), owner: '', discard: false });
+        else if (kind === 'control') a.links.send(1, { kind: 'response', ticket: sent++, body: 'x'.repeat(size) });
         else if (kind === 'flush') a.links.flush();
         else b.turn();
       }
       a.links.flush();
       settle(a, b);
-      const order = b.got.map(({ what }) => (what.kind === 'run' ? what.topic : what.kind === 'claim' ? what.ticket : -1));
+      const order = b.got.map(({ what }) => (what.kind === 'run' ? what.topic : what.kind === 'response' ? what.ticket : -1));
       assert.deepEqual(
         order,
         Array.from({ length: sent }, (_, index) => index),

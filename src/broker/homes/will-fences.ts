@@ -5,7 +5,7 @@ interface Fence {
 }
 
 /**
- * The sessions whose will is on its way to the log of its topic. Their client identifiers stay with this shard meanwhile, and the next
+ * The sessions whose will is on its way to the log of its topic. Meanwhile the next
  * CONNECT waits: otherwise what the client publishes when it is back could overtake the will.
  */
 export class WillFences {
