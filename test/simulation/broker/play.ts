@@ -1,6 +1,5 @@
 import { CHECKERS } from './checkers/all.js';
 import type { Finding } from './checkers/finding.js';
-import { type ExpectedFailure, expectationOf } from './expected-failures.js';
 import { type History, NEVER } from './history.js';
 import type { Plan } from './plan.js';
 import { Actor, Scheduler } from './scheduler.js';
@@ -11,9 +10,8 @@ const EVENTS_MAX = 3_000_000;
 
 export interface Outcome {
   readonly history: History;
-  /** Findings that no expected failure explains. Any of them fails the run. */
+  /** Any of them fails the run. */
   readonly failures: readonly Finding[];
-  readonly expected: readonly (Finding & { readonly expectation: ExpectedFailure })[];
   readonly events: number;
   /** Covers the time of every event and every byte that the broker sent. */
   readonly hash: number;
@@ -36,15 +34,8 @@ export async function play(plan: Plan, print: ((line: string) => void) | null = 
   process.off('unhandledRejection', onRejection);
 
   const { history } = world;
-  const findings = isOver && scheduler.crash === null ? CHECKERS.flatMap((check) => check(history)) : [breakdownOf(scheduler)];
-  const judged = findings.map((finding) => ({ finding, expectation: expectationOf(finding, history) }));
-  return {
-    history,
-    failures: judged.flatMap(({ finding, expectation }) => (expectation === null ? [finding] : [])),
-    expected: judged.flatMap(({ finding, expectation }) => (expectation === null ? [] : [{ ...finding, expectation }])),
-    events: queue.count,
-    hash: queue.hash,
-  };
+  const failures = isOver && scheduler.crash === null ? CHECKERS.flatMap((check) => check(history)) : [breakdownOf(scheduler)];
+  return { history, failures, events: queue.count, hash: queue.hash };
 }
 
 function breakdownOf({ crash, queue }: Scheduler): Finding {

@@ -1,12 +1,13 @@
 import { parseArgs } from 'node:util';
 import type { Finding } from './checkers/finding.js';
 import { type Choices, drawPlan } from './draw-plan.js';
-import { faultsNear } from './expected-failures.js';
 import type { History } from './history.js';
 import { describePlan, FAULTS, isFault, type Plan } from './plan.js';
 import { type Outcome, play } from './play.js';
 import { shrink } from './shrink.js';
 
+/** The effects of a fault, such as the start of the next process, last about so long. */
+const AFTERMATH_MS = 500;
 const PROGRAM = 'node dist/test/simulation/broker/run.js';
 const HELP = `${PROGRAM} [options]
 
@@ -16,7 +17,7 @@ const HELP = `${PROGRAM} [options]
   --faults A,B     only these faults, or "none": ${FAULTS.join(', ')}
   --shards N       shards at the first start; otherwise the seed decides
   --shrink N       plays that may go into shrinking the first failure (80); 0 turns it off
-  --only TEXT      only findings whose kind has this text are failures, expected ones too
+  --only TEXT      only findings whose kind has this text are failures
   --steps 1,5,9    play only these steps of the plan, as shrinking names them
   --trace          print every step, packet and warning
   --first-failure  end at the first seed that fails
@@ -54,9 +55,9 @@ function readChoices(): Choices {
   return { faults: words.filter(isFault), shards: values.shards === undefined ? null : wholeNumber('shards', values.shards, 1) };
 }
 
-function failuresOf({ failures, expected }: Outcome): readonly Finding[] {
+function failuresOf({ failures }: Outcome): readonly Finding[] {
   const { only } = values;
-  return only === undefined ? failures : [...failures, ...expected].filter(({ kind }) => kind.includes(only));
+  return only === undefined ? failures : failures.filter(({ kind }) => kind.includes(only));
 }
 
 function commandOf(seed: number): string {
@@ -64,6 +65,11 @@ function commandOf(seed: number): string {
     values[flag] === undefined ? [] : [`--${flag} '${values[flag]}'`],
   );
   return [PROGRAM, '--seed', seed, ...flags].join(' ');
+}
+
+/** The kinds of faults that can have caused the finding. */
+function faultsNear({ fromMs, toMs }: Finding, { faults }: History): string[] {
+  return [...new Set(faults.filter((fault) => fault.fromMs <= toMs && fault.toMs + AFTERMATH_MS >= fromMs).map(({ kind }) => kind))];
 }
 
 function report(seed: number, failures: readonly Finding[], history: History): void {
@@ -90,7 +96,6 @@ async function main(): Promise<number> {
   const count = values.seed === undefined ? wholeNumber('seeds', values.seeds, 1) : 1;
   const kept = values.steps?.split(',').map((text) => wholeNumber('steps', text, 0));
   const shrinkPlays = wholeNumber('shrink', values.shrink, 0);
-  const expectedSeeds = new Map<string, Set<number>>();
   const totals = { seeds: 0, failed: 0, messages: 0, faults: 0, events: 0, cpuMs: 0 };
   for (let seed = first; seed < first + count && !(values['first-failure'] && totals.failed > 0); seed += 1) {
     const whole = drawPlan(seed, choices);
@@ -103,16 +108,12 @@ async function main(): Promise<number> {
     totals.messages += outcome.history.messages.length;
     totals.faults += outcome.history.faults.length;
     totals.events += outcome.events;
-    for (const { expectation } of outcome.expected)
-      expectedSeeds.set(expectation.name, new Set(expectedSeeds.get(expectation.name)).add(seed));
     const failures = failuresOf(outcome);
     if (failures.length === 0) continue;
     totals.failed += 1;
     report(seed, failures, outcome.history);
     if (totals.failed === 1 && shrinkPlays > 0 && !values.trace) await reportShrunk(whole, plan, failures[0], shrinkPlays);
   }
-  for (const [name, seeds] of expectedSeeds)
-    print(`expected failure "${name}" in ${seeds.size} seeds: ${[...seeds].slice(0, 10).join(', ')}`);
   const { seeds, failed, messages, faults, events, cpuMs } = totals;
   print(
     `${seeds} seeds, ${failed} failed; ${messages} messages, ${faults} faults, ${events} events; ${Math.round(cpuMs / seeds)} ms of CPU a seed`,

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { DIST, mutate } from '../find-mutants.js';
+import { mayNeverBeStored } from './checkers/full-disk.js';
 import { drawPlan } from './draw-plan.js';
-import { expectationOf } from './expected-failures.js';
 import { History } from './history.js';
 import { MUTANTS } from './mutants.js';
 import { FAULTS, type Plan, type Step } from './plan.js';
@@ -41,7 +41,7 @@ for (const [seed, shards] of [
   [2, 1],
   [3, 3],
 ]) {
-  test(`simulated broker: seed ${seed} with ${shards} shards keeps every promise, except for the expected failures`, async () => {
+  test(`simulated broker: seed ${seed} with ${shards} shards keeps every promise`, async () => {
     const { failures, history } = await play(drawPlan(seed, { faults: FAULTS, shards }));
     assert.deepEqual(failures, [], `node dist/test/simulation/broker/run.js --seed ${seed} --shards ${shards}`);
     assert.ok(
@@ -58,15 +58,14 @@ test('simulated broker: shrinking leaves only the steps that a failure needs', a
   assert.deepEqual(shrunk.steps, needed);
 });
 
-test('simulated broker: an expected failure excuses a finding only when its faults struck at that time', () => {
+test('simulated broker: a session may be lost only if it began on a full disk, and its shard ended before there was room', () => {
   const history = new History();
-  history.shardsMax = 3;
-  const finding = { kind: 'session lost', text: '', fromMs: 3000, toMs: 4000 };
-  history.faults.push({ kind: 'full-disk', fromMs: 1000, toMs: 1000 }, { kind: 'kill-process', fromMs: 3600, toMs: 3600 });
-  assert.equal(expectationOf(finding, history), null);
-  history.faults.push({ kind: 'full-disk', fromMs: 3500, toMs: 3500 });
-  assert.notEqual(expectationOf(finding, history), null);
-  assert.equal(expectationOf({ ...finding, kind: 'offset went back' }, history), null);
+  history.faults.push({ kind: 'full-disk', fromMs: 1000, toMs: 1200 }, { kind: 'kill-process', fromMs: 4000, toMs: 4000 });
+  assert.equal(mayNeverBeStored(history, 1100), false, 'there was room long before the kill');
+  history.faults.push({ kind: 'kill-shard', fromMs: 1150, toMs: 1150 });
+  assert.equal(mayNeverBeStored(history, 1100), true);
+  assert.equal(mayNeverBeStored(history, 900), false, 'it began before the disk was full');
+  assert.equal(mayNeverBeStored(history, 1500), false, 'it began after the kill');
 });
 
 test('simulated broker: every rule has a planted bug, and the place of each is in the program exactly once', () => {

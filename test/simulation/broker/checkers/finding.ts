@@ -7,7 +7,7 @@ export const DISK_LOOK_MS = 1500;
 
 /** A broken promise. Its span is the time in which a fault can have caused it. */
 export interface Finding extends Span {
-  /** The checker and the case, such as `lost: will to session`. Expected failures name it. */
+  /** The checker and the case, such as `lost: will to session`. */
   readonly kind: string;
   readonly text: string;
 }
