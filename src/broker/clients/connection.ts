@@ -36,6 +36,8 @@ export abstract class Connection implements ObservedConnection {
   /** Deliveries that the client takes before it acknowledges the first. */
   receiveMaximum = 65535;
   will: Will | null = null;
+  /** The rows of its session were committed before the client was let in. On a full disk they are not. */
+  wasSavedAtEntry = false;
   /** How many reasons there are to leave its bytes in the kernel. */
   pauses = 0;
   readonly unacknowledged: UnacknowledgedRuns = new UnacknowledgedRuns();

@@ -103,6 +103,7 @@ export function whenReady(
       }
       const endWait = context.streamChanges.stalls.wait(enterInTime);
       whenSaved(context, session, () => {
+        connection.wasSavedAtEntry = true;
         endWait();
         enterInTime();
       });

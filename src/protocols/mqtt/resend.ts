@@ -1,3 +1,4 @@
+import { noteProgress, whenSaved } from '../../broker/cursors/turn.js';
 import { agedFrame } from '../../broker/messages/stored-run.js';
 import { dropFor } from '../../broker/observe/drop-for.js';
 import { AWAITS_PUBACK, AWAITS_PUBCOMP, AWAITS_PUBREC } from '../../broker/sessions/outbound.js';
@@ -30,13 +31,34 @@ export function sendKept(context: MqttContext, session: MqttSession, packetId: n
  * have come back with a smaller Receive Maximum: then some of it waits for acknowledgements (MQTT-3.3.4-9), and what is new waits for all of it.
  */
 export function resend(context: MqttContext, session: MqttSession): void {
-  const { outbound } = session;
+  const { outbound, durable, connection } = session;
   if (outbound === null) return;
-  const unsent = new Set<number>();
+  const inFlight = new Map<number, number>();
   outbound.forEach((packetId, state, delivery) => {
-    if (state === AWAITS_PUBCOMP) context.commands.ack(session.slot, FIRST_BYTE.pubrel, packetId);
-    else if (delivery !== null) unsent.add(packetId);
+    if (state === AWAITS_PUBCOMP || delivery !== null) inFlight.set(packetId, state);
   });
+  if (durable === null || connection?.wasSavedAtEntry === true || [...inFlight.values()].every((state) => state === AWAITS_PUBACK)) {
+    sendAgain(context, session, inFlight);
+    return;
+  }
+  // The client was let in on a full disk. It must hear of no step of QoS 2 that a crash could take back, and new messages wait behind these.
+  session.unsent = null;
+  durable.heldCommits += 1;
+  noteProgress(context.shard, session);
+  whenSaved(context.shard, session, () => {
+    durable.heldCommits -= 1;
+    if (session.connection === connection) sendAgain(context, session, inFlight);
+  });
+}
+
+/** @param inFlight the state of each packet id when the client came back. What the client has answered since is left out. */
+function sendAgain(context: MqttContext, session: MqttSession, inFlight: ReadonlyMap<number, number>): void {
+  const unsent = new Set<number>();
+  for (const [packetId, state] of inFlight) {
+    if (session.outbound?.stateOf(packetId) !== state) continue;
+    if (state === AWAITS_PUBCOMP) context.commands.ack(session.slot, FIRST_BYTE.pubrel, packetId);
+    else unsent.add(packetId);
+  }
   session.unsent = unsent;
   resendMore(context, session);
 }

@@ -99,3 +99,26 @@ test('simulated broker: a shard that starts goes on when a peer dies whose answe
     assert.deepEqual((await play({ ...plan, profiles, steps: turned })).failures, []);
   }
 });
+
+test('simulated broker: a subscriber that returns on a full disk gets no QoS 2 message again after a crash', async () => {
+  const profiles = {
+    writer: { version: 5, isPersistent: false, latencyMs: 0.2, receiveMax: 20, will: null },
+    reader: { version: 5, isPersistent: true, latencyMs: 3, receiveMax: 20, will: null },
+  } as const;
+  // Ten messages in ten milliseconds: some have their PUBLISH sent and their PUBREC not stored when the disk becomes full.
+  const publishes = Array.from({ length: 10 }, (_, at): Step => {
+    return { kind: 'publish', client: 'writer', topic: 't/0', qos: 2, count: 1, manner: 'plain', atMs: 1000 + at };
+  });
+  const steps: Step[] = [
+    { kind: 'subscribe', client: 'reader', filter: 't/0', qos: 2, atMs: 500 },
+    { kind: 'connect', client: 'writer', atMs: 500 },
+    ...publishes,
+    { kind: 'full-disk', space: 'full', forMs: 3000, atMs: 1010 },
+    { kind: 'hop', client: 'reader', how: 'close', awayMs: 20, atMs: 1100 },
+    { kind: 'kill-process', atMs: 3500 },
+  ];
+  const { setup } = drawPlan(1, { faults: [], shards: 3 });
+  const { failures, history } = await play({ seed: 1, setup: { ...setup, flushMs: 1 }, profiles, steps });
+  assert.deepEqual(failures, []);
+  assert.ok(history.subscriptions[0].received.size > 0, 'messages were delivered');
+});
