@@ -181,14 +181,7 @@ export class ShardContext {
   readonly doneLines: DoneLines = new DoneLines(
     (group) => this.ownerOfGroup(group),
     (to, message) => this.broker.sendQueueMessage(to, message),
-    (kept) => {
-      const ticket = this.takeTicket();
-      this.keptTickets.set(ticket, kept);
-      return ticket;
-    },
   );
-  /** What waits for an owner of queues to say that something is durable. */
-  readonly keptTickets: Map<number, () => void> = new Map();
   /** Wills that wait and sessions that end. */
   readonly deadlines: DeadlineHeap<Session> = new DeadlineHeap();
   /** Where the look at credentials that end goes on: a number of a connection. */

@@ -62,10 +62,9 @@ import { serveExclusive } from './sessions/exclusive.js';
 import { isKeptFrom, onRightsChanged } from './sessions/rights.js';
 import { onDeadline } from './sessions/session-end.js';
 import { serveHomes } from './sessions/take-over.js';
-import { tellReady } from './shared/claims.js';
-import { claimFromSuccessor, onQueueOwnerReplaced } from './shared/membership.js';
+import { onQueueOwnerReplaced } from './shared/membership.js';
 import { SessionQueueHost } from './shared/queue-host.js';
-import { leadQueues } from './shared/reopened-queues.js';
+import { leadQueues } from './shared/taking.js';
 import { changeTenants } from './tenants/change-tenants.js';
 import type { TenantFacts } from './tenants/tenants.js';
 
@@ -200,7 +199,6 @@ export class BrokerEngine {
     const replacesDead = !broker.knowsLiveInterest;
     context.homes.start((front) => replacesDead && front !== peers.self && front < shards.length);
     context.holder.endReport(broker.filters.groupsOnDisk);
-    tellReady(context);
     context.streamChanges.start();
     broker.endAnnouncements();
     context.outbox.onTick();
@@ -341,7 +339,6 @@ export class BrokerEngine {
   /** After the routes know too: the homes restore the sessions that the dead shard held. */
   onSessionsReturned(peer: ShardId): void {
     this.context.peers.onFrontReplaced(peer);
-    claimFromSuccessor(this.context, peer);
   }
 
   /** Every 100 ms. `nowMs` is milliseconds since the epoch. */

@@ -270,8 +270,6 @@ export class ShardBroker<S> implements Broker<S> {
       case 'shared-window':
       case 'shared-leave':
       case 'shared-done':
-      case 'shared-claim':
-      case 'shared-ready':
         this.queues.onMessage(from, message);
         return;
       default:

@@ -180,9 +180,7 @@ export abstract class Session {
   /** Its first shared subscription is made. */
   openShares(lines: DoneLines): Shares {
     if (this.shares === null) {
-      this.shares = new Shares(lines, () => {
-        if (this.durable !== null) this.durable.isProgressDirty = true;
-      });
+      this.shares = new Shares(lines);
       this.#listen();
     }
     return this.shares;

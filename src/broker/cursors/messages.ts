@@ -6,7 +6,7 @@ import type { QueueMessage } from '../ports.js';
 import { onReplayed } from '../replay/replay.js';
 import { onReplay, onReplayEnd } from '../replay/serve-replay.js';
 import { relocateFilters } from '../sessions/follow.js';
-import { onJoined, onKept } from '../shared/membership.js';
+import { onJoined } from '../shared/membership.js';
 import { onGiven } from '../shared/on-given.js';
 import { onCountWaiting, onWaiting, onWeighed, ownerAnswered } from './backlog.js';
 import { onPulled } from './on-pulled.js';
@@ -73,9 +73,6 @@ export function onQueueMessage(context: ShardContext, from: ShardId, message: Qu
       return;
     case 'shared-joined':
       onJoined(context, message.ticket);
-      return;
-    case 'shared-kept':
-      onKept(context, message.ticket);
       return;
     case 'shared-given':
       onGiven(context, message);

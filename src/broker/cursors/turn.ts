@@ -1,7 +1,6 @@
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { DurableSession } from '../sessions/durable-session.js';
-import { handOverHeld } from '../shared/hand-over.js';
 
 /** The session's row changed: it is written at the end of the turn. */
 export function noteRecord(context: ShardContext, session: Session): void {
@@ -61,7 +60,6 @@ export function writeLateProgress({ lateProgress, holder }: ShardContext): void 
 /** @param connection the session's connection when the packets were held. */
 function sendHeld(session: Session, connection: number, publishes: readonly number[], releases: readonly number[]): void {
   if (session.durable !== null) session.durable.heldCommits -= 1;
-  handOverHeld(session, publishes);
   // The client came back meanwhile: all of it was sent again.
   if (session.slot < 0 || session.slot !== connection) return;
   session.sendHeld(publishes, releases);

@@ -15,6 +15,7 @@ import { dropFor } from '../observe/drop-for.js';
 import { goOnWithReplays } from '../replay/replay.js';
 import { goOnWithRetained } from '../retained/retained-replay.js';
 import { isShared } from '../shared/places.js';
+import { takeShared } from '../shared/taking.js';
 import type { Outbound } from './outbound.js';
 import { rightsOf } from './rights.js';
 
@@ -76,7 +77,10 @@ function sendSome(context: ShardContext, session: Session, queue: MessageQueue, 
   // QoS 2 of a session that outlives this process: nothing is sent before its ids are durable, nor what comes behind it. Also what no log has: the
   // next process would give its ids to other messages, and the client would take those for what it has.
   if (outbound !== null && durable !== null && (qos === 2 || durable.isHolding)) {
-    holdPublishes(context, session, openIds(context, session, outbound, entry, count), count);
+    const first = openIds(context, session, outbound, entry, count);
+    const { log } = entry.delivery;
+    holdPublishes(context, session, first, count);
+    if (qos === 2 && log !== null && isShared(log.group)) takeShared(context, session, log.group, first, count);
     queue.take(count, length);
     return length;
   }

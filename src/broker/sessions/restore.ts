@@ -91,7 +91,6 @@ function restoreDurable(context: ShardContext, key: string, row: SessionRow, sto
   const requests = row.subscriptions.map(({ filter, options }) => ({ filter, options: { ...options, retainHandling: 2 as const } }));
   restoreExclusive(context, session, requests);
   durable.coming = requests.filter(isKept).map(({ filter }) => [filter, since.get(filter) ?? []] as const);
-  for (const claim of progress?.claims ?? []) session.openShares(context.doneLines).claim(claim);
   arrive(context, session, requests, () => {});
   const unfinished = new Set(row.unfinishedRetained);
   restartRetained(

@@ -6,7 +6,6 @@ import { DEFAULT_PROTOCOL } from '../context.js';
 import type { SettledStretch } from '../cursors/group-cursor.js';
 import type { SubscribeRequest } from '../model.js';
 import { groupOfPlace, isShared, shareOf } from '../shared/places.js';
-import type { Claim } from '../shared/shares.js';
 import type { DurableSession, RestoredFlight } from './durable-session.js';
 import { AWAITS_PUBCOMP, AWAITS_PUBREC } from './outbound.js';
 import type { Will } from './will.js';
@@ -48,8 +47,6 @@ export interface ProgressRow {
   readonly since: readonly (readonly [filter: string, readonly (readonly [GroupId, Sequence])[]])[];
   readonly flights: readonly RestoredFlight[];
   readonly nextPacketId: number;
-  /** Messages of shared subscriptions that are the session's: their queues may not know it. Not there in rows of earlier versions. */
-  readonly claims?: readonly Claim[];
 }
 
 /** Filters whose messages are kept while the client is away. */
@@ -109,7 +106,6 @@ export function encodeProgress(session: Session, durable: DurableSession): Uint8
     since: [...durable.positions(), ...durable.coming].filter(([, since]) => since.length > 0),
     flights,
     nextPacketId: durable.restored?.nextPacketId ?? session.outbound?.nextPacketId ?? 1,
-    ...(session.shares === null || session.shares.claims.size === 0 ? {} : { claims: [...session.shares.claims.values()] }),
   };
   return pack(row);
 }

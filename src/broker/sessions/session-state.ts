@@ -4,17 +4,15 @@ import { frameLength } from '../../wire/frame/frame.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { SettledStretch } from '../cursors/group-cursor.js';
-import { noteProgress, noteRecord, whenSaved } from '../cursors/turn.js';
+import { noteProgress, noteRecord } from '../cursors/turn.js';
 import { keptBytesMaxOf } from '../limits.js';
 import { MessageQueue, type QueueEntry } from '../messages/message-queue.js';
 import type { Delivery } from '../messages/stored-run.js';
 import type { SubscribeRequest } from '../model.js';
 import { resumeRetained } from '../retained/retained-replay.js';
 import type { RetainedReplay } from '../retained/retained-rest.js';
-import { claimShared } from '../shared/claims.js';
 import { joinShared } from '../shared/membership.js';
 import { handedOver, isShared } from '../shared/places.js';
-import type { Claim } from '../shared/shares.js';
 import { DurableSession } from './durable-session.js';
 import { restoreExclusive } from './exclusive.js';
 import { resumeFilters } from './follow.js';
@@ -41,7 +39,6 @@ interface SessionState {
   readonly durable: DurableState | null;
   /** Shared subscriptions that messages in flight are of, by number. */
   readonly shares: readonly (string | null)[];
-  readonly claims: readonly Claim[];
 }
 
 interface DurableState {
@@ -76,7 +73,6 @@ export function encodeSessionState(context: ShardContext, session: Session): Uin
     received: session.received?.toArray() ?? [],
     durable: session.durable === null ? null : encodeDurable(session.durable),
     shares: session.shares?.keys ?? [],
-    claims: [...(session.shares?.claims.values() ?? [])],
   };
   return pack(state);
 }
@@ -137,7 +133,6 @@ export function decodeSessionState(context: ShardContext, clientId: string, byte
   session.expirySeconds = state.expirySeconds;
   if (state.durable !== null) session.durable = decodeDurable(context, state.durable);
   if (state.shares.length > 0) session.openShares(context.doneLines).restore(state.shares);
-  for (const claim of state.claims) session.openShares(context.doneLines).claim(claim);
   if (state.inFlight.length > 0 || state.nextPacketId !== 1) {
     const outbound = new Outbound(context.limits.inflightMax, true, keptBytesMaxOf(context.limits));
     session.useOutbound(outbound);
@@ -181,7 +176,6 @@ export function arrive(context: ShardContext, session: Session, requests: readon
     session.whenArrived = null;
     if (!session.hasEnded) done();
     for (const goOn of waiting) goOn();
-    if (session.shares !== null) whenSaved(context, session, () => claimShared(context, session, context.shards, false));
   };
   context.broker.subscribe(session, requests, settle);
   joinShared(context, session, requests, settle);

@@ -3,14 +3,7 @@ import type { Logger } from '../../base/logger.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 
 /** What the journal keeps for clients, as the log names it. */
-export type StoredKind =
-  | 'session'
-  | 'will'
-  | 'retained message'
-  | 'delayed message'
-  | 'range of records'
-  | 'claims of a shared subscription'
-  | 'message between log groups';
+export type StoredKind = 'session' | 'will' | 'retained message' | 'delayed message' | 'range of records' | 'message between log groups';
 
 interface Witness {
   readonly counts: Float64Array;

@@ -6,7 +6,6 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { PLACE, REFUSED, RESTORE, REVOKE, SURRENDER, type Surrender, type Surrendered } from '../homes/requests.js';
 import { TAKEN_OVER } from '../observe/turned-away.js';
-import { whenKept } from '../shared/membership.js';
 import { takeStarts } from './follow.js';
 import { restoreSession } from './restore.js';
 import { endSession, keepSession, scheduleExpiry } from './session-end.js';
@@ -49,7 +48,7 @@ function onSurrender(context: ShardContext, surrender: Surrender, answer: (outco
   }
   if (surrender.discard || verdict === 'unowned') endSession(context, session);
   if (session.hasEnded) answer('gone');
-  else if (!surrender.isOwn) whenKept(context, session, () => answer(session.hasEnded ? 'gone' : giveAway(context, session)));
+  else if (!surrender.isOwn) answer(giveAway(context, session));
   // Without its filters it would take what waits for messages that are not its own.
   else if (session.whenArrived === null) answer(keep(context, session));
   else session.whenArrived.push(() => answer(keep(context, session)));

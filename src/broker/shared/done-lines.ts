@@ -1,21 +1,10 @@
 import type { GroupId, Sequence } from '../../journal/ports.js';
 import type { ShardId } from '../model.js';
 import type { QueueMessage } from '../ports.js';
-import type { Claim } from './shares.js';
-
-const NO_TICKET = 0;
-
-/** Where messages are remembered until it is durable that nobody else gets them. */
-export interface KeptBy {
-  onKept(claim: Claim): void;
-}
 
 interface Line {
   readonly member: number;
   readonly settled: number[];
-  readonly kept: number[];
-  /** Who is told when it is durable that they are kept. */
-  readonly keepers: (readonly [KeptBy, Claim])[];
   finished: number;
   readonly released: number[];
   readonly refused: number[];
@@ -28,17 +17,9 @@ export class DoneLines {
   /** By owner, then by member. */
   #lines: Map<ShardId, Map<number, Line>> = new Map();
 
-  readonly #expect: (kept: () => void) => number;
-
-  /** @param expect gives a ticket: `kept` is called when the owner says that it is durable. */
-  constructor(
-    ownerOf: (group: GroupId) => ShardId,
-    send: (to: ShardId, message: QueueMessage) => void,
-    expect: (kept: () => void) => number,
-  ) {
+  constructor(ownerOf: (group: GroupId) => ShardId, send: (to: ShardId, message: QueueMessage) => void) {
     this.#ownerOf = ownerOf;
     this.#send = send;
-    this.#expect = expect;
   }
 
   get isEmpty(): boolean {
@@ -49,14 +30,7 @@ export class DoneLines {
     this.#lineOf(member, group).settled.push(group, sequence);
   }
 
-  kept(member: number, claim: Claim, keeper: KeptBy): void {
-    const [, group, sequence] = claim;
-    const line = this.#lineOf(member, group);
-    line.kept.push(group, sequence);
-    line.keepers.push([keeper, claim]);
-  }
-
-  /** One that was kept. */
+  /** A message that the member's session had taken. */
   finished(member: number, group: GroupId): void {
     this.#lineOf(member, group).finished += 1;
   }
@@ -73,17 +47,7 @@ export class DoneLines {
     if (this.#lines.size === 0) return;
     const lines = this.#lines;
     this.#lines = new Map();
-    for (const [owner, members] of lines) {
-      const told = [...members.values()].map(({ keepers: _, ...line }) => line);
-      this.#send(owner, { kind: 'shared-done', ticket: this.#ticketFor([...members.values()]), members: told });
-    }
-  }
-
-  #ticketFor(lines: readonly Line[]): number {
-    if (lines.every(({ kept }) => kept.length === 0)) return NO_TICKET;
-    return this.#expect(() => {
-      for (const { keepers } of lines) for (const [keeper, claim] of keepers) keeper.onKept(claim);
-    });
+    for (const [owner, members] of lines) this.#send(owner, { kind: 'shared-done', members: [...members.values()] });
   }
 
   #lineOf(member: number, group: GroupId): Line {
@@ -95,7 +59,7 @@ export class DoneLines {
     }
     let line = members.get(member);
     if (line === undefined) {
-      line = { member, settled: [], kept: [], keepers: [], finished: 0, released: [], refused: [] };
+      line = { member, settled: [], finished: 0, released: [], refused: [] };
       members.set(member, line);
     }
     return line;

@@ -2,16 +2,12 @@ import { assert } from '../../base/assert.js';
 import type { GroupId } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { noteProgress, whenSaved } from '../cursors/turn.js';
-import { awaitRows } from '../flow/patience.js';
 import type { LogPlaces } from '../messages/stored-run.js';
 import type { ShardId, SubscribeRequest } from '../model.js';
 import type { QueueMessage } from '../ports.js';
-import { AWAITS_PUBACK } from '../sessions/outbound.js';
 import type { PendingJoin } from '../waiting.js';
-import { claimAgain, outliveSession } from './claims.js';
 import { publisherHashOf } from './member-choice.js';
-import { groupOfPlace, isHandedOver, isShared, shareOf } from './places.js';
+import { groupOfPlace, isShared, shareOf } from './places.js';
 import type { Share, Shares } from './shares.js';
 
 /*
@@ -21,7 +17,7 @@ import type { Share, Shares } from './shares.js';
     UNSUBSCRIBE    leave           it is away            what it has in hand goes back; window 0
     session ends   leave           the session moves     leave here, join there
 
-  A message of QoS 2 whose packet id is durable is the session's for good (MQTT-4.8.2-4): its queue is told so, and nobody else gets it, even if the
+  A message of QoS 2 that has a packet id is the session's for good (MQTT-4.8.2-4, taking.ts): nobody else gets it, even if the
   session ends (MQTT-4.8.2-5). A message of QoS 1 goes back when the connection is lost: another member may have it.
 */
 
@@ -65,16 +61,10 @@ function ask(context: ShardContext, session: Session, share: Share, owner: Shard
 }
 
 function joinOf(context: ShardContext, session: Session, share: Share, ticket: number): PendingJoin['question'] {
-  const { member, key, isDurable, options } = share;
+  const { member, key, options } = share;
+  const name = session.durable === null ? null : ([session.key, session.durable.uid] as const);
   const window = windowOf(context, session, share);
-  return { kind: 'shared-join', ticket, member, key, isDurable, qos: options.qos, window, hash: publisherHashOf(session) };
-}
-
-/** An owner of queues says that what this shard told it is durable. */
-export function onKept(context: ShardContext, ticket: number): void {
-  const kept = context.keptTickets.get(ticket);
-  context.keptTickets.delete(ticket);
-  kept?.();
+  return { kind: 'shared-join', ticket, member, key, session: name, qos: options.qos, window, hash: publisherHashOf(session) };
 }
 
 export function onJoined(context: ShardContext, ticket: number): void {
@@ -119,7 +109,6 @@ export function onSharedOffline(context: ShardContext, session: Session): void {
   const { shares } = session;
   if (shares === null) return;
   giveBack(session, shares);
-  keepQos2(context, session, shares);
   for (const { member } of shares.current) tellOwners(context, { kind: 'shared-window', member, window: 0 });
 }
 
@@ -128,13 +117,10 @@ export function endShared(context: ShardContext, session: Session): void {
   const { shares } = session;
   if (shares === null) return;
   giveBack(session, shares);
-  session.outbound?.forEachPlace((_id, _state, place, sequence) => {
-    if (!isShared(place)) return;
-    // Where a session moves to it claims what it has, when it has rows there.
-    if (session.isMoving) shares.finish(place);
-    else shares.settle(place, sequence);
+  // What is left has QoS 2, and stays the session's wherever that goes.
+  session.outbound?.forEachPlace((_id, _state, place) => {
+    if (isShared(place)) shares.finish(place);
   });
-  if (!session.isMoving && session.durable !== null) outliveSession(context, shares);
   for (const share of [...shares.current]) leave(context, session, share);
 }
 
@@ -157,44 +143,6 @@ function releaseQueued(session: Session, isMeant: (place: number) => boolean): v
   session.updateReady();
 }
 
-/** Deliveries of QoS 2 that are under way are the session's as soon as its rows are durable, which are written in this turn. */
-function keepQos2(context: ShardContext, session: Session, shares: Shares): void {
-  const { outbound, durable } = session;
-  const kept: { readonly packetId: number; readonly place: number; readonly sequence: number }[] = [];
-  outbound?.forEachPlace((packetId, state, place, sequence) => {
-    if (state !== AWAITS_PUBACK && isShared(place) && !isHandedOver(place)) kept.push({ packetId, place, sequence });
-  });
-  if (outbound === null || durable === null || kept.length === 0) return;
-  whenSaved(context, session, () => {
-    for (const { packetId, place, sequence } of kept) {
-      if (!session.hasEnded && outbound.handOver(packetId) !== null) shares.keep(place, sequence);
-    }
-  });
-}
-
-/** A holder that does not give a session away within 10 s has lost it. */
-const KEPT_MS_MAX = 5_000;
-
-/**
- * Before a session moves: `done` when its rows here have all that is under way of shared subscriptions, and their queues know. Where it goes nobody could
- * tell them in time, should this shard die.
- */
-export function whenKept(context: ShardContext, session: Session, done: () => void): void {
-  let isUnderWay = false;
-  session.outbound?.forEachPlace((_id, state, place) => {
-    if (state !== AWAITS_PUBACK && isShared(place) && !isHandedOver(place)) isUnderWay = true;
-  });
-  if (!isUnderWay || session.durable === null) {
-    done();
-    return;
-  }
-  const isInTime = awaitRows(context, done, KEPT_MS_MAX);
-  noteProgress(context, session); // There must be a commit to wait for.
-  whenSaved(context, session, () => {
-    if (isInTime()) done();
-  });
-}
-
 /** An owner was replaced by one that knows of no members. What it had given and nobody has sent it gives again. */
 export function onQueueOwnerReplaced(context: ShardContext, owner: ShardId): void {
   for (const { session, share } of context.members.values()) {
@@ -210,15 +158,10 @@ export function onQueueOwnerReplaced(context: ShardContext, owner: ShardId): voi
   }
 }
 
-/** What sessions have of the queues of an owner that was replaced, also those that came back from the dead shard or are on their way. Then it may begin to give. */
-export function claimFromSuccessor(context: ShardContext, owner: ShardId): void {
-  const isOwned = (group: GroupId): boolean => context.ownerOfGroup(group) === owner;
-  claimAgain(context, owner, true, isOwned, () => context.broker.sendQueueMessage(owner, { kind: 'shared-ready' }));
-}
-
-/** A group's queues have been reopened: they give again what no client has been sent yet. */
-export function releaseUnsent(context: ShardContext, group: GroupId): void {
-  for (const { session } of context.members.values()) releaseQueued(session, (place) => groupOfPlace(place) === group);
+/** A queue recalls its offers: the session gives back what it has from the group and has not sent. */
+export function releaseUnsent(context: ShardContext, session: Session, group: GroupId): void {
+  releaseQueued(session, (place) => groupOfPlace(place) === group);
+  context.doneLines.flush();
 }
 
 function releaseOwned(context: ShardContext, session: Session, owner: ShardId): void {

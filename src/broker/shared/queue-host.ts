@@ -4,7 +4,10 @@ import { topicHashOf } from '../../wire/frame/frame.js';
 import { FrameSink } from '../../wire/frame/frame-sink.js';
 import type { ShardContext } from '../context.js';
 import { addPlainRecord, isPlainRecord, messageOf } from '../messages/record.js';
+import type { Front } from '../peers/ports.js';
+import type { SessionName } from './offers.js';
 import type { MissingPart, SharedQueueHost } from './ports.js';
+import { recallOffers, whenFrontsCaughtUp, whenHomesServe } from './taking.js';
 
 /** What the queues of shared subscriptions need of their shard: records become frames. */
 export class SessionQueueHost implements SharedQueueHost {
@@ -61,6 +64,22 @@ export class SessionQueueHost implements SharedQueueHost {
     for (const [home, key, group] of parts) watches.extendQueue(home, key, group);
     if (parts.length === 0) done();
     else watches.whenCommitted(done);
+  }
+
+  recall(session: SessionName, group: GroupId, ticket: number): void {
+    recallOffers(this.#context, session, group, ticket);
+  }
+
+  whenFrontsCaughtUp(fronts: readonly Front[], done: () => void): void {
+    whenFrontsCaughtUp(this.#context, fronts, done);
+  }
+
+  whenHomesServe(done: () => void): void {
+    whenHomesServe(this.#context, done);
+  }
+
+  takeTicket(): number {
+    return this.#context.takeTicket();
   }
 
   nowMs(): number {

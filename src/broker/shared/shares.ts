@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.js';
-import type { GroupId, Sequence } from '../../journal/ports.js';
+import type { Sequence } from '../../journal/ports.js';
 import type { SubscriptionOptions } from '../model.js';
-import type { DoneLines, KeptBy } from './done-lines.js';
+import type { DoneLines } from './done-lines.js';
 import { groupOfPlace, isHandedOver, SHARES_MAX, shareOf } from './places.js';
 
 /** One shared subscription of one session, as it is known to the owners of its queues. */
@@ -18,32 +18,17 @@ export interface Share {
   hasLeft: boolean;
 }
 
-/** A message of a shared subscription that a session has. */
-export type Claim = readonly [key: string, group: GroupId, sequence: Sequence];
-
-function idOf([key, group, sequence]: Claim): string {
-  return `${group}.${sequence} ${key}`;
-}
-
 /** Of what is not subscribed. */
 const NO_OPTIONS: SubscriptionOptions = { qos: 0, noLocal: false, retainAsPublished: false, retainHandling: 2, identifier: 0 };
 
 /** The shared subscriptions of a session. */
-export class Shares implements KeptBy {
+export class Shares {
   readonly #lines: DoneLines;
-  readonly #onKept: () => void;
-  /**
-   * QoS 2 messages that are the session's, as long as it is not durable where the queue is: after a crash the session says so itself. In the rows
-   * of the session also if the client is done with them.
-   */
-  readonly claims: Map<string, Claim> = new Map();
   readonly #byIndex: (Share | null)[] = [];
   readonly #byKey = new Map<string, Share>();
 
-  /** @param onKept there is a claim less. */
-  constructor(lines: DoneLines, onKept: () => void) {
+  constructor(lines: DoneLines) {
     this.#lines = lines;
-    this.#onKept = onKept;
   }
 
   /** Those that are subscribed. */
@@ -106,24 +91,6 @@ export class Shares implements KeptBy {
   finish(place: number): void {
     const share = this.at(shareOf(place));
     if (share !== null && share.member !== 0) this.#lines.finished(share.member, groupOfPlace(place));
-  }
-
-  /** The message is the session's for good, and the client is not done with it. */
-  keep(place: number, sequence: Sequence): void {
-    const share = this.at(shareOf(place));
-    if (share === null || share.member === 0) return;
-    const claim: Claim = [share.key, groupOfPlace(place), sequence];
-    this.claim(claim);
-    this.#lines.kept(share.member, claim, this);
-  }
-
-  claim(claim: Claim): void {
-    this.claims.set(idOf(claim), claim);
-  }
-
-  /** It is durable that nobody else gets it. */
-  onKept(claim: Claim): void {
-    if (this.claims.delete(idOf(claim))) this.#onKept();
   }
 
   /** Another member may have the message. */

@@ -3,13 +3,7 @@ import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import type { SeededRandom } from '../../../src/base/random.js';
 import type { ShardId } from '../../../src/broker/model.js';
 import type { PeerMessage } from '../../../src/broker/peer-messages.js';
-import type {
-  SharedDone,
-  SharedQueueHost,
-  SharedQueueMessage,
-  SharedQueueOrder,
-  SharedStrategy,
-} from '../../../src/broker/shared/ports.js';
+import type { SharedQueueHost, SharedQueueMessage, SharedQueueOrder, SharedStrategy } from '../../../src/broker/shared/ports.js';
 import { SharedQueues } from '../../../src/broker/shared/shared-queues.js';
 import { FakeGroupLog } from './fake-group-log.js';
 
@@ -46,14 +40,15 @@ export interface Session {
   readonly opening: Map<number, readonly [group: number, sequence: number]>;
   /** QoS 2 that are its own: in its rows. */
   readonly own: Map<number, readonly [group: number, sequence: number]>;
-  /** In its rows until the owner has confirmed it. */
-  readonly claims: Map<number, readonly [group: number, sequence: number]>;
+  /** Outbox messages that its next save carries. */
+  readonly unsaved: Note[];
 }
+
+/** What a session's home tells the queue through its outbox. */
+type Note = (owner: SharedQueues) => void;
 
 interface Line {
   settled: number[];
-  kept: number[];
-  keptRecords: number[];
   finished: number;
   released: number[];
 }
@@ -74,7 +69,9 @@ export class QueueWorld {
   readonly #window: number;
   readonly #memberLast: number[] = new Array<number>(SHARDS).fill(0);
   #ticketLast = 0;
-  readonly #tickets: Map<number, () => void> = new Map();
+  /** The committed notes of all homes. The first `#applied` have reached the owner, which has not committed their effect yet. */
+  readonly #outbox: Note[] = [];
+  #applied = 0;
   readonly #lines: Map<number, Line>[] = Array.from({ length: SHARDS }, () => new Map());
 
   constructor(strategy: SharedStrategy, window: number, groups: number) {
@@ -82,7 +79,6 @@ export class QueueWorld {
     this.#window = window;
     this.logs = Array.from({ length: groups }, (_, id) => new FakeGroupLog(id, FILTER));
     this.#start();
-    for (let shard = 0; shard < SHARDS; shard += 1) this.toOwner[shard].push({ kind: 'shared-ready' });
   }
 
   #start(): void {
@@ -97,9 +93,9 @@ export class QueueWorld {
     };
     const policy = { strategy: this.#strategy, isDurable: true, keepMs: 1e9, messagesMax: 1e9, bytesMax: 1e12 };
     this.#owner = new SharedQueues({ self: 0, shardCount: SHARDS, post, policies: () => policy, seed: 7, filters, log: SILENT_LOGGER });
-    for (const log of this.logs) this.#owner.beginLead(log);
     this.#waiting = [];
     this.#owner.host = this.#host();
+    for (const log of this.logs) this.#owner.beginLead(log);
   }
 
   #host(): SharedQueueHost {
@@ -117,6 +113,15 @@ export class QueueWorld {
       topicHash: () => Math.imul(frame[3] + 1, 0x9e37_79b1),
       whenCommitted: (_logs, done) => this.#waiting.push(done),
       extend: (_parts, done) => done(),
+      recall: ([, uid], _group, ticket) => {
+        const session = this.sessions[uid - 1];
+        // What was given to it before arrives first.
+        for (const message of this.toMembers[session.shard].splice(0)) this.#onMessage(session.shard, message);
+        (session.hasEnded ? this.#outbox : session.unsaved).push((owner) => owner.onRecalled(ticket, uid));
+      },
+      whenFrontsCaughtUp: (_fronts, done) => done(),
+      whenHomesServe: (done) => done(),
+      takeTicket: () => ++this.#ticketLast,
       nowMs: () => this.nowMs,
       onDropped: (count, why) => {
         assert.equal(why, 'ended');
@@ -143,6 +148,8 @@ export class QueueWorld {
         this.published[log.records.get(sequence) ?? -1].isQueued = true;
         queue.note(log.id, sequence, 1, 0);
       }
+    this.#outbox.splice(0, this.#applied);
+    this.#applied = 0;
     for (const done of this.#waiting.splice(0)) done([]);
   }
 
@@ -158,7 +165,7 @@ export class QueueWorld {
   join(shard: ShardId, isDurable: boolean, qos: 1 | 2): Session {
     const session: Session = {
       ...{ shard, isDurable, qos, member: 0, isOnline: true, hasEnded: false },
-      ...{ inHand: new Map(), opening: new Map(), own: new Map(), claims: new Map() },
+      ...{ inHand: new Map(), opening: new Map(), own: new Map(), unsaved: [] },
     };
     this.sessions.push(session);
     this.#join(session);
@@ -169,12 +176,18 @@ export class QueueWorld {
     this.#memberLast[session.shard] += 1;
     session.member = this.#memberLast[session.shard];
     const { shard, member, isDurable, qos } = session;
+    const name = isDurable ? (['client', this.#uidOf(session)] as const) : null;
     const window = session.isOnline ? this.#window : 0;
-    this.toOwner[shard].push({ kind: 'shared-join', ticket: 0, member, key: KEY, isDurable, qos, window, hash: member * 7919 });
+    this.toOwner[shard].push({ kind: 'shared-join', ticket: 0, member, key: KEY, session: name, qos, window, hash: member * 7919 });
   }
 
   /** One message arrives, on a random way. @returns false if there is none. */
   arrive(random: SeededRandom): boolean {
+    if (this.#applied < this.#outbox.length && random.below(3) === 0) {
+      this.#outbox[this.#applied](this.#owner);
+      this.#applied += 1;
+      return true;
+    }
     const ways = [...this.toMembers.entries()].flatMap(([shard, queue]) => (queue.length > 0 ? [[shard, true] as const] : []));
     const back = [...this.toOwner.entries()].flatMap(([shard, queue]) => (queue.length > 0 ? [[shard, false] as const] : []));
     const all = [...ways, ...back];
@@ -189,10 +202,6 @@ export class QueueWorld {
   }
 
   #onMessage(shard: ShardId, message: PeerMessage | undefined): void {
-    if (message?.kind === 'shared-kept') {
-      this.#tickets.get(message.ticket)?.();
-      this.#tickets.delete(message.ticket);
-    }
     if (message?.kind === 'shared-given') this.#onGiven(shard, message);
   }
 
@@ -210,8 +219,10 @@ export class QueueWorld {
         continue;
       }
       const isExactly = this.published[record].qos === 2 && session.qos === 2;
-      if (isExactly && session.isDurable) session.opening.set(record, place);
-      else {
+      if (isExactly && session.isDurable) {
+        session.opening.set(record, place);
+        session.unsaved.push((owner) => owner.onTaken(KEY, ids[i], this.#uidOf(session), [sequence]));
+      } else {
         this.#see(session, record);
         session.inHand.set(record, place);
       }
@@ -228,12 +239,9 @@ export class QueueWorld {
       if (session.shard !== shard || session.hasEnded) continue;
       for (const [record, place] of session.opening) {
         session.own.set(record, place);
-        session.claims.set(record, place);
-        const line = this.#lineOf(session.shard, session.member);
-        line.kept.push(...place);
-        line.keptRecords.push(record);
         this.#see(session, record);
       }
+      this.#outbox.push(...session.unsaved.splice(0));
       session.opening.clear();
     }
   }
@@ -275,12 +283,9 @@ export class QueueWorld {
     session.hasEnded = true;
     this.#letGo(session);
     const line = this.#lineOf(session.shard, session.member);
-    for (const [record, place] of session.opening) {
-      line.settled.push(...place);
-      this.published[record].isDropped = true;
-    }
-    for (const record of session.own.keys()) this.published[record].isDropped = true;
-    line.finished += session.own.size;
+    for (const record of [...session.opening.keys(), ...session.own.keys()]) this.published[record].isDropped = true;
+    line.finished += session.opening.size + session.own.size;
+    this.#outbox.push(...session.unsaved.splice(0));
     session.opening.clear();
     session.own.clear();
     this.#tell(session.shard, { kind: 'shared-leave', member: session.member });
@@ -302,13 +307,12 @@ export class QueueWorld {
     for (const [shard, queue] of this.toMembers.entries()) for (const message of queue) this.#dropSettled(shard, message);
     for (const queue of [...this.toMembers, ...this.toOwner]) queue.length = 0;
     for (const lines of this.#lines) lines.clear();
-    this.#tickets.clear();
+    this.#applied = 0;
     for (const log of this.logs) log.crash();
     this.#start();
     this.#memberLast.fill(0);
     for (const session of this.sessions) session.member = 0;
     for (const session of this.sessions) this.#afterCrash(session);
-    for (let shard = 0; shard < SHARDS; shard += 1) this.toOwner[shard].push({ kind: 'shared-ready' });
   }
 
   /** QoS 2 for a member that ends with its connection is settled before it is sent: what is on the way is nobody's. */
@@ -333,7 +337,6 @@ export class QueueWorld {
     this.#memberLast[shard] = 0;
     for (const session of this.sessions) if (session.shard === shard) session.member = 0;
     for (const session of this.sessions) if (session.shard === shard) this.#afterCrash(session);
-    this.toOwner[shard].push({ kind: 'shared-ready' });
   }
 
   #afterCrash(session: Session): void {
@@ -341,40 +344,26 @@ export class QueueWorld {
       if (this.published[record].qos === 2 && session.qos === 2) this.published[record].isDropped = true;
     session.inHand.clear();
     session.opening.clear();
+    session.unsaved.length = 0;
     session.isOnline = false;
     if (!session.isDurable) session.hasEnded = true;
     if (!session.hasEnded) this.#join(session);
-    const claims = new Map([...session.own, ...session.claims]);
-    if (claims.size === 0) return;
-    for (const [record, place] of claims) session.claims.set(record, place);
-    const ticket = this.#ticket(session, [...claims.keys()]);
-    this.toOwner[session.shard].push({ kind: 'shared-claim', ticket, key: KEY, places: [...claims.values()].flat() });
-  }
-
-  #ticket(session: Session, records: readonly number[]): number {
-    this.#ticketLast += 1;
-    this.#tickets.set(this.#ticketLast, () => {
-      for (const record of records) session.claims.delete(record);
-    });
-    return this.#ticketLast;
   }
 
   /** End of a turn of a shard of members. */
   flush(shard: ShardId): void {
     const lines = this.#lines[shard];
-    for (const [member, line] of lines) {
-      const { keptRecords, ...rest } = line;
-      const done: SharedDone = { member, ...rest, refused: [] };
-      const session = this.#sessionOf(shard, member);
-      const ticket = keptRecords.length > 0 && session !== undefined ? this.#ticket(session, keptRecords) : 0;
-      this.toOwner[shard].push({ kind: 'shared-done', ticket, members: [done] });
-    }
+    for (const [member, line] of lines) this.toOwner[shard].push({ kind: 'shared-done', members: [{ member, ...line, refused: [] }] });
     lines.clear();
   }
 
   #tell(shard: ShardId, message: SharedQueueOrder): void {
     this.flush(shard);
     this.toOwner[shard].push(message);
+  }
+
+  #uidOf(session: Session): number {
+    return this.sessions.indexOf(session) + 1;
   }
 
   #sessionOf(shard: ShardId, member: number): Session | undefined {
@@ -384,7 +373,7 @@ export class QueueWorld {
   #lineOf(shard: ShardId, member: number): Line {
     let line = this.#lines[shard].get(member);
     if (line === undefined) {
-      line = { settled: [], kept: [], keptRecords: [], finished: 0, released: [] };
+      line = { settled: [], finished: 0, released: [] };
       this.#lines[shard].set(member, line);
     }
     return line;
