@@ -138,7 +138,12 @@ class Planner {
         }));
       case 'vanish':
         return some(() => ({ kind, client: mqttClient(), awayMs: awayMs() }));
-      case 'pause-shard':
+      case 'pause-shard': {
+        if (this.#chance(0.75)) return [{ kind, shard, forMs: this.#pick([5, 20, 80, 300]) }];
+        // After a second a home gives a session to the next connection without hearing from its holder, which wakes up deposed.
+        const impatient = Object.keys(this.#profiles).filter(() => this.#chance(0.5));
+        return [{ kind, shard, forMs: 1500 }, ...impatient.map((client): Action => ({ kind: 'hop', client, how: 'silent', awayMs: 100 }))];
+      }
       case 'full-link':
         return [{ kind, shard, forMs: this.#pick([5, 20, 80, 300]) }];
       case 'kill-shard':
