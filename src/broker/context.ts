@@ -13,8 +13,7 @@ import type { Connection } from './clients/connection.js';
 import { type PendingRun, PendingRuns } from './clients/pending-runs.js';
 import type { Protocol, ProtocolPeer } from './clients/protocol.js';
 import type { Session } from './clients/session.js';
-import { PullAnswer } from './cursors/pull-answer.js';
-import { RecordTimes } from './cursors/record-times.js';
+import { Pulls } from './cursors/pulls.js';
 import { BacklogSurvey } from './cursors/survey.js';
 import type { Delayed } from './delayed/ports.js';
 import { StreamChanges } from './filters/stream-changes.js';
@@ -24,7 +23,6 @@ import type { ConsumerGroups, CoordinatedTransaction } from './groups/ports.js';
 import { SessionHomes } from './homes/session-homes.js';
 import { Leadership } from './leadership/leadership.js';
 import type { ShardLimits } from './limits.js';
-import { FrameMemories } from './messages/frame-memory.js';
 import { RunView } from './messages/run-view.js';
 import type { StoredRun } from './messages/stored-run.js';
 import type { LogTarget, ShardId } from './model.js';
@@ -51,7 +49,6 @@ import { Staging } from './publish/staging.js';
 import { ClientQuotas } from './quotas/client-quotas.js';
 import type { NodeQuotas } from './quotas/ports.js';
 import type { ReplayLogs } from './replay/ports.js';
-import type { OpenReplay, Replay } from './replay/replay-state.js';
 import { releasePlan } from './routes/plan.js';
 import { RouteCache } from './routes/route-cache.js';
 import { SessionHolder } from './sessions/holder.js';
@@ -161,7 +158,6 @@ export class ShardContext {
   /** Null: nobody listens to events of clients, or to messages. */
   live: LiveEvents | null = null;
   readonly survey: BacklogSurvey = new BacklogSurvey();
-  readonly recordTimes: RecordTimes = new RecordTimes();
   /** What `$SYS` says now. */
   currentValues: CurrentValues = new Map();
   /** The tenants of the node. */
@@ -200,10 +196,6 @@ export class ShardContext {
   readonly shards: readonly ShardId[];
   /** Sessions whose progress is written now and then. */
   readonly lateProgress: Set<Session> = new Set();
-  /** Questions to the logs of this shard that have to wait: the process has no descriptor left, or the link back is full. */
-  readonly unserved: (() => void)[] = [];
-  readonly frameMemories: FrameMemories = new FrameMemories();
-  readonly pullAnswer: PullAnswer = new PullAnswer();
   /** Answers to clients that wait for the disk, the oldest first. */
   readonly lateAnswers: Set<PatientAnswer> = new Set();
   /** The groups that this shard leads, requests to the leader of any group, and the way from one group into another. */
@@ -215,19 +207,13 @@ export class ShardContext {
   readonly holder: SessionHolder;
   /** Messages that wait here to be published. */
   readonly delayed: Delayed;
-  /** Replays that owners of logs are asked for, by ticket; and those that others ask the logs of this shard for. */
-  readonly replays: Map<number, { readonly session: Session; readonly replay: Replay }> = new Map();
-  readonly openReplays: Map<string, OpenReplay> = new Map();
-  readonly replayLogs: ReplayLogs;
   readonly storageUse: StorageUse;
   /** The filters of the sessions whose homes are here, changes of streams, and the publishes that wait for those. */
   readonly watches: Watches = new Watches(this);
   readonly streamChanges: StreamChanges;
   readonly heldRuns: Map<Connection | null, { readonly orderUs: number; maybeRelease(): boolean }[]> = new Map();
   readonly resolveRetained: (topic: string) => LogTarget;
-  /** Questions to owners of logs, by ticket. */
-  readonly pulls: Map<number, Session> = new Map();
-  isPullingHere = false;
+  readonly pulls: Pulls = new Pulls(this);
   /** Work that can wait, in pieces that are short: see `later`. */
   readonly spare: (() => void)[] = [];
   /** Set by the engine: there is some. */
@@ -270,7 +256,6 @@ export class ShardContext {
     this.nowMs = parts.clock.nowMs();
     this.slow = parts.slow === null ? null : new SlowSubscriptions(parts.slow);
     this.delayed = parts.delayed;
-    this.replayLogs = parts.replayLogs;
     this.storageUse = parts.storageUse;
     this.resolveRetained = parts.retained.resolve;
     this.shards = Array.from({ length: parts.shardCount }, (_, shard) => shard);

@@ -5,7 +5,8 @@ import { DROP } from '../telemetry/metrics/drops.js';
 import { topicHashOf, topicOfFrame } from '../wire/frame/frame.js';
 import type { Protocol } from './clients/protocol.js';
 import { type BrokerParts, ShardContext } from './context.js';
-import { onLogOwnerReplaced, onQueueMessage, serveAgain, serveSessions } from './cursors/messages.js';
+import { CursorServer } from './cursors/cursor-server.js';
+import { onQueueMessage, serveSessions } from './cursors/messages.js';
 import { serveRepeated } from './cursors/repeated-ids.js';
 import { writeLateProgress } from './cursors/turn.js';
 import { publishDue } from './delayed/publish-due.js';
@@ -50,8 +51,7 @@ import { LivePushes } from './pushes/live-pushes.js';
 import { PushMarker } from './pushes/push-marker.js';
 import { serveMissed } from './pushes/serve-missed.js';
 import type { ClientQuota } from './quotas/client-quotas.js';
-import { onReplayOwnerReplaced } from './replay/replay.js';
-import { forgetReplaysOf, wakeReplays } from './replay/serve-replay.js';
+import { ReplayServer } from './replay/serve-replay.js';
 import { startRetained } from './retained/retain.js';
 import type { RewriteSettings } from './rewrite/rewrite-rule.js';
 import { compileRewrites } from './rewrite/rewrite-rules.js';
@@ -59,6 +59,7 @@ import { planOf } from './routes/compile-plan.js';
 import { type BrokerRules, takeClientQuotas, takeRules } from './rules.js';
 import { endBanned, endExpired, endUnwelcome, onIdentityChanged } from './sessions/entry-checks.js';
 import { serveExclusive } from './sessions/exclusive.js';
+import { relocateFilters } from './sessions/follow.js';
 import { isKeptFrom, onRightsChanged } from './sessions/rights.js';
 import { onDeadline } from './sessions/session-end.js';
 import { serveHomes } from './sessions/take-over.js';
@@ -85,6 +86,8 @@ export class BrokerEngine {
   /** There is more to do at once, and nothing that will bring a turn. */
   wantsTurn = false;
   #ticks = 0;
+  readonly #cursors: CursorServer;
+  readonly #replays: ReplayServer;
   readonly #pushes: LivePushes;
   readonly #marks: PushMarker;
   readonly #retained: () => readonly LogTarget[];
@@ -106,6 +109,8 @@ export class BrokerEngine {
     runLinks.onLinkRelieved = (shard) => releaseLink(context, shard);
     serveSessions(context);
     serveHomes(context);
+    this.#cursors = new CursorServer(context);
+    this.#replays = new ReplayServer(context, parts.replayLogs);
     this.#pushes = new LivePushes(context);
     this.#marks = new PushMarker(context);
     serveMissed(context, parts.streams);
@@ -301,7 +306,7 @@ export class BrokerEngine {
     onCommitted(context, commit);
     context.leadership.onCommitted();
     context.outbox.onCommitted();
-    if (context.openReplays.size > 0) wakeReplays(context);
+    this.#replays.onCommitted();
     releaseJournal(context);
   }
 
@@ -328,10 +333,8 @@ export class BrokerEngine {
     for (const { peerRoutes } of context.tenants.all()) peerRoutes.get(peer)?.clear();
     context.peers.onShardReplaced(peer);
     onOwnerReplaced(context, peer);
-    onLogOwnerReplaced(context, peer);
+    relocateFilters(context);
     for (const protocol of context.protocolPeers.values()) protocol.onReplaced(peer);
-    forgetReplaysOf(context, peer);
-    onReplayOwnerReplaced(context, peer);
     onQueueOwnerReplaced(context, peer);
     releaseLink(context, peer);
   }
@@ -359,7 +362,7 @@ export class BrokerEngine {
     answerLate(context);
     releaseMetered(context);
     writeLateProgress(context);
-    serveAgain(context);
+    this.#cursors.onTick();
     this.#pushes.onTick();
     this.#marks.onTick();
     context.outbox.onTick();

@@ -6,12 +6,10 @@ import type { Appended } from './publish/appended.js';
   A `done` may be called before the call returns.
 */
 
-import type { GroupId, Sequence } from '../journal/ports.js';
 import type { ShardFilters } from './filters/shard-filters.js';
 import type { GroupPositions, HeldSubscription, LogTarget, Receiver, ShardId, SubscribeRequest, SubscribeResult } from './model.js';
 import type { PeerMessage } from './peer-messages.js';
 import type { PeerRequestMessage } from './peers/ports.js';
-import type { ReplayMessage } from './replay/ports.js';
 import type { RetainedFound, RetainedMessages } from './retained/retained-messages.js';
 import type { SharedChoice, SharedPolicy, SharedQueueMessage, SharedQueueOwner } from './shared/ports.js';
 
@@ -112,87 +110,12 @@ export interface Broker<S> {
 /** Filters of a session, and from where on in groups where it is still before that. */
 export type FilterPositions = readonly (readonly [filter: string, since: GroupPositions])[];
 
-/** Messages of a group that wait for a session: all of them, and stretches of the newest, from the newest back. */
-export interface WeighedGroup {
-  readonly group: GroupId;
-  readonly count: number;
-  readonly stretches: readonly WeighedStretch[];
-}
-
-export interface WeighedStretch {
-  /** Of the first message, and when it was published. */
-  readonly first: Sequence;
-  readonly order: number;
-  readonly messages: number;
-  readonly bytes: number;
-}
-
 /** Between a session that outlives its connection and the owners of the logs that it reads; the protocol understands them. */
 export type QueueMessage =
-  | {
-      readonly kind: 'pull';
-      readonly ticket: number;
-      /** Who asks: what is not for it is passed over. */
-      readonly session: number;
-      /** Which indexes, and from where on if that is further than the group's own position. */
-      readonly filters: FilterPositions;
-      readonly from: GroupPositions;
-      /** Of each group. */
-      readonly messagesMax: number;
-      readonly bytesMax: number;
-    }
-  /** How much there is for the filters, at most. */
-  | { readonly kind: 'count-waiting'; readonly ticket: number; readonly filters: FilterPositions; readonly from: GroupPositions }
-  | {
-      readonly kind: 'waiting';
-      readonly ticket: number;
-      /** What one record matches several times counts several times, and bytes are estimated. `end`: the sequence that the next record gets at least. */
-      readonly groups: readonly (readonly [group: GroupId, count: number, bytes: number, end: Sequence])[];
-    }
-  /** Exactly how much there is, of the newest, up to the limits for each group: where that is near the limits of the session's queue. */
-  | {
-      readonly kind: 'weigh-waiting';
-      readonly ticket: number;
-      readonly session: number;
-      readonly filters: FilterPositions;
-      /** What came since it was counted does not wait: the client is there. */
-      readonly stretches: readonly (readonly [group: GroupId, from: Sequence, end: Sequence])[];
-      readonly messagesMax: number;
-      readonly bytesMax: number;
-    }
-  /** About how much there is for several sessions, and since when: for operators. */
-  | {
-      readonly kind: 'survey';
-      readonly ticket: number;
-      readonly sessions: readonly (readonly [at: number, filters: FilterPositions, from: GroupPositions])[];
-    }
-  /** Those for which there is some. `oldestMs`: milliseconds since the epoch. */
-  | {
-      readonly kind: 'surveyed';
-      readonly ticket: number;
-      readonly found: readonly (readonly [at: number, waiting: number, oldestMs: number])[];
-    }
-  | { readonly kind: 'weighed'; readonly ticket: number; readonly groups: readonly WeighedGroup[] }
   | SharedQueueMessage
   | PeerRequestMessage
-  | {
-      readonly kind: 'pulled';
-      readonly ticket: number;
-      /** In the order of the frames: how many of this group, and the position behind them. Whether nothing was left when it was read. */
-      readonly groups: readonly (readonly [group: GroupId, count: number, next: Sequence, isCaughtUp: boolean])[];
-      /** A 64-bit float, little-endian, for each frame; and when it was published (base/arrival-clock.ts). */
-      readonly sequences: Uint8Array;
-      readonly orders: Uint8Array;
-      /** Numbers of frames that the session published itself, and gets by its subscriptions without No Local alone. */
-      readonly own: readonly number[];
-      /** Records that are left out, for they had expired. */
-      readonly expired: number;
-      /** PUBLISH packets of MQTT 5, one behind the other. */
-      readonly frames: Uint8Array;
-    }
   /** From the engine of a protocol to that of another shard: what it says is its own business. */
   | { readonly kind: 'protocol'; readonly protocol: string; readonly body: unknown }
-  | ReplayMessage
   | { readonly kind: 'forget-session'; readonly session: number };
 
 /** How a broker reaches the other shards of its node. First in, first out per peer. */

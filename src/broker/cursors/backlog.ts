@@ -3,28 +3,25 @@ import type { GroupLog, RecordBatch } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import type { ShardId } from '../model.js';
 import { dropFor } from '../observe/drop-for.js';
-import type { QueueMessage, WeighedGroup } from '../ports.js';
+import type { RequestKind } from '../peers/ports.js';
+import type { FilterPositions } from '../ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import type { GroupCursor } from './group-cursor.js';
 import { pull } from './pull.js';
 import { type Backlog, QueueRoom } from './queue-room.js';
+import { COUNT_WAITING, type CountedGroup, type CountRequest, WEIGH_WAITING, type WeighedGroup } from './requests.js';
 import { wantedOf } from './serve-pull.js';
 import { noteProgress } from './turn.js';
 
 /*
-  The limits of a session's queue, where the queue is the log: when the client is back, the owners of logs are asked how much they have for it.
+  The limits of a session's queue, where the queue is the log: when the client is back, its groups are asked how much they have for it.
 
-    count-waiting -> waiting     at most so much, quickly. That is below the limits nearly always, and nothing is dropped
-    weigh-waiting -> weighed     else, if the oldest go: exactly, so that the session begins where the limits allow
+    count-waiting     at most so much, quickly. That is below the limits nearly always, and nothing is dropped
+    weigh-waiting     else, if the oldest go: exactly, so that the session begins where the limits allow
 
   What is too much is then passed over one by one, in the order of publishing (queue-room.ts, merge.ts).
 */
-
-type CountWaiting = Extract<QueueMessage, { kind: 'count-waiting' }>;
-type Waiting = Extract<QueueMessage, { kind: 'waiting' }>;
-type Weighed = Extract<QueueMessage, { kind: 'weighed' }>;
 
 /** Records that are looked at to know how long the others are. */
 const SAMPLE_RECORDS = 32;
@@ -41,45 +38,73 @@ function limitsOf({ limits }: ShardContext, { identity }: Session): QueueLimits 
 export function countBacklog(context: ShardContext, session: Session): void {
   const { durable } = session;
   if (durable === null) return;
-  ask(context, session, durable, null, (filters, cursors, ticket) => {
-    return { kind: 'count-waiting', ticket, filters, from: cursors.map(({ group, next }) => [group, next] as const) };
+  const filters = durable.positions();
+  askLeaders(context, session, durable, {
+    kind: COUNT_WAITING,
+    weighed: null,
+    requestOf: (cursors) => ({ filters, from: cursors.map(({ group, next }) => [group, next] as const) }),
+    take: (backlog, groups) => {
+      for (const [id, count, bytes, end] of groups) {
+        backlog.messages += count;
+        backlog.bytes += bytes;
+        const cursor = durable.cursors.get(id);
+        if (cursor !== undefined) cursor.waitedBelow = end;
+      }
+    },
   });
 }
 
 function weighBacklog(context: ShardContext, session: Session, durable: DurableSession): void {
   const { queueMessagesMax: messagesMax, queueBytesMax: bytesMax } = limitsOf(context, session);
-  const { uid } = durable;
-  ask(context, session, durable, [], (filters, cursors, ticket) => {
-    const stretches = cursors.map(({ group, next, waitedBelow }) => [group, next, waitedBelow] as const);
-    return { kind: 'weigh-waiting', ticket, session: uid, filters, stretches, messagesMax, bytesMax };
+  const filters = durable.positions();
+  const weighed: WeighedGroup[] = [];
+  askLeaders(context, session, durable, {
+    kind: WEIGH_WAITING,
+    weighed,
+    requestOf: (cursors) => {
+      const stretches = cursors.map(({ group, next, waitedBelow }) => [group, next, waitedBelow] as const);
+      return { session: durable.uid, filters, stretches, messagesMax, bytesMax };
+    },
+    take: (_backlog, groups) => weighed.push(...groups),
   });
 }
 
-function ask(
+/** One question to all groups of a session. */
+interface Round<Request, Answer> {
+  readonly kind: RequestKind<Request, Answer>;
+  readonly weighed: Backlog['weighed'];
+  requestOf(cursors: readonly GroupCursor[]): Request;
+  take(backlog: Backlog, answer: Answer): void;
+}
+
+function askLeaders<Request, Answer>(
   context: ShardContext,
   session: Session,
   durable: DurableSession,
-  weighed: WeighedGroup[] | null,
-  questionOf: (filters: CountWaiting['filters'], cursors: readonly GroupCursor[], ticket: number) => QueueMessage,
+  round: Round<Request, Answer>,
 ): void {
-  const owners = new Set([...durable.cursors.values()].map(({ owner }) => owner));
-  if (owners.size === 0) {
+  const batches = context.peers.byLeader(durable.cursors.values(), ({ group }) => group);
+  if (batches.length === 0) {
     pull(context, session);
     return;
   }
-  durable.backlog = { awaited: owners, messages: 0, bytes: 0, weighed };
-  const filters = durable.positions();
-  for (const owner of [...owners]) {
-    const ticket = context.takeTicket();
-    durable.pulls.set(owner, ticket);
-    context.pulls.set(ticket, session);
-    const cursors = [...durable.cursors.values()].filter((cursor) => cursor.owner === owner);
-    context.broker.sendQueueMessage(owner, questionOf(filters, cursors, ticket));
+  const backlog: Backlog = { awaited: batches.length, messages: 0, bytes: 0, weighed: round.weighed };
+  durable.backlog = backlog;
+  for (const cursors of batches) {
+    const groups = cursors.map(({ group }) => group);
+    context.pulls.ask(durable, round.kind, groups, round.requestOf(cursors), (answer) => {
+      if (durable.backlog !== backlog) return;
+      // If a lead has ended, the messages of its groups are not counted.
+      if (answer !== null) round.take(backlog, answer);
+      backlog.awaited -= 1;
+      if (backlog.awaited === 0) onAllAnswered(context, session, durable, backlog);
+    });
   }
 }
 
-export function onCountWaiting(context: ShardContext, from: ShardId, { ticket, filters, from: positions }: CountWaiting): void {
-  const groups: [number, number, number, number][] = [];
+/** On the shard that leads the groups. @throws StoreError busy. */
+export function countWaiting(context: ShardContext, { filters, from: positions }: CountRequest): CountedGroup[] {
+  const groups: CountedGroup[] = [];
   for (const [id, start] of positions) {
     const log = context.journal.group(id);
     if (log === undefined) continue;
@@ -93,11 +118,11 @@ export function onCountWaiting(context: ShardContext, from: ShardId, { ticket, f
     }
     if (count > 0) groups.push([id, count, count * meanBytes(log, filters, start), log.nextSequence]);
   }
-  context.broker.sendQueueMessage(from, { kind: 'waiting', ticket, groups });
+  return groups;
 }
 
 /** Of a record that the filters have. */
-function meanBytes(log: GroupLog, filters: CountWaiting['filters'], start: number): number {
+function meanBytes(log: GroupLog, filters: FilterPositions, start: number): number {
   const wanted = wantedOf(log, filters, start, SAMPLE_RECORDS);
   let bytes = 0;
   let count = 0;
@@ -109,45 +134,7 @@ function meanBytes(log: GroupLog, filters: CountWaiting['filters'], start: numbe
   return count === 0 ? 0 : bytes / count;
 }
 
-export function onWaiting(context: ShardContext, from: ShardId, { ticket, groups }: Waiting): void {
-  const asked = sessionOf(context, from, ticket);
-  if (asked === null) return;
-  const { session, durable, backlog } = asked;
-  for (const [id, count, bytes, end] of groups) {
-    backlog.messages += count;
-    backlog.bytes += bytes;
-    const cursor = durable.cursors.get(id);
-    if (cursor !== undefined) cursor.waitedBelow = end;
-  }
-  ownerAnswered(context, session, durable, from);
-}
-
-export function onWeighed(context: ShardContext, from: ShardId, { ticket, groups }: Weighed): void {
-  const asked = sessionOf(context, from, ticket);
-  if (asked === null) return;
-  const { session, durable, backlog } = asked;
-  backlog.weighed?.push(...groups);
-  ownerAnswered(context, session, durable, from);
-}
-
-function sessionOf(
-  context: ShardContext,
-  from: ShardId,
-  ticket: number,
-): { readonly session: Session; readonly durable: DurableSession; readonly backlog: Backlog } | null {
-  const session = context.pulls.get(ticket);
-  context.pulls.delete(ticket);
-  const durable = session?.durable ?? null;
-  if (session === undefined || durable === null) return null;
-  durable.pulls.delete(from);
-  const { backlog } = durable;
-  return backlog === null ? null : { session, durable, backlog };
-}
-
-/** An owner has told what it has, or is gone: then its messages are not counted. */
-export function ownerAnswered(context: ShardContext, session: Session, durable: DurableSession, owner: ShardId): void {
-  const { backlog } = durable;
-  if (backlog === null || !backlog.awaited.delete(owner) || backlog.awaited.size > 0) return;
+function onAllAnswered(context: ShardContext, session: Session, durable: DurableSession, backlog: Backlog): void {
   durable.backlog = null;
   const { queueMessagesMax, queueBytesMax } = limitsOf(context, session);
   const { queueDropsOldest } = context.limits;

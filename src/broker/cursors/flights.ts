@@ -13,8 +13,7 @@ import { wayOf } from '../routes/way.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import { AWAITS_PUBREC, type InFlight, Outbound } from '../sessions/outbound.js';
 import { handedOver, sharedPlace } from '../shared/places.js';
-import type { Pulled } from './pull-answer.js';
-import { FETCH_RECORDS } from './serve-pull.js';
+import { FETCH_RECORDS, type Pulled } from './requests.js';
 
 /**
  * Deliveries of QoS 2 that an earlier process sent: before the first reconnect is answered their messages are fetched from the log, so that

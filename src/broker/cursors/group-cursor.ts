@@ -1,6 +1,5 @@
 import { assert } from '../../base/assert.js';
 import type { GroupId, Sequence } from '../../journal/ports.js';
-import type { ShardId } from '../model.js';
 import { Arrivals } from './arrivals.js';
 
 const HEAD_MAX = 256;
@@ -22,8 +21,6 @@ export type SettledStretch = readonly [first: Sequence, last: Sequence, count: n
 */
 export class GroupCursor {
   readonly group: GroupId;
-  /** The shard that has the log. */
-  readonly owner: ShardId;
   isLive = false;
   readonly arrivals: Arrivals = new Arrivals();
   /** What waited when the client came back is below: the limits of the queue are about that. */
@@ -37,9 +34,8 @@ export class GroupCursor {
   /** Rising, and apart from `sequences`: behind a message that is not settled for long there may be any number. */
   #stretches: SettledStretch[] = [];
 
-  constructor(group: GroupId, owner: ShardId, next: Sequence) {
+  constructor(group: GroupId, next: Sequence) {
     this.group = group;
-    this.owner = owner;
     this.#next = next;
     this.#fetched = next;
   }

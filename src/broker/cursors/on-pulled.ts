@@ -5,9 +5,8 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { FrameMemory } from '../messages/frame-memory.js';
 import { describeRun } from '../messages/run-view.js';
-import type { Receiver, ShardId } from '../model.js';
+import type { Receiver } from '../model.js';
 import { dropFor } from '../observe/drop-for.js';
-import type { QueueMessage } from '../ports.js';
 import { routeOf } from '../publish/spread.js';
 import { type Way, wayOf } from '../routes/way.js';
 import type { DurableSession } from '../sessions/durable-session.js';
@@ -15,21 +14,15 @@ import { mayReceive } from '../sessions/rights.js';
 import { isOfDowngraded } from './downgraded.js';
 import type { GroupCursor } from './group-cursor.js';
 import { mergeArrivals } from './merge.js';
-
-type Pulled = Extract<QueueMessage, { kind: 'pulled' }>;
+import type { Pulled } from './requests.js';
 
 /** Frames that wait as one run. */
 const RUN_FRAMES_MAX = 256;
 
-/** An owner of logs has answered. */
-export function onPulled(context: ShardContext, from: ShardId, message: Pulled): void {
-  const session = context.pulls.get(message.ticket);
-  if (session === undefined) return;
-  context.pulls.delete(message.ticket);
+/** The leader of some groups has answered. */
+export function onPulled(context: ShardContext, session: Session, message: Pulled): void {
   const { durable } = session;
-  if (durable === null) return;
-  durable.pulls.delete(from);
-  if (session.slot < 0) return;
+  if (durable === null || session.slot < 0) return;
   dropFor(context, session, DROP.expired, message.expired);
   const reader = new PulledRuns(context, session, durable, message);
   for (const [group, count, next, isCaughtUp] of message.groups) {
@@ -85,7 +78,7 @@ class PulledRuns {
     this.#context = context;
     this.#session = session;
     this.#durable = durable;
-    this.#memory = context.frameMemories.take(frames.length);
+    this.#memory = context.pulls.memories.take(frames.length);
     this.#memory.use(1); // This reader.
     this.#memory.bytes.set(frames);
     this.#frames = this.#memory.bytes;

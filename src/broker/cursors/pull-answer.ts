@@ -1,8 +1,7 @@
 import type { Sequence } from '../../journal/ports.js';
 import { FrameSink } from '../../wire/frame/frame-sink.js';
-import type { QueueMessage } from '../ports.js';
+import type { Pulled } from './requests.js';
 
-export type Pulled = Omit<Extract<QueueMessage, { kind: 'pulled' }>, 'kind' | 'ticket'>;
 type PulledGroup = Pulled['groups'][number];
 
 const FRAMES_FIRST = 1024;

@@ -1,11 +1,11 @@
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { Delivery } from '../messages/stored-run.js';
-import type { ShardId } from '../model.js';
-import type { QueueMessage } from '../ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import type { GroupCursor } from './group-cursor.js';
 import { mergeArrivals } from './merge.js';
+import { onPulled } from './on-pulled.js';
+import { PULL, type PullRequest } from './requests.js';
 
 /** More is pulled when fewer messages than this, and less than one pull brings, wait in the session's own queue. */
 const QUEUE_LOW = 512;
@@ -22,21 +22,24 @@ const LIVE_QUEUE_MAX = 1024;
 /** Of a group that has caught up before the others: what it is pushed meanwhile, and not more. */
 const ARRIVALS_MAX = 256;
 
-/** Asks the owners of logs for what the session has not got, where it is behind. Costs nothing where it is not. */
+/** Asks the log groups for what the session has not got, where it is behind. Costs nothing where it is not. */
 export function pull(context: ShardContext, session: Session): void {
   const { durable } = session;
   if (durable === null || durable.isLive || session.slot < 0 || session.isCongested || durable.backlog !== null) return;
   const { queue } = session;
   if (session.isFullForNow || (queue !== null && (queue.length >= QUEUE_LOW || queue.bytes >= PULL_BYTES))) return;
   let groups = 0;
-  for (const cursor of durable.cursors.values()) if (isHungry(cursor)) groups += 1;
-  if (groups === 0) {
-    mergeArrivals(context, session, durable); // It has no groups yet, or all have caught up.
-    return;
+  let isAllAsked = true;
+  for (const cursor of durable.cursors.values()) {
+    if (!isHungry(cursor)) continue;
+    groups += 1;
+    isAllAsked &&= durable.pulls.has(cursor.group);
   }
-  // An owner may answer within the call, and others be asked then.
-  for (const cursor of durable.cursors.values())
-    if (isHungry(cursor) && !durable.pulls.has(cursor.owner)) pullFrom(context, session, durable, cursor.owner, groups);
+  if (groups === 0) mergeArrivals(context, session, durable); // It has no groups yet, or all have caught up.
+  if (isAllAsked) return;
+  // A leader may answer within the call, and others be asked then. Each has one request of the session at a time.
+  for (const cursors of context.peers.byLeader(durable.cursors.values(), ({ group }) => group))
+    if (!cursors.some(({ group }) => durable.pulls.has(group))) pullFrom(context, session, durable, cursors.filter(isHungry), groups);
 }
 
 /** Nothing can be merged before this one has answered. */
@@ -44,37 +47,26 @@ function isHungry({ isLive, arrivals }: GroupCursor): boolean {
   return !isLive && arrivals.length === 0;
 }
 
-function pullFrom(context: ShardContext, session: Session, durable: DurableSession, owner: ShardId, groups: number): void {
-  const from: [number, number][] = [];
-  for (const cursor of durable.cursors.values()) if (cursor.owner === owner && isHungry(cursor)) from.push([cursor.group, cursor.fetched]);
-  const ticket = context.takeTicket();
-  durable.pulls.set(owner, ticket);
-  context.pulls.set(ticket, session);
-  const question: QueueMessage = {
-    kind: 'pull',
-    ticket,
+/** @param groups how many share the limits of one pull. */
+function pullFrom(context: ShardContext, session: Session, durable: DurableSession, cursors: readonly GroupCursor[], groups: number): void {
+  if (cursors.length === 0) return;
+  const request: PullRequest = {
     session: durable.uid,
     filters: durable.positions(),
-    from,
+    from: cursors.map(({ group, fetched }) => [group, fetched]),
     messagesMax: session.isRestricted ? RESTRICTED_MESSAGES : Math.max(GROUP_MESSAGES, Math.ceil(PULL_MESSAGES / groups)),
     bytesMax: session.isRestricted ? RESTRICTED_BYTES : Math.max(GROUP_BYTES, Math.ceil(PULL_BYTES / groups)),
   };
-  if (owner !== context.broker.shard) context.broker.sendQueueMessage(owner, question);
-  else if (context.isPullingHere) context.later(() => pullHere(context, question));
-  else pullHere(context, question);
+  const asked = cursors.map(({ group }) => group);
+  context.pulls.ask(durable, PULL, asked, request, (pulled) => {
+    if (pulled === null) pull(context, session);
+    else onPulled(context, session, pulled);
+  });
 }
 
-/** This shard answers within the call. Pages that have nothing for the session would follow each other there, until the stack is full. */
-function pullHere(context: ShardContext, question: QueueMessage): void {
-  context.isPullingHere = true;
-  context.broker.sendQueueMessage(context.broker.shard, question);
-  context.isPullingHere = false;
-}
-
-/** The client went away, or the owner did: answers that are under way are not waited for. */
+/** The client went away: answers that are under way are not waited for. */
 export function forgetPulls(context: ShardContext, durable: DurableSession): void {
-  for (const ticket of durable.pulls.values()) context.pulls.delete(ticket);
-  durable.pulls.clear();
+  context.pulls.forget(durable);
   durable.backlog = null;
 }
 
@@ -99,7 +91,7 @@ export function takePush(context: ShardContext, session: Session, durable: Durab
   if (cursor === undefined) {
     if (session.slot < 0) return PUSH.left;
     // Its subscription is under way. What comes meanwhile is noted, or it would come again from the log.
-    cursor = durable.cursorAt(logGroup, context.ownerOfGroup(logGroup), sequence);
+    cursor = durable.cursorAt(logGroup, sequence);
     cursor.isLive = true;
   }
   if (!cursor.isLive) return PUSH.left;

@@ -1,8 +1,9 @@
-import type { ShardId } from '../model.js';
-import type { WeighedGroup } from '../ports.js';
-/** What the owners of logs have told, and who still has to. */
+import type { WeighedGroup } from './requests.js';
+
+/** What the leaders of a session's groups have told so far. */
 export interface Backlog {
-  readonly awaited: Set<ShardId>;
+  /** How many have yet to answer. */
+  awaited: number;
   messages: number;
   bytes: number;
   /** Null: it is only counted. */

@@ -1,22 +1,15 @@
 import type { GroupLog, RecordBatch, Sequence } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
 import { addPlainRecord, isPlainRecord, messageOf, orderOf } from '../messages/record.js';
-import type { ShardId } from '../model.js';
-import type { Call, RequestKind } from '../peers/ports.js';
-import type { QueueMessage } from '../ports.js';
-import type { PullAnswer, Pulled } from './pull-answer.js';
-
-type Pull = Extract<QueueMessage, { kind: 'pull' }>;
-
-/** Asks for the records with exactly these sequences, which must rise. */
-export const FETCH_RECORDS: RequestKind<readonly Sequence[], Pulled> = { name: 'fetch-records', whenLeadEnds: 'ask-again' };
+import type { FilterPositions } from '../ports.js';
+import type { PullAnswer } from './pull-answer.js';
+import type { Pulled, PullRequest } from './requests.js';
 
 /** No session has this number. */
 const NOBODY = 0;
 
-/** A session of this or another shard asks for what the indexes of its filters have. */
-export function onPull(context: ShardContext, from: ShardId, message: Pull): void {
-  const answer = context.pullAnswer;
+/** Reads what the indexes of a session's filters have. @throws StoreError busy. */
+export function readPulled(context: ShardContext, answer: PullAnswer, message: PullRequest): Pulled {
   const visit = collect(context, answer, message.session);
   for (const [id, start] of message.from) {
     const log = context.journal.group(id);
@@ -28,14 +21,13 @@ export function onPull(context: ShardContext, from: ShardId, message: Pull): voi
     const next = isCaughtUp ? Math.max(start, log.nextSequence) : taken === 0 ? start : wanted.sequences[taken - 1] + 1;
     answer.groups.push([id, answer.count - before, next, isCaughtUp]);
   }
-  context.broker.sendQueueMessage(from, { kind: 'pulled', ticket: message.ticket, ...answer.take() });
+  return answer.take();
 }
 
-/** Exactly these records, as far as they are there. */
-export function onFetch(context: ShardContext, sequences: readonly Sequence[], call: Call<Pulled>): void {
-  const answer = context.pullAnswer;
-  call.log.readRecords(Float64Array.from(sequences), 0, sequences.length, Number.POSITIVE_INFINITY, collect(context, answer, NOBODY));
-  call.answer(answer.take());
+/** Reads exactly these records, as far as they are there. @throws StoreError busy. */
+export function readExactly(context: ShardContext, answer: PullAnswer, log: GroupLog, sequences: readonly Sequence[]): Pulled {
+  log.readRecords(Float64Array.from(sequences), 0, sequences.length, Number.POSITIVE_INFINITY, collect(context, answer, NOBODY));
+  return answer.take();
 }
 
 /** @param session for which they are. */
@@ -69,7 +61,7 @@ export interface Wanted {
 }
 
 /** What the indexes of the filters have from `start` on, each record once, at most `limit`. */
-export function wantedOf(log: GroupLog, filters: Pull['filters'], start: Sequence, limit: number): Wanted {
+export function wantedOf(log: GroupLog, filters: FilterPositions, start: Sequence, limit: number): Wanted {
   const lists: Float64Array[] = [];
   let end = Number.POSITIVE_INFINITY;
   for (const [filter, since] of filters) {

@@ -1,13 +1,14 @@
 import type { GroupLog, Sequence } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
-import type { ShardId } from '../model.js';
-import type { FilterPositions, QueueMessage } from '../ports.js';
+import type { FilterPositions } from '../ports.js';
+import type { RecordTimes } from './record-times.js';
+import type { SurveyedSession, SurveyFinding } from './requests.js';
 
 const FIRST = new Float64Array(1);
 
 /** On the shard that has the logs. @throws StoreError busy: ask again later. */
-export function onSurvey(context: ShardContext, from: ShardId, { ticket, sessions }: Extract<QueueMessage, { kind: 'survey' }>): void {
-  const found: (readonly [at: number, waiting: number, oldestMs: number])[] = [];
+export function surveyLogs(context: ShardContext, times: RecordTimes, sessions: readonly SurveyedSession[]): SurveyFinding[] {
+  const found: SurveyFinding[] = [];
   for (const [at, filters, groups] of sessions) {
     let waiting = 0;
     let oldestMs = Number.POSITIVE_INFINITY;
@@ -17,11 +18,11 @@ export function onSurvey(context: ShardContext, from: ShardId, { ticket, session
       const ofGroup = waitingIn(log, filters, next);
       if (ofGroup === 0) continue;
       waiting += ofGroup;
-      oldestMs = Math.min(oldestMs, context.recordTimes.of(log, FIRST[0], context.nowMs));
+      oldestMs = Math.min(oldestMs, times.of(log, FIRST[0], context.nowMs));
     }
     if (waiting > 0) found.push([at, waiting, oldestMs]);
   }
-  context.broker.sendQueueMessage(from, { kind: 'surveyed', ticket, found });
+  return found;
 }
 
 /** What several filters match counts for each of them. The first is in FIRST. */

@@ -1,18 +1,14 @@
 import type { Clock } from '../../base/clock.js';
-import type { Sequence } from '../../journal/ports.js';
+import type { GroupId, Sequence } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
-import type { GroupPositions, ShardId } from '../model.js';
-import type { FilterPositions, QueueMessage } from '../ports.js';
+import type { GroupRequests } from '../peers/ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
+import { SURVEY, type SurveyedSession, type SurveyFinding } from './requests.js';
 
 /*
   How much the logs have for sessions that do not take it now, and since when: so that operators see who is behind. Nobody is told that while it
-  happens; the owners of logs are asked when somebody wants a list, for some sessions at a time, each in a turn for work that can wait:
-
-    survey -> surveyed        of 64 sessions; the next 64 follow when all owners have answered
+  happens; the log groups are asked when somebody wants a list, for 64 sessions at a time, each batch in a turn for work that can wait.
 */
-
-type Surveyed = Extract<QueueMessage, { kind: 'surveyed' }>;
 
 const SESSIONS_MAX = 64;
 /** Sessions that are looked at for those. */
@@ -21,22 +17,23 @@ const LOOKS_MAX = 1000;
 const FRESH_TIMES = 20;
 const QUICK_MS = 100;
 
-/** An owner that has not answered by then is left out. */
+/** A leader that has not answered by then is left out. */
 const ANSWER_MS_MAX = 1000;
 
 /** What it needs of its shard. */
 export interface SurveyHost {
   readonly clock: Clock;
   readonly sessions: ReadonlyMap<string, Session>;
-  readonly broker: { sendQueueMessage(to: ShardId, message: QueueMessage): void };
+  readonly peers: Pick<GroupRequests, 'ask' | 'forget' | 'byLeader'>;
   later(run: () => void): void;
-  takeTicket(): number;
 }
 
-/** What owners of logs are asked now. */
+/** The sessions that the groups are asked about now. */
 interface Batch {
   readonly sessions: readonly DurableSession[];
-  readonly awaited: Map<number, ShardId>;
+  readonly tickets: number[];
+  /** How many leaders have yet to answer. */
+  awaited: number;
   readonly askedMs: number;
   readonly waiting: number[];
   readonly oldestMs: number[];
@@ -64,28 +61,11 @@ export class BacklogSurvey {
       await new Promise<void>((resolve) => this.#waiters.push(resolve));
   }
 
-  onSurveyed(host: SurveyHost, { ticket, found }: Surveyed): void {
-    const batch = this.#batch;
-    if (batch === null || !batch.awaited.delete(ticket)) return;
-    for (const [at, waiting, oldestMs] of found) {
-      batch.waiting[at] += waiting;
-      if (waiting > 0) batch.oldestMs[at] = Math.min(batch.oldestMs[at], oldestMs);
-    }
-    this.#maybeNext(host, batch);
-  }
-
-  /** What it has is not known this time. */
-  onOwnerReplaced(host: SurveyHost, owner: ShardId): void {
-    const batch = this.#batch;
-    if (batch === null) return;
-    for (const [ticket, asked] of batch.awaited) if (asked === owner) batch.awaited.delete(ticket);
-    this.#maybeNext(host, batch);
-  }
-
   onTick(host: SurveyHost): void {
     const batch = this.#batch;
     if (batch === null || host.clock.monotonicMs() - batch.askedMs < ANSWER_MS_MAX) return;
-    batch.awaited.clear();
+    for (const ticket of batch.tickets) host.peers.forget(ticket);
+    batch.awaited = 0;
     this.#maybeNext(host, batch);
   }
 
@@ -106,33 +86,41 @@ export class BacklogSurvey {
   }
 
   #ask(host: SurveyHost, sessions: readonly DurableSession[]): void {
-    const byOwner = new Map<ShardId, [number, FilterPositions, GroupPositions][]>();
-    for (const [at, durable] of sessions.entries()) {
-      const filters = durable.positions();
-      const places = new Map<ShardId, (readonly [number, Sequence])[]>();
-      for (const { group, owner, next, isLive } of durable.cursors.values()) {
-        if (isLive) continue;
-        const ofOwner = places.get(owner);
-        if (ofOwner === undefined) places.set(owner, [[group, next]]);
-        else ofOwner.push([group, next]);
-      }
-      for (const [owner, from] of places) byOwner.set(owner, [...(byOwner.get(owner) ?? []), [at, filters, from]]);
-    }
+    const filters = sessions.map((durable) => durable.positions());
+    const places = sessions.flatMap(({ cursors }, at) =>
+      [...cursors.values()].filter(({ isLive }) => !isLive).map(({ group, next }) => ({ at, group, next })),
+    );
+    const byLeader = host.peers.byLeader(places, ({ group }) => group);
     const batch: Batch = {
       sessions,
-      awaited: new Map([...byOwner.keys()].map((owner) => [host.takeTicket(), owner])),
+      tickets: [],
+      awaited: byLeader.length,
       askedMs: host.clock.monotonicMs(),
       waiting: sessions.map(() => 0),
       oldestMs: sessions.map(() => Number.POSITIVE_INFINITY),
     };
     this.#batch = batch;
-    if (batch.awaited.size === 0) this.#maybeNext(host, batch);
-    for (const [ticket, owner] of [...batch.awaited])
-      host.broker.sendQueueMessage(owner, { kind: 'survey', ticket, sessions: byOwner.get(owner) ?? [] });
+    if (batch.awaited === 0) this.#maybeNext(host, batch);
+    for (const ofLeader of byLeader) {
+      const positions = new Map<number, (readonly [GroupId, Sequence])[]>();
+      for (const { at, group, next } of ofLeader) positions.set(at, [...(positions.get(at) ?? []), [group, next]]);
+      const request = [...positions].map(([at, from]): SurveyedSession => [at, filters[at], from]);
+      // If a lead ends, what its groups have is not known this time.
+      batch.tickets.push(host.peers.ask(SURVEY, ofLeader[0].group, request, (found) => this.#onAnswer(host, batch, found ?? [])));
+    }
+  }
+
+  #onAnswer(host: SurveyHost, batch: Batch, found: readonly SurveyFinding[]): void {
+    for (const [at, waiting, oldestMs] of found) {
+      batch.waiting[at] += waiting;
+      batch.oldestMs[at] = Math.min(batch.oldestMs[at], oldestMs);
+    }
+    batch.awaited -= 1;
+    this.#maybeNext(host, batch);
   }
 
   #maybeNext(host: SurveyHost, { sessions, awaited, waiting, oldestMs }: Batch): void {
-    if (awaited.size > 0) return;
+    if (awaited > 0) return;
     this.#batch = null;
     for (const [at, durable] of sessions.entries()) {
       durable.waitingInLogs = waiting[at];

@@ -3,12 +3,10 @@ import { isBusy } from '../../storage/ports.js';
 import { contentLength } from '../../wire/frame/frame.js';
 import type { ShardContext } from '../context.js';
 import { isPlainRecord, messageOf, orderOf } from '../messages/record.js';
-import type { ShardId } from '../model.js';
-import type { QueueMessage, WeighedGroup, WeighedStretch } from '../ports.js';
+import type { Call } from '../peers/ports.js';
 import { readLater } from '../read-later.js';
+import type { WeighedGroup, WeighedStretch, WeighRequest } from './requests.js';
 import { wantedOf } from './serve-pull.js';
-
-type WeighWaiting = Extract<QueueMessage, { kind: 'weigh-waiting' }>;
 
 /** Sequences of an index that one turn reads, and records. */
 const SEQUENCES_STEP = 16_384;
@@ -19,16 +17,17 @@ const STRETCH_BYTES = 512 * 1024;
  * Counts exactly what waits for a session, and weighs the newest of it, back to where the session's limits end. Each piece has a turn of its
  * own: that may be 100,000 messages.
  */
-export function onWeighWaiting(context: ShardContext, from: ShardId, question: WeighWaiting): void {
+export function onWeighWaiting(context: ShardContext, question: WeighRequest, call: Call<readonly WeighedGroup[]>): void {
   const groups: WeighedGroup[] = [];
   const left = question.stretches.flatMap(([id, start, end]) => {
     const log = context.journal.group(id);
     return log === undefined ? [] : [new Weighing(context, log, question, start, end)];
   });
   const step = (): void => {
+    if (!call.isOpen) return;
     const weighing = left[0];
     if (weighing === undefined) {
-      context.broker.sendQueueMessage(from, { kind: 'weighed', ticket: question.ticket, groups });
+      call.answer(groups);
       return;
     }
     try {
@@ -49,7 +48,7 @@ export function onWeighWaiting(context: ShardContext, from: ShardId, question: W
 class Weighing {
   readonly #context: ShardContext;
   readonly #log: GroupLog;
-  readonly #question: WeighWaiting;
+  readonly #question: WeighRequest;
   #next: Sequence;
   readonly #end: Sequence;
   /** The newest that were found, as many as the limit of messages allows and some more. */
@@ -60,7 +59,7 @@ class Weighing {
   #messages = 0;
   #bytes = 0;
 
-  constructor(context: ShardContext, log: GroupLog, question: WeighWaiting, start: Sequence, end: Sequence) {
+  constructor(context: ShardContext, log: GroupLog, question: WeighRequest, start: Sequence, end: Sequence) {
     this.#context = context;
     this.#log = log;
     this.#question = question;

@@ -148,8 +148,8 @@ export function showSession(context: ShardContext, key: string): SessionDetails 
     ...summaryOf(context, session),
     queuedBytes: session.queue?.bytes ?? 0,
     filters: context.broker.subscriptionsOf(session).map(({ filter, options }) => ({ filter: plainFilter(filter), options })),
-    cursors: [...(durable?.cursors.values() ?? [])].map(({ group, owner, floor, next, length, isLive }) => {
-      return { group, owner, floor, next, taken: length, isLive };
+    cursors: [...(durable?.cursors.values() ?? [])].map(({ group, floor, next, length, isLive }) => {
+      return { group, owner: context.ownerOfGroup(group), floor, next, taken: length, isLive };
     }),
     will:
       will === null
@@ -207,11 +207,11 @@ function summaryOf(context: ShardContext, session: Session): SessionSummary {
     inFlight: (session.outbound?.inFlight ?? 0) + (durable?.restored?.flights.length ?? 0),
     drops: dropsNow(context, session),
     behindMs: behindOf(context, session),
-    position: durable === null ? null : positionOf(durable),
+    position: durable === null ? null : positionOf(context, durable),
   };
 }
 
-function positionOf(durable: DurableSession): SessionPosition | null {
+function positionOf(context: ShardContext, durable: DurableSession): SessionPosition | null {
   const groups = [...durable.cursors.values()].flatMap((cursor) => {
     if (cursor.isLive) return []; // What is committed is pushed to it.
     let taken = 0;
@@ -219,7 +219,7 @@ function positionOf(durable: DurableSession): SessionPosition | null {
       if (sequence >= cursor.next) taken += 1;
     });
     for (const [first, , count] of cursor.stretches) if (first >= cursor.next) taken += count;
-    return [[cursor.group, cursor.owner, cursor.next, taken] as const];
+    return [[cursor.group, context.ownerOfGroup(cursor.group), cursor.next, taken] as const];
   });
   if (groups.length === 0 || durable.filters.size === 0) return null;
   return { filters: [...durable.filters].map(([filter, since]) => [filter, [...since]] as const), groups };

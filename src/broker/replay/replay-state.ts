@@ -1,15 +1,12 @@
-import type { Offset, PartitionKey } from '../../journal/ports.js';
-import type { ShardId } from '../model.js';
-import type { ReplayMessage, ReplayPlaces } from './ports.js';
+import type { GroupId } from '../../journal/ports.js';
+import type { ReplayPlaces } from './ports.js';
 
-type Question = Extract<ReplayMessage, { kind: 'replay' }>;
-
-/** What one owner of logs still has for a replay. */
-export interface OwnerSide {
-  readonly owner: ShardId;
+/** How far a replay is in the groups of one leader. */
+export interface ReplayPart {
+  readonly groups: readonly GroupId[];
   places: ReplayPlaces;
-  /** Of the question under way; 0: none. */
-  ticket: number;
+  /** The request that is under way; null: none. */
+  asked: { readonly id: number; readonly ticket: number } | null;
   /** The last record of each topic is still to be found; where those are that are still to be read. */
   wantsLatest: boolean;
   chosen: ReplayPlaces;
@@ -24,16 +21,5 @@ export interface Replay {
   readonly identifiers: Uint8Array | null;
   readonly fromMs: number;
   readonly sinceMs: number;
-  readonly owners: readonly OwnerSide[];
-}
-
-/** A question that is not answered yet. */
-export interface OpenReplay {
-  readonly from: ShardId;
-  readonly question: Question;
-  readonly places: Map<PartitionKey, Offset>;
-  /** Of `latest`: by topic, that of the longest ago first. */
-  readonly latest: Map<string, { readonly place: readonly [PartitionKey, Offset]; readonly timestampMs: number }>;
-  /** It is at the end, and goes on after a commit. */
-  isAtEnd: boolean;
+  readonly parts: readonly ReplayPart[];
 }

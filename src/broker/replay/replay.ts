@@ -4,19 +4,18 @@ import { encodeSubscriptionIdentifiers } from '../../wire/frame/properties.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { storeRun } from '../messages/run-view.js';
-import type { ShardId } from '../model.js';
 import { enqueue } from '../sessions/enqueue.js';
 import { rightsOf } from '../sessions/rights.js';
-import type { ReplayMessage } from './ports.js';
+import { END_REPLAY, READ_REPLAY, type Replayed, type ReplayRequest } from './ports.js';
 import { parseReplay } from './replay-filter.js';
-import type { OwnerSide, Replay } from './replay-state.js';
+import type { Replay, ReplayPart } from './replay-state.js';
 
 /*
-  Subscriptions that begin in the past, and go on with what comes: they read the log, and nothing but the log. Each owner of logs is asked for a piece
+  Subscriptions that begin in the past, and go on with what comes: they read the log, and nothing but the log. The leader of each log group is asked for a piece
   when little waits in the session's queue; at the end of its logs it answers when there is more.
 
-    session ------- replay ------->  owner        piece by piece, from the places that the answer before ended with
-            <------ replayed ------
+    session ------- read-replay -->  leader       piece by piece, from the places that the answer before ended with
+            <------ answer --------
 
   A replay ends with its connection.
 */
@@ -43,7 +42,9 @@ export function startReplay(
     identifiers: identifier === 0 ? null : encodeSubscriptionIdentifiers([identifier]),
     fromMs: parsed.fromMs,
     sinceMs: context.nowMs,
-    owners: context.shards.map((owner) => ({ owner, places: [], ticket: 0, wantsLatest: parsed.isLast, chosen: [] })),
+    parts: context.peers
+      .byLeader(context.journal.allGroups, (group) => group)
+      .map((groups) => ({ groups, places: [], asked: null, wantsLatest: parsed.isLast, chosen: [] })),
   });
   goOnWithReplays(context, session);
 }
@@ -54,10 +55,10 @@ export function endReplay(context: ShardContext, session: Session, text: string)
   if (ended === undefined) return false;
   const left = (session.replays ?? []).filter((replay) => replay !== ended);
   session.replays = left.length === 0 ? null : left;
-  for (const side of ended.owners) {
-    if (side.ticket === 0) continue;
-    context.replays.delete(side.ticket);
-    context.broker.sendQueueMessage(side.owner, { kind: 'replay-end', ticket: side.ticket });
+  for (const { groups, asked } of ended.parts) {
+    if (asked === null) continue;
+    context.peers.forget(asked.ticket);
+    context.peers.tell(END_REPLAY, groups[0], asked.id);
   }
   return true;
 }
@@ -71,37 +72,31 @@ export function endReplays(context: ShardContext, session: Session): void {
 export function goOnWithReplays(context: ShardContext, session: Session): void {
   if (session.replays === null || session.slot < 0 || session.isCongested) return;
   if (session.queue !== null && session.queue.length >= QUEUE_LOW) return;
-  for (const replay of session.replays) for (const side of replay.owners) if (side.ticket === 0) ask(context, session, replay, side);
+  for (const replay of session.replays) for (const part of replay.parts) if (part.asked === null) ask(context, session, replay, part);
 }
 
-function ask(context: ShardContext, session: Session, replay: Replay, side: OwnerSide): void {
-  side.ticket = context.takeTicket();
-  context.replays.set(side.ticket, { session, replay });
+function ask(context: ShardContext, session: Session, replay: Replay, part: ReplayPart): void {
   const { filter, fromMs, sinceMs } = replay;
-  const { tenant } = session;
-  const wants = side.wantsLatest ? 'latest' : side.chosen.length > 0 ? 'chosen' : 'all';
-  const places = wants === 'chosen' ? side.chosen.slice(0, CHOSEN_MAX) : side.places;
-  const question = { kind: 'replay', ticket: side.ticket, tenant, filter, fromMs, sinceMs, places, wants } as const;
-  context.broker.sendQueueMessage(side.owner, question);
+  const { groups } = part;
+  const wants = part.wantsLatest ? 'latest' : part.chosen.length > 0 ? 'chosen' : 'all';
+  const places = wants === 'chosen' ? part.chosen.slice(0, CHOSEN_MAX) : part.places;
+  const request: ReplayRequest = { id: context.takeTicket(), groups, tenant: session.tenant, filter, fromMs, sinceMs, places, wants };
+  // The leader reads in a later turn, so the answer never comes within this call.
+  const ticket = context.peers.ask(READ_REPLAY, groups[0], request, (answer) => {
+    part.asked = null;
+    if (answer !== null && session.slot >= 0) onReplayed(context, session, replay, part, answer);
+  });
+  part.asked = { id: request.id, ticket };
 }
 
-export function onReplayed(
-  context: ShardContext,
-  { ticket, places, frames, streamIds, latest }: Extract<ReplayMessage, { kind: 'replayed' }>,
-): void {
-  const asked = context.replays.get(ticket);
-  if (asked === undefined) return;
-  context.replays.delete(ticket);
-  const { session, replay } = asked;
-  const side = replay.owners.find((it) => it.ticket === ticket);
-  if (side === undefined || session.slot < 0) return;
-  side.ticket = 0;
-  if (side.wantsLatest) {
-    side.wantsLatest = false;
-    side.chosen = latest;
-    side.places = places;
-  } else if (side.chosen.length > 0) side.chosen = side.chosen.slice(CHOSEN_MAX);
-  else side.places = places;
+function onReplayed(context: ShardContext, session: Session, replay: Replay, part: ReplayPart, answer: Replayed): void {
+  const { places, frames, streamIds, latest } = answer;
+  if (part.wantsLatest) {
+    part.wantsLatest = false;
+    part.chosen = latest;
+    part.places = places;
+  } else if (part.chosen.length > 0) part.chosen = part.chosen.slice(CHOSEN_MAX);
+  else part.places = places;
   for (let offset = 0, index = 0; offset < frames.length; index += 1) {
     const length = frameLength(frames, offset);
     take(context, session, replay, streamIds[index], frames, offset, length);
@@ -128,14 +123,4 @@ function take(
   const run = storeRun(frames, offset, length, 1, 5, context.nowMs);
   const qos = Math.min(replay.qos, (frames[offset] >> 1) & 3) as 0 | 1 | 2;
   enqueue(context, session, { run, qos, retain: (frames[offset] & 1) as 0 | 1, identifiers: replay.identifiers, log: null });
-}
-
-/** Its successor is asked again. */
-export function onReplayOwnerReplaced(context: ShardContext, owner: ShardId): void {
-  for (const { session, replay } of new Set(context.replays.values()))
-    for (const side of replay.owners) {
-      if (side.owner !== owner || side.ticket === 0) continue;
-      context.replays.delete(side.ticket);
-      ask(context, session, replay, side);
-    }
 }

@@ -7,18 +7,26 @@ import { FrameSink } from '../../wire/frame/frame-sink.js';
 import { isTopicNameBytes } from '../../wire/frame/properties.js';
 import type { ShardContext } from '../context.js';
 import { isTooLong, messageOf, replayProperties, topicOf } from '../messages/record.js';
-import type { ShardId } from '../model.js';
+import type { Call, Front } from '../peers/ports.js';
 import { readLater } from '../read-later.js';
 import { isReservedTopic } from '../topics/topic-syntax.js';
-import type { ReplayLog, ReplayMessage } from './ports.js';
-import type { OpenReplay } from './replay-state.js';
+import { END_REPLAY, READ_REPLAY, type Replayed, type ReplayLog, type ReplayLogs, type ReplayRequest } from './ports.js';
 
 /*
-  The owner's side of a replay: it reads its partitions from the places on, piece by piece, each in a turn of its own. It answers when it has found
+  The leader's side of a replay: it reads its partitions from the places on, piece by piece, each in a turn of its own. It answers when it has found
   something; when it is at the end it waits for the next commit. What it keeps is the question.
 */
 
-type Question = Extract<ReplayMessage, { kind: 'replay' }>;
+/** A request that is not answered yet. */
+interface OpenReplay {
+  readonly call: Call<Replayed>;
+  readonly question: ReplayRequest;
+  readonly places: Map<PartitionKey, Offset>;
+  /** For `latest`: by topic, that of the longest ago first. */
+  readonly latest: Map<string, { readonly place: readonly [PartitionKey, Offset]; readonly timestampMs: number }>;
+  /** It is at the end, and goes on after a commit. */
+  isAtEnd: boolean;
+}
 
 /** Of one piece. */
 const SCAN_BYTES = 256 * 1024;
@@ -31,63 +39,68 @@ const frames = new FrameSink();
 /** The stream of each of the frames. */
 const streamIds: number[] = [];
 
-export function onReplay(context: ShardContext, from: ShardId, question: Question): void {
-  const open: OpenReplay = {
-    from,
-    question,
-    places: new Map(question.wants === 'chosen' ? [] : question.places),
-    latest: new Map(),
-    isAtEnd: false,
-  };
-  context.openReplays.set(keyOf(from, question.ticket), open);
-  context.later(() => serve(context, open));
-}
+const NOTHING_REPLAYED: Replayed = { places: [], frames: new Uint8Array(0), streamIds: [], latest: [] };
 
-export function onReplayEnd(context: ShardContext, from: ShardId, ticket: number): void {
-  context.openReplays.delete(keyOf(from, ticket));
-}
+/** Serves replays from the groups that this shard leads. */
+export class ReplayServer {
+  readonly #context: ShardContext;
+  readonly #logsOf: ReplayLogs;
+  /** By front and id. */
+  readonly #open = new Map<string, OpenReplay>();
 
-/** There may be more for those that wait at the end. */
-export function wakeReplays(context: ShardContext): void {
-  for (const open of context.openReplays.values()) {
-    if (!open.isAtEnd) continue;
-    open.isAtEnd = false;
-    context.later(() => serve(context, open));
+  constructor(context: ShardContext, logsOf: ReplayLogs) {
+    this.#context = context;
+    this.#logsOf = logsOf;
+    context.peers.serve(READ_REPLAY, (question, call) => {
+      const places = new Map(question.wants === 'chosen' ? [] : question.places);
+      const open: OpenReplay = { call, question, places, latest: new Map(), isAtEnd: false };
+      this.#open.set(keyOf(call.from, question.id), open);
+      context.later(() => this.#serve(open));
+    });
+    context.peers.serve(END_REPLAY, (id, { from }) => {
+      const open = this.#open.get(keyOf(from, id));
+      if (open !== undefined) this.#answer(open, NOTHING_REPLAYED);
+    });
+  }
+
+  /** There may be more for those that wait at the end. Those whose front has died are forgotten here too. */
+  onCommitted(): void {
+    if (this.#open.size === 0) return;
+    for (const [key, open] of this.#open) {
+      if (!open.call.isOpen) this.#open.delete(key);
+      else if (open.isAtEnd) this.#context.later(() => this.#serve(open));
+      open.isAtEnd = false;
+    }
+  }
+
+  #serve(open: OpenReplay): void {
+    const context = this.#context;
+    const { call, question } = open;
+    if (!call.isOpen) return;
+    const logs = this.#logsOf(question.tenant, question.filter).filter(({ log }) => question.groups.includes(log.group.id));
+    const outcome = unlessBusy(
+      () => (question.wants === 'chosen' ? readChosen(context, logs, question) : scan(context, logs, open)),
+      'busy',
+    );
+    const isAtEnd = outcome === 'end';
+    if (question.wants === 'all' ? frames.length > 0 : isAtEnd) {
+      const latest = [...open.latest.values()].map(({ place }) => place).sort(([a, at], [b, other]) => a - b || at - other);
+      this.#answer(open, { places: [...open.places], frames: frames.cut(), streamIds: [...streamIds], latest });
+    } else if (isAtEnd) open.isAtEnd = true;
+    else if (outcome === 'busy') readLater(context, () => this.#serve(open));
+    else context.later(() => this.#serve(open));
+  }
+
+  #answer({ call, question }: OpenReplay, answer: Replayed): void {
+    this.#open.delete(keyOf(call.from, question.id));
+    call.answer(answer);
   }
 }
 
-/** Whoever asked from there is gone. */
-export function forgetReplaysOf(context: ShardContext, peer: ShardId): void {
-  for (const [key, { from }] of context.openReplays) if (from === peer) context.openReplays.delete(key);
-}
-
-function serve(context: ShardContext, open: OpenReplay): void {
-  const { from, question } = open;
-  const { ticket } = question;
-  if (context.openReplays.get(keyOf(from, ticket)) !== open) return;
-  const outcome = unlessBusy(() => (question.wants === 'chosen' ? readChosen(context, question) : scan(context, open)), 'busy');
-  const isAtEnd = outcome === 'end';
-  const isAnswered = question.wants === 'all' ? frames.length > 0 : isAtEnd;
-  if (isAnswered) {
-    context.openReplays.delete(keyOf(from, ticket));
-    const latest = [...open.latest.values()].map(({ place }) => place).sort(([a, at], [b, other]) => a - b || at - other);
-    context.broker.sendQueueMessage(from, {
-      kind: 'replayed',
-      ticket,
-      places: [...open.places],
-      frames: frames.cut(),
-      streamIds: [...streamIds],
-      latest,
-    });
-  } else if (isAtEnd) open.isAtEnd = true;
-  else if (outcome === 'busy') readLater(context, () => serve(context, open));
-  else context.later(() => serve(context, open));
-}
-
 /** Reads on and collects in `frames`. @throws StoreError busy; `places` is then right after what was collected. */
-function scan(context: ShardContext, { question, places, latest }: OpenReplay): 'end' | 'more' {
+function scan(context: ShardContext, sources: readonly ReplayLog[], { question, places, latest }: OpenReplay): 'end' | 'more' {
   const piece = new Piece(context, question, question.wants === 'latest' ? latest : null);
-  for (const source of context.replayLogs(question.tenant, question.filter)) {
+  for (const source of sources) {
     const { log } = source;
     if (piece.isFull) return 'more';
     const start = Math.max(places.get(log.key) ?? log.offsetForTimestamp(question.fromMs)?.offset ?? log.stableEnd, log.logStart);
@@ -98,9 +111,9 @@ function scan(context: ShardContext, { question, places, latest }: OpenReplay): 
 }
 
 /** Collects the records at the places, as far as they still exist. @throws StoreError busy. */
-function readChosen(context: ShardContext, question: Question): 'end' {
+function readChosen(context: ShardContext, logs: readonly ReplayLog[], question: ReplayRequest): 'end' {
   const piece = new Piece(context, question, null);
-  const sources = new Map(context.replayLogs(question.tenant, question.filter).map((source) => [source.log.key, source]));
+  const sources = new Map(logs.map((source) => [source.log.key, source]));
   for (const [key, offset] of question.places) {
     const source = sources.get(key);
     if (source !== undefined && offset >= source.log.logStart) piece.readOne(source, offset);
@@ -111,14 +124,14 @@ function readChosen(context: ShardContext, question: Question): 'end' {
 /** What one turn reads. */
 class Piece {
   readonly #context: ShardContext;
-  readonly #question: Question;
+  readonly #question: ReplayRequest;
   #bytes = 0;
   #count = 0;
 
   readonly #latest: OpenReplay['latest'] | null;
 
   /** @param latest if given, nothing is collected but where the last record of each topic is. */
-  constructor(context: ShardContext, question: Question, latest: OpenReplay['latest'] | null) {
+  constructor(context: ShardContext, question: ReplayRequest, latest: OpenReplay['latest'] | null) {
     this.#context = context;
     this.#latest = latest;
     this.#question = question;
@@ -224,6 +237,6 @@ function noteLatest(latest: OpenReplay['latest'], topic: string, place: readonly
   }
 }
 
-function keyOf(from: ShardId, ticket: number): string {
-  return `${from}.${ticket}`;
+function keyOf(from: Front, id: number): string {
+  return `${from}.${id}`;
 }

@@ -1,8 +1,8 @@
 import type { GroupId, Sequence } from '../../journal/ports.js';
 import { GroupCursor } from '../cursors/group-cursor.js';
 import type { Backlog, QueueRoom } from '../cursors/queue-room.js';
+import type { OpenPull } from '../cursors/requests.js';
 import type { LogPlaces } from '../messages/stored-run.js';
-import type { ShardId } from '../model.js';
 import type { FilterPositions } from '../ports.js';
 
 /** A delivery of QoS 2 that an earlier process sent: its message is in the log. */
@@ -30,8 +30,8 @@ export class DurableSession {
   downgraded: Set<string> | null = null;
   /** Filters of a session that has just moved here, until their logs are asked: it may be taken further before that. */
   coming: readonly (readonly [filter: string, since: readonly (readonly [GroupId, Sequence])[]])[] = [];
-  /** Pulls under way: the ticket by owner. */
-  readonly pulls: Map<ShardId, number> = new Map();
+  /** The groups that have been asked, and have not answered yet. */
+  readonly pulls: Map<GroupId, OpenPull> = new Map();
   /** What the owners have told of what waits, and who still has to; null if nobody was asked. */
   backlog: Backlog | null = null;
   /** What the limits of the queue leave of what waited; null: all of it. */
@@ -64,10 +64,10 @@ export class DurableSession {
   }
 
   /** A cursor that begins here, unless there is one. */
-  cursorAt(group: GroupId, owner: ShardId, next: Sequence): GroupCursor {
+  cursorAt(group: GroupId, next: Sequence): GroupCursor {
     let cursor = this.cursors.get(group);
     if (cursor === undefined) {
-      cursor = new GroupCursor(group, owner, next);
+      cursor = new GroupCursor(group, next);
       this.cursors.set(group, cursor);
     }
     return cursor;

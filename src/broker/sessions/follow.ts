@@ -73,7 +73,7 @@ export function takeStarts(context: ShardContext, session: Session, starts: Grou
   const { durable } = session;
   const missing = starts.filter(([group]) => durable?.cursors.has(group) === false);
   if (durable === null || missing.length === 0) return;
-  for (const [group, first] of missing) durable.cursorAt(group, context.ownerOfGroup(group), first);
+  for (const [group, first] of missing) durable.cursorAt(group, first);
   durable.isLive = false;
   noteProgress(context, session);
   if (session.slot >= 0) pull(context, session);
@@ -96,7 +96,7 @@ function place(
       const cursor = durable.cursors.get(group);
       const floor = cursor?.floor ?? reachable.find(([other]) => other === group)?.[1];
       // What is before is not for a new filter: the index may be older, for other sessions have it too. What was taken may be read again.
-      if (floor === undefined) durable.cursorAt(group, context.ownerOfGroup(group), next).isLive = session.slot >= 0;
+      if (floor === undefined) durable.cursorAt(group, next).isLive = session.slot >= 0;
       else if (since !== undefined && floor < next) since.set(group, next);
       else continue;
       noteProgress(context, session);

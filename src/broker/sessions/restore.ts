@@ -75,7 +75,7 @@ function restoreDurable(context: ShardContext, key: string, row: SessionRow, sto
   const since = new Map(progress?.since.map(([filter, places]) => [filter, places.filter(([group]) => lasts(group))]));
   for (const [group, floor, settled, stretches = []] of progress?.cursors ?? []) {
     if (!lasts(group)) continue;
-    const cursor = durable.cursorAt(group, context.ownerOfGroup(group), floor);
+    const cursor = durable.cursorAt(group, floor);
     for (const sequence of settled) cursor.takeAhead(sequence, true);
     cursor.restoreStretches(stretches);
   }

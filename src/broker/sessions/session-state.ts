@@ -100,10 +100,10 @@ function encodeDurable(durable: DurableSession): DurableState {
   };
 }
 
-function decodeDurable(context: ShardContext, state: DurableState): DurableSession {
+function decodeDurable(state: DurableState): DurableSession {
   const durable = new DurableSession(state.uid);
   for (const [group, next, taken, stretches] of state.cursors) {
-    const cursor = durable.cursorAt(group, context.ownerOfGroup(group), next);
+    const cursor = durable.cursorAt(group, next);
     for (const [sequence, isSettled] of taken) cursor.takeAhead(sequence, isSettled);
     cursor.restoreStretches(stretches);
   }
@@ -131,7 +131,7 @@ export function decodeSessionState(context: ShardContext, clientId: string, byte
   session.isSuperuser = state.isSuperuser;
   session.claimedAtMs = state.claimedAtMs;
   session.expirySeconds = state.expirySeconds;
-  if (state.durable !== null) session.durable = decodeDurable(context, state.durable);
+  if (state.durable !== null) session.durable = decodeDurable(state.durable);
   if (state.shares.length > 0) session.openShares(context.doneLines).restore(state.shares);
   if (state.inFlight.length > 0 || state.nextPacketId !== 1) {
     const outbound = new Outbound(context.limits.inflightMax, true, keptBytesMaxOf(context.limits));

@@ -140,7 +140,7 @@ export class Links implements PeerLinks, RunLinks {
 
   send(to: ShardId, message: PeerMessage): void {
     const link = this.#outboundTo(to);
-    if (message.kind === 'pulled' || message.kind === 'response') this.#knowsOfDrops[to] = 0;
+    if (message.kind === 'response') this.#knowsOfDrops[to] = 0;
     if (link.sendControl(encodeControl(message)) || this.#isStuck[to] === 1) return;
     this.#isStuck[to] = 1;
     this.onPeerStuck(to);

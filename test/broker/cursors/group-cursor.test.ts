@@ -12,7 +12,7 @@ function settledOf(cursor: GroupCursor): number[] {
 }
 
 test('group cursor: what is settled in another order than it was taken raises the floor when the gap closes', () => {
-  const cursor = new GroupCursor(0, 0, 10);
+  const cursor = new GroupCursor(0, 10);
   for (const sequence of [10, 12, 15]) cursor.take(sequence);
   cursor.settle(12);
   assert.equal(cursor.floor, 10);
@@ -25,7 +25,7 @@ test('group cursor: what is settled in another order than it was taken raises th
 });
 
 test('group cursor: what an earlier process settled ahead of the floor is remembered until the session has passed it', () => {
-  const cursor = new GroupCursor(0, 0, 10);
+  const cursor = new GroupCursor(0, 10);
   cursor.takeAhead(12, true);
   assert.equal(cursor.next, 10);
   assert.equal(cursor.floor, 10);
@@ -41,7 +41,7 @@ test('group cursor: what an earlier process settled ahead of the floor is rememb
 });
 
 test('group cursor: a delivery of an earlier process that is completed before the session has pulled is not taken again', () => {
-  const cursor = new GroupCursor(0, 0, 10);
+  const cursor = new GroupCursor(0, 10);
   cursor.takeAhead(10, false);
   cursor.takeAhead(11, false);
   cursor.settle(10);
@@ -52,7 +52,7 @@ test('group cursor: a delivery of an earlier process that is completed before th
 });
 
 test('group cursor: what was given back is next again, and what was settled beyond it stays settled', () => {
-  const cursor = new GroupCursor(0, 0, 1);
+  const cursor = new GroupCursor(0, 1);
   cursor.isLive = true;
   for (const sequence of [1, 2, 3, 4]) cursor.take(sequence);
   cursor.settle(3);
@@ -69,7 +69,7 @@ test('group cursor: what was given back is next again, and what was settled beyo
 });
 
 test('group cursor: behind one message that is not settled any number is, and is remembered in little', () => {
-  const cursor = new GroupCursor(0, 0, 0);
+  const cursor = new GroupCursor(0, 0);
   cursor.take(0);
   for (let sequence = 2; sequence < 100_000; sequence += 2) {
     cursor.take(sequence);
@@ -81,7 +81,7 @@ test('group cursor: behind one message that is not settled any number is, and is
   assert.equal(settledOf(cursor).length + cursor.stretches.reduce((sum, [, , count]) => sum + count, 0), 49_998);
 
   // As it is restored: from the floor, with the two that are not settled to be taken again.
-  const restored = new GroupCursor(0, 0, cursor.floor);
+  const restored = new GroupCursor(0, cursor.floor);
   for (const sequence of settledOf(cursor)) restored.takeAhead(sequence, true);
   restored.restoreStretches(cursor.stretches);
   restored.take(0);
@@ -100,7 +100,7 @@ test('group cursor: behaves as a plain list of what is taken, given back and set
   const seed = Number(process.env.SEED ?? Date.now() % 2 ** 31);
   const random = new SeededRandom(seed);
   for (let life = 0; life < 20; life += 1) {
-    const cursor = new GroupCursor(0, 0, 0);
+    const cursor = new GroupCursor(0, 0);
     const open = new Set<number>();
     const settled = new Set<number>();
     const back = new Set<number>();
