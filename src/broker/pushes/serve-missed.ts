@@ -76,8 +76,10 @@ class PageReader {
     if (route === null || !route.shards.includes(this.#front)) return true;
     const message = messageOf(batch, context.nowMs, NO_PROPERTIES, Buffer.from(route.topic));
     if (message === null || (message.expiresAtMs > 0 && message.expiresAtMs <= context.nowMs)) return true;
-    const isAtHome = isNamed && route.log?.partition === partitionOf(key) && !(route.topic === own && isOfProducer(batch));
-    if (isMixed && !isAtHome && !this.#isIndexed(route, sequence)) {
+    const isAtHome = isNamed && route.log?.partition === partitionOf(key);
+    // A producer's record at home has a copy if its topic was moving then, or is the stream's own.
+    const mayHaveCopy = isMixed && (!isAtHome || (isOfProducer(batch) && route.durable.length > 0));
+    if (mayHaveCopy && !this.#isIndexed(route, sequence)) {
       // The same decision as when the record was stored (publish/hand-out.ts): if it has a copy, subscribers get that instead.
       if (!context.broker.knowsLiveInterest) return false;
       if (needsCopy(context, route)) return true;
