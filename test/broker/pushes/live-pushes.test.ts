@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BEHIND_MS_MAX } from '../../../src/broker/pushes/live-pushes.js';
 import { MqttLink } from '../../simulation/broker/clients/mqtt-link.js';
-import type { MqttProfile, Plan, Step } from '../../simulation/broker/plan.js';
+import { GROUPS, type MqttProfile, type Plan, type Step } from '../../simulation/broker/plan.js';
 import { Actor, Scheduler } from '../../simulation/broker/scheduler.js';
 import { World } from '../../simulation/broker/world.js';
 
@@ -16,6 +16,7 @@ const WRITER: MqttProfile = { version: 5, isPersistent: true, latencyMs: 0.2, re
 const QUOTA_EXCEEDED = 0x97;
 
 interface Wish {
+  readonly filter?: string;
   readonly atMs?: number;
   readonly qos?: 0 | 2;
   readonly noLocal?: boolean;
@@ -28,7 +29,7 @@ interface Heard {
   reasonCode: number | null;
 }
 
-function listen(world: World, name: string, { atMs = 500, qos = 2, noLocal = false, publishes = false }: Wish): Heard {
+function listen(world: World, name: string, { filter = 't/#', atMs = 500, qos = 2, noLocal = false, publishes = false }: Wish): Heard {
   const client = new Actor(world.scheduler, name);
   const heard: Heard = { payloads: [], isClosed: false, reasonCode: null };
   client.after(atMs, () => {
@@ -39,7 +40,7 @@ function listen(world: World, name: string, { atMs = 500, qos = 2, noLocal = fal
       onPacket: (packet) => {
         const { messageId = 0 } = packet;
         if (packet.cmd === 'connack') {
-          link.send({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: 't/#', qos, nl: noLocal }] });
+          link.send({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: filter, qos, nl: noLocal }] });
           if (publishes) link.send({ cmd: 'publish', topic: 'other', payload: '', qos: 0, dup: false, retain: false });
         } else if (packet.cmd === 'publish') {
           heard.payloads.push(packet.payload.toString());
@@ -96,6 +97,20 @@ test('live pushes: subscribers of the other shards get every message once when a
     assert.ok(survivors.length > 0);
     for (const { payloads } of survivors) assert.deepEqual(payloads.sort(), sent, `killed at ${killMs}`);
   }
+});
+
+test('live pushes: a replay that waits at the end of the log goes on after a lost lead and a dead shard', async () => {
+  const steps: Step[] = [
+    ...publishAt(700),
+    { kind: 'end-lead', groups: Array.from({ length: GROUPS }, (_, group) => group), atMs: 900 },
+    ...publishAt(1000),
+    { kind: 'kill-shard', shard: 1, atMs: 1200 },
+    ...publishAt(2000),
+  ];
+  const { heard, sent } = await playWith(steps, { filter: '$replay/10m/t/#', atMs: 800 });
+  const survivors = heard[0].filter(({ isClosed }) => !isClosed);
+  assert.ok(survivors.length > 0);
+  for (const { payloads } of survivors) assert.deepEqual(payloads.sort(), sent);
 });
 
 test('live pushes: what a full link dropped comes later, but not to those who subscribed after it was published', async () => {
