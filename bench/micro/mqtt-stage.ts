@@ -74,7 +74,6 @@ const NO_JOURNAL: Journal = {
   ...{
     state: 'writable',
     groups: [],
-    sessionGroups: [],
     ownerOf: () => 0,
     groupOf: unused,
     isVolatile: unused,

@@ -5,14 +5,13 @@ import type { GroupId, StreamId } from './ports.js';
 
     group    0 ..            records on the disk                    of streams 1 ..
              0x4000 ..       records in memory                      of streams 0x4000_0000 ..
-             0x8000 + lane   no records: what is of one shard alone
-    lane     group mod `groupLanes`; a session group is in its own
+    lane     group mod `groupLanes`
     shard    lane mod shards
 */
 
 export const MEMORY_STREAMS_FROM = 0x4000_0000;
 const MEMORY_GROUPS_FROM = 0x4000;
-const SESSION_GROUPS_FROM = 0x8000;
+const FORMER_GROUPS_FROM = 0x8000;
 
 export interface JournalShape {
   /** Groups of records on the disk, and as many in memory. */
@@ -30,12 +29,11 @@ export function groupOf(stream: StreamId, partition: number, { groups }: Journal
 }
 
 export function shardOf(group: GroupId, { groupLanes }: JournalShape, shardCount: number): number {
-  const lane = group >= SESSION_GROUPS_FROM ? group - SESSION_GROUPS_FROM : (group % MEMORY_GROUPS_FROM) % groupLanes;
-  return lane % shardCount;
+  return ((group % MEMORY_GROUPS_FROM) % groupLanes) % shardCount;
 }
 
 export function isMemoryGroup(group: GroupId): boolean {
-  return group >= MEMORY_GROUPS_FROM && group < SESSION_GROUPS_FROM;
+  return group >= MEMORY_GROUPS_FROM && group < FORMER_GROUPS_FROM;
 }
 
 /** The group on the disk whose lane, and so whose shard, is also that of a group of records. */
@@ -48,24 +46,23 @@ export function memorySiblingOf(group: GroupId): GroupId {
   return group + MEMORY_GROUPS_FROM;
 }
 
-/** The groups without records, of all lanes. */
-export function sessionGroupsOf({ lanes }: JournalShape): GroupId[] {
-  return Array.from({ length: lanes }, (_, lane) => SESSION_GROUPS_FROM + lane);
-}
-
-export function isSessionGroup(group: GroupId): boolean {
-  return group >= SESSION_GROUPS_FROM;
-}
-
 /** Lanes on the disk that a shard has, its own first. */
 export function lanesOf(shard: number, { lanes }: JournalShape, shardCount: number): number[] {
   return Array.from({ length: Math.max(lanes, shardCount) }, (_, lane) => lane).filter((lane) => lane % shardCount === shard);
 }
 
-/** Groups of a lane on the disk: of records, and one that is of its shard alone. */
+/** The groups of a lane on the disk. Lanes that were added for later shards have none. */
 export function groupsOfLane(lane: number, { groups, groupLanes }: JournalShape): GroupId[] {
-  const ids = Array.from({ length: groups }, (_, id) => id).filter((id) => id % groupLanes === lane);
-  return [...ids, SESSION_GROUPS_FROM + lane];
+  return Array.from({ length: groups }, (_, id) => id).filter((id) => id % groupLanes === lane);
+}
+
+/** Up to format 8 each lane had a group for the sessions of its shard. Only the migration opens it, but old segments keep its entries. */
+export function formerGroupOfLane(lane: number): GroupId {
+  return FORMER_GROUPS_FROM + lane;
+}
+
+export function isFormerLaneGroup(group: GroupId): boolean {
+  return group >= FORMER_GROUPS_FROM;
 }
 
 /** Groups of a shard whose records are in memory. */

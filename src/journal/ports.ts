@@ -226,8 +226,6 @@ export interface Journal {
   readonly hasReserve: boolean;
   /** This shard's, ascending. */
   readonly groups: readonly GroupLog[];
-  /** Groups without records, for what is of this shard alone: the first is its own, others are of shards that are no more. */
-  readonly sessionGroups: readonly GroupLog[];
   /** The groups with records of the whole node, on the disk and in memory. */
   readonly allGroups: readonly GroupId[];
   /** Number of the shard that has the group. */

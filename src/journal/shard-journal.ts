@@ -12,7 +12,7 @@ import type { Partition } from './log/partition.js';
 import type { PendingBytes } from './log/pending-batch.js';
 import { Retention } from './log/retention.js';
 import { partitionKeyOf, partitionOf, streamOf } from './partition-key.js';
-import { groupOf, isMemoryGroup, isSessionGroup, type JournalShape, recordGroupsOf, shardOf } from './placement.js';
+import { groupOf, isMemoryGroup, type JournalShape, recordGroupsOf, shardOf } from './placement.js';
 import type { CommitNumber, GroupId, Journal, JournalState, Loan, Offset, PartitionKey, PartitionSettings, StreamId } from './ports.js';
 
 /** A second commit may be under way only when so much waits: below, waiting for the first costs less than a flush of its own. */
@@ -72,7 +72,6 @@ interface Commit {
 export class ShardJournal implements Journal {
   readonly shape: JournalShape;
   readonly groups: readonly Group[];
-  readonly sessionGroups: readonly Group[];
   readonly allGroups: readonly GroupId[];
   openCommit: CommitNumber = 1;
   closedCommit: CommitNumber = 0;
@@ -125,10 +124,8 @@ export class ShardJournal implements Journal {
         onFault: (error) => this.#onFault(error),
       });
     });
-    const all = this.#lanes.flatMap((lane) => lane.groups).sort((a, b) => a.id - b.id);
-    this.groups = all.filter(({ id }) => !isSessionGroup(id));
-    this.sessionGroups = all.filter(({ id }) => isSessionGroup(id));
-    for (const group of all) this.#byId.set(group.id, group);
+    this.groups = this.#lanes.flatMap((lane) => lane.groups).sort((a, b) => a.id - b.id);
+    for (const group of this.groups) this.#byId.set(group.id, group);
     this.#earlyClosing = new EarlyClosing(this.#lanes);
     this.#retention = new Retention(this.#lanes, log);
     this.#compaction = new Compaction(this.#lanes, () => clock.nowMs(), log, undefined, options.loop);

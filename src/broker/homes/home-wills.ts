@@ -8,6 +8,7 @@ import { isDelayedTopic } from '../delayed/delayed-topic.js';
 import { awaitRows } from '../flow/patience.js';
 import { groupOfTopic, PUBLISH } from '../publish/publish-in-group.js';
 import { spreadFrame } from '../publish/spread.js';
+import { sendFormerWills } from './former-wills.js';
 import { WillFences } from './will-fences.js';
 
 /** A CONNECT waits at most this long for the client's will. */
@@ -30,6 +31,7 @@ export class HomeWills {
     for (const [, , key] of outbox.waiting(this.#log, PUBLISH)) {
       if (key !== null && key !== '') outbox.whenSettled(this.#log, this.#fences.raise(key));
     }
+    sendFormerWills(this.#context, this.#log, (key, frame) => this.send(key, frame));
   }
 
   /** @param frame a PUBLISH of MQTT 5. */

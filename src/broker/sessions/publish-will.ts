@@ -8,10 +8,15 @@ import type { Will } from './will.js';
 
 /** The will goes to the session's home with its next change (homes/home-wills.ts). The caller removes it from the row in the same turn. */
 export function publishWill(context: ShardContext, session: Session, will: Will): void {
-  if (session.holding === null) return;
+  const frame = session.holding === null ? null : frameOfWill(context, session, will);
+  if (frame !== null) context.holder.unsavedOf(session)?.wills.push(frame);
+}
+
+/** Makes the PUBLISH of MQTT 5, and counts it. @returns null if the rules forbid the will by now. */
+export function frameOfWill(context: ShardContext, session: Session, will: Will): Uint8Array | null {
   if (!mayLeave(context, session, will)) {
     context.counts[DROP.publisherDenied] += 1;
-    return;
+    return null;
   }
   const frame = buildPublish({
     version: 5,
@@ -24,5 +29,5 @@ export function publishWill(context: ShardContext, session: Session, will: Will)
     payload: will.payload,
   });
   context.counts[COUNT.willsPublished] += 1;
-  context.holder.unsavedOf(session)?.wills.push(frame);
+  return frame;
 }

@@ -1,5 +1,6 @@
 import type { SegmentEntry, SegmentId, SegmentStore, StateTableStore, StoreDone, WritableSegment } from '../../storage/ports.js';
 import { BLOCK, type FooterRow, footerPrefix } from '../keeper.js';
+import { isFormerLaneGroup } from '../placement.js';
 import type { GroupId, PartitionKey } from '../ports.js';
 import { BatchRows, type SealedPart } from './batch-rows.js';
 import { checkEntry, firstSequenceOf, isRewritten, spanOf } from './entry.js';
@@ -115,8 +116,10 @@ async function copyEntries(
         segments.reader(from).scan(
           (entryGroup, entryIndex, entry) => {
             const kept = byId.get(entryGroup);
-            if (kept === undefined || checkEntry(entry, entryGroup, entryIndex) !== null) isFine = false;
-            else {
+            // The entries of a former lane group are left out: format 9 has their rows elsewhere.
+            if ((kept === undefined && !isFormerLaneGroup(entryGroup)) || checkEntry(entry, entryGroup, entryIndex) !== null)
+              isFine = false;
+            else if (kept !== undefined) {
               const fresh = keepEntry(kept, entryIndex, entry, sieve);
               if (fresh !== null) portion.push({ group: entryGroup, index: entryIndex, bytes: fresh });
             }

@@ -2,6 +2,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
+import type { Logger } from '../../base/logger.js';
 import type { JournalShape } from '../../journal/placement.js';
 import type { Settings } from '../../settings/schema.js';
 import { readJsonFile, writeJsonFile } from './json-file.js';
@@ -15,10 +16,12 @@ import { readJsonFile, writeJsonFile } from './json-file.js';
 
 const FILE = 'shape.json';
 const NO_ROOM = /^(ENOSPC|EDQUOT)$/;
+const NO_ROOM_CURE = 'Free some space on the disk of data_path, and start again';
 const LANE = /^lane-\d+$/;
 
 /** See src/ARCHITECTURE.md. */
 const FORMAT = 9;
+const FORMAT_WITH_LANE_GROUPS = 8;
 /** The first that said its number. */
 const FORMAT_SAID_FIRST = 7;
 
@@ -31,26 +34,43 @@ const SHAPE = z.strictObject({
 });
 
 /**
- * Reads the shape of the journal in the data directory, or makes it, and brings it up to the settings.
- * @param legacy what streams.json says, of a directory that has no shape.json yet. @throws BrokerError RMQ-1018.
+ * Reads the shape of the journal in the data directory, or makes it, and brings it up to the settings. A directory of an older format is
+ * marked as format 8 until `migrateJournal` has converted it.
+ * @param legacy what streams.json says, of a directory that has no shape.json yet. @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk.
  */
 export function openShape({ data_path, journal, runtime }: Settings, legacy: JournalShape | null): JournalShape {
-  const directory = join(data_path, 'journal');
-  const path = join(directory, FILE);
-  const stored = readJsonFile(path, SHAPE);
+  const stored = readJsonFile(pathOf(data_path), SHAPE);
   const { groups, groupLanes, lanes } = stored ?? legacy ?? { groups: journal.groups, groupLanes: runtime.shards, lanes: runtime.shards };
   const shape = { groups, groupLanes, lanes: Math.max(lanes, runtime.shards) };
-  if (stored === null || shape.lanes !== lanes) writeJsonFile(path, { format: FORMAT, ...shape });
-  else if (stored.format !== FORMAT) noteFormat(path, shape);
+  const isOld = stored === null ? legacy !== null && hasLanes(data_path) : stored.format !== FORMAT;
+  const format = isOld ? FORMAT_WITH_LANE_GROUPS : FORMAT;
+  if (stored?.format !== format || shape.lanes !== lanes) writeShape(data_path, format, shape);
   return shape;
 }
 
-/** A disk that is full opens all the same, and the next start notes it. */
-function noteFormat(path: string, shape: JournalShape): void {
+/** Converts a directory of an older format. No shard may have started. @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk. */
+export async function migrateJournal({ data_path, journal }: Settings, shape: JournalShape, log: Logger): Promise<void> {
+  if (readJsonFile(pathOf(data_path), SHAPE)?.format === FORMAT) return;
+  const { migrateLanes, openLaneStore } = await import('./lane-migration.js');
+  await migrateLanes({
+    shape,
+    openStore: (lane) => openLaneStore(join(data_path, 'journal', `lane-${lane}`), journal.flush_deadline, log),
+    segmentBytes: journal.segment_bytes,
+    noteFormat: () => writeShape(data_path, FORMAT, shape),
+    log,
+  });
+}
+
+function pathOf(dataPath: string): string {
+  return join(dataPath, 'journal', FILE);
+}
+
+function writeShape(dataPath: string, format: number, shape: JournalShape): void {
   try {
-    writeJsonFile(path, { format: FORMAT, ...shape });
+    writeJsonFile(pathOf(dataPath), { format, ...shape });
   } catch (error) {
     if (!(error instanceof BrokerError && NO_ROOM.test(systemCodeOf(error.cause)))) throw error;
+    throw new BrokerError('RMQ-1019', `at ${pathOf(dataPath)}; nothing is lost`, { cause: error, cure: NO_ROOM_CURE });
   }
 }
 

@@ -3,7 +3,7 @@ import type { ShardId } from '../../broker/model.js';
 import type { SettingsThread } from '../../settings/live-settings.js';
 import type { Settings } from '../../settings/schema.js';
 import type { SettingOrigins } from '../../settings/setting-rows.js';
-import { hasLanes, openShape } from '../data-directory/journal-shape.js';
+import { hasLanes, migrateJournal, openShape } from '../data-directory/journal-shape.js';
 import { readLegacyStreams, setLegacyStreamsAside } from '../data-directory/legacy-streams.js';
 import { dashboardLink, dashboardUrl } from '../listeners/dashboard-link.js';
 import { withConnectionsThatFit } from '../listeners/descriptor-share.js';
@@ -216,6 +216,7 @@ async function open(given: Settings, log: Logger): Promise<OpenedParts> {
   const hasJournal = hasLanes(settings.data_path);
   const legacy = readLegacyStreams(settings.data_path);
   const shape = openShape(settings, legacy?.shape ?? null);
+  await migrateJournal(settings, shape, log);
   const metadata = new MetadataLink({ settings, cells: cells.memory, shape, hasJournal, legacy }, log);
   try {
     const listeners = await Listeners.open(settings, transportKind, log);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { IPublishPacket } from 'mqtt-packet';
 import { pack } from 'msgpackr';
+import { homeOf } from '../../../src/broker/leadership/home-group.js';
 import { askControl } from '../../../src/launcher/control-client.js';
 import { RawClient } from '../../clients/raw-client.js';
 import { changeJournal } from '../offline-journal.js';
@@ -12,10 +13,10 @@ const KEPT = { sessionExpiryInterval: 3600 };
 const PLANT = { userProperties: { tenant: 'plant' } };
 const LONG = 'w'.repeat(65_535);
 
-/** Rows of the first shard's sessions, as if an earlier process had written them. */
+/** Rows of sessions, as if an earlier process had written them. */
 function plantRows(dataPath: string, rows: Readonly<Record<string, unknown>>): Promise<void> {
-  return changeJournal(dataPath, [0], ({ sessionGroups: [home] }) => {
-    for (const [key, row] of Object.entries(rows)) home.table('session').put(key, pack(row));
+  return changeJournal(dataPath, (journal) => {
+    for (const [key, row] of Object.entries(rows)) journal.group(homeOf(journal, key))?.table('session').put(key, pack(row));
   });
 }
 

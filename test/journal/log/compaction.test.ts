@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../../src/base/random.js';
+import { formerGroupOfLane } from '../../../src/journal/placement.js';
 import type { PartitionSettings } from '../../../src/journal/ports.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
@@ -252,3 +253,26 @@ for (const isBack of [false, true])
     assert.deepEqual([found[0], ...found.slice(-7)], [before[0], ...before.slice(-7)]);
     await again.journal.close();
   });
+
+test('compaction: segments of format 8 are rewritten without the entries of their lane group', async () => {
+  const disk = new MemoryDisk();
+  const old = new JournalRig({
+    store: openMemoryStore(disk),
+    groupCount: 2,
+    segmentBytes: SEGMENT_BYTES,
+    moreGroups: [formerGroupOfLane(0)],
+  });
+  for (let i = 0; i < 400; i += 1) {
+    put(old, 0, 'key', `${i}`.padEnd(200));
+    old.journal.group(formerGroupOfLane(0))?.table('session').put('client', Uint8Array.of(i));
+    await old.settle();
+  }
+  await old.journal.close();
+  const rig = rigOn(disk);
+  assert.equal(readAll(rig, 0).length, 400);
+  await rig.elapse(300_000);
+  const left = readAll(rig, 0);
+  assert.ok(left.length < 100, `${left.length} records are left`);
+  assert.equal(left.at(-1)?.value?.trim(), '399');
+  await rig.journal.close();
+});

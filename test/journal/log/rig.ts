@@ -21,6 +21,8 @@ export interface JournalRigOptions {
   readonly freeSpaceMin?: number;
   /** Streams. */
   readonly deleted?: ReadonlySet<number>;
+  /** Groups beside those of the shape. */
+  readonly moreGroups?: readonly number[];
 }
 
 /** A journal of one lane whose commits the test waits for. */
@@ -40,10 +42,13 @@ export class JournalRig {
     cacheBytes = 1 << 16,
     freeSpaceMin = 0,
     deleted = new Set(),
+    moreGroups = [],
   }: JournalRigOptions) {
     const shape = { groups: groupCount, groupLanes: 1, lanes: 1 };
     this.journal = new ShardJournal({
-      lanes: [{ store, groups: groupsOfLane(0, shape), limits: { segmentBytes, segmentAgeMs: 1e9, tailBytes, cacheBytes } }],
+      lanes: [
+        { store, groups: [...groupsOfLane(0, shape), ...moreGroups], limits: { segmentBytes, segmentAgeMs: 1e9, tailBytes, cacheBytes } },
+      ],
       shape,
       shardCount: 1,
       intervalFlushMs: 50,
