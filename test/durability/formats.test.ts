@@ -1,15 +1,18 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { type Finding, isDamage } from '../../src/journal/verify/findings.js';
 import { verifyLane } from '../../src/journal/verify/verify-lane.js';
+import { eventually } from '../resilience/deadline.js';
 import { DurableBroker } from './durable-broker.js';
 import { unpackData } from './formats/archive.js';
 import { expectAccounts, expectContent } from './formats/content.js';
+import { NEEDS_ROOT } from './full-lane.js';
+import { mountSmall } from './mounts.js';
 import { TEST_DISK } from './run-options.js';
 
 const ARCHIVES = fileURLToPath(new URL('../../../test/durability/formats/', import.meta.url));
@@ -47,4 +50,23 @@ test('formats: an archive of this version can be made, and opens', async (contex
   const archive = join(newFolder(context), 'this.gz');
   await promisify(execFile)(process.execPath, [MAKE, MAIN, archive]);
   await expectWhole(context, archive, true);
+});
+
+test('formats: a migration that finds the disk full says so, and works when there is room', { skip: NEEDS_ROOT }, async (context) => {
+  const mount = mountSmall(context, 128);
+  const [dataPath, filler] = [join(mount, 'data'), join(mount, 'filler')];
+  unpackData(readFileSync(join(ARCHIVES, 'format-8.gz')), dataPath);
+  const { bavail, bsize } = statfsSync(mount);
+  // Enough to begin the files of the lanes that three shards add, and not to finish them.
+  writeFileSync(filler, Buffer.alloc(bavail * bsize - 64 * 1024));
+  const broker = new DurableBroker({ dataPath });
+  try {
+    await assert.rejects(broker.start(), /ended with 1 /);
+    await eventually('it has said why', () => /RMQ-1019 .*nothing is lost/.test(broker.tail()));
+    rmSync(filler);
+    await broker.start();
+    await expectContent(broker.url);
+  } finally {
+    await broker.dispose(); // Before the disk is unmounted.
+  }
 });

@@ -7,6 +7,7 @@ import { checkEntry } from '../../journal/log/entry.js';
 import { formerGroupOfLane, groupsOfLane, type JournalShape } from '../../journal/placement.js';
 import type { GroupLog } from '../../journal/ports.js';
 import { ShardJournal } from '../../journal/shard-journal.js';
+import { isNoRoom } from '../../storage/lmdb/files.js';
 import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
 import { type SegmentStore, StoreError, type TableChange } from '../../storage/ports.js';
 
@@ -58,7 +59,7 @@ export async function migrateLanes(migration: LaneMigration): Promise<void> {
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
     const detail = `while the data directory was converted to format 9 (${error.message}); nothing is lost, and the next start tries again`;
-    if (error.fault !== 'disk-full') throw new BrokerError('RMQ-1018', detail, { cause: error });
+    if (error.fault !== 'disk-full' && !isNoRoom(error)) throw new BrokerError('RMQ-1018', detail, { cause: error });
     throw new BrokerError('RMQ-1019', detail, { cause: error, cure: 'Free some space on the disk of data_path, and start again' });
   } finally {
     if (journal !== null) await journal.close();

@@ -125,6 +125,8 @@ class LmdbStore implements SegmentStore {
     this.#background = new WriteLine({ ...options, onFailed: (error) => this.#line.fail(error) });
     const path = join(directory, TABLE_FILE);
     checkIfThere(path, 'table');
+    // LMDB ends the process if it cannot write the first pages of a file, and leaves a torn one that no start opens.
+    if (sizeOf(path) === 0 && !options.hasRoom(SEGMENT_BYTES_MIN)) throw new StoreError('disk-full', 'the disk has no room for a new lane');
     this.#tableEnvironment = openEnvironment(path, TABLE_MAP_BYTES);
     const table = new LmdbTable(new GrowingFile(path), this.#tableEnvironment, this.#background);
     this.table = table;
