@@ -11,7 +11,7 @@ import type { ShardMetrics } from '../telemetry/metrics/shard-metrics.js';
 import type { CommandSink, ConnectionId, Transport } from '../transport/ports.js';
 import type { Connection } from './clients/connection.js';
 import { type PendingRun, PendingRuns } from './clients/pending-runs.js';
-import type { Protocol, ProtocolPeer } from './clients/protocol.js';
+import { DEFAULT_PROTOCOL, type Protocol, type ProtocolPeer } from './clients/protocol.js';
 import type { Session } from './clients/session.js';
 import { Pulls } from './cursors/pulls.js';
 import { BacklogSurvey } from './cursors/survey.js';
@@ -20,7 +20,7 @@ import { StreamChanges } from './filters/stream-changes.js';
 import { Watches } from './filters/watches.js';
 import { Overload, type OverloadLimits } from './flow/overload.js';
 import type { ConsumerGroups, CoordinatedTransaction } from './groups/ports.js';
-import { SessionHomes } from './homes/session-homes.js';
+import type { Homes } from './homes/ports.js';
 import { Leadership } from './leadership/leadership.js';
 import type { ShardLimits } from './limits.js';
 import { RunView } from './messages/run-view.js';
@@ -51,7 +51,7 @@ import type { NodeQuotas } from './quotas/ports.js';
 import type { ReplayLogs } from './replay/ports.js';
 import { releasePlan } from './routes/plan.js';
 import { RouteCache } from './routes/route-cache.js';
-import { SessionHolder } from './sessions/holder.js';
+import type { Holder } from './sessions/ports.js';
 import { setAside } from './sessions/set-aside.js';
 import { DoneLines } from './shared/done-lines.js';
 import { type IsKeptFrom, MemberChoice } from './shared/member-choice.js';
@@ -59,9 +59,6 @@ import type { Share } from './shared/shares.js';
 import type { StreamDefinition } from './streams/definition.js';
 import { type Tenant, Tenants } from './tenants/tenants.js';
 import type { PatientAnswer, PendingJoin } from './waiting.js';
-
-/** Of sessions whose rows name none. */
-export const DEFAULT_PROTOCOL = 'mqtt';
 
 /** Where an open connection came from. Makes objects and asks the kernel: once for each connection, not more. */
 export type OriginOf = (connection: ConnectionId) => Origin;
@@ -203,8 +200,8 @@ export class ShardContext {
   readonly peers: Peers;
   readonly outbox: Outboxes;
   /** The sessions whose homes this shard leads, and those that its front holds. */
-  readonly homes: SessionHomes;
-  readonly holder: SessionHolder;
+  readonly homes: Homes;
+  readonly holder: Holder;
   /** Messages that wait here to be published. */
   readonly delayed: Delayed;
   readonly storageUse: StorageUse;
@@ -225,7 +222,7 @@ export class ShardContext {
   /** From anywhere: what a shard that died had asked may still be answered to this one. */
   #ticketLast: number;
 
-  constructor(parts: BrokerParts, isKeptFrom: IsKeptFrom) {
+  constructor(parts: BrokerParts, isKeptFrom: IsKeptFrom, openSessions: (context: ShardContext) => readonly [Homes, Holder]) {
     this.transport = parts.transport;
     this.commands = parts.transport.commands;
     this.rates = new ConnectionRates(parts.transport);
@@ -271,8 +268,7 @@ export class ShardContext {
     const onUnreadable = (source: GroupId, error: unknown): void =>
       setAside(this, 'message between log groups', `from group ${source}`, describeError(error));
     this.outbox = new Outboxes({ leads: this.leadership, peers: this.peers, journal, clock, random, onUnreadable }, journal.groups);
-    this.homes = new SessionHomes(this);
-    this.holder = new SessionHolder(this);
+    [this.homes, this.holder] = openSessions(this);
     this.streamChanges = new StreamChanges(this);
   }
 

@@ -18,6 +18,7 @@ import { releaseMetered } from './flow/release.js';
 import { watchOverload } from './flow/shedding.js';
 import { measureStorage } from './flow/storage.js';
 import { releaseJournal, releaseLink, releaseStalled } from './flow/throttle.js';
+import { SessionHomes } from './homes/session-homes.js';
 import type { LogTarget, ShardId } from './model.js';
 import { currentValues } from './observe/current-values.js';
 import { passedOver } from './observe/drop-for.js';
@@ -60,6 +61,7 @@ import { type BrokerRules, takeClientQuotas, takeRules } from './rules.js';
 import { endBanned, endExpired, endUnwelcome, onIdentityChanged } from './sessions/entry-checks.js';
 import { serveExclusive } from './sessions/exclusive.js';
 import { relocateFilters } from './sessions/follow.js';
+import { SessionHolder } from './sessions/holder.js';
 import { isKeptFrom, onRightsChanged } from './sessions/rights.js';
 import { onDeadline } from './sessions/session-end.js';
 import { serveHomes } from './sessions/take-over.js';
@@ -75,6 +77,10 @@ const SPARE_MS = 2;
 const TRIM_TICKS = 50;
 /** Rounds of giving and taking that one turn makes, where members need no acknowledgement. */
 const QUEUE_ROUNDS_MAX = 8;
+
+function openSessions(context: ShardContext): readonly [SessionHomes, SessionHolder] {
+  return [new SessionHomes(context), new SessionHolder(context)];
+}
 
 /*
   The broker of one shard, as the runtime sees it: it owns the life of every message, whichever protocol brought it. All calls come on the shard's
@@ -93,7 +99,7 @@ export class BrokerEngine {
   readonly #retained: () => readonly LogTarget[];
 
   constructor(parts: BrokerParts) {
-    const context: ShardContext = new ShardContext(parts, (session, message) => isKeptFrom(context, session, message));
+    const context: ShardContext = new ShardContext(parts, (session, message) => isKeptFrom(context, session, message), openSessions);
     this.context = context;
     this.#retained = parts.retained.targets;
     const { broker, runLinks } = parts;

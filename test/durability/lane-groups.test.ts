@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import mqttPacket from 'mqtt-packet';
 import { pack, unpack } from 'msgpackr';
 import { z } from 'zod';
-import { homeOf } from '../../src/broker/leadership/home-group.js';
+import { homeOf } from '../../src/broker/leadership/ports.js';
 import { formerGroupOfLane } from '../../src/journal/placement.js';
 import type { ShardJournal } from '../../src/journal/shard-journal.js';
 import { RawClient } from '../clients/raw-client.js';

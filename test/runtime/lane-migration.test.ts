@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { pack, unpack } from 'msgpackr';
 import { SystemClock } from '../../src/base/clock.js';
 import { SILENT_LOGGER } from '../../src/base/logger.js';
-import { homeOf } from '../../src/broker/leadership/home-group.js';
+import { homeOf } from '../../src/broker/leadership/ports.js';
 import { MOVED_TABLES } from '../../src/broker/sessions/lane-rows.js';
 import { formerGroupOfLane, groupsOfLane } from '../../src/journal/placement.js';
 import { ShardJournal } from '../../src/journal/shard-journal.js';

@@ -30,3 +30,6 @@ export interface FanOut {
   /** It is not used any more. */
   release(): void;
 }
+
+/** The protocol of sessions whose rows name none. */
+export const DEFAULT_PROTOCOL = 'mqtt';

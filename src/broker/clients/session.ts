@@ -67,7 +67,7 @@ export abstract class Session {
   /** What the journal has of it; null if it ends with its connection. */
   durable: DurableSession | null = null;
   /** Null once this front has given the session up or lost it. */
-  holding: Holding | null = null;
+  holding: Holding<Session> | null = null;
   outbound: Outbound | null = null;
   queue: MessageQueue | null = null;
   /** Retained messages that are still to be asked for, and whether that is under way; null: none. */

@@ -1,6 +1,6 @@
 import { isMemoryGroup } from '../../journal/placement.js';
 import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
-import type { SessionHomes } from '../homes/session-homes.js';
+import type { Homes } from '../homes/ports.js';
 import type { Leads } from '../leadership/ports.js';
 import type { GroupRequests, RequestKind } from '../peers/ports.js';
 import type { SharedQueueOwner } from '../shared/ports.js';
@@ -22,7 +22,7 @@ interface Host {
   readonly peers: GroupRequests;
   readonly leadership: Leads;
   readonly watches: Watches;
-  readonly homes: Pick<SessionHomes, 'of'>;
+  readonly homes: Pick<Homes, 'whenTold'>;
   readonly nowMs: number;
 }
 
@@ -107,7 +107,7 @@ export class StreamChanges {
         () => answer(revision),
         () => {},
       );
-    watches.whenAllCommitted(() => homes.of(home).filters.whenTold(commit));
+    watches.whenAllCommitted(() => homes.whenTold(home, commit));
   }
 
   /** Makes the latest revision active when the homes have prepared it, and the groups have committed this shard's earlier appends. */

@@ -1,6 +1,7 @@
 import type { Call, Front, FrontRequests } from '../peers/ports.js';
 import type { HomeRows } from './home-rows.js';
-import { type Claim, type Grant, type Hold, REFUSED, RESTORE, REVOKE, SURRENDER } from './requests.js';
+import { REFUSED } from './ports.js';
+import { type Claim, type Grant, type Hold, RESTORE, REVOKE, SURRENDER } from './requests.js';
 
 /** A holder that has not surrendered a session by then loses it. */
 const SURRENDER_MS_MAX = 10_000;

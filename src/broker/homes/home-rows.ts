@@ -2,6 +2,7 @@ import { pack, unpack } from 'msgpackr';
 import type { GroupLog } from '../../journal/ports.js';
 import type { GroupPositions } from '../model.js';
 import type { Front } from '../peers/ports.js';
+import type { StoredSession } from './ports.js';
 import type { Change } from './requests.js';
 
 /*
@@ -17,11 +18,6 @@ const HOLDER = 'holder';
 const STARTS = 'starts';
 
 type HolderRow = readonly [front: Front, epoch: number, serial: number];
-
-export interface StoredSession {
-  readonly session: Uint8Array;
-  readonly progress: Uint8Array | null;
-}
 
 export class HomeRows {
   readonly #log: GroupLog;

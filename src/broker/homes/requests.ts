@@ -1,6 +1,7 @@
 import type { GroupId } from '../../journal/ports.js';
 import type { GroupPositions } from '../model.js';
 import type { FrontKind, RequestKind } from '../peers/ports.js';
+import type { REFUSED } from './ports.js';
 
 /*
   A session lives in its home, the log group that its key hashes to. One front at a time holds it, and works on a copy in memory.
@@ -20,9 +21,6 @@ export interface Hold {
   readonly key: string;
   readonly epoch: number;
 }
-
-/** The session belongs to another user, and was not touched. */
-export const REFUSED = 'refused';
 
 export interface Claim {
   readonly key: string;

@@ -1,4 +1,5 @@
-import type { GroupId, GroupLog } from '../../journal/ports.js';
+import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
+import { murmur2 } from '../streams/murmur2.js';
 
 /**
  * What one feature keeps in memory for one log group while this shard leads the group. It is built from the group's committed tables
@@ -23,4 +24,15 @@ export interface Leads {
    * An entry without records is kept while the disk is full, so the wait may be long.
    */
   whenCommitted(log: GroupLog, done: () => void, lost: () => void): void;
+}
+
+const NO_STREAM = 0;
+const ENCODER = new TextEncoder();
+
+/**
+ * The log group on disk that keeps the facts about a key, for good: a session, a consumer group, a transactional id or an exclusive filter.
+ * The hash is part of the data format.
+ */
+export function homeOf(journal: Pick<Journal, 'groupOf'>, key: string): GroupId {
+  return journal.groupOf(NO_STREAM, murmur2(ENCODER.encode(key)) & 0x7fff_ffff);
 }

@@ -2,7 +2,7 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { noteRecord } from '../cursors/turn.js';
 import { awaitRows } from '../flow/patience.js';
-import { homeOf } from '../leadership/home-group.js';
+import { homeOf } from '../leadership/ports.js';
 import type { SubscribeRequest } from '../model.js';
 import type { FrontKind, RequestKind } from '../peers/ports.js';
 import { ExclusiveFilters, type ExclusiveParts } from './exclusive-filters.js';

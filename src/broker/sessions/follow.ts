@@ -3,7 +3,8 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { pull } from '../cursors/pull.js';
 import { noteProgress } from '../cursors/turn.js';
-import { FOLLOW, type Follow, type Followed, REFUSED } from '../homes/requests.js';
+import { REFUSED } from '../homes/ports.js';
+import { FOLLOW, type Follow, type Followed } from '../homes/requests.js';
 import type { GroupPositions } from '../model.js';
 import type { DurableSession } from './durable-session.js';
 

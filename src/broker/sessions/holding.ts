@@ -1,5 +1,4 @@
 import type { GroupId } from '../../journal/ports.js';
-import type { Session } from '../clients/session.js';
 import type { Hold, Outgoing } from '../homes/requests.js';
 
 /** What a front has not saved yet of a session, apart from its rows. */
@@ -13,7 +12,7 @@ export interface Unsaved {
 }
 
 /** The right of this front to one session, from the home's grant until the session ends or leaves. */
-export class Holding implements Hold {
+export class Holding<Session> implements Hold {
   readonly key: string;
   readonly epoch: number;
   readonly home: GroupId;

@@ -1,6 +1,6 @@
 import { pack, unpack } from 'msgpackr';
 import type { GroupId, GroupLog, Journal, Sequence } from '../../journal/ports.js';
-import { homeOf } from '../leadership/home-group.js';
+import { homeOf } from '../leadership/ports.js';
 import { EXCLUSIVE_TABLE, type ExclusiveHolder, NO_FRONT } from './exclusive-filters.js';
 import { type ProgressRow, type SessionRow, sessionRowOf, TRANSIENT } from './rows.js';
 

@@ -1,8 +1,8 @@
 import { pack, unpack } from 'msgpackr';
 import type { GroupId, Sequence } from '../../journal/ports.js';
+import { DEFAULT_PROTOCOL } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { DEFAULT_PROTOCOL } from '../context.js';
 import type { SettledStretch } from '../cursors/group-cursor.js';
 import type { SubscribeRequest } from '../model.js';
 import { groupOfPlace, isShared, shareOf } from '../shared/places.js';

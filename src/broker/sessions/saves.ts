@@ -4,6 +4,7 @@ import type { ShardContext } from '../context.js';
 import { takeHeld } from '../cursors/turn.js';
 import { type Change, type Hold, SAVE } from '../homes/requests.js';
 import type { Holding } from './holding.js';
+import type { SessionSaves } from './ports.js';
 import { encodeProgress, encodeSession } from './rows.js';
 
 /** A request is closed when it has so many changes, or bytes of rows. */
@@ -15,7 +16,7 @@ interface Batch {
   readonly home: GroupId;
   readonly changes: Change[];
   /** By the place of the change. */
-  readonly senders: { readonly holding: Holding; readonly waiters: readonly (() => void)[] }[];
+  readonly senders: { readonly holding: Holding<Session>; readonly waiters: readonly (() => void)[] }[];
   bytes: number;
 }
 
@@ -23,7 +24,7 @@ interface Batch {
  * Sends the changes of sessions to their homes: one request for each home at the end of a turn. A session has one change under way at a
  * time, so a stalled disk does not make changes pile up. Only wills, messages and last changes do not wait.
  */
-export class Saves {
+export class Saves implements SessionSaves {
   readonly #context: ShardContext;
   readonly #onRefused: (hold: Hold) => void;
   readonly #changed = new Set<Session>();
@@ -57,8 +58,7 @@ export class Saves {
     for (const batch of batches) this.#send(batch);
   }
 
-  /** Sends the session's change ahead of whatever this front tells its home next. */
-  sendNow(holding: Holding, session: Session, last: Change['last']): void {
+  sendNow(holding: Holding<Session>, session: Session, last: Change['last']): void {
     const batch: Batch = { home: holding.home, changes: [], senders: [], bytes: 0 };
     this.#changed.delete(session);
     holding.isDeferred = false;
@@ -66,7 +66,7 @@ export class Saves {
     this.#send(batch);
   }
 
-  #add(batch: Batch, holding: Holding, session: Session, last: Change['last']): void {
+  #add(batch: Batch, holding: Holding<Session>, session: Session, last: Change['last']): void {
     const { key, epoch, unsaved } = holding;
     const durable = last === 'ends' ? null : session.durable;
     const isRecordDirty = durable?.isRecordDirty === true;

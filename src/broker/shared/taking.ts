@@ -2,7 +2,7 @@ import { durableSiblingOf } from '../../journal/placement.js';
 import type { GroupId, Sequence } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { homeOf } from '../leadership/home-group.js';
+import { homeOf } from '../leadership/ports.js';
 import type { OutboxKind } from '../outbox/ports.js';
 import type { Front, FrontKind, RequestKind } from '../peers/ports.js';
 import { nextPacketIdAfter } from '../sessions/outbound.js';
@@ -60,7 +60,7 @@ export function leadQueues(context: ShardContext): void {
   peers.serve(RECALL_AT_HOME, (recall, { log }) => {
     const [key, uid] = recall.session;
     const rows = context.homes.rowsOf(log, key);
-    const front = context.homes.of(log).holders.frontOf(key);
+    const front = context.homes.frontOf(log, key);
     const hasEnded = rows === null || sessionRowOf(rows.session)?.uid !== uid;
     if (hasEnded) outbox.send(log, durableSiblingOf(recall.group), RECALLED, [recall.ticket, uid]);
     else if (front !== undefined) peers.askFront(RECALL_AT_FRONT, front, recall);

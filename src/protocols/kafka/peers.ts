@@ -2,7 +2,7 @@ import type { Identity, Rights, RightsBook } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
 import { sessionKey } from '../../base/tenant-names.js';
 import type { ProtocolPeer } from '../../broker/clients/protocol.js';
-import { homeOf } from '../../broker/leadership/home-group.js';
+import { homeOf } from '../../broker/leadership/ports.js';
 import type { ShardId } from '../../broker/model.js';
 import { PacedQueue, whenTurnAllows } from '../../broker/turn-budget.js';
 import { WireViolation } from '../../wire/violation.js';

@@ -6,7 +6,7 @@ import { EXPIRY_NEVER } from '../../broker/clients/session.js';
 import { topicToAsk } from '../../broker/delayed/delayed-topic.js';
 import { enterByIdentity, enterByOrigin, mayOpenSession } from '../../broker/flow/entry.js';
 import { SHED } from '../../broker/flow/overload.js';
-import { REFUSED } from '../../broker/homes/requests.js';
+import { REFUSED } from '../../broker/homes/ports.js';
 import { rewriteWill } from '../../broker/rewrite/rewrite-names.js';
 import { attachSession, bringOnline, claimSession, whenReady } from '../../broker/sessions/attach.js';
 import { decodeSessionState, restoreSubscriptions } from '../../broker/sessions/session-state.js';

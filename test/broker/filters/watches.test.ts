@@ -7,7 +7,6 @@ import { ShardFilters } from '../../../src/broker/filters/shard-filters.js';
 import { StreamChanges } from '../../../src/broker/filters/stream-changes.js';
 import { PAGE_FILTERS_MAX } from '../../../src/broker/filters/watch-requests.js';
 import { Watches } from '../../../src/broker/filters/watches.js';
-import type { SessionHome } from '../../../src/broker/homes/session-home.js';
 import { Leadership } from '../../../src/broker/leadership/leadership.js';
 import { Peers } from '../../../src/broker/peers/peers.js';
 import type { StreamDefinition } from '../../../src/broker/streams/definition.js';
@@ -64,9 +63,8 @@ class FilterRig {
         return hasReserve();
       },
     };
-    const whenTold = (done: () => void): void => void (this.untold?.push(done) ?? done());
-    const homes = { of: () => ({ filters: { whenTold } }) as unknown as SessionHome }; // As far as it goes.
-    const changesHost = { ...host, homes, journal: shardJournal, watches: this.watches };
+    const whenTold = (_home: GroupLog, done: () => void): void => void (this.untold?.push(done) ?? done());
+    const changesHost = { ...host, homes: { whenTold }, journal: shardJournal, watches: this.watches };
     this.#host = changesHost;
     this.changes = new StreamChanges(changesHost);
     this.home = journal.groups[0];

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Holders } from '../../../src/broker/homes/holders.js';
-import { type Grant, type Hold, REFUSED, type Surrender, type Surrendered } from '../../../src/broker/homes/requests.js';
+import { REFUSED } from '../../../src/broker/homes/ports.js';
+import type { Grant, Hold, Surrender, Surrendered } from '../../../src/broker/homes/requests.js';
 import type { Front, FrontRequests } from '../../../src/broker/peers/ports.js';
 
 const KEY = 'sensor';
@@ -119,9 +120,11 @@ test('holders: a holder that does not answer for ten seconds is fenced, and the 
   const first = rig.claim(1);
   rig.rows.set(KEY, [1, grantOf(first).epoch, 0]);
   const second = rig.claim(2);
-  rig.holders.onTick(rig.nowMs + 9_999);
+  rig.nowMs += 9_999;
+  rig.holders.onTick(rig.nowMs);
   assert.deepEqual(rig.revoked, []);
-  rig.holders.onTick(rig.nowMs + 10_000);
+  rig.nowMs += 1;
+  rig.holders.onTick(rig.nowMs);
   assert.deepEqual([rig.revoked, rig.restored.length, rig.isCurrent(first)], [[[1, grantOf(first).epoch]], 1, false]);
   assert.equal(rig.surrender(Uint8Array.of(9)), 1);
   assert.equal(second.outcome, null, 'the late answer is ignored');

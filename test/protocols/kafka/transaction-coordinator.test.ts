@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sessionKey } from '../../../src/base/tenant-names.js';
-import { homeOf } from '../../../src/broker/leadership/home-group.js';
+import { homeOf } from '../../../src/broker/leadership/ports.js';
 import { Outboxes } from '../../../src/broker/outbox/outboxes.js';
 import { Peers } from '../../../src/broker/peers/peers.js';
 import { ERROR } from '../../../src/protocols/kafka/error-codes.js';

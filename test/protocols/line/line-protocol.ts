@@ -7,7 +7,7 @@ import type { FanOut, Protocol } from '../../../src/broker/clients/protocol.js';
 import { Session } from '../../../src/broker/clients/session.js';
 import type { ShardContext } from '../../../src/broker/context.js';
 import type { BrokerEngine } from '../../../src/broker/engine.js';
-import { REFUSED } from '../../../src/broker/homes/requests.js';
+import { REFUSED } from '../../../src/broker/homes/ports.js';
 import type { Delivery } from '../../../src/broker/messages/stored-run.js';
 import type { Receiver } from '../../../src/broker/model.js';
 import { APPENDED } from '../../../src/broker/publish/appended.js';

@@ -22,7 +22,7 @@ export const MUTANTS: readonly BrokerMutant[] = [
     name: 'home depends on the number of shards',
     rule: 1,
     breaks: 'sessions and offsets are looked for in another log group after a start with other shards',
-    file: `${BROKER}/leadership/home-group.js`,
+    file: `${BROKER}/leadership/ports.js`,
     find: 'encode(key)) & 0x7fff_ffff)',
     replace: 'encode(key)) % 1000 + Math.max(...journal.allGroups.map((id) => journal.ownerOf(id))))',
     faults: ['reshard'],

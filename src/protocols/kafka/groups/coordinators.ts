@@ -1,7 +1,7 @@
 import { assert } from '../../../base/assert.js';
 import type { ShardContext } from '../../../broker/context.js';
 import type { ConsumerGroups, GroupView, OffsetsOfShard } from '../../../broker/groups/ports.js';
-import { homeOf } from '../../../broker/leadership/home-group.js';
+import { homeOf } from '../../../broker/leadership/ports.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { KafkaTopics } from '../ports.js';
 import { Coordinator } from './coordinator.js';

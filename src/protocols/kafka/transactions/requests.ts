@@ -1,6 +1,6 @@
 import { sessionKey } from '../../../base/tenant-names.js';
 import type { ShardContext } from '../../../broker/context.js';
-import { homeOf } from '../../../broker/leadership/home-group.js';
+import { homeOf } from '../../../broker/leadership/ports.js';
 import type { RequestKind } from '../../../broker/peers/ports.js';
 import type { Producer } from '../../../broker/publish/transactions.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';

@@ -1,7 +1,7 @@
 import { sessionKey, splitSessionKey } from '../../../base/tenant-names.js';
 import type { CoordinatedTransaction } from '../../../broker/groups/ports.js';
-import { homeOf } from '../../../broker/leadership/home-group.js';
 import type { GroupRole } from '../../../broker/leadership/ports.js';
+import { homeOf } from '../../../broker/leadership/ports.js';
 import type { OutboxKind, OutboxOutcome } from '../../../broker/outbox/ports.js';
 import { awaitAll } from '../../../broker/publish/await-all.js';
 import type { RecordSource } from '../../../broker/publish/ports.js';
