@@ -15,8 +15,7 @@ type Found = Omit<AuditRow, 'entry'> & { readonly line: string };
 
 async function listAudit({ about, clock }: AskedNode, { after, limit, match, event }: AuditListAsk): Promise<AuditPage> {
   const directory = join(about().settings.data_path, 'audit');
-  if (!existsSync(directory))
-    throw new BrokerError('RMQ-1023', '(this node has no audit log)', { cure: 'Set audit.enabled = true = true' });
+  if (!existsSync(directory)) throw new BrokerError('RMQ-1023', '(this node has no audit log)', { cure: 'Set audit.enabled = true' });
   const text = match.toLowerCase();
   const endsAtMs = clock.nowMs() + ANSWER_MS_MAX;
   const found: Found[] = [];

@@ -183,7 +183,7 @@ function hasMembers(group: string): BrokerError {
 
 function notFound(group: string, topic: string = ''): BrokerError {
   const what = topic === '' ? `group "${group}"` : `group "${group}" or topic "${topic}"`;
-  return new BrokerError('RMQ-1023', `(${what})`, { cure: 'Look for it with `robust-ctl group list`' });
+  return new BrokerError('RMQ-1023', `(${what})`, { cure: 'List the consumer groups with `robust-ctl group list`' });
 }
 
 function notAnswered(group: string, silent: readonly number[]): BrokerError {
