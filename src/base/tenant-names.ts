@@ -18,6 +18,11 @@ const SHARED = '$share/';
 /** Never part of a client identifier or a tenant's name. */
 const KEY_SEPARATOR = '\u0000';
 
+/** Whether a tenant of this name would have topics of its own: `a/b` and `a$` lie within those of `a`, and `+` matches all tenants. */
+export function isSeparateTenantName(tenant: string): boolean {
+  return !/[/+#]|\$$/.test(tenant);
+}
+
 /** The name by which a tenant's topic, or filter without `$share`, is routed. */
 export function routingName(tenant: string, name: string): string {
   if (tenant === DEFAULT_TENANT) return name;

@@ -1,6 +1,7 @@
 import { BrokerError } from '../../base/errors.js';
+import { patternOfTenant } from '../../base/tenant-patterns.js';
 import type { Role } from '../questions/operators.js';
-import type { AnyQuestion } from '../questions/question.js';
+import { type AnyQuestion, takesTenantPattern } from '../questions/question.js';
 import type { Caller } from './callers.js';
 
 /*
@@ -17,6 +18,8 @@ export interface Need {
   readonly role: Role;
   /** own: of a caller that has one tenant it is asked for that. any: it tells nothing of others. none: such callers are refused. */
   readonly tenant: 'own' | 'any' | 'none';
+  /** The answer reads the field `tenant` as a pattern. */
+  readonly isTenantPattern?: boolean;
 }
 
 /** Routes that say nothing. */
@@ -50,11 +53,13 @@ const OF_ALL_TENANTS: ReadonlySet<string> = new Set([
 /** Of the default tenant, and has the retained messages of all. */
 const RETAINED_STREAM = 'mqtt.retained';
 
-export function needOf({ name, http }: AnyQuestion, hasTenant: boolean): Need {
+export function needOf(question: AnyQuestion, hasTenant: boolean): Need {
+  const { name, http } = question;
   const isLook = http?.method === 'GET' && LOOKS.test(name) && !LOOKS_OF_ADMINS.has(name);
   return {
     role: isLook ? 'viewer' : ACTIONS.has(name) ? 'operator' : 'admin',
     tenant: TELLS_NO_ROWS.has(name) ? 'any' : hasTenant && !OF_ALL_TENANTS.has(name) ? 'own' : 'none',
+    isTenantPattern: takesTenantPattern(question),
   };
 }
 
@@ -84,5 +89,5 @@ export function askOfCaller(question: string, ask: object, need: Need, caller: C
     throw new BrokerError('RMQ-1040', `(${name} is restricted to tenant "${tenant}", and the request names another tenant)`, {
       cure: 'Omit the tenant, or sign in as an operator without a tenant restriction',
     });
-  return { ...ask, tenant };
+  return { ...ask, tenant: need.isTenantPattern ? patternOfTenant(tenant) : tenant };
 }

@@ -1,7 +1,17 @@
 import { z } from 'zod';
 import type { ClientFilter, ClientSummary, ClientUse, ConnectedSort, ConnectionFacts, UseAction } from '../../broker/operator/ports.js';
 import { CLIENT_SORTS } from './mqtt-clients.js';
-import { type CountedPage, countedPageOf, DONE, type Done, type PageAsk, pageAsk, type Question, tenantAsk } from './question.js';
+import {
+  type CountedPage,
+  countedPageOf,
+  DONE,
+  type Done,
+  type PageAsk,
+  pageAsk,
+  type Question,
+  tenantAsk,
+  tenantPatternAsk,
+} from './question.js';
 
 /* Connected clients of all protocols. A client is all connections of one protocol that have the same tenant and client id. */
 
@@ -51,7 +61,7 @@ export const CLIENTS: Question<ClientsAsk, CountedPage<ConnectedClient>> = {
     protocol: pattern('Only clients of this protocol, such as mqtt or kafka'),
     user: pattern('Only connections of this user'),
     address: pattern('Only connections from this IP address'),
-    tenant: pattern('Only clients of this tenant'),
+    tenant: tenantPatternAsk,
     listener: pattern('Only connections to this listener'),
     sort: z
       .enum([...CLIENT_SORTS, 'refused'])

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantAsk } from './question.js';
+import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantAsk, tenantPatternAsk } from './question.js';
 import { TRANSACTION_ROW, type TransactionRow } from './transactions.js';
 
 /* Kafka consumer groups: their members, their lag, and resets of their offsets. */
@@ -55,7 +55,7 @@ export const GROUP_LIST: Question<GroupListAsk, Page<GroupRow>> = {
   asks: z.strictObject({
     ...pageAsk,
     match: text.describe('Filter by name; * and ? are wildcards'),
-    tenant: text.describe('Filter by tenant; * and ? are wildcards'),
+    tenant: tenantPatternAsk,
     state: text.describe('Only groups in this state, such as Stable or Empty'),
     sort: z.enum(['name', 'lag']).default('name').describe('name: by tenant and name; lag: highest lag first'),
   }),

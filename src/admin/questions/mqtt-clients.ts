@@ -1,6 +1,16 @@
 import { z } from 'zod';
 import type { ClientFacts, ClientSort } from '../../broker/operator/ports.js';
-import { type CountedPage, countedPageOf, DONE, type Done, type PageAsk, pageAsk, type Question, tenantAsk } from './question.js';
+import {
+  type CountedPage,
+  countedPageOf,
+  DONE,
+  type Done,
+  type PageAsk,
+  pageAsk,
+  type Question,
+  tenantAsk,
+  tenantPatternAsk,
+} from './question.js';
 
 /* Clients that are connected over MQTT. */
 
@@ -69,7 +79,7 @@ export const CLIENT_LIST: Question<ClientListAsk, CountedPage<ClientRow>> = {
     match: pattern('Only clients with this client id'),
     user: pattern('Only clients of this user'),
     address: pattern('Only clients from this IP address'),
-    tenant: pattern('Only clients of this tenant'),
+    tenant: tenantPatternAsk,
     listener: pattern('Only clients of this listener'),
     sort: z.enum(CLIENT_SORTS).default('name').describe('Sorts by this value, largest first; name sorts by tenant and client id'),
   }),

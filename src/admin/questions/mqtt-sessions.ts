@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { SessionSort } from '../../broker/operator/ports.js';
-import { type CountedPage, countedPageOf, type PageAsk, pageAsk, type Question, tenantAsk } from './question.js';
+import { type CountedPage, countedPageOf, type PageAsk, pageAsk, type Question, tenantAsk, tenantPatternAsk } from './question.js';
 
 /* Sessions of MQTT clients, whether the client is there or away. */
 
@@ -125,7 +125,7 @@ export const SESSIONS: Question<SessionsAsk, CountedPage<SessionRow>> = {
   asks: z.strictObject({
     ...pageAsk,
     match: z.string().max(65_535).default('').describe('Only this client id; * and ? are wildcards'),
-    tenant: z.string().max(65_535).default('').describe('Only this tenant; * and ? are wildcards'),
+    tenant: tenantPatternAsk,
     sort: z.enum(SESSION_SORTS).default('name').describe('Sorts by this value, largest first; name sorts by tenant and client id'),
   }),
   answers: countedPageOf(z.looseObject(sessionRow)),

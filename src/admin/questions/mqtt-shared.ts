@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { SharedGroupFacts } from '../../broker/operator/ports.js';
-import { type Page, type PageAsk, pageAsk, pageOf, type Question } from './question.js';
+import { type Page, type PageAsk, pageAsk, pageOf, type Question, tenantPatternAsk } from './question.js';
 
 /* Shared subscriptions: who is in them, and what waits for them. */
 
@@ -36,7 +36,7 @@ export const SHARED_GROUPS: Question<SharedGroupsAsk, Page<SharedGroupRow>> = {
     ...pageAsk,
     group: text.describe('Only this share name; * and ? are wildcards'),
     filter: text.describe('Only topic filters with this text; * and ? are wildcards'),
-    tenant: text.describe('Only this tenant; * and ? are wildcards'),
+    tenant: tenantPatternAsk,
   }),
   answers: pageOf(ROW),
   http: { method: 'GET', path: '/mqtt/shared' },

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantAsk } from './question.js';
+import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantAsk, tenantPatternAsk } from './question.js';
 
 /* Subscriptions of sessions, also of clients that are away. */
 
@@ -48,7 +48,7 @@ export const SUBSCRIPTION_LIST: Question<SubscriptionListAsk, Page<SubscriptionR
     match: text.describe('Only this client id; * and ? are wildcards'),
     filter: text.describe('Only topic filters with this text; * and ? are wildcards'),
     topic: text.describe('Only filters that match this topic'),
-    tenant: text.describe('Only this tenant; * and ? are wildcards'),
+    tenant: tenantPatternAsk,
   }),
   answers: pageOf(SUBSCRIPTION_ROW),
   http: { method: 'GET', path: '/mqtt/subscriptions' },

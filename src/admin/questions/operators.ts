@@ -20,11 +20,7 @@ export const NEW_PASSWORD: z.ZodType<string> = z
   .string()
   .min(PASSWORD_LENGTH_MIN, `must have at least ${PASSWORD_LENGTH_MIN} characters`)
   .max(4096);
-const tenant = z
-  .string()
-  .regex(/^[^*?]{1,255}$/, 'must have 1 to 255 characters, and neither * nor ?')
-  .nullable()
-  .describe('Restricts access to this tenant; null: all tenants');
+const tenant = z.string().min(1).max(255).nullable().describe('Restricts access to this tenant; null: all tenants');
 const comment = z.string().max(1024).default('').describe('Free-text comment');
 
 export interface OperatorRow {

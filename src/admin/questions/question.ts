@@ -92,3 +92,11 @@ export const DONE: z.ZodType<Done> = z.looseObject({ text: z.string() });
 
 /** The tenant of who names none. */
 export const tenantAsk: z.ZodType<string> = z.string().min(1).max(255).default('default').describe('Tenant');
+
+/** The field `tenant` of a list that matches it as a pattern. Every such list must use this schema: see `takesTenantPattern`. */
+export const tenantPatternAsk: z.ZodType<string> = z.string().max(65_535).default('').describe('Only this tenant; * and ? are wildcards');
+
+/** Whether the question reads `tenant` as a pattern, so that the tenant of a restricted caller must be passed as a literal one. */
+export function takesTenantPattern({ asks }: AnyQuestion): boolean {
+  return asks instanceof z.ZodObject && asks.shape.tenant === tenantPatternAsk;
+}

@@ -1,5 +1,6 @@
 import { matchesGlob } from '../../base/glob.js';
 import { splitSessionKey } from '../../base/tenant-names.js';
+import { matchesTenant } from '../../base/tenant-patterns.js';
 import type { ShardContext } from '../context.js';
 import type { ConsumerGroups, GroupTopic, GroupView } from '../groups/ports.js';
 import { topicsOf } from '../operator/list-consumer-groups.js';
@@ -26,7 +27,7 @@ export const GROUP_CONSUMERS: ConsumerSource<ShardContext> = {
       }
       stepsOfTurn += 1;
       const { tenant: its, clientId: name } = splitSessionKey(key);
-      if ((match !== '' && !matchesGlob(match, name)) || (tenant !== '' && !matchesGlob(tenant, its))) continue;
+      if ((match !== '' && !matchesGlob(match, name)) || !matchesTenant(tenant, its)) continue;
       if (!groups.offsets.isHere(key) || !groups.has(key)) continue;
       if (steps >= STEPS_MAX) return false;
       const facts = factsOf(groups, key, its, name);

@@ -1,3 +1,4 @@
+import { patternOfTenant } from '../../base/tenant-patterns.js';
 import type { ShardContext } from '../context.js';
 import { FirstKeys } from '../operator/first-keys.js';
 import type { PlaceInOrder } from '../operator/ports.js';
@@ -43,12 +44,11 @@ export async function listConsumers(context: ShardContext, ask: ShardConsumersAs
     if (last !== null) candidates.delete(last);
     candidates.set(key, facts);
   };
+  const patterns = { match: ask.match, tenant: patternOfTenant(ask.tenant) };
   let isPartial = false;
   for (const source of SOURCES) {
     if (ask.kind !== '' && ask.kind !== source.kind) continue;
-    const isComplete = await source.visit(context, ask, (facts) => {
-      // A tenant's name may contain * or ?, and its operators must not see the tenants that it would match as a pattern.
-      if (ask.tenant !== '' && facts.tenant !== ask.tenant) return;
+    const isComplete = await source.visit(context, patterns, (facts) => {
       if (source.knowsWholeLag) rank(facts);
       else consumers.push(facts);
     });

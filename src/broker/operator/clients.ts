@@ -1,5 +1,6 @@
 import { matchesGlob } from '../../base/glob.js';
 import { sessionKey } from '../../base/tenant-names.js';
+import { matchesTenant } from '../../base/tenant-patterns.js';
 import { TRAFFIC } from '../../transport/ports.js';
 import { CAUSE } from '../cause.js';
 import { keepAliveMsOf } from '../clients/keep-alive.js';
@@ -117,7 +118,7 @@ function isWanted(context: ShardContext, session: Session, { match, user, addres
   const { connection } = session;
   if (connection === null || connection.phase !== 'connected') return false;
   if (match !== '' && !matchesGlob(match, session.clientId)) return false;
-  if (tenant !== '' && !matchesGlob(tenant, session.tenant)) return false;
+  if (!matchesTenant(tenant, session.tenant)) return false;
   if (user !== '' && !matchesGlob(user, userOf(session))) return false;
   if (address === '' && listener === '') return true;
   const origin = context.originOf(connection.id);

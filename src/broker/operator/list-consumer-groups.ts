@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.js';
 import { matchesGlob } from '../../base/glob.js';
 import { splitSessionKey } from '../../base/tenant-names.js';
+import { matchesTenant } from '../../base/tenant-patterns.js';
 import type { ShardContext } from '../context.js';
 import type { CommittedPlace, ConsumerGroups, GroupFacts, GroupTopic } from '../groups/ports.js';
 import { FirstKeys } from './first-keys.js';
@@ -50,7 +51,7 @@ export function listConsumerGroups(context: ShardContext, { after, limit, ...wan
 function isWanted(groups: ConsumerGroups, key: string, { match, tenant, state }: Pick<GroupsAsk, 'match' | 'tenant' | 'state'>): boolean {
   const { tenant: of, clientId: group } = splitSessionKey(key);
   if (match !== '' && !matchesGlob(match, group)) return false;
-  if (tenant !== '' && !matchesGlob(tenant, of)) return false;
+  if (!matchesTenant(tenant, of)) return false;
   return state === '' || state.toLowerCase() === groups.view(key).state.toLowerCase();
 }
 

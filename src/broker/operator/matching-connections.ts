@@ -1,5 +1,6 @@
 import type { Identity } from '../../auth/ports.js';
 import { matchesGlob } from '../../base/glob.js';
+import { matchesTenant } from '../../base/tenant-patterns.js';
 import type { Connection } from '../clients/connection.js';
 import type { ShardContext } from '../context.js';
 import type { ClientFilter } from './ports.js';
@@ -63,7 +64,7 @@ function matches(context: ShardContext, { connection, identity, clientId }: Clie
   const fits = (pattern: string, text: string): boolean => pattern === '' || matchesGlob(pattern, text);
   return (
     fits(filter.protocol, connection.protocol) &&
-    fits(filter.tenant, identity.tenant) &&
+    matchesTenant(filter.tenant, identity.tenant) &&
     fits(filter.match, clientId) &&
     fits(filter.user, identity.user) &&
     fits(filter.address, identity.address) &&

@@ -1,5 +1,6 @@
 import { matchesGlob } from '../../base/glob.js';
 import { sessionKey } from '../../base/tenant-names.js';
+import { matchesTenant } from '../../base/tenant-patterns.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 
@@ -23,7 +24,7 @@ export async function forEachSession(
   for (const session of candidatesOf(context, match, tenant)) {
     looks += 1;
     if (looks % SESSIONS_STEP === 0) await new Promise<void>((resolve) => context.later(resolve));
-    if ((match === '' || matchesGlob(match, session.clientId)) && (tenant === '' || matchesGlob(tenant, session.tenant))) visit(session);
+    if ((match === '' || matchesGlob(match, session.clientId)) && matchesTenant(tenant, session.tenant)) visit(session);
   }
 }
 

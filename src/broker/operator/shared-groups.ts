@@ -1,5 +1,6 @@
 import { matchesGlob } from '../../base/glob.js';
 import { plainFilter, tenantOfFilter } from '../../base/tenant-names.js';
+import { matchesTenant } from '../../base/tenant-patterns.js';
 import { isBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import type { QueueView } from '../shared/ports.js';
@@ -35,7 +36,7 @@ function isWanted(key: string, { group, filter, tenant }: Omit<SharedGroupsAsk, 
   if (shared === null) return false;
   if (group !== '' && !matchesGlob(group, shared.group)) return false;
   if (filter !== '' && !matchesGlob(filter, shared.filter)) return false;
-  return tenant === '' || matchesGlob(tenant, tenantOfFilter(key));
+  return matchesTenant(tenant, tenantOfFilter(key));
 }
 
 function factsOf(context: ShardContext, view: QueueView | null): SharedGroupFacts[] {

@@ -1,3 +1,4 @@
+import { isSeparateTenantName } from '../../base/tenant-names.js';
 import { faultOfRewrite } from '../../broker/rewrite/rewrite-rule.js';
 import type { Command } from '../../metadata/catalogue/commands.js';
 
@@ -10,6 +11,8 @@ const MS_MAX = 8.64e15;
  */
 export function faultOfCommand(command: Command, nowMs: number): string | null {
   switch (command.kind) {
+    case 'put-tenant':
+      return isSeparateTenantName(command.value.name) ? null : 'the name must not contain /, + or #, and must not end with $';
     case 'put-topic-rewrite':
       return faultOfRewrite(command.value);
     case 'put-ban':

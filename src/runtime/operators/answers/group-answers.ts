@@ -17,8 +17,8 @@ import {
 } from '../../../admin/questions/groups.js';
 import type { Done, Page, PageAsk } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
-import { matchesGlob } from '../../../base/glob.js';
 import { sessionKey } from '../../../base/tenant-names.js';
+import { matchesTenant } from '../../../base/tenant-patterns.js';
 import type { GroupFacts, GroupPartitionFacts } from '../../../broker/groups/ports.js';
 import type { GroupChanged } from '../../../broker/operator/change-consumer-group.js';
 import type { Heard } from '../shard-poll.js';
@@ -66,7 +66,7 @@ async function listGroups(node: AskedNode, ask: GroupListAsk, only: readonly str
 async function listGroupsByLag(node: AskedNode, ask: GroupListAsk): Promise<Page<GroupRow>> {
   const { groups, silent } = await readGroupPositions(node, { match: ask.match, tenant: '' });
   const wanted = groups
-    .filter(({ tenant }) => ask.tenant === '' || matchesGlob(ask.tenant, tenant))
+    .filter(({ tenant }) => matchesTenant(ask.tenant, tenant))
     .filter(({ state }) => ask.state === '' || ask.state.toLowerCase() === state.toLowerCase());
   const spans = await spansOf(node, wanted);
   const ranked = wanted.map(({ tenant, name, positions }) => ({ key: sessionKey(tenant, name), rank: lagAt(positions, spans).records }));
