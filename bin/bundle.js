@@ -71,7 +71,7 @@ async function bundle() {
   writeLicences(BUNDLES, inputs);
   for (const [file, { entryPoint }] of Object.entries(outputs)) if (entryPoint) writeStarter(entryPoint, path.basename(file, '.js'));
   const isOld = (file) => /\.js\b/.test(file) && outputs[`dist/bundle/${file.split('.js')[0]}.js`] === undefined;
-  for (const file of before.filter(isOld)) fs.rmSync(path.join(BUNDLES, file));
+  for (const file of before.filter(isOld)) fs.rmSync(path.join(BUNDLES, file), { force: true }); // Two starts may build at once.
   return true;
 }
 

@@ -12,7 +12,7 @@ test('status: a bridge that runs is a line, and one with troubles says which', (
   };
   assert.deepEqual(bridgeLines(node), [
     'hq  running, 5 out, 2 in',
-    'b  waiting, 5 out, 2 in, 3 refused for now, 1 dropped\n  no route\n  a/b: too long',
+    'b  waiting, 5 out, 2 in, 3 held for retry, 1 dropped\n  no route\n  a/b: too long',
   ]);
   assert.deepEqual(bridgeLines({ transport: 'native' }), [], 'a node without shards has none');
 });

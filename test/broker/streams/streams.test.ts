@@ -106,7 +106,7 @@ test('streams: a key template takes levels of the topic, and says what it does n
   assert.equal(faultOfTemplate('{topic}:{level:12}'), null);
   assert.match(faultOfTemplate('{client}') ?? '', /client/);
   assert.match(faultOfTemplate('{level:0}') ?? '', /level:0/);
-  assert.match(faultOfTemplate('{topic') ?? '', /partner/);
+  assert.match(faultOfTemplate('{topic') ?? '', /unbalanced braces/);
 });
 
 test('streams: dotted names are legal and of one topic only', () => {

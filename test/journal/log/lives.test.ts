@@ -29,6 +29,12 @@ const [PLAIN, EXPIRING, COMPACTED, TRANSACTIONAL] = [0, 1, 2, 3];
 /** Sequences that are read. */
 const INDEXED_MAX = 10_000;
 
+/** The last step that the group has noted. */
+function stepOf(group: GroupLog): number {
+  const last = group.table('steps').get('last');
+  return last === undefined ? 0 : Number(Buffer.from(last).toString());
+}
+
 class History {
   readonly #random: Random;
   readonly #disk = new MemoryDisk();
@@ -72,10 +78,33 @@ class History {
     const store = new MortalStore(this.#disk, this.#random);
     const rig = new JournalRig({ store, groupCount: 2, segmentBytes: 4096, tailBytes: 2048, cacheBytes: 2048 });
     rig.clock.setEpoch(this.#nowMs);
-    rig.journal.onFailed = (commit) => {
-      for (const partition of this.#partitions) partition.lose(commit);
+    rig.journal.onReopened = (groups) => {
+      for (const group of groups) this.#onReopened(group);
     };
     return [store, rig];
+  }
+
+  /** The group lost records, and with them all rows that were not durable. Other groups keep their rows and write them again. */
+  #onReopened(group: GroupLog): void {
+    const step = stepOf(group);
+    for (const partition of this.#partitionsOf(group)) partition.loseAfter(step);
+    this.#loseRowsAfter(group, step);
+    this.#noteStep(group); // The group keeps its truncations, and its next entry has them.
+  }
+
+  #noteStep(group: GroupLog): void {
+    group.table('steps').put('last', Buffer.from(String(this.#step)));
+  }
+
+  #partitionsOf({ id }: GroupLog): PartitionModel[] {
+    return this.#partitions.filter((_, number) => this.#rig.journal.groupOf(STREAM, number) === id);
+  }
+
+  #loseRowsAfter({ id }: GroupLog, step: number): void {
+    for (const [key, changes] of this.#rows) {
+      const kept = changes.filter((it) => it.step <= step);
+      if (key.startsWith(`${id} `)) this.#rows.set(key, kept);
+    }
   }
 
   async #close(): Promise<void> {
@@ -106,11 +135,11 @@ class History {
     if (this.#store.isIdle && journal.isDurable && this.#random.below(5) === 0) this.#check();
   }
 
-  /** One change, which the table of steps says in the same commit. */
+  /** One change. The first group and the changed group note its step in the same commit. */
   #write(): void {
     const { groups } = this.#rig.journal;
     this.#step += 1;
-    groups[0].table('steps').put('last', Buffer.from(String(this.#step)));
+    this.#noteStep(groups[0]);
     for (const { id, nextSequence } of groups) this.#waiting.push({ step: this.#step, group: id, sequence: nextSequence });
     const kind = this.#random.below(20);
     if (kind < 4) this.#putRow(groups[this.#random.below(groups.length)]);
@@ -127,6 +156,7 @@ class History {
     const value = this.#random.below(3) === 0 ? null : 'v'.repeat(this.#random.below(200));
     if (value === null) group.table('rows').delete(key);
     else group.table('rows').put(key, Buffer.from(value));
+    this.#noteStep(group);
     const known = this.#rows.get(`${group.id} ${key}`) ?? [];
     known.push({ step: this.#step, value });
     this.#rows.set(`${group.id} ${key}`, known);
@@ -139,6 +169,7 @@ class History {
     const isAll = this.#random.below(2) === 0;
     const offset = isAll ? log.nextOffset : log.logStart + this.#random.below(log.highWatermark - log.logStart + 1);
     journal.truncate(log.key, offset);
+    this.#noteStep(log.group);
     this.#partitions[number].truncations.push({ step: this.#step, offset });
   }
 
@@ -146,6 +177,7 @@ class History {
     const { journal } = this.#rig;
     const { settings, records } = this.#partitions[number];
     const log = journal.partition(STREAM, number, settings);
+    this.#noteStep(log.group);
     const writer = new BatchWriter();
     writer.begin(0, this.#nowMs);
     const first = log.nextOffset;
@@ -156,7 +188,7 @@ class History {
         settings.isCompacted && this.#random.below(4) === 0 ? null : `${this.#step}.${i} ${'x'.repeat(this.#random.below(100))}`;
       const [k, v] = [Buffer.from(key), value === null ? null : Buffer.from(value)];
       writer.append(this.#nowMs, k, 0, k.length, v, 0, v?.length ?? 0, null, 0, 0);
-      records.push({ offset: first + i, key, value, timeMs: this.#nowMs, transaction, step: this.#step, commit: journal.openCommit });
+      records.push({ offset: first + i, key, value, timeMs: this.#nowMs, transaction, step: this.#step });
     }
     writer.finish();
     let bytes: Uint8Array = writer.bytes.slice(0, writer.length);
@@ -194,15 +226,14 @@ class History {
 
   /** After a start: the disk says up to which step it has everything. */
   #rewind(): void {
-    const last = this.#rig.journal.groups[0].table('steps').get('last');
-    const step = last === undefined ? 0 : Number(Buffer.from(last).toString());
-    for (const partition of this.#partitions) partition.rewind(step);
-    this.#waiting = this.#waiting.filter((it) => it.step <= step);
-    for (const [key, changes] of this.#rows)
-      this.#rows.set(
-        key,
-        changes.filter((it) => it.step <= step),
-      );
+    const { groups } = this.#rig.journal;
+    for (const group of groups) {
+      // While no commit fails, the groups of a lane are written together.
+      const step = stepOf(this.#isFullAtTimes ? group : groups[0]);
+      for (const partition of this.#partitionsOf(group)) partition.rewind(step);
+      this.#loseRowsAfter(group, step);
+    }
+    this.#waiting = this.#waiting.filter((it) => it.step <= stepOf(groups[0]));
   }
 
   #check(): void {

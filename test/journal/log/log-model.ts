@@ -17,7 +17,6 @@ export interface ModelRecord {
   readonly timeMs: number;
   readonly transaction: Transaction | null;
   readonly step: number;
-  readonly commit: number;
 }
 
 /** What a reader finds. */
@@ -54,15 +53,14 @@ export class PartitionModel {
     this.settings = { ...SETTINGS, retention, isCompacted, tombstoneMs: TOMBSTONE_MS, pace: kind === 'transactional' ? PACE : undefined };
   }
 
-  /** The commit failed: its records were never there. */
-  lose(commit: number): void {
-    this.records = this.records.filter((record) => record.commit !== commit);
+  /** The group was reopened: the records after this step were never there. Truncations stay. */
+  loseAfter(step: number): void {
+    this.records = this.records.filter((record) => record.step <= step);
   }
 
   /** The process ended, and what came after this step was not on the disk. */
   rewind(step: number): void {
-    // The next process counts its commits from 1.
-    this.records = this.records.filter((record) => record.step <= step).map((record) => ({ ...record, commit: 0 }));
+    this.loseAfter(step);
     this.truncations = this.truncations.filter((it) => it.step <= step);
     for (const transaction of this.transactions) if (transaction.end > step) transaction.end = Number.POSITIVE_INFINITY;
     this.transactions = this.transactions.filter((it) => this.records.some(({ transaction }) => transaction === it));

@@ -7,16 +7,19 @@ import { JournalRig, SETTINGS } from './rig.js';
 test('journal: what was appended while a commit found no room is not kept behind it, though there is room for that', async () => {
   const store = new FaultyStore(openMemoryStore());
   const rig = new JournalRig({ store });
+  const reopened: [number, string][] = [];
+  rig.journal.onReopened = (groups, why) => {
+    for (const { id } of groups) reopened.push([id, why]);
+  };
   store.failWrite(1, 'disk-full');
   rig.append(1, 0, ['first']);
   rig.journal.flush();
   rig.append(1, 0, ['second']);
   await rig.settle();
-  assert.deepEqual(rig.failed, [
-    [1, 'full'],
-    [2, 'full'],
-  ]);
+  assert.deepEqual(rig.failed, [[1, 'full']]);
+  assert.deepEqual(reopened, [[rig.journal.groupOf(1, 0), 'full']], 'this tells whoever waits for the second record');
   await rig.elapse(1000);
+  assert.deepEqual(rig.read(1, 0), []);
   rig.append(1, 0, ['first', 'second']);
   await rig.settle();
   assert.deepEqual(rig.read(1, 0), ['first', 'second']);

@@ -46,7 +46,7 @@ test('kafka quotas: superusers set and see them, and what there is not is refuse
   assert.deepEqual(await set(root, { user: null, 'client-id': 'c' }, 'consumer_byte_rate', 3000), [0, null]);
   assert.deepEqual(await set(root, { user: 'alice' }, 'request_percentage', 50), [
     INVALID,
-    'request_percentage is not offered: there are producer_byte_rate and consumer_byte_rate',
+    'request_percentage is not supported; the supported quotas are producer_byte_rate and consumer_byte_rate',
   ]);
   assert.match((await set(root, { ip: '10.0.0.1' }, 'connection_creation_rate', 5))[1] ?? '', /mqtt\.limits\.address/);
   assert.equal((await set(root, { user: 'alice' }, 'producer_byte_rate', 0.5))[0], INVALID);

@@ -171,7 +171,7 @@ test('records over the API: found by key, by text, by offset and by time; long o
   assert.equal(texts(await read({ name: 'found', from: String(middle.timestampMs) })), texts(since));
   const { partition, offset } = middle;
   assert.equal((await read({ name: 'found', partition, from: String(offset) })).items[0].offset, offset);
-  await assert.rejects(read({ name: 'found', from: '1' }), /RMQ-1036 .*name `partition`/);
+  await assert.rejects(read({ name: 'found', from: '1' }), /RMQ-1036 .*needs a `partition`/);
   await assert.rejects(read({ name: 'found', from: 'soon' }), /RMQ-1036 .*from/);
   await assert.rejects(read({ name: 'found', after: 'x' }), /RMQ-1036 .*after/);
   await assert.rejects(read({ name: 'found', partition: 3 }), /RMQ-1023 .*partition 3 .*has 3/);

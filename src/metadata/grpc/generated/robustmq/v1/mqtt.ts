@@ -548,7 +548,11 @@ export interface PutUserRequest {
   readonly comment?: string | undefined;
   readonly when: PutWhen;
   /** Only if it has this revision. */
-  readonly expectedRevision?: number | undefined;
+  readonly expectedRevision?:
+    | number
+    | undefined;
+  /** A hash that another program made, instead of `password`. */
+  readonly passwordHash?: string | undefined;
 }
 
 export interface PutUserResponse {
@@ -5167,6 +5171,7 @@ function createBasePutUserRequest(): PutUserRequest {
     comment: undefined,
     when: 0,
     expectedRevision: undefined,
+    passwordHash: undefined,
   };
 }
 
@@ -5192,6 +5197,9 @@ export const PutUserRequest: MessageFns<PutUserRequest> = {
     }
     if (message.expectedRevision !== undefined) {
       writer.uint32(56).uint64(message.expectedRevision);
+    }
+    if (message.passwordHash !== undefined) {
+      writer.uint32(66).string(message.passwordHash);
     }
     return writer;
   },
@@ -5263,6 +5271,14 @@ export const PutUserRequest: MessageFns<PutUserRequest> = {
             }
 
             message.expectedRevision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.passwordHash = reader.string();
             continue;
           }
         }
