@@ -5,7 +5,7 @@
 
     node bin/test.js [all | changed] [part of a path]... [--node-flag]...
 
-    npm test                                        all but the slow ones: kill loops, loads, fuzzers, the browser
+    npm test                                        all but the slow ones: see SLOW in testing/plan.js
     npm test -- all                                 with them, as .ci/run does
     npm test -- ring settings                       tests with such a path
     npm test -- changed                             what differs from the main branch: tests that import or start one of these files
@@ -41,10 +41,7 @@ async function main(words) {
   }
   const transports = hasNative() ? 'native and node' : 'node only: the native addon was not built';
   process.stdout.write(`Node ${process.version}, transport ${transports}, ${tests.length} test files\n`);
-  if (leftOut.length > 0)
-    process.stdout.write(
-      `Kill loops, loads, fuzzers and browser tests (${leftOut.length} files) are left out: \`npm test -- all\` has them.\n`,
-    );
+  if (leftOut.length > 0) process.stdout.write(`Slow tests (${leftOut.length} files) are left out: \`npm test -- all\` has them.\n`);
   const isWhole = wanted.every((word) => word === 'all');
   const report = new Report(!isWhole);
   const { environment, remove } = openFolders();

@@ -17,13 +17,20 @@ const LONGEST = 'test/durability/';
 const SHARING_MAX = 24;
 const SHARING_BROKERS_MAX = 8;
 /**
-  Loops of kills and outages, loads, fuzzers and tests in a browser take too long for `npm test`. They run when their path is named,
-  and for every commit in .ci/run.
+  Loops of kills and outages, loads, fuzzers, tests in a browser and files that start many brokers take too long for `npm test`, which
+  has five minutes on two cores. They run when their path is named, and for every commit in .ci/run.
 */
 const SLOW = [
+  'test/auth/acl-matrix.test.ts',
+  'test/auth/operations.test.ts',
   'test/bench/kafka.test.ts',
   'test/bench/macro.test.ts',
   'test/broker/cursors/lives.test.ts',
+  'test/broker/cursors/other-streams.test.ts',
+  'test/clients/bridge.test.ts',
+  'test/clients/events.test.ts',
+  'test/clients/long-texts.test.ts',
+  'test/clients/message-order.test.ts',
   'test/cluster/outage.test.ts',
   'test/dashboard/behind-a-proxy.test.ts',
   'test/dashboard/by-keyboard.test.ts',
@@ -34,20 +41,40 @@ const SLOW = [
   'test/dashboard/same-numbers.test.ts',
   'test/dashboard/strange-texts.test.ts',
   'test/dashboard/streams.test.ts',
+  'test/docs/commands.test.ts',
   'test/docs/monitoring.test.ts',
+  'test/durability/abandoned-connect.test.ts',
   'test/durability/between-groups.test.ts',
+  'test/durability/full-lane.test.ts',
   'test/durability/kill-loop.test.ts',
   'test/durability/power-cut.test.ts',
+  'test/durability/wills.test.ts',
   'test/launcher/ctl-all-protocols.test.ts',
   'test/launcher/ctl-users.test.ts',
   'test/protocols/kafka/crossing-faults.test.ts',
+  'test/protocols/kafka/crossing-records.test.ts',
   'test/protocols/kafka/fuzz.test.ts',
   'test/protocols/kafka/kill-loop.test.ts',
+  'test/protocols/kafka/request-limits.test.ts',
   'test/protocols/kafka/soak.test.ts',
+  'test/protocols/kafka/topics-after-restart.test.ts',
+  'test/resilience/descriptors.test.ts',
   'test/resilience/fuzz-network.test.ts',
   'test/resilience/fuzz-sequences.test.ts',
+  'test/resilience/live/live-settings.test.ts',
+  'test/resilience/many-retained.test.ts',
   'test/resilience/memory-budget.test.ts',
+  'test/resilience/shared-shard-death.test.ts',
+  'test/resilience/slow-receiver.test.ts',
   'test/resilience/storm.test.ts',
+  'test/resilience/successor.test.ts',
+  'test/resilience/take-over-race.test.ts',
+  'test/runtime/listeners/http-port.test.ts',
+  'test/runtime/process-end.test.ts',
+  'test/runtime/replacement.test.ts',
+  'test/runtime/tls/tls-keys.test.ts',
+  'test/runtime/tls/tls-node.test.ts',
+  'test/runtime/watch/listener-samples.test.ts',
 ];
 /** A change to one of them may reach everything. */
 const FOUNDATIONS = ['package-lock.json', 'tsconfig.json', 'bin/build.js', 'bin/bundle.js'];
