@@ -138,10 +138,11 @@ test('dashboard: records that are shown follow each other, however far one goes 
 
 test('dashboard: a message is followed to each of its receivers', { skip: NO_BROWSER }, async (context) => {
   const broker = await sharedBroker(HTTP);
+  const topic = 'followed'; // No other test uses it: the shared broker's stream keeps what they publish.
   for (const clientId of ['near', 'far'])
-    await (await connectClient(context, urlOf(broker), { clientId })).subscribeAsync('parcel', { qos: 1 });
+    await (await connectClient(context, urlOf(broker), { clientId })).subscribeAsync(topic, { qos: 1 });
   const { page } = await openDashboard(context, broker);
-  await find(page, 'parcel', 'Topic');
+  await find(page, topic, 'Topic');
   await page.getByLabel('Payload').fill('hello');
   await page.getByRole('button', { name: 'Publish' }).click();
   const way = page.getByRole('group', { name: 'Receivers' });

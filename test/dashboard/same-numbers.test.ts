@@ -63,8 +63,8 @@ test('dashboard: its numbers are those of /metrics and of robust-ctl', { skip: N
     await page.getByRole('link', { name: 'Clients', exact: true }).click();
     await page.getByRole('link', { name: clientId, exact: true }).click();
     await page.locator('.stats > div', { hasText: new RegExp(`^${label}.*, ${total} in total$`) }).waitFor();
-    const { items } = await ctl('client', 'list', '--match', clientId);
-    assert.equal(items[0]?.[field], total, clientId);
+    const listed = await ctl('client', 'list', '--match', clientId);
+    assert.equal(listed.items[0]?.[field], total, `${clientId} in ${JSON.stringify(listed)}`);
   }
   await eventually('the metrics have all that was sent', async () => (await metric('messages_sent_total')) === 2 * MESSAGES);
   assert.equal(await metric('messages_received_total'), MESSAGES + RESERVED + RECORDS);

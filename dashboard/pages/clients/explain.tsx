@@ -64,7 +64,7 @@ export function RecentEvents({ events }: { readonly events: ExplainAnswer['event
         columns={[
           { name: t.words.time, cell: ({ atMs }) => moment(atMs) },
           { name: t.client.event, cell: ({ kind }) => kind.replaceAll('-', ' ') },
-          { name: t.client.detail, cell: ({ detail }) => <ForeignText of={detail} /> },
+          { name: t.client.detail, isWide: true, cell: ({ detail }) => <ForeignText of={detail} /> },
         ]}
       />
     </Box>
