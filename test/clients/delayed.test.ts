@@ -65,3 +65,20 @@ test('delayed: a will may be delayed', async (context) => {
   assert.equal(String(heard.payload), 'gone');
   assert.ok(performance.now() - beganMs >= 990, 'after its delay');
 });
+
+test('delayed: QoS 2 messages that are sent again keep their place before the new ones behind them', async (context) => {
+  const broker = await sharedBroker();
+  const client = await reader(context, urlOf(broker));
+  await client.subscribe('in/order', 0);
+  const publisher = await reader(context, urlOf(broker), 'repeater');
+  const payloads = ['1', '2', '3', '4', '5', '6'];
+  publisher.socket.cork(); // One read has them all.
+  const codes = payloads.map((payload, at) => publisher.publish({ topic: '$delayed/1/in/order', payload, qos: 2, dup: at < 3 }, at + 1));
+  publisher.socket.uncork();
+  assert.deepEqual(await Promise.all(codes), [0, 0, 0, 0, 0, 0]);
+  await client.until(() => client.publishes.length === payloads.length, 'all', SLACK_MS);
+  assert.deepEqual(
+    client.publishes.map(({ payload }) => payload.toString()),
+    payloads,
+  );
+});

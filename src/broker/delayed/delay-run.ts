@@ -14,6 +14,7 @@ import { findRepeated } from '../cursors/repeated-ids.js';
 import { throttleByJournal } from '../flow/throttle.js';
 import { acknowledgeRepeated, stage } from '../publish/answer-run.js';
 import { APPENDED } from '../publish/appended.js';
+import { isHeld, openLine, releaseLine } from '../publish/held-runs.js';
 import { groupOfTopic } from '../publish/publish-in-group.js';
 import { finish } from '../publish/settle.js';
 import { rightsOf } from '../sessions/rights.js';
@@ -77,15 +78,26 @@ function takeFrame(
   const request: DelayRequest = { frame, version, dueMs, tenant: session.tenant, publisher: session.clientId, session: uid };
   const kind = qos === 2 && uid === 0 ? DELAY_ONCE : DELAY;
   const ask = (): void => void context.peers.ask(kind, group, request, (refusal) => onAnswer(context, pending, refusal ?? CAUSE.notStored));
-  if (uid === 0 || !isRepeated) {
+  const mayBeStored = uid !== 0 && isRepeated;
+  if (!mayBeStored && !isHeld(context, connection)) {
     ask();
     return;
   }
+  // It waits in the connection's line, so that later messages cannot overtake one that is being looked for.
+  let isStored = mayBeStored ? null : false;
+  const maybeRelease = (): boolean => {
+    if (isStored === null) return false;
+    if (isStored) onAnswer(context, pending, CAUSE.none);
+    else if (uid === 0 || connection.phase === 'connected') ask();
+    else onAnswer(context, pending, CAUSE.notStored); // The client sends it again, and may have finished it on another connection by now.
+    return true;
+  };
+  openLine(context, connection).push({ orderUs: Number.POSITIVE_INFINITY, maybeRelease });
+  if (!mayBeStored) return;
   // A change of streams may have moved the topic since the first try.
   findRepeated(context, uid, packetId, (isFound) => {
-    if (isFound) onAnswer(context, pending, CAUSE.none);
-    else if (connection.phase === 'connected') ask();
-    else onAnswer(context, pending, CAUSE.notStored); // The client sends it again, and may have finished it on another connection by now.
+    isStored = isFound;
+    releaseLine(context, connection);
   });
 }
 

@@ -18,6 +18,12 @@ import { routeOf } from './spread.js';
  */
 export type HoldReason = 'moving' | 'repeated' | 'returned';
 
+interface HeldRun {
+  readonly orderUs: number;
+  /** @returns false if it has to wait. */
+  maybeRelease(): boolean;
+}
+
 type Append = (context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean) => void;
 
 /**
@@ -30,9 +36,7 @@ export function holdRun(context: ShardContext, pending: PendingRun, reason: Hold
   assert(slab !== null, 'the frames are staged');
   let isStored = reason === 'repeated' ? null : false;
   const held = { orderUs, maybeRelease: () => isStored !== null && maybeRelease(context, pending, reason, isStored, append) };
-  const line = context.heldRuns.get(connection) ?? [];
-  if (line.length === 0 && connection?.phase === 'connected') pause(context, connection);
-  context.heldRuns.set(connection, line);
+  const line = openLine(context, connection);
   pending.users += 1;
   line.splice(reason === 'returned' ? line.findLastIndex((other) => other.orderUs <= orderUs) + 1 : line.length, 0, held);
   if (sessionUid === 0) return;
@@ -45,6 +49,14 @@ export function holdRun(context: ShardContext, pending: PendingRun, reason: Hold
     });
 }
 
+/** The connection's line. The caller must add to it at once. */
+export function openLine(context: ShardContext, connection: Connection | null): HeldRun[] {
+  const line = context.heldRuns.get(connection) ?? [];
+  if (line.length === 0 && connection?.phase === 'connected') pause(context, connection);
+  context.heldRuns.set(connection, line);
+  return line;
+}
+
 /** Whether an earlier publish of the connection is held. */
 export function isHeld({ heldRuns }: ShardContext, connection: Connection | null): boolean {
   return heldRuns.size > 0 && heldRuns.has(connection);
@@ -55,7 +67,7 @@ export function releaseRuns(context: ShardContext): void {
   for (const connection of context.heldRuns.keys()) releaseLine(context, connection);
 }
 
-function releaseLine(context: ShardContext, connection: Connection | null): void {
+export function releaseLine(context: ShardContext, connection: Connection | null): void {
   const line = context.heldRuns.get(connection);
   if (line === undefined) return;
   while (line.length > 0 && line[0].maybeRelease()) line.shift();
