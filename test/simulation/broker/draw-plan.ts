@@ -93,7 +93,7 @@ class Planner {
         early({ kind: 'subscribe', client: this.#client(`member-${group}`, true), filter, qos: 2 });
     }
     for (const isPersistent of [true, true, false]) this.#writers.push(this.#client('writer', isPersistent));
-    for (const isPersistent of [true, false]) {
+    for (const isPersistent of [true, false, true, false]) {
       const will = { topic: this.#pick(PLAIN_TOPICS), qos: this.#pick<Qos>([1, 2, 2]), isRetained: this.#chance(0.3) };
       early({ kind: 'connect', client: this.#client('device', isPersistent, will) });
     }
@@ -139,10 +139,13 @@ class Planner {
       case 'vanish':
         return some(() => ({ kind, client: mqttClient(), awayMs: awayMs() }));
       case 'pause-shard': {
-        if (this.#chance(0.75)) return [{ kind, shard, forMs: this.#pick([5, 20, 80, 300]) }];
-        // After a second a home gives a session to the next connection without hearing from its holder, which wakes up deposed.
-        const impatient = Object.keys(this.#profiles).filter(() => this.#chance(0.5));
-        return [{ kind, shard, forMs: 1500 }, ...impatient.map((client): Action => ({ kind: 'hop', client, how: 'silent', awayMs: 100 }))];
+        if (this.#chance(0.85)) return [{ kind, shard, forMs: this.#pick([5, 20, 80, 300]) }];
+        // After ten seconds a home gives a session to the next connection without hearing from its holder, which wakes up deposed.
+        const impatient = Object.keys(this.#profiles).filter((name) => name.startsWith('device') || this.#chance(0.3));
+        return [
+          { kind, shard, forMs: 11_000 },
+          ...impatient.map((client): Action => ({ kind: 'hop', client, how: 'silent', awayMs: 100 })),
+        ];
       }
       case 'full-link':
         return [{ kind, shard, forMs: this.#pick([5, 20, 80, 300]) }];

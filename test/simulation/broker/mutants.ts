@@ -159,6 +159,16 @@ export const MUTANTS: readonly BrokerMutant[] = [
     seed: 1,
   },
   {
+    name: 'offer not stored',
+    rule: 5,
+    breaks: 'a queue forgets which session it has offered a QoS 2 message to',
+    file: `${BROKER}/shared/shared-queue.js`,
+    find: 'part.offers.put(sequence, { session: member.session, consumer: member.consumer });',
+    replace: ';',
+    faults: ['end-lead'],
+    seed: 1,
+  },
+  {
     name: 'filters not read from their rows',
     rule: 5,
     breaks: 'a group indexes nothing after a start until other shards tell it again',

@@ -13,6 +13,8 @@ import type { Endpoint, Link } from './network.js';
 import { ShardThread, type Surroundings } from './shard-thread.js';
 
 const TICK_MS = 100;
+/** Longer than in the product, so that a shard can lose its sessions by silence and live to act on them. */
+const SILENCE_MS_MAX = 60_000;
 
 export type Protocol = ListenerDefinition['protocol'];
 
@@ -62,6 +64,7 @@ export class BrokerProcess {
         this.threads[handOver.shard] = new ShardThread(handOver, events, surroundings);
         return this.threads[handOver.shard];
       },
+      silenceMsMax: SILENCE_MS_MAX,
       clock: scheduler,
       clockAnchor: { epochUs: EPOCH_MS * 1000, monotonicUs: 0 },
       random: main.random,

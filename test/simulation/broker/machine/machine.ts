@@ -28,6 +28,7 @@ export class Machine {
   #shape: JournalShape;
   #process: BrokerProcess;
   #shortages = 0;
+  #pausedUntilMs = 0;
 
   constructor(scheduler: Scheduler, setup: Setup, history: History) {
     this.#actor = new Actor(scheduler, 'machine');
@@ -39,6 +40,7 @@ export class Machine {
   }
 
   get isHealthy(): boolean {
+    if (this.#actor.nowMs < this.#pausedUntilMs) return false;
     return this.#process.phase === 'serving' && this.#process.shards.supervisor.areAllServing && this.#disk.space === 'free';
   }
 
@@ -59,6 +61,7 @@ export class Machine {
   pauseShard(shard: number, forMs: number): void {
     const { threads } = this.#process;
     threads[shard % threads.length].actor.pause(forMs);
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.#actor.nowMs + forMs);
   }
 
   fillLinks(shard: number, forMs: number): void {
