@@ -23,7 +23,11 @@ async function killAsTheyGoOut(context: TestContext, prefix: string): Promise<vo
     const witness = await RawClient.connect(context, broker.url);
     await witness.subscribe('gone/#', 0);
     const killed = new Promise((resolve) => {
-      witness.onPacket = () => resolve(witness.count('publish') === 1 ? broker.kill() : undefined);
+      // Several wills may arrive together, so the first call does not always see exactly one.
+      witness.onPacket = () => {
+        witness.onPacket = () => {};
+        resolve(broker.kill());
+      };
     });
     for (const { socket } of clients) socket.destroy();
     await killed;
