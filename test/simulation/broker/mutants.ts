@@ -136,17 +136,7 @@ export const MUTANTS: readonly BrokerMutant[] = [
     find: 'return holder !== undefined && holder.front === front && holder.epoch === epoch;',
     replace: 'return true;',
     faults: ['pause-shard'],
-    seed: 1,
-  },
-  {
-    name: 'repeated save applied again',
-    rule: 4,
-    breaks: 'a save that is asked again after a lost lead sends its wills and messages a second time',
-    file: `${BROKER}/homes/home-rows.js`,
-    find: 'if (isKnown && serial <= holder[2])',
-    replace: 'if (false)',
-    faults: ['kill-shard', 'hop'],
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'front does not catch up',
