@@ -14,10 +14,12 @@ import type { PeerLinks, RunLinks } from '../../src/broker/ports.js';
 import type { NodeQuotas } from '../../src/broker/quotas/ports.js';
 import { QuotaTable } from '../../src/broker/quotas/quota-table.js';
 import { ShardBroker } from '../../src/broker/shard-broker.js';
-import type { Journal } from '../../src/journal/ports.js';
+import { groupsOfLane } from '../../src/journal/placement.js';
+import { ShardJournal } from '../../src/journal/shard-journal.js';
 import { MqttEngine } from '../../src/protocols/mqtt/adapter.js';
 import type { MqttLimits } from '../../src/protocols/mqtt/limits.js';
 import { OFFER_EVERYTHING } from '../../src/protocols/mqtt/offer.js';
+import { openMemoryStore } from '../../src/storage/memory-store.js';
 import { ShardMetrics } from '../../src/telemetry/metrics/shard-metrics.js';
 import {
   COUNTERS_COUNT,
@@ -69,32 +71,14 @@ const NO_RUNS: RunLinks = {
   onAppended: () => undefined,
   onLinkRelieved: () => undefined,
 };
-/** The broker resolves no topic to a log. */
-const NO_JOURNAL: Journal = {
-  ...{
-    state: 'writable',
-    groups: [],
-    ownerOf: () => 0,
-    groupOf: unused,
-    isVolatile: unused,
-    group: unused,
-    partition: unused,
-    find: unused,
-  },
-  ...{
-    lend: unused,
-    truncate: unused,
-    trim: unused,
-    openCommit: 1,
-    closedCommit: 0,
-    isDurable: true,
-    pendingBytes: 0,
-    flush: unused,
-    onTick: unused,
-    close: unused,
-  },
-  ...{ onCommitted: unused, onFailed: unused, onReopened: unused, allGroups: [], hasReserve: true, onStateChanged: unused },
-};
+
+/** One log group in memory, as the home of the sessions. The broker resolves no topic to a log, so nothing is committed. */
+function openJournal(clock: SystemClock): ShardJournal {
+  const shape = { groups: 1, groupLanes: 1, lanes: 1 };
+  const limits = { segmentBytes: 1 << 20, segmentAgeMs: 1e9, tailBytes: 1 << 16, cacheBytes: 1 << 16 };
+  const lanes = [{ store: openMemoryStore(), groups: groupsOfLane(0, shape), limits }];
+  return new ShardJournal({ lanes, shape, shardCount: 1, intervalFlushMs: 50, freeSpaceMin: 0, clock, log: SILENT_LOGGER });
+}
 
 function unused(): never {
   throw new Error('this part of the transport is not on the stage');
@@ -112,6 +96,7 @@ const NO_LIMITS: NodeQuotas = {
 /** The MQTT engine with the real broker and no sockets: rows go in by hand, commands go nowhere. All messages have one topic. */
 export class MqttStage {
   readonly #engine: MqttEngine;
+  readonly #context: BrokerEngine['context'];
   readonly #rows: Int32Array = new Int32Array(16 * ROW_INTS);
   readonly #arena: Uint8Array = new Uint8Array(ARENA_BYTES);
   /** First packet id of the latest block sent. */
@@ -126,6 +111,7 @@ export class MqttStage {
       },
     };
     const clock = new SystemClock();
+    const journal = openJournal(clock);
     const broker = new ShardBroker<Session>({
       links: NO_PEERS,
       clock,
@@ -135,7 +121,7 @@ export class MqttStage {
       transport: this.#transport(topic, commands),
       broker,
       runLinks: NO_RUNS,
-      journal: NO_JOURNAL,
+      journal,
       shardCount: 1,
       originOf: () => ({
         listener: 'mqtt.tcp',
@@ -156,15 +142,17 @@ export class MqttStage {
       rights: new RulesBook(),
       bans: new BanTable(),
       slow: null,
-      delayed: new DelayedMessages(NO_JOURNAL, 0),
+      delayed: new DelayedMessages(journal, 0),
       quotas: NO_LIMITS,
       overload: { lagMaxMs: Number.POSITIVE_INFINITY, memoryMaxBytes: 1, memoryBytes: () => 0 },
       streams: { streams: [] },
       replayLogs: () => [],
       storageUse: () => new Map(),
-      retained: { resolve: unused, targets: unused },
+      retained: { resolve: unused, targets: () => [] },
     });
     this.#engine = new MqttEngine(engine, { limits: LIMITS, connectionsOfNode: () => 0, clientEvents: null });
+    engine.start();
+    this.#context = engine.context;
   }
 
   /** A client that is connected, and subscribed if `filter` is not empty. */
@@ -174,6 +162,7 @@ export class MqttStage {
     this.#engine.onOpen(connection, 0);
     const protocol = { protocolId: 'MQTT', protocolVersion: version } as const;
     this.#frame(connection, { cmd: 'connect', ...protocol, clean: true, clientId: `client-${connection}`, keepalive: 0 }, version);
+    assert(this.#context.connections[connection]?.phase === 'connected', 'a client without a stored session is connected at once');
     if (filter !== '') this.#frame(connection, { cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: filter, qos }] }, version);
     return connection;
   }
