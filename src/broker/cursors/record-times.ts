@@ -33,7 +33,15 @@ export class RecordTimes {
     const before = times[after - 1];
     if (before !== undefined) {
       const gapMs = (times[after] ?? nowMs) - before;
-      if (sequences[after - 1] === sequence || gapMs <= Math.max(TOLERANCE_MS_MIN, (nowMs - before) * TOLERANCE)) return before;
+      if (sequences[after - 1] === sequence) return before;
+      if (gapMs <= Math.max(TOLERANCE_MS_MIN, (nowMs - before) * TOLERANCE)) {
+        if (after < sequences.length) return before;
+        // A point closes the gap. Otherwise it would grow and change the answer, and a list that is sorted by it would repeat rows.
+        const last = Math.max(sequence, log.nextSequence - 1);
+        sequences.push(last);
+        times.push(last === sequence ? before : nowMs);
+        return before;
+      }
     }
     let readMs = before ?? nowMs; // It is gone.
     log.readRecords(Float64Array.of(sequence), 0, 1, 1, (_sequence, _partition, { timestamp }) => {

@@ -15,7 +15,7 @@ test('record times: as exact as a twentieth of the age, and few records are read
     visit(sequences[0], 0, { timestamp: timeOf(sequences[0]) });
     return 1;
   }) as GroupLog['readRecords'];
-  const log = { id: 3, readRecords } as GroupLog; // All that is looked at.
+  const log = { id: 3, nextSequence: RECORDS + 1, readRecords } as GroupLog; // All that is looked at.
   const times = new RecordTimes();
   for (let i = 0; i < 100_000; i += 1) {
     const sequence = 1 + ((i * 7919) % RECORDS);
@@ -24,4 +24,18 @@ test('record times: as exact as a twentieth of the age, and few records are read
     assert.ok(Math.abs(found - ageMs) <= Math.max(1000, ageMs * 0.06), `${sequence}: ${found} for ${ageMs}`);
   }
   assert.ok(reads < 2000, `${reads}`);
+});
+
+test('record times: the time of a record stays the same when it is asked for again later', () => {
+  const readRecords = ((sequences: Float64Array, _from: number, _to: number, _max: number, visit: (...given: unknown[]) => boolean) => {
+    visit(sequences[0], 0, { timestamp: NOW_MS + sequences[0] * 100 });
+    return 1;
+  }) as GroupLog['readRecords'];
+  const log = { id: 3, nextSequence: 6, readRecords } as GroupLog;
+  for (const sequence of [3, 5]) {
+    const times = new RecordTimes();
+    times.of(log, 1, NOW_MS + 600);
+    const first = times.of(log, sequence, NOW_MS + 600);
+    assert.equal(times.of(log, sequence, NOW_MS + 5000), first, `sequence ${sequence}`);
+  }
 });
