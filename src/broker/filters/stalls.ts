@@ -16,6 +16,7 @@ interface Host {
 interface Waiter {
   readonly sinceMs: number;
   readonly onStalled: () => void;
+  readonly isWanted: () => boolean;
 }
 
 /** Tells those who wait for the commits of other shards when one of their disks is full, since that may last. It asks only while they wait long. */
@@ -30,15 +31,22 @@ export class Stalls {
     host.peers.serve(IS_STALLED, (_request, call) => call.answer(!host.journal.hasReserve));
   }
 
-  /** @returns a function that ends the wait. */
-  wait(onStalled: () => void): () => void {
-    const waiter: Waiter = { sinceMs: this.#host.nowMs, onStalled };
+  /**
+   * @param isWanted false ends the wait, for a caller whose commit will never be reported.
+   * @returns a function that ends the wait.
+   */
+  wait(onStalled: () => void, isWanted: () => boolean = () => true): () => void {
+    const waiter: Waiter = { sinceMs: this.#host.nowMs, onStalled, isWanted };
     this.#waiters.add(waiter);
     return () => this.#waiters.delete(waiter);
   }
 
   onTick(): void {
     const { broker, peers } = this.#host;
+    for (const waiter of this.#waiters) {
+      if (!this.#isLate(waiter)) break;
+      if (!waiter.isWanted()) this.#waiters.delete(waiter);
+    }
     const [oldest] = this.#waiters;
     if (oldest === undefined || !this.#isLate(oldest)) return;
     for (const group of broker.filters.oneOfEachLeader) {

@@ -101,7 +101,7 @@ export function whenReady(
         enterInTime();
         return;
       }
-      const endWait = context.streamChanges.stalls.wait(enterInTime);
+      const endWait = context.streamChanges.stalls.wait(enterInTime, () => !session.hasEnded);
       whenSaved(context, session, () => {
         connection.wasSavedAtEntry = true;
         endWait();

@@ -60,7 +60,7 @@ function subscribeFree(
     };
     let isRefused = false;
     const isInTime = awaitRows(context, refuse);
-    const endWait = context.streamChanges.stalls.wait(refuse);
+    const endWait = context.streamChanges.stalls.wait(refuse, () => !session.hasEnded);
     const grant = (): void => {
       endWait();
       if (!isInTime() || isRefused) return;

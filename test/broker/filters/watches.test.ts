@@ -221,3 +221,17 @@ test('stream changes: a start between the two steps holds every topic until it h
   assert.deepEqual((await FilterRig.start(disk, AFTER, 'jobs')).rows[2], ['jobs']);
   assert.equal(new FilterRig(disk, AFTER).isMoving('jobs'), false);
 });
+
+test('stalls: a wait that is no longer wanted is forgotten, and a wanted one hears of the full disk', async () => {
+  const rig = await FilterRig.start(new MemoryDisk(), BEFORE);
+  const heard: string[] = [];
+  for (const name of ['ended', 'connected']) {
+    rig.changes.stalls.wait(
+      () => heard.push(name),
+      () => name === 'connected',
+    );
+  }
+  rig.hasReserve = false;
+  rig.passSecond();
+  assert.deepEqual(heard, ['connected']);
+});
