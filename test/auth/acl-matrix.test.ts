@@ -18,7 +18,7 @@ import { Operator } from './operator.js';
     VERDICTS  what is forbidden to whom, and when: before all, or while the clients are there
     QoS       of the publish and of the subscription
 
-  All cases of a way run at once on one node of two shards; rules are written for all of them, and in force on both shards, before they go on.
+  All cases of a way run at once on one node of three shards; rules are written for all of them, and in force on all shards, before they go on.
 */
 
 /** ACL_MATRIX=all plays every case; otherwise each verdict has one QoS in a way, and all of them in all ways. */
@@ -184,7 +184,7 @@ async function arrival(listener: Listener, topic: string, count = 1): Promise<vo
   }
 }
 
-/** Writes rules and waits until they are in force on both shards: changes of the catalogue come in their order. */
+/** Writes rules and waits until they are in force on all shards: changes of the catalogue come in their order. */
 class Lawgiver {
   readonly #operator: Operator;
   readonly #probes: readonly mqtt.MqttClient[];
@@ -198,7 +198,7 @@ class Lawgiver {
   static async open(context: TestContext, node: RunningNode, url: string): Promise<Lawgiver> {
     const operator = new Operator(node);
     await operator.allow('everything', '#', { order: 1_000_000 });
-    const probes = await clientsOn(node, url, [0, 1]);
+    const probes = await clientsOn(node, url, [0, 1, 2]);
     context.after(() => Promise.all(probes.map((probe) => probe.endAsync(true))));
     return new Lawgiver(operator, probes);
   }

@@ -15,7 +15,9 @@ const STORM_MS_MAX = Math.max(3_000, CONNECTIONS / 2);
 const JUDGED_CONNECTIONS = Math.min(CONNECTIONS, 2_000);
 /** By then heap and tables have their size: after some thousand connections, however many there are in a round. */
 const ROUNDS_WARM = Math.max(2, Math.ceil(2_500 / JUDGED_CONNECTIONS));
-const ROUNDS_JUDGED = ROUNDS_WARM + 2;
+/** A leak shows in each span of two rounds. When V8 enlarges the young generation of a thread, that shows in one. */
+const SPANS = 3;
+const ROUNDS_JUDGED = ROUNDS_WARM + 2 * SPANS;
 /** What heap and tables move by from round to round, and a small fraction of what a connection takes. */
 const GROWTH_BYTES_MAX = 6 * 1024 * 1024 + JUDGED_CONNECTIONS * 512;
 
@@ -105,10 +107,9 @@ test(`storm: ${JUDGED_CONNECTIONS} connections at once leave nothing behind in m
     resident.push(broker.residentBytes());
     context.diagnostic(`${(fullBytes / 2 ** 20).toFixed(1)} MiB resident with all, ${(resident[round] / 2 ** 20).toFixed(1)} after`);
   }
-  const growth = resident[ROUNDS_JUDGED - 1] - resident[ROUNDS_WARM - 1];
-  assert.ok(
-    growth < GROWTH_BYTES_MAX,
-    `resident memory grew by ${(growth / 2 ** 20).toFixed(1)} MiB from round ${ROUNDS_WARM} to round ${ROUNDS_JUDGED}`,
-  );
+  const growths = Array.from({ length: SPANS }, (_, span) => resident[ROUNDS_WARM + 2 * span + 1] - resident[ROUNDS_WARM + 2 * span - 1]);
+  const median = growths.toSorted((left, right) => left - right)[1];
+  const shown = growths.map((growth) => (growth / 2 ** 20).toFixed(1)).join(', ');
+  assert.ok(median < GROWTH_BYTES_MAX, `after round ${ROUNDS_WARM}, resident memory grew by ${shown} MiB in spans of two rounds`);
   await noSessionIsLeft(broker);
 });

@@ -4,7 +4,7 @@ import { sharedBroker } from '../clients/shared-broker.js';
 import { eventually } from '../resilience/deadline.js';
 
 /**
- * Runs on a broker of two shards that other tests of the process have had: it has no connections, sessions, messages, users, rules and tenants. Whoever stops,
+ * Runs on a broker of three shards that other tests of the process have had: it has no connections, sessions, messages, users, rules and tenants. Whoever stops,
  * restarts or harms a node, or looks at its log and its counters, has one of his own (`withNode`).
  */
 export async function withSharedNode(run: (node: RunningNode) => Promise<void>, ...assignments: readonly string[]): Promise<void> {
