@@ -129,6 +129,7 @@ export class BrokerEngine {
     context.streamChanges.onActive = () => {
       releaseRuns(context);
       context.outbox.onTick();
+      publishDue(context);
     };
     serveRepeated(context);
     serveWatches(context);
@@ -213,6 +214,7 @@ export class BrokerEngine {
     context.streamChanges.start();
     broker.endAnnouncements();
     context.outbox.onTick();
+    publishDue(context);
   }
 
   get sessionCount(): number {

@@ -16,9 +16,10 @@ const BYTES_MAX = 1024 * 1024;
 /** Reading may take that long, and goes on in the next turn. */
 const READ_MS_MAX = 10;
 
-/** On every tick. */
+/** On every tick, and as soon as a start allows it, so that what became due meanwhile waits for the first client. */
 export function publishDue(context: ShardContext): void {
   if (!context.broker.knowsLiveInterest) return; // Who waits for the messages may not be known yet.
+  if (!context.broker.filters.versions.hasActive) return; // Every message would have to wait in the outbox.
   for (const group of context.delayed.groups()) publishDueOf(context, group);
 }
 
