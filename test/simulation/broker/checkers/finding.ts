@@ -5,6 +5,15 @@ import type { Qos } from '../plan.js';
 /** The broker looks at the free space once a second, so it may treat the disk as full for so much longer than it is. */
 export const DISK_LOOK_MS = 1500;
 
+/** When every shard has seen that the disk has room again. A paused shard looks only after its pause. */
+export function roomSeenMs(freedMs: number, faults: History['faults']): number {
+  let seenMs = freedMs + DISK_LOOK_MS;
+  for (const { kind, fromMs, toMs } of faults) {
+    if (kind === 'pause-shard' && fromMs <= seenMs && toMs >= freedMs) seenMs = Math.max(seenMs, toMs + DISK_LOOK_MS);
+  }
+  return seenMs;
+}
+
 /** A broken promise. Its span is the time in which a fault can have caused it. */
 export interface Finding extends Span {
   /** The checker and the case, such as `lost: will to session`. */

@@ -1,6 +1,6 @@
 import type { History, Span } from '../history.js';
 import type { Fault } from '../plan.js';
-import { DISK_LOOK_MS } from './finding.js';
+import { roomSeenMs } from './finding.js';
 
 const ENDS: readonly Fault[] = ['kill-shard', 'kill-process', 'restart', 'reshard', 'end-lead'];
 
@@ -22,8 +22,8 @@ function outagesOf(faults: History['faults']): Span[] {
   const outages: Span[] = [];
   for (const { fromMs, toMs } of faults.filter(({ kind }) => kind === 'full-disk')) {
     const last = outages.at(-1);
-    if (last === undefined || last.toMs < fromMs) outages.push({ fromMs, toMs: toMs + DISK_LOOK_MS });
-    else outages[outages.length - 1] = { fromMs: last.fromMs, toMs: Math.max(last.toMs, toMs + DISK_LOOK_MS) };
+    if (last === undefined || last.toMs < fromMs) outages.push({ fromMs, toMs: roomSeenMs(toMs, faults) });
+    else outages[outages.length - 1] = { fromMs: last.fromMs, toMs: Math.max(last.toMs, roomSeenMs(toMs, faults)) };
   }
   return outages;
 }

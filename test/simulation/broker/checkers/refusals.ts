@@ -1,6 +1,6 @@
 import { type History, NEVER } from '../history.js';
 import type { Fault } from '../plan.js';
-import { DISK_LOOK_MS, describeMessage, type Finding } from './finding.js';
+import { DISK_LOOK_MS, describeMessage, type Finding, roomSeenMs } from './finding.js';
 
 const EXCUSES: readonly Fault[] = ['full-disk', 'full-link', 'kill-shard', 'end-lead', 'restart', 'reshard'];
 
@@ -10,7 +10,12 @@ export function checkRefusals({ messages, faults }: History): Finding[] {
     .filter(({ refusedMs }) => refusedMs !== NEVER)
     .filter(
       ({ sentMs, refusedMs }) =>
-        !faults.some(({ kind, fromMs, toMs }) => EXCUSES.includes(kind) && fromMs <= refusedMs && toMs + DISK_LOOK_MS >= sentMs),
+        !faults.some(
+          ({ kind, fromMs, toMs }) =>
+            EXCUSES.includes(kind) &&
+            fromMs <= refusedMs &&
+            (kind === 'full-disk' ? roomSeenMs(toMs, faults) : toMs + DISK_LOOK_MS) >= sentMs,
+        ),
     )
     .map((message) => ({
       kind: `refused: ${message.source}`,

@@ -1,11 +1,11 @@
 import { type History, type Message, NEVER, type RetainedRead } from '../history.js';
-import { DISK_LOOK_MS, describeMessage, type Finding } from './finding.js';
+import { describeMessage, type Finding, roomSeenMs } from './finding.js';
 
 /** The last retained message wins: a new subscriber gets none that an acknowledged one had replaced before it subscribed. */
 export function checkRetained({ messages, retainedReads, faults }: History): Finding[] {
   // On a full disk an acknowledged message waits in its outbox, and becomes the retained one when there is room again.
   const isDiskFull = (read: RetainedRead): boolean =>
-    faults.some(({ kind, fromMs, toMs }) => kind === 'full-disk' && fromMs <= read.toMs && toMs + DISK_LOOK_MS >= read.fromMs);
+    faults.some(({ kind, fromMs, toMs }) => kind === 'full-disk' && fromMs <= read.toMs && roomSeenMs(toMs, faults) >= read.fromMs);
   return retainedReads
     .filter((read) => !isDiskFull(read))
     .flatMap((read) => {
