@@ -6,12 +6,12 @@ import { DeadlineHeap } from '../base/deadline-heap.js';
 import { describeError } from '../base/errors.js';
 import type { Logger } from '../base/logger.js';
 import type { Random } from '../base/random.js';
-import type { GroupId, Journal } from '../journal/ports.js';
+import type { GroupId, Journal, JournalView } from '../journal/ports.js';
 import type { ShardMetrics } from '../telemetry/metrics/shard-metrics.js';
 import type { CommandSink, ConnectionId, Transport } from '../transport/ports.js';
 import type { Connection } from './clients/connection.js';
-import { type PendingRun, PendingRuns } from './clients/pending-runs.js';
-import { DEFAULT_PROTOCOL, type Protocol, type ProtocolPeer } from './clients/protocol.js';
+import { PendingRuns } from './clients/pending-runs.js';
+import { DEFAULT_PROTOCOL, type Protocol } from './clients/protocol.js';
 import type { Session } from './clients/session.js';
 import { Pulls } from './cursors/pulls.js';
 import { BacklogSurvey } from './cursors/survey.js';
@@ -25,7 +25,7 @@ import { Leadership } from './leadership/leadership.js';
 import type { ShardLimits } from './limits.js';
 import { RunView } from './messages/run-view.js';
 import type { StoredRun } from './messages/stored-run.js';
-import type { LogTarget, ShardId } from './model.js';
+import type { LogTarget } from './model.js';
 import { ConnectionRates } from './observe/connection-rates.js';
 import type { Follows } from './observe/follows.js';
 import type { LiveEvents } from './observe/live-events.js';
@@ -34,17 +34,10 @@ import { type SlowSettings, SlowSubscriptions } from './observe/slow-subscriptio
 import { TurnedAwayClients } from './observe/turned-away.js';
 import { Outboxes } from './outbox/outboxes.js';
 import { Peers } from './peers/peers.js';
-import {
-  type AppendRequest,
-  type Broker,
-  type ForwardedRun,
-  NO_GROUP,
-  NO_PUBLISHER,
-  NOT_LOGGED,
-  type Route,
-  type RunLinks,
-} from './ports.js';
+import type { AppendLink, LinkThrottle } from './peers/run-ports.js';
+import { type Broker, type ForwardedRun, NO_GROUP, NO_PUBLISHER, NOT_LOGGED, type Route, type RunLinks } from './ports.js';
 import { CommitTimes } from './publish/commit-times.js';
+import type { BatchRequest, RunAppends, StoredBatch } from './publish/ports.js';
 import { Staging } from './publish/staging.js';
 import { ClientQuotas } from './quotas/client-quotas.js';
 import type { NodeQuotas } from './quotas/ports.js';
@@ -57,8 +50,9 @@ import { DoneLines } from './shared/done-lines.js';
 import { type IsKeptFrom, MemberChoice } from './shared/member-choice.js';
 import type { Share } from './shared/shares.js';
 import type { StreamDefinition } from './streams/definition.js';
+import type { Partitions } from './streams/ports.js';
 import { type Tenant, Tenants } from './tenants/tenants.js';
-import type { PatientAnswer, PendingJoin } from './waiting.js';
+import type { PatientAnswer } from './waiting.js';
 
 /** Where an open connection came from. Makes objects and asks the kernel: once for each connection, not more. */
 export type OriginOf = (connection: ConnectionId) => Origin;
@@ -100,6 +94,16 @@ export interface BrokerParts {
   readonly slow: SlowSettings | null;
 }
 
+/** The services of one log group that this shard leads, for callers on its thread. They keep its log to themselves. */
+export interface LedGroup {
+  readonly appends: RunAppends;
+  storeBatch(request: BatchRequest, done: (stored: StoredBatch) => void): void;
+  readonly partitions: Partitions;
+}
+
+/** The parts of the context that need the context themselves. The engine makes them. */
+export type ContextFeatures = Pick<ShardContext, 'homes' | 'holder' | 'led' | 'remoteAppends' | 'linkWaiters'>;
+
 /** The state of the broker of one shard, handed to each of its parts. Protocols have it too. */
 export class ShardContext {
   readonly transport: Transport;
@@ -107,7 +111,7 @@ export class ShardContext {
   commands: CommandSink;
   readonly broker: Broker<Session>;
   readonly runLinks: RunLinks;
-  readonly journal: Journal;
+  readonly journal: JournalView;
   readonly limits: ShardLimits;
   readonly clock: Clock;
   /** Stamps publishes: what waited in several logs goes out in that order. */
@@ -122,24 +126,17 @@ export class ShardContext {
   readonly accessEvents: AccessEvents;
   /** By name. */
   readonly protocols: Map<string, Protocol> = new Map();
-  /** Those whose engines talk to each other. */
-  readonly protocolPeers: Map<string, ProtocolPeer> = new Map();
   /** Null: no protocol has any. */
   consumerGroups: ConsumerGroups | null = null;
   /** Lists the open transactions that this shard coordinates. Null: no protocol has transactions. */
   openTransactions: (() => Iterable<CoordinatedTransaction>) | null = null;
   readonly staging: Staging;
-  /** Runs in the commits of this shard, and those that other shards append, by ticket. */
+  /** Runs in the commits of this shard, and those that other shards append. */
   readonly pending: PendingRuns = new PendingRuns();
-  readonly remotePending: Map<number, PendingRun> = new Map();
+  readonly remoteAppends: AppendLink;
   readonly forwardedRun: ForwardedRun = {
     ...{ tenant: 0, sharedGroup: NO_GROUP, topic: 0, generation: 0, version: 4, count: 0, publisher: NO_PUBLISHER, publisherHash: 0 },
     ...{ logGroup: NOT_LOGGED, sequence: 0, orderUs: 0, space: 0, bytes: new Uint8Array(0), offset: 0, length: 0 },
-  };
-  readonly appendRequest: AppendRequest = {
-    ...{ ticket: 0, tenant: 0, topic: 0, generation: 0, version: 4, count: 0, publisher: NO_PUBLISHER, publisherHash: 0 },
-    ...{ stream: 0, partition: 0, session: 0, own: 0, isForOwn: false, orderUs: 0 },
-    ...{ space: 0, bytes: new Uint8Array(0), offset: 0, length: 0 },
   };
   /** By number; null where there is none. */
   readonly connections: (Connection | null)[] = [];
@@ -170,27 +167,20 @@ export class ShardContext {
   /** Members of shared subscriptions on this shard, by what owners of queues call them. */
   readonly members: Map<number, { readonly session: Session; readonly share: Share }> = new Map();
   memberLast = 0;
-  readonly joins: Map<number, PendingJoin> = new Map();
-  readonly doneLines: DoneLines = new DoneLines(
-    (group) => this.ownerOfGroup(group),
-    (to, message) => this.broker.sendQueueMessage(to, message),
-  );
+  readonly doneLines: DoneLines;
   /** Wills that wait and sessions that end. */
   readonly deadlines: DeadlineHeap<Session> = new DeadlineHeap();
   /** Where the look at credentials that end goes on: a number of a connection. */
   expiryAt = 0;
   /** Sessions whose publishers are held back. */
   readonly throttling: Set<Session> = new Set();
-  /** Connections held back by a congested link, by shard. */
-  readonly linkWaiters: Map<ShardId, ConnectionId[]> = new Map();
+  readonly linkWaiters: LinkThrottle;
   /** Connections held back by their rates, and when they are read again. */
   readonly meterWaiters: DeadlineHeap<Connection> = new DeadlineHeap();
   /** Sessions whose queue waits for their rate. */
   readonly slowedSessions: Set<Session> = new Set();
   /** Connections held back until the journal has caught up. */
   readonly journalWaiters: ConnectionId[] = [];
-  /** All shards of the node. */
-  readonly shards: readonly ShardId[];
   /** Sessions whose progress is written now and then. */
   readonly lateProgress: Set<Session> = new Set();
   /** Answers to clients that wait for the disk, the oldest first. */
@@ -199,6 +189,7 @@ export class ShardContext {
   readonly leadership: Leadership;
   readonly peers: Peers;
   readonly outbox: Outboxes;
+  readonly led: ReadonlyMap<GroupId, LedGroup>;
   /** The sessions whose homes this shard leads, and those that its front holds. */
   readonly homes: Homes;
   readonly holder: Holder;
@@ -222,7 +213,7 @@ export class ShardContext {
   /** From anywhere: what a shard that died had asked may still be answered to this one. */
   #ticketLast: number;
 
-  constructor(parts: BrokerParts, isKeptFrom: IsKeptFrom, openSessions: (context: ShardContext) => readonly [Homes, Holder]) {
+  constructor(parts: BrokerParts, isKeptFrom: IsKeptFrom, openFeatures: (context: ShardContext) => ContextFeatures) {
     this.transport = parts.transport;
     this.commands = parts.transport.commands;
     this.rates = new ConnectionRates(parts.transport);
@@ -255,20 +246,26 @@ export class ShardContext {
     this.delayed = parts.delayed;
     this.storageUse = parts.storageUse;
     this.resolveRetained = parts.retained.resolve;
-    this.shards = Array.from({ length: parts.shardCount }, (_, shard) => shard);
     this.memberChoice = new MemberChoice(isKeptFrom);
     const { journal, broker, clock, random } = parts;
     this.leadership = new Leadership(journal.groups);
     this.peers = new Peers({
       self: broker.shard,
+      shardCount: parts.shardCount,
       journal,
-      send: (to, message) => broker.sendQueueMessage(to, message),
+      send: (to, message) => broker.sendRequestMessage(to, message),
       takeTicket: () => this.takeTicket(),
     });
+    this.doneLines = new DoneLines(this.peers);
     const onUnreadable = (source: GroupId, error: unknown): void =>
       setAside(this, 'message between log groups', `from group ${source}`, describeError(error));
-    this.outbox = new Outboxes({ leads: this.leadership, peers: this.peers, journal, clock, random, onUnreadable }, journal.groups);
-    [this.homes, this.holder] = openSessions(this);
+    this.outbox = new Outboxes({ leads: this.leadership, peers: this.peers, journal, clock, random, onUnreadable });
+    const features = openFeatures(this);
+    this.homes = features.homes;
+    this.holder = features.holder;
+    this.led = features.led;
+    this.remoteAppends = features.remoteAppends;
+    this.linkWaiters = features.linkWaiters;
     this.streamChanges = new StreamChanges(this);
   }
 
@@ -278,11 +275,6 @@ export class ShardContext {
 
   tenantOf(name: string): Tenant<Session> {
     return this.tenants.of(name);
-  }
-
-  /** The shard that has the log of a group. */
-  ownerOfGroup(group: GroupId): ShardId {
-    return this.journal.ownerOf(group);
   }
 
   /** A session of an earlier process or another shard. @param protocol its name; not there in rows of earlier versions, which knew one. */
@@ -298,7 +290,7 @@ export class ShardContext {
     if (this.spare.length === 1) this.onSpareWork();
   }
 
-  /** Of a run that another shard appends; 31 bits, so that it is a small integer. */
+  /** Names a request or a run that another shard answers. It has 31 bits, so that it is a small integer. */
   takeTicket(): number {
     this.#ticketLast = this.#ticketLast === 0x7fff_ffff ? 1 : this.#ticketLast + 1;
     return this.#ticketLast;

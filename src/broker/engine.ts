@@ -1,12 +1,11 @@
 import type { Identity } from '../auth/ports.js';
 import { DEFAULT_TENANT, tenantOfFilter } from '../base/tenant-names.js';
 import type { CommitNumber, GroupLog } from '../journal/ports.js';
-import { DROP } from '../telemetry/metrics/drops.js';
-import { topicHashOf, topicOfFrame } from '../wire/frame/frame.js';
 import type { Protocol } from './clients/protocol.js';
-import { type BrokerParts, ShardContext } from './context.js';
+import { type BrokerParts, type ContextFeatures, ShardContext } from './context.js';
 import { CursorServer } from './cursors/cursor-server.js';
-import { onQueueMessage, serveSessions } from './cursors/messages.js';
+import { pullAfterGaps } from './cursors/push-gaps.js';
+import { serveReleases } from './cursors/received-ids.js';
 import { serveRepeated } from './cursors/repeated-ids.js';
 import { writeLateProgress } from './cursors/turn.js';
 import { publishDue } from './delayed/publish-due.js';
@@ -17,7 +16,7 @@ import { answerLate } from './flow/patience.js';
 import { releaseMetered } from './flow/release.js';
 import { watchOverload } from './flow/shedding.js';
 import { measureStorage } from './flow/storage.js';
-import { releaseJournal, releaseLink, releaseStalled } from './flow/throttle.js';
+import { releaseJournal, releaseStalled } from './flow/throttle.js';
 import { SessionHomes } from './homes/session-homes.js';
 import type { LogTarget, ShardId } from './model.js';
 import { currentValues } from './observe/current-values.js';
@@ -37,17 +36,19 @@ import {
   showSession,
 } from './operator/inspection.js';
 import { answerOperator, type OperatorQuestionName } from './operator/questions.js';
-import { type AppendRequest, type ForwardedRun, NO_GROUP } from './ports.js';
+import { LinkWaiters } from './peers/link-waiters.js';
+import { RemoteAppends } from './peers/remote-appends.js';
+import { onAppend } from './peers/serve-append.js';
+import type { AppendRequest, ForwardedRun } from './ports.js';
+import { onCommitted, takeLostRuns } from './publish/committed-runs.js';
+import { GroupAppends } from './publish/group-appends.js';
 import { gateOf } from './publish/hand-out-pace.js';
 import { releaseRuns } from './publish/held-runs.js';
-import { onAppended, onCommitted, onOwnerReplaced, takeLostRuns } from './publish/log-publish.js';
-import { serveBatches } from './publish/publish-batch.js';
+import { serveBatches, storeBatch } from './publish/publish-batch.js';
 import { handlePublishes } from './publish/publish-in-group.js';
-import { onAppend } from './publish/serve-append.js';
-import { deliver } from './publish/spread.js';
 import { handleCopies } from './publish/store-copy.js';
 import { handleMarks } from './publish/transactions.js';
-import { deliverToPersistent } from './pushes/deliver-missed.js';
+import { ForwardedRuns } from './pushes/forwarded-runs.js';
 import { LivePushes } from './pushes/live-pushes.js';
 import { PushMarker } from './pushes/push-marker.js';
 import { serveMissed } from './pushes/serve-missed.js';
@@ -56,7 +57,6 @@ import { ReplayServer } from './replay/serve-replay.js';
 import { startRetained } from './retained/retain.js';
 import type { RewriteSettings } from './rewrite/rewrite-rule.js';
 import { compileRewrites } from './rewrite/rewrite-rules.js';
-import { planOf } from './routes/compile-plan.js';
 import { type BrokerRules, takeClientQuotas, takeRules } from './rules.js';
 import { endBanned, endExpired, endUnwelcome, onIdentityChanged } from './sessions/entry-checks.js';
 import { serveExclusive } from './sessions/exclusive.js';
@@ -65,9 +65,9 @@ import { SessionHolder } from './sessions/holder.js';
 import { isKeptFrom, onRightsChanged } from './sessions/rights.js';
 import { onDeadline } from './sessions/session-end.js';
 import { serveHomes } from './sessions/take-over.js';
-import { onQueueOwnerReplaced } from './shared/membership.js';
 import { SessionQueueHost } from './shared/queue-host.js';
 import { leadQueues } from './shared/taking.js';
+import { GroupPartitions } from './streams/group-partitions.js';
 import { changeTenants } from './tenants/change-tenants.js';
 import type { TenantFacts } from './tenants/tenants.js';
 
@@ -78,8 +78,18 @@ const TRIM_TICKS = 50;
 /** Rounds of giving and taking that one turn makes, where members need no acknowledgement. */
 const QUEUE_ROUNDS_MAX = 8;
 
-function openSessions(context: ShardContext): readonly [SessionHomes, SessionHolder] {
-  return [new SessionHomes(context), new SessionHolder(context)];
+function openFeatures(context: ShardContext, { journal }: BrokerParts): ContextFeatures {
+  return {
+    homes: new SessionHomes(context),
+    holder: new SessionHolder(context),
+    remoteAppends: new RemoteAppends(context, (group) => journal.ownerOf(group)),
+    linkWaiters: new LinkWaiters(context),
+    led: context.leadership.addLasting((log) => ({
+      appends: new GroupAppends(context, log),
+      storeBatch: (request, done) => storeBatch(context, log, request, done),
+      partitions: new GroupPartitions(context.leadership, log),
+    })),
+  };
 }
 
 /*
@@ -95,29 +105,36 @@ export class BrokerEngine {
   readonly #cursors: CursorServer;
   readonly #replays: ReplayServer;
   readonly #pushes: LivePushes;
+  readonly #forwarded: ForwardedRuns;
   readonly #marks: PushMarker;
   readonly #retained: () => readonly LogTarget[];
 
   constructor(parts: BrokerParts) {
-    const context: ShardContext = new ShardContext(parts, (session, message) => isKeptFrom(context, session, message), openSessions);
+    const context: ShardContext = new ShardContext(
+      parts,
+      (session, message) => isKeptFrom(context, session, message),
+      (opening) => openFeatures(opening, parts),
+    );
     this.context = context;
     this.#retained = parts.retained.targets;
     const { broker, runLinks } = parts;
     context.rates.onPassedOver = (connection, count) => passedOver(context, connection, count);
     broker.onSubscribed = (filter, amount) => countInTenant(context, tenantOfFilter(filter), 'subscriptions', amount);
     broker.queues.host = new SessionQueueHost(context);
-    broker.onQueueMessage = (from, message) => onQueueMessage(context, from, message);
+    broker.onRequestMessage = (from, message) => context.peers.onMessage(from, message);
     context.tenants.recount = (tenant, sign) => countTenant(context, tenant, sign);
     parts.rights.onChanged = () => onRightsChanged(context);
     parts.bans.onAdded = () => endBanned(context);
     parts.authenticator.onIdentityChanged = (owner, now) => onIdentityChanged(context, owner, now);
-    runLinks.onAppended = (_from, ticket, outcome) => onAppended(context, ticket, outcome);
-    runLinks.onLinkRelieved = (shard) => releaseLink(context, shard);
-    serveSessions(context);
+    runLinks.onAppended = (_from, ticket, outcome) => context.remoteAppends.onAnswer(ticket, outcome);
+    runLinks.onLinkRelieved = (shard) => context.linkWaiters.release(shard);
+    serveReleases(context);
+    pullAfterGaps(context);
     serveHomes(context);
     this.#cursors = new CursorServer(context);
     this.#replays = new ReplayServer(context, parts.replayLogs);
     this.#pushes = new LivePushes(context);
+    this.#forwarded = new ForwardedRuns(context, this.#pushes);
     this.#marks = new PushMarker(context);
     serveMissed(context, parts.streams);
     serveBatches(context);
@@ -204,12 +221,12 @@ export class BrokerEngine {
   /** Opens what the groups of this shard have stored. It waits for no other shard. */
   start(): void {
     const { context } = this;
-    const { broker, peers, shards } = context;
+    const { broker, peers } = context;
     this.#marks.onTick();
     startRetained(context, this.#retained);
     // Only the successor of a dead shard meets fronts that have outlived the previous leader of its groups.
     const replacesDead = !broker.knowsLiveInterest;
-    context.homes.start((front) => replacesDead && front !== peers.self && front < shards.length);
+    context.homes.start((front) => replacesDead && front !== peers.self && peers.fronts.includes(front));
     context.holder.endReport(broker.filters.groupsOnDisk);
     context.streamChanges.start();
     broker.endAnnouncements();
@@ -267,39 +284,7 @@ export class BrokerEngine {
 
   /** A run from another shard, in a registered space; valid until the `submit` that follows. */
   onForwarded(from: ShardId, forwarded: ForwardedRun): void {
-    const { context } = this;
-    const { sharedGroup, topic, generation, bytes, offset, publisher } = forwarded;
-    const run = context.run;
-    run.set(forwarded.space, bytes, offset, forwarded.length, forwarded.count, forwarded.version);
-    run.logGroup = forwarded.logGroup;
-    run.sequence = forwarded.sequence;
-    run.orderUs = forwarded.orderUs;
-    const connection = publisher < 0 ? null : context.connections[publisher];
-    if (connection !== null && connection !== undefined) {
-      run.connection = connection.id;
-      run.session = connection.session;
-    }
-    // Peers forward to us what they have receivers for here; what reached us goes no further.
-    if (sharedGroup !== NO_GROUP) {
-      const choice = context.memberChoice;
-      choice.askForFrame(bytes, offset, topicHashOf(bytes, offset), forwarded.publisherHash, run.qos);
-      const member = context.broker.sharedMember(sharedGroup, choice);
-      if (member === null) context.counts[DROP.groupEmpty] += 1;
-      else if (choice.isForbidden(member.subscriber)) context.counts[DROP.receiverDenied] += 1;
-      else member.subscriber.protocol.fanOutToOne(member).deliver();
-      return;
-    }
-    const tenant = context.tenants.ofNumber(forwarded.tenant);
-    if (tenant === null) return; // Nobody of it was ever here.
-    let routes = tenant.peerRoutes.get(from);
-    if (routes === undefined) {
-      routes = context.newRouteCache(tenant.name);
-      tenant.peerRoutes.set(from, routes);
-    }
-    const route =
-      routes.find(topic, generation) ?? routes.compile(topic, generation, routes.nameOf(topic, generation) ?? topicOfFrame(bytes, offset));
-    if (this.#pushes.admit(route)) deliver(context, planOf(context, route));
-    else deliverToPersistent(context, route);
+    this.#forwarded.take(from, forwarded);
   }
 
   /** A run of another shard's client for a log of this shard; likewise. Answered by `RunLinks.answerAppend`. */
@@ -335,16 +320,14 @@ export class BrokerEngine {
     releaseJournal(context);
   }
 
-  /** A peer shard was replaced: its topic numbers mean nothing any more. */
+  /** A shard has died, and its successor leads its groups. */
   onPeerReplaced(peer: ShardId): void {
     const { context } = this;
-    for (const { peerRoutes } of context.tenants.all()) peerRoutes.get(peer)?.clear();
+    this.#forwarded.onShardReplaced(peer);
     context.peers.onShardReplaced(peer);
-    onOwnerReplaced(context, peer);
+    context.remoteAppends.onShardReplaced(peer);
     relocateFilters(context);
-    for (const protocol of context.protocolPeers.values()) protocol.onReplaced(peer);
-    onQueueOwnerReplaced(context, peer);
-    releaseLink(context, peer);
+    context.linkWaiters.release(peer);
   }
 
   /** After the routes know too: the homes restore the sessions that the dead shard held. */

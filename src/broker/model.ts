@@ -34,8 +34,6 @@ export interface LogTarget {
   readonly stream: StreamId;
   readonly partition: number;
   readonly group: GroupId;
-  /** The shard that owns the partition's group. */
-  readonly owner: ShardId;
   readonly settings: PartitionSettings;
   /** Whether QoS 0 goes to the log too: it does where a stream was bound by name, not in the catch-all. */
   readonly takesQos0: boolean;

@@ -1,6 +1,6 @@
-import type { DurableInterestMessage } from './filters/durable-interest.js';
 import type { RetainedPlace, StoredMessage } from './model.js';
-import type { QueueMessage } from './ports.js';
+import type { PeerRequestMessage } from './peers/ports.js';
+import type { DurableInterestMessage } from './routes/durable-interest.js';
 
 /** Messages between the brokers of two shards. Small, rare; encoded by msgpackr in runtime/links/envelope.ts. */
 export type PeerMessage =
@@ -28,4 +28,4 @@ export type PeerMessage =
   /** The sender has told all its interest from before: at its start, or to the successor of a shard. */
   | { readonly kind: 'interest-told' }
   | DurableInterestMessage
-  | QueueMessage;
+  | PeerRequestMessage;

@@ -11,7 +11,7 @@ import type { GroupPositions, HeldSubscription, LogTarget, Receiver, ShardId, Su
 import type { PeerMessage } from './peer-messages.js';
 import type { PeerRequestMessage } from './peers/ports.js';
 import type { RetainedFound, RetainedMessages } from './retained/retained-messages.js';
-import type { SharedChoice, SharedPolicy, SharedQueueMessage, SharedQueueOwner } from './shared/ports.js';
+import type { SharedChoice, SharedPolicy, SharedQueueOwner } from './shared/ports.js';
 
 /**
  * A shared subscription (MQTT 5 §4.8.2) that matches a topic: each message goes to one member, wherever that is. The choice is made where
@@ -94,9 +94,9 @@ export interface Broker<S> {
   /** Shared subscriptions whose messages are kept, where this shard has the logs. */
   readonly queues: SharedQueueOwner;
   /** Set once by the engine. */
-  onQueueMessage: (from: ShardId, message: QueueMessage) => void;
+  onRequestMessage: (from: ShardId, message: PeerRequestMessage) => void;
   /** To a peer, or to this shard itself: then it is handled before the call returns. */
-  sendQueueMessage(to: ShardId, message: QueueMessage): void;
+  sendRequestMessage(to: ShardId, message: PeerRequestMessage): void;
   /** Whether anybody on the node may be subscribed to anything, or have been before a restart. */
   readonly hasSubscribers: boolean;
   /** Counts for status pages. */
@@ -109,14 +109,6 @@ export interface Broker<S> {
 
 /** Filters of a session, and from where on in groups where it is still before that. */
 export type FilterPositions = readonly (readonly [filter: string, since: GroupPositions])[];
-
-/** Between a session that outlives its connection and the owners of the logs that it reads; the protocol understands them. */
-export type QueueMessage =
-  | SharedQueueMessage
-  | PeerRequestMessage
-  /** From the engine of a protocol to that of another shard: what it says is its own business. */
-  | { readonly kind: 'protocol'; readonly protocol: string; readonly body: unknown }
-  | { readonly kind: 'forget-session'; readonly session: number };
 
 /** How a broker reaches the other shards of its node. First in, first out per peer. */
 export interface PeerLinks {

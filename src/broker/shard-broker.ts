@@ -4,16 +4,19 @@ import { plainName, tenantOf } from '../base/tenant-names.js';
 import { ShardFilters } from './filters/shard-filters.js';
 import type { LogTarget, Receiver, RetainedPlace, ShardId, StoredMessage, SubscribeRequest, SubscribeResult } from './model.js';
 import type { PeerMessage } from './peer-messages.js';
-import type { Broker, PeerLinks, QueueMessage, Route } from './ports.js';
+import type { PeerRequestMessage } from './peers/ports.js';
+import type { Broker, PeerLinks, Route } from './ports.js';
+import type { RetainedLimits } from './retained/retained.js';
 import { RetainedMessages } from './retained/retained-messages.js';
 import { Announcements } from './routes/announcements.js';
 import { Interest } from './routes/interest.js';
+import { BY_TURNS, SharedGroups } from './routes/shared-groups.js';
 import { NO_ANSWER, SubscribeOrder, SubscribeRounds } from './routes/subscribe-rounds.js';
 import type { Subscription } from './routes/subscription.js';
 import { Subscriptions } from './routes/subscriptions.js';
 import type { BrokerLimits, ShardBrokerOptions } from './shard-broker-options.js';
 import type { SharedChoice } from './shared/ports.js';
-import { BY_TURNS, isShared, SharedGroups } from './shared/shared-groups.js';
+import { isShared } from './shared/shared-keys.js';
 import { SharedQueues } from './shared/shared-queues.js';
 
 const NOTHING_RETAINED: readonly StoredMessage[] = [];
@@ -27,7 +30,7 @@ export class ShardBroker<S> implements Broker<S> {
   readonly queues: SharedQueues;
   readonly retained: RetainedMessages;
   onSubscribed: Broker<S>['onSubscribed'] = () => {};
-  onQueueMessage: Broker<S>['onQueueMessage'] = () => assert(false, 'the protocol sets it');
+  onRequestMessage: Broker<S>['onRequestMessage'] = () => assert(false, 'the engine sets it');
   readonly #links: PeerLinks;
   readonly #clock: ShardBrokerOptions['clock'];
   readonly #groups: SharedGroups<S>;
@@ -53,7 +56,11 @@ export class ShardBroker<S> implements Broker<S> {
     this.#interest = new Interest(shardCount, hashSeed, awaitsHolds);
 
     const post = (to: ShardId, message: PeerMessage): void => this.#post(to, message);
-    this.retained = new RetainedMessages(clock, shardCount, limits.retained, options.retainedLimitsOf ?? (() => null), hashSeed);
+    const retainedLimitsOf = (tenant: string): RetainedLimits | null => {
+      const own = options.retainedLimitsOf?.(tenant) ?? null;
+      return own === null ? null : shareOf(own, shardCount);
+    };
+    this.retained = new RetainedMessages(clock, shareOf(limits.retained, shardCount), retainedLimitsOf, hashSeed);
     this.#rounds = new SubscribeRounds({
       self,
       shardCount,
@@ -67,7 +74,7 @@ export class ShardBroker<S> implements Broker<S> {
     const isQueued = (group: number, filter: string): boolean => this.queues.isQueued(group, filter);
     this.filters = new ShardFilters({ self, shardCount, post, seed: hashSeed, onChanged, isQueued }, durableLogs);
     const policies = options.sharedPolicies ?? BY_TURNS;
-    this.queues = new SharedQueues({ self, shardCount, post, log, seed: hashSeed, filters: this.filters, policies });
+    this.queues = new SharedQueues({ log, seed: hashSeed, filters: this.filters, policies });
     this.#lacksLiveInterest = options.replacesDead === true;
     links.onMessage = (from, message) => this.#onMessage(from, message);
     links.onPeerReplaced = (peer) => this.#onPeerReplaced(peer);
@@ -76,7 +83,7 @@ export class ShardBroker<S> implements Broker<S> {
   /** Other limits from now on, and other policies of shared subscriptions: those that the runtime gave are asked again. */
   takeRules({ subscriptionsMax, retained }: BrokerLimits): void {
     this.#subscriptions.limit = subscriptionsMax;
-    this.retained.take(retained);
+    this.retained.take(shareOf(retained, this.#links.shardCount));
     for (const asked of [this.#groups, this.queues]) asked.onPoliciesChanged();
   }
 
@@ -115,7 +122,7 @@ export class ShardBroker<S> implements Broker<S> {
     const receivers = this.#subscriptions.receiversOf(routing);
     const shards = this.#interest.shardsOf(routing);
     const shared = this.#groups.groupsOf(routing);
-    const durable = log?.owner === this.shard ? this.filters.indexed.matching(log.group, routing) : NO_FILTERS;
+    const durable = log === null ? NO_FILTERS : this.filters.indexed.matching(log.group, routing);
     // A queue tells its filter only after it has begun, which may be later than the SUBACK of its member.
     const isIndexed = durable.length > 0 || !this.#interest.isComplete || shared.length > 0 || this.filters.interest.matches(routing);
     return {
@@ -187,7 +194,7 @@ export class ShardBroker<S> implements Broker<S> {
     for (let shard = 0; shard < this.#links.shardCount; shard += 1) this.#post(shard, { kind: 'interest-told' });
   }
 
-  sendQueueMessage(to: ShardId, message: QueueMessage): void {
+  sendRequestMessage(to: ShardId, message: PeerRequestMessage): void {
     this.#post(to, message);
   }
 
@@ -266,14 +273,8 @@ export class ShardBroker<S> implements Broker<S> {
       case 'durable-interest':
         this.filters.interest.onMessage(from, message);
         return;
-      case 'shared-join':
-      case 'shared-window':
-      case 'shared-leave':
-      case 'shared-done':
-        this.queues.onMessage(from, message);
-        return;
       default:
-        this.onQueueMessage(from, message);
+        this.onRequestMessage(from, message);
         return;
     }
   }
@@ -298,7 +299,12 @@ export class ShardBroker<S> implements Broker<S> {
     this.retained.inFlight.forgetAsker(peer);
     this.#rounds.onPeerReplaced(peer, this.#announcements.filters());
     this.filters.interest.onPeerReplaced(peer);
-    this.queues.onPeerReplaced(peer);
+    this.queues.onFrontLost(peer);
     this.#post(peer, { kind: 'interest-told' });
   }
+}
+
+/** Topics are spread over the shards by hash, and so are the limits. */
+function shareOf({ messagesMax, bytesMax, payloadBytesMax, expiryMs }: RetainedLimits, shardCount: number): RetainedLimits {
+  return { messagesMax: Math.ceil(messagesMax / shardCount), bytesMax: Math.ceil(bytesMax / shardCount), payloadBytesMax, expiryMs };
 }

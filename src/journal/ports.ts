@@ -190,6 +190,18 @@ export interface GroupLog {
   readonly writtenCommit: CommitNumber;
   /** The commit of the group's last durable entry. Other groups may be ahead of it or behind it. */
   readonly durableCommit: CommitNumber;
+  /** This group, or for one in memory its sibling on the disk, which has the same leader and keeps its rows and its outbox. */
+  readonly onDisk: GroupLog;
+  /** This group or its sibling, depending on whether the stream is on the disk or in memory. */
+  holderOf(stream: StreamId): GroupLog;
+  /** Opens a partition of this group at first use. The settings of an open partition are replaced. */
+  partition(stream: StreamId, partition: number, settings: PartitionSettings): PartitionLog;
+  /** Finds a partition that has data or was opened. */
+  find(key: PartitionKey): PartitionLog | undefined;
+  /** Records before `below`, which is not behind the end, are gone for all readers, durably with the open commit. */
+  truncate(key: PartitionKey, below: Offset): void;
+  /** Records before `below` are not wanted by anybody: segments of the partition that have no others may go. */
+  trim(key: PartitionKey, below: Offset): void;
   index(key: string): SequenceIndex | undefined;
   /** Existing or new; new with the open commit. */
   openIndex(key: string): SequenceIndex;
@@ -219,6 +231,9 @@ export interface Loan {
   /** So much was brought from the store that the reader should stop: short batches may lie in long entries, among those of others. */
   readonly isSpent: boolean;
 }
+
+/** What all parts of the broker may know of the journal. It gives no access to a log: the services and roles of a group are handed theirs. */
+export type JournalView = Pick<Journal, 'state' | 'hasReserve' | 'pendingBytes' | 'allGroups' | 'isVolatile' | 'groupOf' | 'lend'>;
 
 export interface Journal {
   readonly state: JournalState;

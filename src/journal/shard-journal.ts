@@ -11,7 +11,7 @@ import { Lane, type LaneLimits } from './log/lane.js';
 import type { Partition } from './log/partition.js';
 import type { PendingBytes } from './log/pending-batch.js';
 import { Retention } from './log/retention.js';
-import { partitionKeyOf, partitionOf, streamOf } from './partition-key.js';
+import { partitionOf, streamOf } from './partition-key.js';
 import { groupOf, isMemoryGroup, type JournalShape, recordGroupsOf, shardOf } from './placement.js';
 import type { CommitNumber, GroupId, Journal, JournalState, Loan, Offset, PartitionKey, PartitionSettings, StreamId } from './ports.js';
 
@@ -112,6 +112,7 @@ export class ShardJournal implements Journal {
     this.allGroups = recordGroupsOf(shape);
     this.#lanes = lanes.map(({ store, groups, limits }) => {
       return new Lane({
+        journal: this,
         store,
         groups,
         limits,
@@ -180,15 +181,11 @@ export class ShardJournal implements Journal {
   partition(stream: StreamId, partition: number, settings: PartitionSettings): Partition {
     const group = this.#byId.get(this.groupOf(stream, partition));
     assert(group !== undefined, 'a partition is opened on the shard that owns its group');
-    const key = partitionKeyOf(stream, partition);
-    const known = group.find(key);
-    if (known !== undefined) {
-      known.settings = settings;
-      return known;
-    }
-    const opened = group.open(key, settings);
-    this.#deleted.onOpened(opened);
-    return opened;
+    return group.partition(stream, partition, settings);
+  }
+
+  onOpened(partition: Partition): void {
+    this.#deleted.onOpened(partition);
   }
 
   find(key: PartitionKey): Partition | undefined {

@@ -2,7 +2,8 @@ import { assert } from '../../base/assert.js';
 import type { CommitNumber, GroupLog, OpenBatch } from '../../journal/ports.js';
 import type { TopicId } from '../../transport/ports.js';
 import { CAUSE, type Cause } from '../cause.js';
-import type { LogTarget, ShardId } from '../model.js';
+import type { LogTarget } from '../model.js';
+import type { Front } from '../peers/ports.js';
 import type { Appended } from '../publish/appended.js';
 import type { StagingSlab } from '../publish/staging.js';
 import type { Tenant } from '../tenants/tenants.js';
@@ -10,7 +11,7 @@ import type { Connection } from './connection.js';
 import type { Session } from './session.js';
 
 /** The publisher is a client of this shard. */
-export const OWN_SHARD = -1;
+export const OWN_FRONT = -1;
 
 /**
  * A run of publishes between its arrival and its acknowledgement. Its frames wait in a staging slab; when its commit is durable they are
@@ -42,7 +43,7 @@ export class PendingRun {
   connection: Connection | null = null;
   session: Session | null = null;
   /** Shard of the publisher, its ticket and its connection there. */
-  from: ShardId = OWN_SHARD;
+  from: Front = OWN_FRONT;
   ticket = 0;
   publisher = -1;
   /** Of its client identifier, if a shared subscription may ask for it. */
@@ -144,7 +145,7 @@ export class PendingRuns {
     run.own = 0;
     run.isForOwn = false;
     run.publisherHash = 0;
-    run.from = OWN_SHARD;
+    run.from = OWN_FRONT;
     run.ackQos = 0;
     run.ackReason = 0;
     run.isUnheard = false;

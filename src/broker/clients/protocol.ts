@@ -1,4 +1,4 @@
-import type { Receiver, ShardId } from '../model.js';
+import type { Receiver } from '../model.js';
 import type { Session } from './session.js';
 
 /*
@@ -13,14 +13,6 @@ export interface Protocol {
   fanOut(receivers: readonly Receiver<Session>[]): FanOut;
   /** The same for one of them alone, such as a member of a shared subscription. */
   fanOutToOne(receiver: Receiver<Session>): FanOut;
-}
-
-/** A protocol whose clients ask for what other shards have: its engines talk to each other. */
-export interface ProtocolPeer {
-  /** What was sent as `protocol` (QueueMessage). */
-  onMessage(from: ShardId, body: unknown): void;
-  /** Another takes the place of a shard that died. What it was told is lost. */
-  onReplaced(shard: ShardId): void;
 }
 
 /** Receivers of one topic, ready to be sent to. */

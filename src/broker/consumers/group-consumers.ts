@@ -62,7 +62,7 @@ function positionsOf({ offsets, topics }: ConsumerGroups, key: string, tenant: s
   const positions: ReadPosition[] = [];
   const add = (topic: GroupTopic, partition: number, offset: number | null): void => {
     const log = partition >= 0 && partition < topic.partitionCount ? topics.logOf(tenant, topic, partition) : null;
-    if (log !== null) positions.push({ topic: topic.name, partition, stream: log.stream, owner: log.owner, offset });
+    if (log !== null) positions.push({ topic: topic.name, partition, stream: log.stream, offset });
   };
   const committed = new Map<string, Set<number>>();
   for (const topic of topicsOf({ offsets, topics }, key)) {

@@ -17,8 +17,6 @@ export interface ReadPosition {
   readonly topic: string;
   readonly partition: number;
   readonly stream: number;
-  /** The shard that has the partition. */
-  readonly owner: number;
   /** The committed offset; null if the partition is assigned but nothing was committed yet. */
   readonly offset: number | null;
 }

@@ -4,7 +4,7 @@ import { DROP } from '../../telemetry/metrics/drops.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { dropFor } from '../observe/drop-for.js';
-import type { RequestKind } from '../peers/ports.js';
+import type { Call, RequestKind } from '../peers/ports.js';
 import type { FilterPositions } from '../ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import type { GroupCursor } from './group-cursor.js';
@@ -103,10 +103,10 @@ function askLeaders<Request, Answer>(
 }
 
 /** On the shard that leads the groups. @throws StoreError busy. */
-export function countWaiting(context: ShardContext, { filters, from: positions }: CountRequest): CountedGroup[] {
+export function countWaiting(call: Call<unknown>, { filters, from: positions }: CountRequest): CountedGroup[] {
   const groups: CountedGroup[] = [];
   for (const [id, start] of positions) {
-    const log = context.journal.group(id);
+    const log = call.logOf(id);
     if (log === undefined) continue;
     let count = 0;
     for (const [filter, since] of filters) {

@@ -20,10 +20,10 @@ export class CursorServer {
     this.#context = context;
     const { peers, runLinks } = context;
     const times = new RecordTimes();
-    this.#serve(PULL, (request, { from }) => (runLinks.isFull(from) ? null : readPulled(context, this.#answer, request)));
+    this.#serve(PULL, (request, call) => (runLinks.isFull(call.from) ? null : readPulled(context, call, this.#answer, request)));
     this.#serve(FETCH_RECORDS, (sequences, { log }) => readExactly(context, this.#answer, log, sequences));
-    this.#serve(COUNT_WAITING, (request) => countWaiting(context, request));
-    this.#serve(SURVEY, (sessions) => surveyLogs(context, times, sessions));
+    this.#serve(COUNT_WAITING, (request, call) => countWaiting(call, request));
+    this.#serve(SURVEY, (sessions, call) => surveyLogs(context, call, times, sessions));
     peers.serve(WEIGH_WAITING, (request, call) => onWeighWaiting(context, request, call));
   }
 

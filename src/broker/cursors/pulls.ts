@@ -1,4 +1,4 @@
-import type { GroupId, Journal } from '../../journal/ports.js';
+import type { GroupId } from '../../journal/ports.js';
 import { FrameMemories } from '../messages/frame-memory.js';
 import type { GroupRequests, RequestKind } from '../peers/ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
@@ -6,8 +6,7 @@ import type { OpenPull } from './requests.js';
 
 /** What it needs of its shard. */
 export interface PullHost {
-  readonly peers: Pick<GroupRequests, 'ask' | 'forget'>;
-  readonly journal: Pick<Journal, 'group'>;
+  readonly peers: Pick<GroupRequests, 'ask' | 'forget' | 'isLedHere'>;
   later(run: () => void): void;
 }
 
@@ -46,7 +45,7 @@ export class Pulls {
       this.#isAskingHere = false;
     };
     // This shard answers within the call. Pages that have nothing for the session would follow each other until the stack is full.
-    if (context.journal.group(first) === undefined) send();
+    if (!context.peers.isLedHere(first)) send();
     else if (this.#isAskingHere) context.later(sendHere);
     else sendHere();
   }

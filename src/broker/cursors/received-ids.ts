@@ -1,8 +1,7 @@
 import type { GroupLog } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import type { Leads } from '../leadership/ports.js';
-import type { GroupRequests, RequestKind } from '../peers/ports.js';
+import type { RequestKind } from '../peers/ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 
 /*
@@ -21,6 +20,7 @@ export interface ReceivedId {
 }
 
 export const RELEASE_RECEIVED: RequestKind<Omit<ReceivedId, 'log'>, true> = { name: 'release-received', whenLeadEnds: 'ask-again' };
+const FORGET_RECEIVED: RequestKind<number, never> = { name: 'forget-received', whenLeadEnds: 'unknown' };
 
 /** Whether the log has it, durable or not. */
 export function isReceived(id: ReceivedId): boolean {
@@ -60,7 +60,10 @@ export function releaseReceived({ peers, journal }: ShardContext, durable: Durab
   for (const group of groups) peers.ask(RELEASE_RECEIVED, group, { session: durable.uid, packetId }, onReleased);
 }
 
-export function serveReleases(peers: GroupRequests, leadership: Leads): void {
+export function serveReleases({ peers, leadership, journal }: ShardContext): void {
+  peers.serve(FORGET_RECEIVED, (session, call) => {
+    for (const group of journal.allGroups) forgetSession(call.logOf(group), session);
+  });
   peers.serve(RELEASE_RECEIVED, (id, call) => {
     const key = keyOf(id);
     const answer = (): void => call.answer(true);
@@ -71,14 +74,16 @@ export function serveReleases(peers: GroupRequests, leadership: Leads): void {
   });
 }
 
-/** The session has ended, and with it what it owed. */
-export function onForgetSession(context: ShardContext, session: number): void {
+/** The session has ended, so the groups may forget its packet identifiers. */
+export function forgetReceivedOf({ peers }: ShardContext, durable: DurableSession): void {
+  for (const leader of peers.leaders) peers.tell(FORGET_RECEIVED, leader, durable.uid);
+}
+
+function forgetSession(log: GroupLog | undefined, session: number): void {
+  const table = log?.table(RECEIVED_TABLE);
+  if (table === undefined || table.size === 0) return;
   const prefix = `${session}.`;
-  for (const group of context.journal.groups) {
-    const table = group.table(RECEIVED_TABLE);
-    if (table.size === 0) continue;
-    for (const [key] of [...table.entries()]) if (key.startsWith(prefix)) table.delete(key);
-  }
+  for (const [key] of [...table.entries()]) if (key.startsWith(prefix)) table.delete(key);
 }
 
 /** PUBREL of a session that outlives its connection: PUBCOMP when the owner of the log has forgotten the packet id. */

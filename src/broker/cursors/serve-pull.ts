@@ -1,6 +1,7 @@
 import type { GroupLog, RecordBatch, Sequence } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
 import { addPlainRecord, isPlainRecord, messageOf, orderOf } from '../messages/record.js';
+import type { Call } from '../peers/ports.js';
 import type { FilterPositions } from '../ports.js';
 import type { PullAnswer } from './pull-answer.js';
 import type { Pulled, PullRequest } from './requests.js';
@@ -9,10 +10,10 @@ import type { Pulled, PullRequest } from './requests.js';
 const NOBODY = 0;
 
 /** Reads what the indexes of a session's filters have. @throws StoreError busy. */
-export function readPulled(context: ShardContext, answer: PullAnswer, message: PullRequest): Pulled {
+export function readPulled(context: ShardContext, call: Call<unknown>, answer: PullAnswer, message: PullRequest): Pulled {
   const visit = collect(context, answer, message.session);
   for (const [id, start] of message.from) {
-    const log = context.journal.group(id);
+    const log = call.logOf(id);
     if (log === undefined) continue;
     const before = answer.count;
     const wanted = wantedOf(log, message.filters, start, message.messagesMax);

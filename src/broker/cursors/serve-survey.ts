@@ -1,5 +1,6 @@
 import type { GroupLog, Sequence } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
+import type { Call } from '../peers/ports.js';
 import type { FilterPositions } from '../ports.js';
 import type { RecordTimes } from './record-times.js';
 import type { SurveyedSession, SurveyFinding } from './requests.js';
@@ -7,13 +8,18 @@ import type { SurveyedSession, SurveyFinding } from './requests.js';
 const FIRST = new Float64Array(1);
 
 /** On the shard that has the logs. @throws StoreError busy: ask again later. */
-export function surveyLogs(context: ShardContext, times: RecordTimes, sessions: readonly SurveyedSession[]): SurveyFinding[] {
+export function surveyLogs(
+  context: ShardContext,
+  call: Call<unknown>,
+  times: RecordTimes,
+  sessions: readonly SurveyedSession[],
+): SurveyFinding[] {
   const found: SurveyFinding[] = [];
   for (const [at, filters, groups] of sessions) {
     let waiting = 0;
     let oldestMs = Number.POSITIVE_INFINITY;
     for (const [group, next] of groups) {
-      const log = context.journal.group(group);
+      const log = call.logOf(group);
       if (log === undefined || log.nextSequence <= next) continue;
       const ofGroup = waitingIn(log, filters, next);
       if (ofGroup === 0) continue;

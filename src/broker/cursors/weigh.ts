@@ -20,7 +20,7 @@ const STRETCH_BYTES = 512 * 1024;
 export function onWeighWaiting(context: ShardContext, question: WeighRequest, call: Call<readonly WeighedGroup[]>): void {
   const groups: WeighedGroup[] = [];
   const left = question.stretches.flatMap(([id, start, end]) => {
-    const log = context.journal.group(id);
+    const log = call.logOf(id);
     return log === undefined ? [] : [new Weighing(context, log, question, start, end)];
   });
   const step = (): void => {

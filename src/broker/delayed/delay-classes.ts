@@ -1,4 +1,4 @@
-import type { GroupId, Journal, Offset, StreamId } from '../../journal/ports.js';
+import type { GroupId, JournalView, Offset, StreamId } from '../../journal/ports.js';
 
 /*
   Delayed messages are records of a stream that no catalogue has: it is of the data directory alone, like the groups it lies in. In each group it has
@@ -26,7 +26,7 @@ export function classOfDelay(delayMs: number): number {
 }
 
 /** The partitions of the stream that lie in a group, by class. */
-export function partitionsIn(journal: Journal, group: GroupId): number[] {
+export function partitionsIn(journal: JournalView, group: GroupId): number[] {
   const partitions: number[] = [];
   for (let partition = 0; partitions.length < DELAY_CLASSES; partition += 1)
     if (journal.groupOf(DELAYED_STREAM, partition) === group) partitions.push(partition);

@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.js';
 import { readU48 } from '../../journal/log/entry.js';
 import { partitionKeyOf } from '../../journal/partition-key.js';
-import type { GroupLog, Journal, PartitionLog, PartitionSettings, RecordBatch } from '../../journal/ports.js';
+import type { GroupLog, JournalView, PartitionLog, PartitionSettings, RecordBatch } from '../../journal/ports.js';
 import type { GroupRole, Leads } from '../leadership/ports.js';
 import { Chunks, chunkKeyOf, ENTRY_BYTES, writeEntry } from './chunks.js';
 import { classOf, classOfDelay, DELAY_CLASSES, DELAYED_STREAM, offsetOf, partitionsIn, placeOf } from './delay-classes.js';
@@ -38,7 +38,6 @@ interface Taken {
 */
 export class DelayedGroup implements DueMessages, GroupRole {
   readonly log: GroupLog;
-  readonly #journal: Journal;
   readonly #leads: Leads;
   readonly #partitions: readonly number[];
   readonly #chunks: readonly Chunks[];
@@ -50,9 +49,8 @@ export class DelayedGroup implements DueMessages, GroupRole {
   #passed: Taken = { dueMs: 0, place: 0 };
 
   /** Restores what the journal has. */
-  constructor(journal: Journal, leads: Leads, log: GroupLog) {
+  constructor(journal: JournalView, leads: Leads, log: GroupLog) {
     this.log = log;
-    this.#journal = journal;
     this.#leads = leads;
     this.#partitions = partitionsIn(journal, log.id);
     const table = log.table(TABLE);
@@ -131,9 +129,9 @@ export class DelayedGroup implements DueMessages, GroupRole {
   /** Bodies that nobody waits for may go. */
   trim(): void {
     for (const [kind, partition] of this.#partitions.entries()) {
-      const log = this.#journal.find(partitionKeyOf(DELAYED_STREAM, partition));
+      const log = this.log.find(partitionKeyOf(DELAYED_STREAM, partition));
       if (log === undefined) continue;
-      this.#journal.trim(log.key, this.#chunks[kind].firstOffset ?? log.highWatermark);
+      this.log.trim(log.key, this.#chunks[kind].firstOffset ?? log.highWatermark);
     }
   }
 
@@ -173,7 +171,7 @@ export class DelayedGroup implements DueMessages, GroupRole {
   }
 
   #partition(kind: number): PartitionLog {
-    return this.#journal.partition(DELAYED_STREAM, this.#partitions[kind], SETTINGS);
+    return this.log.partition(DELAYED_STREAM, this.#partitions[kind], SETTINGS);
   }
 
   /** @returns false if the record is not there. @throws StoreError busy. */

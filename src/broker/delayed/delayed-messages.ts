@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.js';
-import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
+import type { GroupId, GroupLog, JournalView } from '../../journal/ports.js';
 import type { Leads } from '../leadership/ports.js';
 import { classOf, offsetOf, placeOf } from './delay-classes.js';
 import { DelayedGroup } from './delayed-group.js';
@@ -13,20 +13,19 @@ const OFFSET_DIGITS = 16;
  * decided by the topic: in the group of the log that it will go to, so that its publication and the note that it was published are one commit.
  */
 export class DelayedMessages implements Delayed {
-  readonly #journal: Journal;
+  readonly #journal: JournalView;
   #groups: ReadonlyMap<GroupId, DelayedGroup> = new Map();
   /** Of this shard; what waits beyond it stays. */
   messagesMax: number;
 
-  constructor(journal: Journal, messagesMax: number) {
+  constructor(journal: JournalView, messagesMax: number) {
     this.#journal = journal;
     this.messagesMax = messagesMax;
   }
 
   lead(leads: Leads): void {
     const journal = this.#journal;
-    const onDisk = journal.groups.filter(({ id }) => !journal.isVolatile(id));
-    this.#groups = leads.add((log) => new DelayedGroup(journal, leads, log), onDisk);
+    this.#groups = leads.add((log) => new DelayedGroup(journal, leads, log), 'on-disk');
   }
 
   /** Of this shard. */

@@ -1,12 +1,11 @@
 import { durableSiblingOf, memorySiblingOf } from '../../journal/placement.js';
-import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
+import type { GroupId, GroupLog } from '../../journal/ports.js';
 import { TopicTrie } from '../routes/topic-trie.js';
 import { addHome, filterRows, hasFilterRow, removeHome } from './filter-rows.js';
 
 const NO_FILTERS: readonly string[] = [];
 
 export interface IndexedFiltersParts {
-  readonly journal: Pick<Journal, 'group' | 'groups'>;
   readonly seed: number;
   /** Whether a shared queue reads the filter's index in the group. */
   isQueued(group: GroupId, filter: string): boolean;
@@ -20,6 +19,7 @@ export interface IndexedFiltersParts {
  */
 export class IndexedFilters {
   readonly #parts: IndexedFiltersParts;
+  readonly #logs = new Map<GroupId, GroupLog>();
   /** Holds at least the filters of all groups. The tables decide, so a lost commit needs no undo here. */
   readonly #candidates: TopicTrie<string>;
 
@@ -32,9 +32,9 @@ export class IndexedFilters {
     return this.#candidates.size === 0;
   }
 
-  /** The filters whose indexes in a group of this shard get the records of a topic. */
+  /** The filters whose indexes in a group get the records of a topic. None if another shard leads the group. */
   matching(group: GroupId, routing: string): readonly string[] {
-    if (this.#candidates.size === 0) return NO_FILTERS;
+    if (this.#candidates.size === 0 || !this.#logs.has(group)) return NO_FILTERS;
     const filters: string[] = [];
     this.#candidates.match(routing, (filter) => {
       if (this.#isIndexed(group, filter)) filters.push(filter);
@@ -44,6 +44,7 @@ export class IndexedFilters {
 
   /** The lead of a group begins. */
   load(log: GroupLog): void {
+    this.#logs.set(log.id, log);
     for (const [filter] of filterRows(log)) this.#candidates.set(filter, filter);
     this.#parts.onChanged();
   }
@@ -70,24 +71,24 @@ export class IndexedFilters {
   /** These groups have lost a row or a queue for the filter. Its index ends where that was the last. */
   onUnwanted(logs: readonly GroupLog[], filter: string): void {
     for (const log of logs) if (!this.#isIndexed(log.id, filter)) log.dropIndex(filter);
-    if (!this.#parts.journal.groups.some(({ id }) => this.#isIndexed(id, filter))) this.#candidates.delete(filter);
+    if (![...this.#logs.keys()].some((id) => this.#isIndexed(id, filter))) this.#candidates.delete(filter);
     this.#parts.onChanged();
   }
 
   /** Drops the indexes of format 8 and before that no home has claimed. Every home must have watched its filters by now. */
   dropUnclaimed(): void {
-    for (const log of this.#parts.journal.groups)
+    for (const log of this.#logs.values())
       for (const filter of [...log.indexKeys()]) if (!this.#isIndexed(log.id, filter)) log.dropIndex(filter);
   }
 
   /** A group on disk, and its sibling in memory. */
   withSibling(log: GroupLog): readonly GroupLog[] {
-    const sibling = this.#parts.journal.group(memorySiblingOf(log.id));
+    const sibling = this.#logs.get(memorySiblingOf(log.id));
     return sibling === undefined ? [log] : [log, sibling];
   }
 
   #isIndexed(group: GroupId, filter: string): boolean {
-    const log = this.#parts.journal.group(durableSiblingOf(group));
+    const log = this.#logs.get(durableSiblingOf(group));
     return (log !== undefined && hasFilterRow(log, filter)) || this.#parts.isQueued(group, filter);
   }
 }

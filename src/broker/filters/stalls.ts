@@ -7,7 +7,6 @@ const IS_STALLED: RequestKind<null, boolean> = { name: 'is-stalled', whenLeadEnd
 const PATIENCE_MS = 1000;
 
 interface Host {
-  readonly broker: { readonly filters: { readonly oneOfEachLeader: readonly GroupId[] } };
   readonly journal: Pick<Journal, 'hasReserve'>;
   readonly peers: GroupRequests;
   readonly nowMs: number;
@@ -42,14 +41,14 @@ export class Stalls {
   }
 
   onTick(): void {
-    const { broker, peers } = this.#host;
+    const { peers } = this.#host;
     for (const waiter of this.#waiters) {
       if (!this.#isLate(waiter)) break;
       if (!waiter.isWanted()) this.#waiters.delete(waiter);
     }
     const [oldest] = this.#waiters;
     if (oldest === undefined || !this.#isLate(oldest)) return;
-    for (const group of broker.filters.oneOfEachLeader) {
+    for (const group of peers.leaders) {
       if (this.#asked.has(group)) continue;
       this.#asked.add(group);
       peers.ask(IS_STALLED, group, null, (isStalled) => {

@@ -1,4 +1,3 @@
-import { isMemoryGroup } from '../../journal/placement.js';
 import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
 import type { Homes } from '../homes/ports.js';
 import type { Leads } from '../leadership/ports.js';
@@ -18,7 +17,7 @@ const ACTIVE = 'active';
 
 interface Host {
   readonly broker: { readonly filters: ShardFilters; readonly queues: Pick<SharedQueueOwner, 'missingParts'> };
-  readonly journal: Pick<Journal, 'groups' | 'hasReserve'>;
+  readonly journal: Pick<Journal, 'hasReserve'>;
   readonly peers: GroupRequests;
   readonly leadership: Leads;
   readonly watches: Watches;
@@ -53,7 +52,7 @@ export class StreamChanges {
 
   constructor(context: Host) {
     this.#context = context;
-    this.#homes = context.journal.groups.filter(({ id }) => !isMemoryGroup(id));
+    this.#homes = [...context.leadership.addLasting((log) => log, 'on-disk').values()];
     this.stalls = new Stalls(context);
     const { versions } = context.broker.filters;
     if (this.#homes.some((home) => readActive(home) === versions.revision)) versions.activate(versions.revision);

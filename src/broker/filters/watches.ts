@@ -140,7 +140,7 @@ export class Watches {
     this.#open = null;
     this.#inFlight.add(round);
     round.onCommitted.unshift(() => this.#inFlight.delete(round));
-    round.send(this.#host.peers, this.#host.broker.filters.oneOfEachLeader);
+    round.send(this.#host.peers, this.#host.peers.leaders);
   }
 
   /** Removes the home from the rows that none of its sessions needs. */

@@ -3,7 +3,6 @@ import type { ConnectionId } from '../../transport/ports.js';
 import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import type { ShardId } from '../model.js';
 
 /*
   Holding publishers back. A publisher's bytes stay in the kernel while most receivers of its topic lag, or while the ring to
@@ -49,30 +48,6 @@ export function releaseStalled(context: ShardContext): void {
     }
     session.isStalled = true;
     releaseWaiters(context, session);
-  }
-}
-
-/** Stops reading a publisher until the link to a shard is relieved. */
-export function throttleByLink(context: ShardContext, connection: Connection, shard: ShardId): void {
-  if (connection.isHeldByLink) return;
-  connection.isHeldByLink = true;
-  const waiters = context.linkWaiters.get(shard) ?? [];
-  waiters.push(connection.id);
-  context.linkWaiters.set(shard, waiters);
-  context.counts[COUNT.publishersPaused] += 1;
-  pause(context, connection);
-}
-
-/** The link moves again. */
-export function releaseLink(context: ShardContext, shard: ShardId): void {
-  const waiters = context.linkWaiters.get(shard);
-  if (waiters === undefined) return;
-  context.linkWaiters.delete(shard);
-  for (const id of waiters) {
-    const connection = context.connections[id];
-    if (connection === null || connection === undefined || !connection.isHeldByLink) continue;
-    connection.isHeldByLink = false;
-    resume(context, connection);
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Offset, StreamId } from '../../journal/ports.js';
-import type { LogTarget, ShardId } from '../model.js';
+import type { LogTarget } from '../model.js';
 import type { GroupOffsets } from './group-offsets.js';
 
 /* Consumer groups: a protocol has their members, the broker how far they are, and what operators see and change of them. */
@@ -57,12 +57,10 @@ export interface ConsumerGroups {
 
 /* What operators are told. */
 
-/** A partition, and the shard that has it. */
 export interface PartitionPlace {
   readonly topic: string;
   readonly partition: number;
   readonly stream: StreamId;
-  readonly owner: ShardId;
 }
 
 export interface CommittedPlace extends PartitionPlace {

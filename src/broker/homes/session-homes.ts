@@ -1,5 +1,4 @@
 import { assert } from '../../base/assert.js';
-import { isMemoryGroup } from '../../journal/placement.js';
 import type { GroupId, GroupLog } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
 import type { Front } from '../peers/ports.js';
@@ -10,11 +9,11 @@ import { SessionHome } from './session-home.js';
 
 /** The homes that this shard leads: one for each of its log groups on disk. */
 export class SessionHomes implements Homes {
-  readonly #homes = new Map<GroupId, SessionHome>();
+  readonly #homes: ReadonlyMap<GroupId, SessionHome>;
 
   constructor(context: ShardContext) {
-    const { journal, peers } = context;
-    for (const log of journal.groups) if (!isMemoryGroup(log.id)) this.#homes.set(log.id, new SessionHome(context, log));
+    const { leadership, peers } = context;
+    this.#homes = leadership.addLasting((log) => new SessionHome(context, log), 'on-disk');
     peers.serve(CLAIM, (claim, call) => this.#of(call.log).holders.claim(claim, call));
     peers.serve(SAVE, (changes, call) => this.#of(call.log).save(changes, call));
     peers.serve(RELEASE, (hold, { log, from }) => this.#of(log).holders.release(from, hold));

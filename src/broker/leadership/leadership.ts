@@ -1,5 +1,6 @@
+import { isMemoryGroup } from '../../journal/placement.js';
 import type { CommitNumber, GroupId, GroupLog } from '../../journal/ports.js';
-import type { GroupRole, Leads } from './ports.js';
+import type { GroupRole, GroupScope, Leads } from './ports.js';
 
 /** The commit of a waiter is known at the end of its turn, because some rows are written only then. */
 const THIS_TURN: CommitNumber = Number.POSITIVE_INFINITY;
@@ -28,11 +29,15 @@ export class Leadership implements Leads {
     this.#groups = groups;
   }
 
-  add<Role extends GroupRole>(begin: (log: GroupLog) => Role, logs: readonly GroupLog[] = this.#groups): ReadonlyMap<GroupId, Role> {
+  add<Role extends GroupRole>(begin: (log: GroupLog) => Role, scope: GroupScope = 'all'): ReadonlyMap<GroupId, Role> {
     const roles = new Map<GroupId, Role>();
     this.#features.push({ begin, roles });
-    for (const log of logs) roles.set(log.id, begin(log));
+    for (const log of this.#logsIn(scope)) roles.set(log.id, begin(log));
     return roles;
+  }
+
+  addLasting<Lasting>(open: (log: GroupLog) => Lasting, scope: GroupScope = 'all'): ReadonlyMap<GroupId, Lasting> {
+    return new Map(this.#logsIn(scope).map((log) => [log.id, open(log)]));
   }
 
   whenCommitted(log: GroupLog, done: () => void, lost: () => void): void {
@@ -76,5 +81,9 @@ export class Leadership implements Leads {
     for (const { roles } of this.#features) for (const log of logs) roles.get(log.id)?.end();
     for (const { begin, roles } of this.#features) for (const log of logs) if (roles.has(log.id)) roles.set(log.id, begin(log));
     for (const { lost } of waiters) lost();
+  }
+
+  #logsIn(scope: GroupScope): readonly GroupLog[] {
+    return scope === 'all' ? this.#groups : this.#groups.filter(({ id }) => !isMemoryGroup(id));
   }
 }

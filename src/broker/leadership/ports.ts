@@ -10,14 +10,18 @@ export interface GroupRole {
   end(): void;
 }
 
-/** The log groups that this shard leads. */
+/** All groups with records, or only those on the disk. The latter are the homes of keys. */
+export type GroupScope = 'all' | 'on-disk';
+
+/** The log groups that this shard leads. Only their roles and services, and the servers of their requests, get their logs. */
 export interface Leads {
   /**
    * Gives each group a role now, and a new one whenever its lead begins again.
-   * @param logs the groups that get the role; by default all groups with records.
    * @returns the current roles by group.
    */
-  add<Role extends GroupRole>(begin: (log: GroupLog) => Role, logs?: readonly GroupLog[]): ReadonlyMap<GroupId, Role>;
+  add<Role extends GroupRole>(begin: (log: GroupLog) => Role, scope?: GroupScope): ReadonlyMap<GroupId, Role>;
+  /** Like `add`, for a service that outlives a lost commit, because it keeps nothing that it has derived from uncommitted rows. */
+  addLasting<Lasting>(open: (log: GroupLog) => Lasting, scope?: GroupScope): ReadonlyMap<GroupId, Lasting>;
   /**
    * Calls `done` when everything that is written to the group up to the end of this turn is committed, or `lost` if the lead ends first.
    * Then the changes do not exist, and the group's new roles have begun. Callbacks of one group come in order, and never within this call.

@@ -1,9 +1,9 @@
 import { assert } from '../../base/assert.js';
 import type { ConnectionId, SpaceId } from '../../transport/ports.js';
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
-import { OWN_SHARD } from '../clients/pending-runs.js';
+import { OWN_FRONT } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
-import type { ShardId } from '../model.js';
+import type { Front } from '../peers/ports.js';
 import { NO_PUBLISHER, NOT_LOGGED } from '../ports.js';
 import type { LogPlaces, StoredRun } from './stored-run.js';
 
@@ -25,7 +25,7 @@ export class RunView {
   connection: ConnectionId = NO_CONNECTION;
   session: Session | null = null;
   /** The shard of the publisher and its connection there, where that is another one. */
-  publisherShard: ShardId = OWN_SHARD;
+  publisherFront: Front = OWN_FRONT;
   publisher: number = NO_PUBLISHER;
   /** Of the publisher's client identifier, where `session` does not say; 0: nobody asked for it. */
   publisherHash = 0;
@@ -52,7 +52,7 @@ export class RunView {
     this.retain = (first & 1) as 0 | 1;
     this.connection = NO_CONNECTION;
     this.session = null;
-    this.publisherShard = OWN_SHARD;
+    this.publisherFront = OWN_FRONT;
     this.publisher = NO_PUBLISHER;
     this.publisherHash = 0;
     this.topicName = null;

@@ -1,7 +1,7 @@
 import { matchesFilter } from '../../base/filter-match.js';
 import { frameLength } from '../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
-import { OWN_SHARD } from '../clients/pending-runs.js';
+import { OWN_FRONT } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
 import type { RunView } from '../messages/run-view.js';
 import { EventBudget, MESSAGE_BYTES_EACH_SECOND, MESSAGES_EACH_SECOND } from './event-budget.js';
@@ -106,7 +106,7 @@ export class LiveEvents {
   /** A run that subscribers get now. */
   onRun(taps: readonly OpenTap[], topic: string, run: RunView, atMs: number): void {
     const { bytes, offset, count, version, session } = run;
-    if (run.publisher >= 0 && run.publisherShard !== OWN_SHARD) return; // The shard of its client tells it: it knows the name.
+    if (run.publisher >= 0 && run.publisherFront !== OWN_FRONT) return; // The shard of its client tells it: it knows the name.
     const clientId = session?.clientId ?? '';
     let at = offset;
     for (let left = count; left > 0; left -= 1) {

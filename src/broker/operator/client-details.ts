@@ -93,7 +93,7 @@ function factsOf(context: ShardContext, { connection, identity }: ClientConnecti
     listener,
     isEncrypted,
     software: connection.software,
-    shard: context.broker.shard,
+    shard: context.peers.self,
     connectedAtMs: connection.session?.claimedAtMs ?? connection.activity?.connectedAtMs ?? 0,
     lastActivityAtMs,
     keepAliveSeconds: Math.floor(keepAliveMsOf(connection.silenceTicksMax) / 1000),

@@ -1,7 +1,8 @@
 import { routingName } from '../../base/tenant-names.js';
+import type { GroupId } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import type { Receiver, ShardId } from '../model.js';
+import type { Receiver } from '../model.js';
 import { type DeliveryReport, reportOf } from '../observe/delivery-report.js';
 import { FOLLOWED_RECEIVERS_MAX, FollowedMessage, type FollowedReceiver } from '../observe/followed-message.js';
 import { FOLLOWS_MAX, Follows } from '../observe/follows.js';
@@ -29,14 +30,14 @@ export interface FollowBegun {
   readonly isFollowed: boolean;
   /** Receivers of this shard that are not looked at. */
   readonly more: number;
-  /** Who has the log of the topic; null: there is none. */
-  readonly owner: ShardId | null;
+  /** The log group of the topic; null if it has none. */
+  readonly logGroup: GroupId | null;
 }
 
 export function beginFollow(context: ShardContext, { id, tenant, topic, payload }: FollowAsk): FollowBegun {
   const route = context.broker.compileRoute(routingName(tenant, topic));
-  const owner = route.log?.owner ?? null;
-  if ((context.follows?.messages.length ?? 0) >= FOLLOWS_MAX) return { isFollowed: false, more: 0, owner };
+  const logGroup = route.log?.group ?? null;
+  if ((context.follows?.messages.length ?? 0) >= FOLLOWS_MAX) return { isFollowed: false, more: 0, logGroup };
   const followed = (receiver: Receiver<Session>, group: string): FollowedReceiver => {
     return { receiver, group, sentUs: 0, acknowledgedUs: 0, packetId: 0 };
   };
@@ -48,7 +49,7 @@ export function beginFollow(context: ShardContext, { id, tenant, topic, payload 
   }
   context.follows ??= new Follows(context.arrivals);
   context.follows.messages.push(new FollowedMessage(id, context.nowMs, topic, payload, receivers));
-  return { isFollowed: true, more: count - receivers.length, owner };
+  return { isFollowed: true, more: count - receivers.length, logGroup };
 }
 
 export interface FollowPublished {

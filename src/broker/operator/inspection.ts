@@ -3,9 +3,8 @@ import type { GroupId, Sequence } from '../../journal/ports.js';
 import { CAUSE } from '../cause.js';
 import { EXPIRY_NEVER, type Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { wantedOf } from '../cursors/serve-pull.js';
 import { whenSaved } from '../cursors/turn.js';
-import type { ShardId, SubscribeRequest } from '../model.js';
+import type { SubscribeRequest } from '../model.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import { endSession } from '../sessions/session-end.js';
 import { dropsNow } from './drops-now.js';
@@ -24,7 +23,7 @@ const TIME_MS_MAX = 8.64e15;
 export interface SessionPosition {
   readonly filters: readonly (readonly [filter: string, since: readonly (readonly [GroupId, Sequence])[]])[];
   /** `taken`: of those from `next` on the session has so many already. */
-  readonly groups: readonly (readonly [group: GroupId, owner: ShardId, next: Sequence, taken: number])[];
+  readonly groups: readonly (readonly [group: GroupId, next: Sequence, taken: number])[];
 }
 
 /** `isMore`: counting ended there. */
@@ -63,7 +62,6 @@ export interface SessionDetails extends SessionSummary {
   readonly filters: readonly SubscribeRequest[];
   readonly cursors: readonly {
     readonly group: GroupId;
-    readonly owner: ShardId;
     readonly floor: Sequence;
     readonly next: Sequence;
     readonly taken: number;
@@ -149,7 +147,7 @@ export function showSession(context: ShardContext, key: string): SessionDetails 
     queuedBytes: session.queue?.bytes ?? 0,
     filters: context.broker.subscriptionsOf(session).map(({ filter, options }) => ({ filter: plainFilter(filter), options })),
     cursors: [...(durable?.cursors.values() ?? [])].map(({ group, floor, next, length, isLive }) => {
-      return { group, owner: context.ownerOfGroup(group), floor, next, taken: length, isLive };
+      return { group, floor, next, taken: length, isLive };
     }),
     will:
       will === null
@@ -164,10 +162,9 @@ export function countBacklogs(context: ShardContext, positions: readonly Session
   return positions.map(({ filters, groups }) => {
     let count = 0;
     let isMore = false;
-    for (const [group, owner, next, taken] of groups) {
-      const log = owner === context.broker.shard ? context.journal.group(group) : undefined;
-      if (log === undefined) continue;
-      const wanted = wantedOf(log, filters, next, countMax + taken);
+    for (const [group, next, taken] of groups) {
+      const wanted = context.led.get(group)?.partitions.countIndexed(filters, next, countMax + taken);
+      if (wanted === undefined) continue;
       count += Math.max(0, wanted.count - taken);
       isMore ||= wanted.isCut;
     }
@@ -211,7 +208,7 @@ function summaryOf(context: ShardContext, session: Session): SessionSummary {
   };
 }
 
-function positionOf(context: ShardContext, durable: DurableSession): SessionPosition | null {
+function positionOf(_context: ShardContext, durable: DurableSession): SessionPosition | null {
   const groups = [...durable.cursors.values()].flatMap((cursor) => {
     if (cursor.isLive) return []; // What is committed is pushed to it.
     let taken = 0;
@@ -219,7 +216,7 @@ function positionOf(context: ShardContext, durable: DurableSession): SessionPosi
       if (sequence >= cursor.next) taken += 1;
     });
     for (const [first, , count] of cursor.stretches) if (first >= cursor.next) taken += count;
-    return [[cursor.group, context.ownerOfGroup(cursor.group), cursor.next, taken] as const];
+    return [[cursor.group, cursor.next, taken] as const];
   });
   if (groups.length === 0 || durable.filters.size === 0) return null;
   return { filters: [...durable.filters].map(([filter, since]) => [filter, [...since]] as const), groups };

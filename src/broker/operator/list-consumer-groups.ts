@@ -91,7 +91,7 @@ class Look {
         const place = offsets.find(this.#key, topic.topicId, partition);
         const log = place === null ? null : topics.logOf(tenant, topic, partition);
         if (place === null || log === null) continue;
-        found.push({ topic: topic.name, partition, stream: log.stream, owner: log.owner, offset: place.offset });
+        found.push({ topic: topic.name, partition, stream: log.stream, offset: place.offset });
       }
     return found;
   }

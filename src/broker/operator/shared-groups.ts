@@ -1,7 +1,6 @@
 import { matchesGlob } from '../../base/glob.js';
 import { plainFilter, tenantOfFilter } from '../../base/tenant-names.js';
 import { matchesTenant } from '../../base/tenant-patterns.js';
-import { isBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import type { QueueView } from '../shared/ports.js';
 import { parseShared } from '../topics/topic-syntax.js';
@@ -28,7 +27,7 @@ export function listSharedGroups(context: ShardContext, { afterKey, limit, ...wa
   const { queues } = context.broker;
   const first = new FirstKeys(afterKey, limit);
   for (const key of queues.keys()) if (isWanted(key, wanted)) first.offer(key);
-  return { groups: first.keys.flatMap((key) => factsOf(context, queues.view(key))), isCut: first.isCut };
+  return { groups: first.keys.flatMap((key) => factsOf(queues.view(key))), isCut: first.isCut };
 }
 
 function isWanted(key: string, { group, filter, tenant }: Omit<SharedGroupsAsk, 'afterKey' | 'limit'>): boolean {
@@ -39,7 +38,7 @@ function isWanted(key: string, { group, filter, tenant }: Omit<SharedGroupsAsk, 
   return matchesTenant(tenant, tenantOfFilter(key));
 }
 
-function factsOf(context: ShardContext, view: QueueView | null): SharedGroupFacts[] {
+function factsOf(view: QueueView | null): SharedGroupFacts[] {
   const shared = view === null ? null : parseShared(plainFilter(view.key));
   if (view === null || shared === null) return [];
   const { key, strategy, isQueued, members, waiting, inHand } = view;
@@ -48,22 +47,7 @@ function factsOf(context: ShardContext, view: QueueView | null): SharedGroupFact
       ...{ key, ...shared, tenant: tenantOfFilter(key), strategy, isKept: isQueued, members: members.length },
       durableMembers: members.filter(({ isDurable }) => isDurable).length,
       onlineMembers: members.filter(({ window }) => window > 0).length,
-      ...{ waiting, inHand, oldestAtMs: oldestOf(context, view) },
+      ...{ waiting, inHand, oldestAtMs: view.oldestAtMs },
     },
   ];
-}
-
-function oldestOf(context: ShardContext, { oldest }: QueueView): number {
-  let firstMs = 0;
-  for (const [group, sequence] of oldest) {
-    try {
-      context.journal.group(group)?.readRecords(Float64Array.of(sequence), 0, 1, 1, (_sequence, _partition, { timestamp }) => {
-        firstMs = firstMs === 0 ? timestamp : Math.min(firstMs, timestamp);
-        return false;
-      });
-    } catch (error) {
-      if (!isBusy(error)) throw error;
-    }
-  }
-  return firstMs;
 }

@@ -116,7 +116,7 @@ function factsOf(
   const log = isWanted ? topics.logOf(tenant, topic, partition) : null;
   if (log === null) return null;
   const member = holder === undefined ? null : { memberId: holder.memberId, clientId: holder.clientId, address: holder.address };
-  return { topic: topic.name, partition, stream: log.stream, owner: log.owner, offset, member };
+  return { topic: topic.name, partition, stream: log.stream, offset, member };
 }
 
 /** Topics that members have partitions of. */

@@ -15,8 +15,8 @@ export class Outboxes implements Outbox {
   /** Those that may have messages which have not left, because their commit was not over. */
   readonly #written = new Set<GroupOutbox>();
 
-  constructor(parts: OutboxesParts, logs: readonly GroupLog[]) {
-    this.#outboxes = parts.leads.add((log) => new GroupOutbox(parts, log), logs);
+  constructor(parts: OutboxesParts) {
+    this.#outboxes = parts.leads.add((log) => new GroupOutbox(parts, log));
     this.#inbox = new Inbox(parts);
     parts.peers.serve(DELIVER, (delivery, call) => this.#inbox.take(delivery, call));
   }

@@ -13,6 +13,7 @@ const NO_ANSWER = 0;
 
 export interface PeersParts {
   readonly self: ShardId;
+  readonly shardCount: number;
   readonly journal: Pick<Journal, 'group' | 'ownerOf' | 'allGroups'>;
   /** A message to this shard itself is handled within the call. */
   readonly send: (to: ShardId, message: PeerRequestMessage) => void;
@@ -36,14 +37,14 @@ class OpenCall implements Call<unknown> {
   readonly from: ShardId;
   readonly message: RequestMessage;
   readonly #open: Set<OpenCall>;
-  readonly #send: PeersParts['send'];
+  readonly #parts: PeersParts;
 
-  constructor(log: GroupLog, from: ShardId, message: RequestMessage, open: Set<OpenCall>, send: PeersParts['send']) {
+  constructor(log: GroupLog, from: ShardId, message: RequestMessage, open: Set<OpenCall>, parts: PeersParts) {
     this.log = log;
     this.from = from;
     this.message = message;
     this.#open = open;
-    this.#send = send;
+    this.#parts = parts;
     if (message.ticket !== NO_ANSWER) open.add(this);
   }
 
@@ -51,15 +52,23 @@ class OpenCall implements Call<unknown> {
     return this.#open.has(this);
   }
 
+  logOf(group: GroupId): GroupLog | undefined {
+    return this.#parts.journal.group(group);
+  }
+
   answer(body: unknown): void {
-    if (this.#open.delete(this)) this.#send(this.from, { kind: 'response', ticket: this.message.ticket, body });
+    if (this.#open.delete(this)) this.#parts.send(this.from, { kind: 'response', ticket: this.message.ticket, body });
   }
 }
 
 /** Requests to the leaders of log groups: those that this shard has asked, and those that it has to answer. */
 export class Peers implements GroupRequests, FrontRequests {
   readonly self: Front;
+  readonly fronts: readonly Front[];
+  readonly leaders: readonly GroupId[];
   readonly #parts: PeersParts;
+  /** The first group of each shard, which is on the disk. */
+  readonly #firstGroups = new Map<ShardId, GroupId>();
   readonly #servers = new Map<string, Server>();
   readonly #frontServers = new Map<string, FrontServer>();
   readonly #leaderHooks: LeaderHooks[] = [];
@@ -73,6 +82,20 @@ export class Peers implements GroupRequests, FrontRequests {
   constructor(parts: PeersParts) {
     this.#parts = parts;
     this.self = parts.self;
+    this.fronts = Array.from({ length: parts.shardCount }, (_, shard) => shard);
+    for (const group of parts.journal.allGroups) {
+      const shard = parts.journal.ownerOf(group);
+      if (!this.#firstGroups.has(shard)) this.#firstGroups.set(shard, group);
+    }
+    this.leaders = [...this.#firstGroups.values()];
+  }
+
+  leaderOf(group: GroupId): GroupId {
+    return this.#firstGroups.get(this.#parts.journal.ownerOf(group)) ?? group;
+  }
+
+  isLedHere(group: GroupId): boolean {
+    return this.#parts.journal.ownerOf(group) === this.self;
   }
 
   serve<Request, Answer>(kind: RequestKind<Request, Answer>, take: (request: Request, call: Call<Answer>) => void): void {
@@ -91,7 +114,7 @@ export class Peers implements GroupRequests, FrontRequests {
     return ticket;
   }
 
-  tell<Request>(kind: RequestKind<Request, never>, group: GroupId, body: Request): void {
+  tell<Request>(kind: RequestKind<Request, unknown>, group: GroupId, body: Request): void {
     const { journal, send } = this.#parts;
     send(journal.ownerOf(group), { kind: 'request', ticket: NO_ANSWER, name: kind.name, group, body });
   }
@@ -125,6 +148,10 @@ export class Peers implements GroupRequests, FrontRequests {
   }
 
   askFront<Request, Answer>(kind: FrontKind<Request, Answer>, front: Front, body: Request, done?: (answer: Answer | null) => void): void {
+    if (front >= this.fronts.length) {
+      done?.(null);
+      return;
+    }
     const ticket = done === undefined ? NO_ANSWER : this.#parts.takeTicket();
     const message: Asked['message'] = { kind: 'front-request', ticket, name: kind.name, body };
     if (done !== undefined) this.#asked.set(ticket, { leader: front, policy: 'unknown', message, done: done as Asked['done'] });
@@ -154,7 +181,7 @@ export class Peers implements GroupRequests, FrontRequests {
    * @returns a function that deals with those requests, to be called when the groups have their new roles.
    */
   endLeads(logs: readonly GroupLog[]): () => void {
-    const calls = [...this.#open].filter(({ log }) => logs.includes(log));
+    const calls = [...this.#open].filter(({ log, message }) => logs.includes(log) && this.#serverOf(message).policy !== 'stay-open');
     for (const call of calls) this.#open.delete(call);
     return () => {
       for (const { from, message } of calls) {
@@ -175,7 +202,7 @@ export class Peers implements GroupRequests, FrontRequests {
     for (const { policy, message } of unanswered) if (policy === 'ask-again') send(shard, message);
     for (const { after } of this.#leaderHooks) after?.(groups);
     for (const { policy, message } of unanswered)
-      if (policy === 'unknown' && message.kind === 'request') this.#settle(message.ticket, null);
+      if (policy !== 'ask-again' && message.kind === 'request') this.#settle(message.ticket, null);
   }
 
   /** The second step after a shard's death, when routes have forgotten it too: what its front held may be taken up elsewhere. */
@@ -193,7 +220,7 @@ export class Peers implements GroupRequests, FrontRequests {
   #take(from: ShardId, message: RequestMessage): void {
     const log = this.#parts.journal.group(message.group);
     assert(log !== undefined, 'a request goes to the leader of its group');
-    this.#serverOf(message).take(message.body, new OpenCall(log, from, message, this.#open, this.#parts.send));
+    this.#serverOf(message).take(message.body, new OpenCall(log, from, message, this.#open, this.#parts));
   }
 
   #settle(ticket: number, answer: unknown): void {

@@ -8,8 +8,9 @@ export interface RequestKind<Request, Answer> {
    * What happens to an unanswered request when the lead ends. The old leader may have committed its effect or not.
    * `ask-again`: the next leader gets it, in the original order. The request must be safe to repeat, and must own its bytes.
    * `unknown`: the caller gets null.
+   * `stay-open`: the server deals with lost commits itself, and still answers. The caller gets null only if the leader dies.
    */
-  readonly whenLeadEnds: 'ask-again' | 'unknown';
+  readonly whenLeadEnds: 'ask-again' | 'unknown' | 'stay-open';
   /** Never set. It ties the two types to the kind. */
   readonly signature?: (request: Request) => Answer;
 }
@@ -24,6 +25,8 @@ export type FrontKind<Request, Answer> = Pick<RequestKind<Request, Answer>, 'nam
 export interface Call<Answer> {
   readonly log: GroupLog;
   readonly from: Front;
+  /** The log of a further group that the request names (`byLeader`). Undefined if it has another leader. */
+  logOf(group: GroupId): GroupLog | undefined;
   /** False once it is answered, its lead has ended, or its caller has died. */
   readonly isOpen: boolean;
   /** Does nothing unless the call is open. */
@@ -40,16 +43,22 @@ export type PeerRequestMessage =
 
 /** The one way to ask the leader of a log group. Callers name the group, never a shard. */
 export interface GroupRequests {
+  /** One group for each leader, for requests that concern all groups of a leader. */
+  readonly leaders: readonly GroupId[];
+  /** The one of `leaders` that has the same leader as the group. */
+  leaderOf(group: GroupId): GroupId;
+  /** Whether a request to the group is served within the call. */
+  isLedHere(group: GroupId): boolean;
   /** Says how this shard serves a kind of request for the groups that it leads. Once for each kind, before the shard starts. */
   serve<Request, Answer>(kind: RequestKind<Request, Answer>, take: (request: Request, call: Call<Answer>) => void): void;
   /**
    * Requests to one group arrive in order. If this shard leads the group, the request is served within this call, and `done` may be too.
-   * @param done gets null only for a kind whose policy is `unknown`.
+   * @param done gets null only for a kind whose policy is not `ask-again`.
    * @returns a ticket for `forget`.
    */
   ask<Request, Answer>(kind: RequestKind<Request, Answer>, group: GroupId, request: Request, done: (answer: Answer | null) => void): number;
   /** Like `ask`, in the same order, but there is no answer. The request is lost if the leader dies first. */
-  tell<Request>(kind: RequestKind<Request, never>, group: GroupId, request: Request): void;
+  tell<Request>(kind: RequestKind<Request, unknown>, group: GroupId, request: Request): void;
   /** The answer is no longer wanted, and the request is not repeated. */
   forget(ticket: number): void;
   /**
@@ -70,8 +79,10 @@ export interface GroupRequests {
 export interface FrontRequests {
   /** The front of this shard. */
   readonly self: Front;
+  /** All fronts of the node. A stored one may be of an earlier process that had more. */
+  readonly fronts: readonly Front[];
   serveFront<Request, Answer>(kind: FrontKind<Request, Answer>, take: (request: Request, answer: (answer: Answer) => void) => void): void;
-  /** @param done gets null if the front dies first. Without it no answer is sent. */
+  /** @param done gets null if the front dies first, or does not exist. Without it no answer is sent. */
   askFront<Request, Answer>(kind: FrontKind<Request, Answer>, front: Front, request: Request, done?: (answer: Answer | null) => void): void;
   /** Calls back when a front has died with all its connections. Its successor has the same name, and has not been heard yet. */
   onFrontLost(hook: (front: Front) => void): void;

@@ -1,4 +1,4 @@
-import { type Journal, PARTITIONS_PER_STREAM_MAX, type PartitionSettings } from '../../journal/ports.js';
+import { type JournalView, PARTITIONS_PER_STREAM_MAX, type PartitionSettings } from '../../journal/ports.js';
 import type { LogTarget } from '../model.js';
 
 /*
@@ -24,7 +24,7 @@ export function settingsOfCopies({ flush, retention }: PartitionSettings): Parti
 }
 
 /** Where a message of the topic is stored once more. @param log of the topic. @param topic UTF-8. */
-export function copyTarget(journal: Journal, log: LogTarget, topic: Uint8Array): LogTarget {
+export function copyTarget(journal: JournalView, log: LogTarget, topic: Uint8Array): LogTarget {
   let partition = COPIES_FROM;
   while (journal.groupOf(log.stream, partition) !== log.group) partition += 1;
   return { ...log, partition, settings: settingsOfCopies(log.settings), key: topic, keyIsTopic: true };

@@ -4,7 +4,6 @@ import type { GroupId, PartitionLog } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
 import { stepInTurns } from '../turn-budget.js';
 import { HandOutRanges } from './hand-out-ranges.js';
-import { durableLogOf } from './source-group.js';
 
 /*
   Handing a record to subscribers costs a hundred times more than storing it, and one batch can hold 250,000 records. So the records that one turn
@@ -52,10 +51,8 @@ export class HandOutGate {
   #isWaking = false;
 
   constructor(context: ShardContext) {
-    const { journal, leadership } = context;
     this.#context = context;
-    const logs = journal.groups.filter(({ id }) => !journal.isVolatile(id));
-    this.#ranges = leadership.add((log) => new HandOutRanges(context, log, () => this.#wake()), logs);
+    this.#ranges = context.leadership.add((log) => new HandOutRanges(context, log, () => this.#wake()), 'on-disk');
   }
 
   rangesOf({ group }: PartitionLog): HandOutRanges {
@@ -95,7 +92,7 @@ export class HandOutGate {
     if (time === 'never') return false;
     const ranges = this.rangesOf(partition).countOf(partition.key);
     if (time === 'later') return ranges > RANGES_MAX;
-    return ranges > 0 || !this.#context.outbox.hasRoom(durableLogOf(this.#context.journal, partition.group.id));
+    return ranges > 0 || !this.#context.outbox.hasRoom(partition.group.onDisk);
   }
 
   #wake(): void {

@@ -151,7 +151,8 @@ export class HandOutRanges implements GroupRole {
   #handOutPiece(partition: PartitionKey, line: Line): boolean {
     const context = this.#context;
     const [range] = line.ranges;
-    if (range.batches.length === 0 && !unlessBusy(() => read(context.journal.find(partition), range), false)) return false;
+    const holder = this.#log.holderOf(range.source.target.stream);
+    if (range.batches.length === 0 && !unlessBusy(() => read(holder.find(partition), range), false)) return false;
     const { awaitMore, end } = awaitAll(() => this.#onPieceDone(partition, line, isLast ? range : null));
     const handOut = new HandOut(context, this.#log, range.source, awaitMore);
     takePiece(context, range, handOut);

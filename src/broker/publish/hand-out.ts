@@ -173,6 +173,6 @@ function isWanted(context: ShardContext, route: Route<Session>): boolean {
 }
 
 /** Only the shard that has a topic's log knows exactly who reads it by an index, and not even that one while the topic moves. */
-export function needsCopy({ broker }: ShardContext, { log, durable, isIndexed, isMoving }: Route<Session>): boolean {
-  return log !== null && (isMoving || (log.owner === broker.shard ? durable.length > 0 : isIndexed));
+export function needsCopy({ peers }: ShardContext, { log, durable, isIndexed, isMoving }: Route<Session>): boolean {
+  return log !== null && (isMoving || (peers.isLedHere(log.group) ? durable.length > 0 : isIndexed));
 }

@@ -1,39 +1,27 @@
 import { assert } from '../../base/assert.js';
-import type { GroupLog, PartitionLog } from '../../journal/ports.js';
-import { HISTOGRAM } from '../../telemetry/metrics/histogram.js';
 import type { TopicId } from '../../transport/ports.js';
-import { PUBLISH_DUPLICATE, PUBLISH_RETAIN } from '../../wire/frame/constants.js';
-import { frameLength, packetIdOf, qosOf, topicBytesOf } from '../../wire/frame/frame.js';
+import { PUBLISH_DUPLICATE } from '../../wire/frame/constants.js';
+import { frameLength, packetIdOf } from '../../wire/frame/frame.js';
 import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { answerRepetition, isReceived, receive } from '../cursors/received-ids.js';
-import { throttleByJournal, throttleByLink } from '../flow/throttle.js';
-import { type Arrival, appendFrame, appendPlainRun } from '../messages/append-record.js';
-import type { LogTarget, ShardId } from '../model.js';
+import type { LogTarget } from '../model.js';
 import type { Route } from '../ports.js';
 import { planOf } from '../routes/compile-plan.js';
 import { publisherHashOf } from '../shared/member-choice.js';
-import { NO_NUMBER, type Tenant } from '../tenants/tenants.js';
+import type { Tenant } from '../tenants/tenants.js';
 import { acknowledgeRepeated, stage } from './answer-run.js';
-import { APPENDED, type Appended } from './appended.js';
+import type { Appended } from './appended.js';
 import { holdRun, isHeld } from './held-runs.js';
-import { filtersIn, noteLateRun } from './late-appends.js';
 import { beginPassing, noteGroup } from './passing-runs.js';
-import { retainPassing, retainWithRun } from './retain-with-run.js';
-import { drop, finish, settle } from './settle.js';
-import { routeOf, spread } from './spread.js';
-import { tellAppended } from './tell-appended.js';
+import { drop } from './settle.js';
+import { routeOf } from './spread.js';
 
 /*
   Publishes that go to the log. Nothing is delivered or acknowledged before the commit that holds it is durable: what a subscriber saw
   is there after a crash, and a QoS 2 message that is sent again finds itself.
 */
-
-const NO_FILTERS: readonly string[] = [];
-/** Of the run that is being appended. */
-const arrival: { -readonly [Field in keyof Arrival]: Arrival[Field] } = { orderUs: 0, own: 0, isForOwn: false };
 
 /**
  * The run in `context.run`, which came in this turn, to the log of its topic. It is delivered and acknowledged when it is durable.
@@ -75,7 +63,9 @@ export function logFrame(
  * made sure that the journal takes it, and sees to its retained message.
  */
 export function appendTaken(context: ShardContext, tenant: Tenant<Session>, topic: TopicId, target: LogTarget): void {
-  append(context, stageFrame(context, tenant, topic, target), target, true);
+  const group = context.led.get(target.group);
+  assert(group !== undefined, 'this shard leads the group');
+  group.appends.append(stageFrame(context, tenant, topic, target), target, true);
 }
 
 /** @returns a run with one user. */
@@ -196,202 +186,9 @@ function logStretch(
   drop(context, pending);
 }
 
-function appendRun(context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean): void {
-  if (target.owner === context.broker.shard) appendHere(context, pending, target, hasProperties);
-  else appendThere(context, pending, target);
-}
-
-export function appendHere(context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean): void {
-  const { journal } = context;
-  const { slab, offset } = pending;
-  assert(slab !== null, 'the frames are staged');
-  pending.users += 1;
-  if (qosOf(slab.bytes[offset]) === 0 && !target.takesQos0) {
-    passBehind(context, pending, target);
-    return;
-  }
-  const log = pending.sessionUid === 0 ? undefined : journal.group(target.group);
-  const id = log === undefined ? null : { log, session: pending.sessionUid, packetId: packetIdOf(slab.bytes, offset) };
-  if (id !== null && isReceived(id)) {
-    answerRepetition(context, id, (isStored) => finish(context, pending, isStored ? APPENDED.durable : APPENDED.full));
-    return;
-  }
-  if (journal.state !== 'writable') {
-    finish(context, pending, journal.state === 'full' ? APPENDED.full : APPENDED.failed);
-    return;
-  }
-  if ((slab.bytes[offset] & PUBLISH_RETAIN) !== 0 && !retainWithRun(context, pending, target)) {
-    finish(context, pending, APPENDED.full);
-    return;
-  }
-  if (id !== null) receive(id);
-  append(context, pending, target, hasProperties);
-}
-
-/** Delivers a run without a record, behind those that wait for the group's commit. A full disk must not hold it up. */
-function passBehind(context: ShardContext, pending: PendingRun, target: LogTarget): void {
-  const { journal } = context;
-  const log = journal.group(target.group);
-  if (pending.slab !== null && (pending.slab.bytes[pending.offset] & PUBLISH_RETAIN) !== 0) retainPassing(context, pending);
-  if (log !== undefined && log.writtenCommit > log.durableCommit && journal.state === 'writable') {
-    context.pending.pushAt(pending, log, log.writtenCommit);
-    return;
-  }
-  deliverPending(context, pending);
-  finish(context, pending, APPENDED.durable);
-}
-
-function append(context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean): void {
-  const { journal } = context;
-  const { slab, offset, length, count, version } = pending;
-  assert(slab !== null, 'the frames are staged');
-  // QoS 0 waits for nobody, and must not take the room of what does.
-  const route = pending.tenant === null || qosOf(slab.bytes[offset]) === 0 ? null : routeOf(context, pending.tenant, pending.topic);
-  const durable = route === null ? NO_FILTERS : filtersIn(context, route, target.group);
-  const partition = partitionOf(context, target);
-  const batch = partition.open(context.nowMs, durable.length > 0); // A session takes a lower sequence than its last for one that it had.
-  pending.batch = batch;
-  pending.recordIndex = batch.count;
-  context.commitTimes.note(batch.commit);
-  arrival.orderUs = durable.length === 0 ? 0 : pending.orderUs;
-  arrival.own = pending.own;
-  arrival.isForOwn = pending.isForOwn;
-  if (hasProperties) appendFrame(batch, target, slab.bytes, offset, length, version, context.nowMs, arrival);
-  else appendPlainRun(batch, target, slab.bytes, offset, count, version, context.nowMs, arrival);
-  // Filters of durable sessions that match get the records in their indexes.
-  for (const filter of durable) partition.group.openIndex(filter).add(batch, pending.recordIndex, count);
-  context.pending.push(pending, batch);
-  if (target.settings.flush === 'interval' || context.limits.acknowledgesBeforeFlush) {
-    // The stream's owner chose to lose the last milliseconds in a crash rather than to wait for the disk.
-    pending.isEarly = true;
-    settle(context, pending);
-  }
-  if (pending.connection !== null && journal.pendingBytes > context.limits.journalPendingBytesMax)
-    throttleByJournal(context, pending.connection);
-}
-
-function partitionOf(context: ShardContext, target: LogTarget): PartitionLog {
-  return context.journal.partition(target.stream, target.partition, target.settings);
-}
-
-function appendThere(context: ShardContext, pending: PendingRun, target: LogTarget): void {
-  pending.users += 1;
-  request(context, pending, target);
-}
-
-/** Sends the run to the owner of its log. */
-function request(context: ShardContext, pending: PendingRun, target: LogTarget): void {
-  const request = context.appendRequest;
-  const { slab } = pending;
-  assert(slab !== null, 'the frames are staged');
-  const ticket = context.takeTicket();
-  pending.ticket = ticket;
-  context.remotePending.set(ticket, pending);
-  request.ticket = ticket;
-  request.tenant = pending.tenant?.number ?? NO_NUMBER;
-  request.topic = pending.topic;
-  request.generation = pending.generation;
-  request.version = pending.version;
-  request.count = pending.count;
-  request.publisher = pending.connection === null ? -1 : pending.connection.id;
-  request.publisherHash = pending.publisherHash;
-  request.stream = target.stream;
-  request.partition = target.partition;
-  request.session = pending.sessionUid;
-  request.own = pending.own;
-  request.isForOwn = pending.isForOwn;
-  request.orderUs = pending.orderUs;
-  request.bytes = slab.bytes;
-  request.offset = pending.offset;
-  request.length = pending.length;
-  const flows = context.runLinks.append(target.owner, request);
-  if (!flows && pending.connection !== null) throttleByLink(context, pending.connection, target.owner);
-}
-
-/** The owner of the log answered. */
-export function onAppended(context: ShardContext, ticket: number, outcome: Appended): void {
-  const pending = context.remotePending.get(ticket);
-  if (pending === undefined) return; // Its owner died and was given up.
-  context.remotePending.delete(ticket);
-  if (outcome === APPENDED.returned) {
-    holdRun(context, pending, 'returned', appendRun);
-    drop(context, pending);
-    return;
-  }
-  if (context.live !== null && outcome === APPENDED.durable) tellAppended(context, pending);
-  finish(context, pending, outcome);
-}
-
-/** Some groups have made the commit durable: their runs are delivered and acknowledged, in order. */
-export function onCommitted(context: ShardContext, commit: number): void {
-  for (let next = context.pending.takeDurable(commit); next !== null; ) {
-    const pending: PendingRun = next;
-    next = pending.next;
-    pending.next = null;
-    if (pending.slab !== null) deliverPending(context, pending);
-    finish(context, pending, APPENDED.durable);
-  }
-  const latencyMs = context.commitTimes.take(commit);
-  if (latencyMs >= 0) context.metrics.observe(HISTOGRAM.publishLatency, latencyMs);
-}
-
-/**
- * The group has been reopened, so its runs that still wait were never stored.
- * @returns a function that refuses them. They are taken out first, because the group's new roles may append more.
- */
-export function takeLostRuns(context: ShardContext, log: GroupLog, why: 'full' | 'failed'): () => void {
-  let next = context.pending.takeAllOf(log);
-  return () => {
-    while (next !== null) {
-      const pending: PendingRun = next;
-      next = pending.next;
-      pending.next = null;
-      finish(context, pending, why === 'full' ? APPENDED.full : APPENDED.failed);
-    }
-  };
-}
-
-/**
- * A shard was replaced, and what it had not answered may be in its log or not. Its successor is asked again, as a client would that hears
- * nothing: at least once is kept. Not so where once is promised: those publishers hear that it is not known.
- */
-export function onOwnerReplaced(context: ShardContext, owner: ShardId): void {
-  for (const [ticket, pending] of [...context.remotePending]) {
-    const { target } = pending;
-    if (target?.owner !== owner) continue;
-    context.remotePending.delete(ticket);
-    if (pending.isPassing || (pending.ackQos === 2 && pending.sessionUid === 0)) finish(context, pending, APPENDED.failed);
-    else request(context, pending, target);
-  }
-}
-
-function deliverPending(context: ShardContext, pending: PendingRun): void {
-  const { slab, batch, from, publisher, tenant } = pending;
-  assert(slab !== null && tenant !== null, 'what is delivered is staged, and has a tenant');
-  let { topic } = pending;
-  if (context.transport.topicGenerations[topic] !== pending.generation) {
-    // The topic's number was given to another one meanwhile.
-    topic = context.transport.internTopic(topicBytesOf(slab.bytes, pending.offset));
-  }
-  const run = context.run;
-  run.set(slab.space, slab.bytes, pending.offset, pending.length, pending.count, pending.version);
-  if (batch !== null) {
-    run.logGroup = batch.partition.group.id;
-    run.sequence = batch.baseSequence + pending.recordIndex;
-    run.orderUs = pending.orderUs;
-  }
-  run.publisherHash = pending.publisherHash;
-  const { connection } = pending;
-  const isHere = connection !== null && connection.session === pending.session;
-  if (isHere) {
-    run.connection = connection.id;
-    run.session = pending.session;
-  } else {
-    run.session = pending.session; // Also if its client has another connection by now.
-    run.publisherShard = from;
-    run.publisher = publisher;
-  }
-  const route = routeOf(context, tenant, topic);
-  if (batch !== null && route.isIndexed && route.log?.group !== run.logGroup) noteLateRun(context, route);
-  spread(context, isHere ? connection : null, topic, route);
+/** Hands the run to the group of its log, wherever that is led. */
+export function appendRun(context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean): void {
+  const group = context.led.get(target.group);
+  if (group === undefined) context.remoteAppends.send(pending, target);
+  else group.appends.offer(pending, target, hasProperties);
 }

@@ -1,3 +1,4 @@
+import type { PendingRun } from '../clients/pending-runs.js';
 import type { LogTarget } from '../model.js';
 import type { Appended } from './appended.js';
 
@@ -43,4 +44,21 @@ export interface RecordSource {
   readonly tenant: string;
   readonly target: Pick<LogTarget, 'stream' | 'partition'>;
   readonly topics: StreamTopics;
+}
+
+/** The way of runs into one log group that this shard leads. */
+export interface RunAppends {
+  /** Appends the run, or refuses it. @param hasProperties it is one frame of MQTT 5 with properties. */
+  offer(pending: PendingRun, target: LogTarget, hasProperties: boolean): void;
+  /** Appends a run that the caller has made sure the journal takes. */
+  append(pending: PendingRun, target: LogTarget, hasProperties: boolean): void;
+}
+
+export interface KnownProducer {
+  readonly producerId: number;
+  readonly epoch: number;
+  /** Milliseconds since the epoch. */
+  readonly usedMs: number;
+  /** -1: it wrote nothing since it has this epoch. */
+  readonly lastSequence: number;
 }

@@ -1,5 +1,6 @@
 import { pack, unpack } from 'msgpackr';
 import type { Offset, OpenBatch, PartitionLog, RecordBatch, StateTable } from '../../journal/ports.js';
+import type { KnownProducer } from './ports.js';
 
 /*
   Producers that number their records are heard once, however often they send (KIP-98). For each partition that one writes to there is a row, in the commit of
@@ -59,15 +60,6 @@ export function noteProducer(log: PartitionLog, batch: RecordBatch, { baseOffset
   const now: Batch = [batch.baseSequence, lastSequenceOf(batch), baseOffset];
   table.put(key, pack([batch.producerEpoch, nowMs, [...own.slice(1 - BATCHES_MAX), now]] satisfies Row));
   if (stored === undefined) forgetSilent(table, nowMs);
-}
-
-export interface KnownProducer {
-  readonly producerId: number;
-  readonly epoch: number;
-  /** Milliseconds since the epoch. */
-  readonly usedMs: number;
-  /** -1: it wrote nothing since it has this epoch. */
-  readonly lastSequence: number;
 }
 
 /** Those that the partition remembers. */

@@ -1,5 +1,5 @@
 import { BatchView } from '../../journal/batch/batch-view.js';
-import type { Offset, PartitionLog } from '../../journal/ports.js';
+import type { GroupLog, Offset, PartitionLog } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import type { Call, RequestKind } from '../peers/ports.js';
@@ -10,7 +10,6 @@ import { BATCH_RECORDS_MAX, gateOf, type HandOutTime, openGate } from './hand-ou
 import type { BatchRequest, StoredBatch } from './ports.js';
 import { forgetBatch, isInLog, judgeProducer, noteProducer } from './producers.js';
 import { drop, settle } from './settle.js';
-import { durableLogOf } from './source-group.js';
 
 /* Whole batches, as producers of other protocols send them: stored untouched but for their offsets, then indexed and delivered like any publish (hand-out.ts). */
 
@@ -26,7 +25,7 @@ export function serveBatches(context: ShardContext): void {
   openGate(context);
   // One turn may bring hundreds of batches, and each may have to be inflated and delivered.
   const arrivals = new PacedQueue<readonly [BatchRequest, Call<StoredBatch>]>(context, ([request, call]) => {
-    if (call.isOpen) storeBatch(context, request, (stored) => call.answer(stored));
+    if (call.isOpen) storeBatch(context, call.log, request, (stored) => call.answer(stored));
   });
   context.peers.serve(STORE_BATCH, (request, call) => arrivals.add([request, call]));
 }
@@ -35,29 +34,30 @@ export function serveBatches(context: ShardContext): void {
 export function publishBatch(context: ShardContext, request: BatchRequest, done: Done): void {
   const { group } = request.target;
   // The bytes are the caller's after this call, so a batch for a group of this shard must not wait among the arrivals.
-  if (context.journal.group(group) !== undefined) storeBatch(context, request, done);
+  const led = context.led.get(group);
+  if (led !== undefined) led.storeBatch(request, done);
   else context.peers.ask(STORE_BATCH, group, request, (stored) => done(stored ?? NOT_STORED));
 }
 
-/** @param hasWaited the batch has passed the gate. */
-function storeBatch(context: ShardContext, request: BatchRequest, done: Done, hasWaited = false): void {
+/** At the leader of the batch's group. @param hasWaited the batch has passed the gate. */
+export function storeBatch(context: ShardContext, log: GroupLog, request: BatchRequest, done: Done, hasWaited = false): void {
   const { journal } = context;
   const { target, bytes, mayRetain } = request;
   if (journal.state !== 'writable') {
     done(journal.state === 'full' ? NO_ROOM : NOT_STORED);
     return;
   }
-  const partition = journal.partition(target.stream, target.partition, target.settings);
+  const partition = log.partition(target.stream, target.partition, target.settings);
   view.reset(bytes, 0, bytes.length);
   const concerns = mayRetain === undefined ? mayConcern(context, request, view) : mayRetain || mayBeHeard(context, request);
   const time: HandOutTime = !concerns ? 'never' : view.isTransactional ? 'later' : 'now';
   const gate = gateOf(context);
-  const isHeldUp = concerns && context.outbox.isStalled(durableLogOf(journal, target.group));
+  const isHeldUp = concerns && context.outbox.isStalled(log.onDisk);
   if (!hasWaited && gate.mustWait(partition, time)) {
     const kept = { ...request, bytes: new Uint8Array(bytes) };
     // The gate may stay closed until another disk has room.
     if (isHeldUp) done(NO_ROOM);
-    else gate.wait(partition, time, () => storeBatch(context, kept, done, true));
+    else gate.wait(partition, time, () => storeBatch(context, log, kept, done, true));
     return;
   }
   const verdict = view.producerId >= 0 ? judgeProducer(partition, view, context.nowMs) : null;
@@ -121,7 +121,7 @@ function append(context: ShardContext, request: BatchRequest, partition: Partiti
     if (isOrdinary) {
       gateOf(context).enter(recordCount);
       view.reset(bytes, 0, bytes.length);
-      const handOut = new HandOut(context, durableLogOf(context.journal, target.group), request, awaitMore);
+      const handOut = new HandOut(context, partition.group.onDisk, request, awaitMore);
       handOut.addAppended(target, batch, view);
       handOut.end();
     } else {

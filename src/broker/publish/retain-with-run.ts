@@ -1,20 +1,18 @@
 import { assert } from '../../base/assert.js';
+import type { GroupLog } from '../../journal/ports.js';
 import { qosOf } from '../../wire/frame/frame.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { ShardContext } from '../context.js';
-import type { LogTarget } from '../model.js';
 import { mayRetainFrom, retainDirectly, retainedOf, retainFrom } from '../retained/retain.js';
 import type { RetainedChange } from '../retained/retained-group.js';
 import { drop, settle } from './settle.js';
-import { durableLogOf } from './source-group.js';
 import { routeOf } from './spread.js';
 
 /**
  * Retains the last message of a run that is about to be appended, in the same entry. Its acknowledgement waits for the store.
  * @returns false if it cannot be retained. Nothing was written then, and the run must be refused.
  */
-export function retainWithRun(context: ShardContext, pending: PendingRun, target: LogTarget): boolean {
-  const source = durableLogOf(context.journal, target.group);
+export function retainWithRun(context: ShardContext, pending: PendingRun, source: GroupLog): boolean {
   const change = changeOf(context, pending);
   if (!mayRetainFrom(context, source, change.topic)) {
     // No acknowledgement slows QoS 0 down, and nobody would send it again.

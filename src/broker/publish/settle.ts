@@ -2,7 +2,7 @@ import { DROP } from '../../telemetry/metrics/drops.js';
 import { frameLength, packetIdOf, topicOfFrame } from '../../wire/frame/frame.js';
 import { CAUSE } from '../cause.js';
 import type { Connection } from '../clients/connection.js';
-import { OWN_SHARD, type PendingRun } from '../clients/pending-runs.js';
+import { OWN_FRONT, type PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { releaseByAnswers } from '../flow/throttle.js';
@@ -24,7 +24,7 @@ export function settle(context: ShardContext, pending: PendingRun): void {
   pending.waits -= 1;
   if (pending.waits > 0) return;
   const { connection, session, from, ackQos } = pending;
-  if (from !== OWN_SHARD) {
+  if (from !== OWN_FRONT) {
     context.runLinks.answerAppend(from, pending.ticket, pending.outcome);
     return;
   }

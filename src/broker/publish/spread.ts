@@ -6,7 +6,6 @@ import { frameLength, topicBytesOf } from '../../wire/frame/frame.js';
 import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { throttleByLink } from '../flow/throttle.js';
 import type { ShardId } from '../model.js';
 import { NO_GROUP, NO_PUBLISHER, NOT_LOGGED, type Route } from '../ports.js';
 import { retainDirectly, retainedOf } from '../retained/retain.js';
@@ -64,12 +63,12 @@ function spreadShared(
   const run = context.run;
   const choice = context.memberChoice;
   choice.ask(route.topic, topicHash, run.session === null ? run.publisherHash : publisherHashOf(run.session), run.qos);
-  const { space, bytes, offset, length, count, version, connection: publisher, session, publisherShard, publisher: remote } = run;
+  const { space, bytes, offset, length, count, version, connection: publisher, session, publisherFront, publisher: remote } = run;
   const { logGroup, sequence, qos } = run;
   const restore = (): void => {
     run.connection = publisher;
     run.session = session;
-    run.publisherShard = publisherShard;
+    run.publisherFront = publisherFront;
     run.publisher = remote;
   };
   let position = offset;
@@ -105,7 +104,7 @@ function forwardRun(
   forwarded.generation = context.transport.topicGenerations[topic];
   forwarded.version = run.version;
   forwarded.count = run.count;
-  forwarded.publisher = run.publisherShard === shard ? run.publisher : NO_PUBLISHER;
+  forwarded.publisher = run.publisherFront === shard ? run.publisher : NO_PUBLISHER;
   forwarded.publisherHash = group === NO_GROUP ? 0 : context.memberChoice.publisherHash;
   forwarded.logGroup = run.logGroup;
   forwarded.sequence = run.sequence;
@@ -114,7 +113,7 @@ function forwardRun(
   forwarded.offset = run.offset;
   forwarded.length = run.length;
   const flows = context.runLinks.forward(shard, forwarded);
-  if (!flows && connection !== null) throttleByLink(context, connection, shard);
+  if (!flows && connection !== null) context.linkWaiters.hold(connection, shard);
 }
 
 /** `takeFrames` of one: a will, or a PUBLISH whose alias was resolved. */

@@ -1,7 +1,7 @@
 import { endMarker } from '../../journal/batch/end-marker.js';
 import { partitionKeyOf } from '../../journal/partition-key.js';
 import { durableSiblingOf } from '../../journal/placement.js';
-import type { GroupId, GroupLog, Journal, PartitionLog, PartitionSettings } from '../../journal/ports.js';
+import type { GroupId, GroupLog, JournalView, PartitionLog, PartitionSettings } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
 import type { OutboxKind, OutboxOutcome } from '../outbox/ports.js';
 import { mayBeHeard } from './hand-out.js';
@@ -40,7 +40,7 @@ const FIRST_SETTINGS: PartitionSettings = {
 };
 
 /** Returns the group that takes the marks of a partition. */
-export function groupOfMarks(journal: Journal, { target }: RecordSource): GroupId {
+export function groupOfMarks(journal: JournalView, { target }: RecordSource): GroupId {
   return durableSiblingOf(journal.groupOf(target.stream, target.partition));
 }
 
@@ -78,10 +78,11 @@ export function sendMarks(
 
 export function handleMarks(context: ShardContext): void {
   const { journal } = context;
-  context.outbox.handle(MARKS, ([mark, tenant, producerId, epoch, partitions]) => {
+  context.outbox.handle(MARKS, ([mark, tenant, producerId, epoch, partitions], group) => {
     if (journal.state !== 'writable') return false;
     for (const [stream, partition, own, hasOthers] of partitions) {
-      const log = journal.find(partitionKeyOf(stream, partition)) ?? journal.partition(stream, partition, FIRST_SETTINGS);
+      const holder = group.holderOf(stream);
+      const log = holder.find(partitionKeyOf(stream, partition)) ?? holder.partition(stream, partition, FIRST_SETTINGS);
       const source: RecordSource = { tenant, target: { stream, partition }, topics: { own, hasOthers } };
       if (mark === 'begin') begin(context, source, log, { producerId, epoch });
       else end(context, source, log, { producerId, epoch }, mark === 'commit');

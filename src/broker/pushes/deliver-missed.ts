@@ -9,7 +9,7 @@ import type { Route } from '../ports.js';
 import { routeOf, takeFrame } from '../publish/spread.js';
 import { compileFanOuts, planOf } from '../routes/compile-plan.js';
 import type { SplitPlan } from '../routes/plan.js';
-import { isShared } from '../shared/shared-groups.js';
+import { isShared } from '../shared/shared-keys.js';
 
 /* Deliveries while a front catches up with a log group. Here, a session is clean if it has no position of its own in the logs. */
 

@@ -66,7 +66,7 @@ class PageReader {
     const context = this.#context;
     const stream = this.#streamOf(streamOf(key));
     if (stream === null || batch.isControl || isTooLong(batch, context.limits.packetBytesMax)) return true;
-    const isMixed = context.journal.find(key)?.hasWholeBatches === true;
+    const isMixed = this.#log.find(key)?.hasWholeBatches === true;
     // Subscribers get the records of transactions and dense batches as copies, or without a sequence (publish/hand-out-ranges.ts).
     if (isMixed && (batch.isTransactional || (isOfProducer(batch) && batch.lastOffsetDelta >= BATCH_RECORDS_MAX))) return true;
     const named = this.#routeOf(stream, topicOf(batch));

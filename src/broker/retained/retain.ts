@@ -45,8 +45,7 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
     outbox.whenSettled(log, broker.retained.inFlight.begin(null));
     return new RetainedGroup(context, log, targets());
   };
-  const onDisk = journal.groups.filter(({ id }) => !journal.isVolatile(id));
-  const groups = leadership.add(beginLead, onDisk);
+  const groups = leadership.add(beginLead, 'on-disk');
   const groupOf = ({ id }: GroupLog): RetainedGroup => {
     const group = groups.get(id);
     assert(group !== undefined, 'retained messages are kept in groups on the disk');

@@ -1,5 +1,5 @@
 import { tenantOf } from '../../base/tenant-names.js';
-import type { GroupId, GroupLog } from '../../journal/ports.js';
+import type { GroupLog } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import type { ShardContext } from '../context.js';
 import type { GroupRole } from '../leadership/ports.js';
@@ -25,20 +25,20 @@ export interface RetainedChange {
  */
 export class RetainedGroup implements GroupRole {
   readonly #context: ShardContext;
-  readonly #id: GroupId;
+  readonly #log: GroupLog;
   readonly #store: RetainedStore;
   readonly #order = new WriteOrder();
 
   /** Loads what the group has committed. @param targets all partitions of the stream. */
   constructor(context: ShardContext, log: GroupLog, targets: readonly LogTarget[]) {
     this.#context = context;
-    this.#id = log.id;
+    this.#log = log;
     this.#store = context.broker.retained.open(log.id, (topic) => this.#erase(topic));
     for (const target of targets) if (target.group === log.id) this.#load(target);
   }
 
   end(): void {
-    this.#context.broker.retained.close(this.#id);
+    this.#context.broker.retained.close(this.#log.id);
   }
 
   /**
@@ -67,10 +67,9 @@ export class RetainedGroup implements GroupRole {
   }
 
   #append(topic: string, message: StoredMessage | null): void {
-    const { journal, clock } = this.#context;
     const target = this.#context.resolveRetained(topic);
-    const nowMs = clock.nowMs();
-    const batch = journal.partition(target.stream, target.partition, target.settings).open(nowMs);
+    const nowMs = this.#context.clock.nowMs();
+    const batch = this.#log.partition(target.stream, target.partition, target.settings).open(nowMs);
     if (message === null) appendTombstone(batch, target.key, nowMs);
     else appendFrame(batch, target, message.frame, 0, message.frame.length, message.version, nowMs);
   }
@@ -78,7 +77,7 @@ export class RetainedGroup implements GroupRole {
   #load({ stream, partition, settings }: LogTarget): void {
     const context = this.#context;
     const messages = new Map<string, StoredMessage>();
-    const log = context.journal.partition(stream, partition, settings);
+    const log = this.#log.partition(stream, partition, settings);
     log.read(log.logStart, Number.POSITIVE_INFINITY, (batch) => {
       while (batch.next()) {
         const { recordsBytes, keyOffset, keyLength } = batch;

@@ -1,5 +1,5 @@
 import { matchesFilter } from '../../base/filter-match.js';
-import type { ShardId } from '../model.js';
+import type { Front } from '../peers/ports.js';
 
 /** A subscription waits at most this long for a write, which may be behind a disk without any room. */
 const WAIT_MS_MAX = 5000;
@@ -7,7 +7,7 @@ const WAIT_MS_MAX = 5000;
 const MATCHED_TOPICS_MAX = 1024;
 
 interface Waiter {
-  readonly asker: ShardId;
+  readonly asker: Front;
   /** The last write that began before it. */
   readonly ticket: number;
   readonly run: () => void;
@@ -49,14 +49,14 @@ export class RetainedInFlight {
   }
 
   /** Calls `run` when the writes so far have arrived, or at once if none of them can match the filter. */
-  afterStored(filter: string, asker: ShardId, run: () => void): void {
+  afterStored(filter: string, asker: Front, run: () => void): void {
     if (this.#mayMatch(filter)) this.#waiters.push({ asker, ticket: this.#ticketLast, run });
     else run();
   }
 
-  /** The shard has died, so its subscriptions need no answer. */
-  forgetAsker(shard: ShardId): void {
-    this.#waiters = this.#waiters.filter(({ asker }) => asker !== shard);
+  /** The front has died, so its subscriptions need no answer. */
+  forgetAsker(front: Front): void {
+    this.#waiters = this.#waiters.filter(({ asker }) => asker !== front);
   }
 
   onTick(nowMs: number): void {

@@ -36,7 +36,6 @@ interface OpenStore {
 export class RetainedMessages {
   readonly inFlight: RetainedInFlight;
   readonly #clock: { nowMs(): number };
-  readonly #shardCount: number;
   readonly #limitsOf: RetainedLimitsOf;
   readonly #seed: number;
   readonly #stores = new Map<GroupId, OpenStore>();
@@ -44,22 +43,17 @@ export class RetainedMessages {
   #limits: RetainedLimits;
   #epochLast = 0;
 
-  /** @param limits of the node. */
-  constructor(clock: { nowMs(): number }, shardCount: number, limits: RetainedLimits, limitsOf: RetainedLimitsOf, seed: number) {
+  constructor(clock: { nowMs(): number }, limits: RetainedLimits, limitsOf: RetainedLimitsOf, seed: number) {
     this.inFlight = new RetainedInFlight(clock);
     this.#clock = clock;
-    this.#shardCount = shardCount;
-    this.#limits = shareOf(limits, shardCount);
+    this.#limits = limits;
     this.#limitsOf = limitsOf;
     this.#seed = seed;
   }
 
   /** Makes the empty store of a group whose lead begins. */
   open(group: GroupId, erase: OpenStore['erase']): RetainedStore {
-    const limitsOf = (topic: string): RetainedLimits | null => {
-      const own = this.#limitsOf(tenantOf(topic));
-      return own === null ? null : shareOf(own, this.#shardCount);
-    };
+    const limitsOf = (topic: string): RetainedLimits | null => this.#limitsOf(tenantOf(topic));
     const store = new RetainedStore(this.#limits, this.#seed, limitsOf, undefined, this.#usage);
     this.#epochLast = Math.max(this.#epochLast + 1, this.#clock.nowMs());
     this.#stores.set(group, { store, epoch: this.#epochLast, erase });
@@ -71,9 +65,9 @@ export class RetainedMessages {
     this.#stores.delete(group);
   }
 
-  /** Sets the limits of the node from now on. */
+  /** Sets the shard's share of the limits from now on. */
   take(limits: RetainedLimits): void {
-    this.#limits = shareOf(limits, this.#shardCount);
+    this.#limits = limits;
     for (const { store } of this.#stores.values()) store.take(this.#limits);
   }
 
@@ -142,9 +136,4 @@ export class RetainedMessages {
 
 function hasWildcard(filter: string): boolean {
   return filter.includes('+') || filter.includes('#');
-}
-
-/** Topics are spread over the shards by hash, and so are the limits. */
-function shareOf({ messagesMax, bytesMax, payloadBytesMax, expiryMs }: RetainedLimits, shardCount: number): RetainedLimits {
-  return { messagesMax: Math.ceil(messagesMax / shardCount), bytesMax: Math.ceil(bytesMax / shardCount), payloadBytesMax, expiryMs };
 }

@@ -1,5 +1,6 @@
 import type { PeerMessage } from '../peer-messages.js';
-import { isShared, type SharedGroups } from '../shared/shared-groups.js';
+import { isShared } from '../shared/shared-keys.js';
+import type { SharedGroups } from './shared-groups.js';
 import type { Subscriptions } from './subscriptions.js';
 
 /** What a shard tells the others of its subscriptions (interest.ts). */

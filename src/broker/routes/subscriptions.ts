@@ -1,7 +1,8 @@
 import { assert } from '../../base/assert.js';
 import { matchesFilter } from '../../base/filter-match.js';
 import type { Receiver, SubscriptionOptions } from '../model.js';
-import { isShared, type SharedGroups } from '../shared/shared-groups.js';
+import { isShared } from '../shared/shared-keys.js';
+import type { SharedGroups } from './shared-groups.js';
 import { MergedReceiver, mergeReceivers, Subscription } from './subscription.js';
 import { TopicTrie } from './topic-trie.js';
 

@@ -42,13 +42,10 @@ export function serveExclusive(context: ShardContext): void {
       if (typeof answer === 'boolean') done(answer);
       else peers.ask(IS_HELD_BY_ROW, homeOf(journal, key), [filter, key], (isInRow) => done(isInRow === true));
     };
-    // An earlier process may have had more fronts.
-    if (context.shards.includes(front)) peers.askFront(IS_HELD_HERE, front, [filter, key], onFront);
-    else onFront('absent');
+    peers.askFront(IS_HELD_HERE, front, [filter, key], onFront);
   };
   const parts: ExclusiveParts = { leads: leadership, isHeld, later: (run) => context.later(run) };
-  const onDisk = journal.groups.filter(({ id }) => !journal.isVolatile(id));
-  const homes = leadership.add((log) => new ExclusiveFilters(parts, log), onDisk);
+  const homes = leadership.add((log) => new ExclusiveFilters(parts, log), 'on-disk');
   peers.serve(CLAIM, ([filter, key], call) => homes.get(call.log.id)?.claim(filter, [key, call.from], (granted) => call.answer(granted)));
   peers.serve(RELEASE, (filter, { log }) => homes.get(log.id)?.check(filter));
   peers.serve(IS_HELD_BY_ROW, ([filter, key], call) => {

@@ -3,6 +3,7 @@ import type { ShardContext } from '../context.js';
 import { countBacklog } from '../cursors/backlog.js';
 import { dropDowngraded } from '../cursors/downgraded.js';
 import { forgetPulls } from '../cursors/pull.js';
+import { forgetReceivedOf } from '../cursors/received-ids.js';
 import { noteRecord } from '../cursors/turn.js';
 import type { SubscribeRequest } from '../model.js';
 import { joinShared } from '../shared/membership.js';
@@ -111,6 +112,5 @@ export function endDurable(context: ShardContext, session: Session): void {
   forgetPulls(context, durable);
   durable.goBehind();
   durable.filters.clear();
-  if (session.isMoving) return;
-  for (const shard of context.shards) context.broker.sendQueueMessage(shard, { kind: 'forget-session', session: durable.uid });
+  if (!session.isMoving) forgetReceivedOf(context, durable);
 }

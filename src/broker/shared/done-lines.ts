@@ -1,6 +1,6 @@
 import type { GroupId, Sequence } from '../../journal/ports.js';
-import type { ShardId } from '../model.js';
-import type { QueueMessage } from '../ports.js';
+import type { GroupRequests } from '../peers/ports.js';
+import { ORDER } from './requests.js';
 
 interface Line {
   readonly member: number;
@@ -12,14 +12,12 @@ interface Line {
 
 /** What became of messages that were given to members of this shard: told to the owners of their queues together, at the end of the turn. */
 export class DoneLines {
-  readonly #ownerOf: (group: GroupId) => ShardId;
-  readonly #send: (to: ShardId, message: QueueMessage) => void;
-  /** By owner, then by member. */
-  #lines: Map<ShardId, Map<number, Line>> = new Map();
+  readonly #peers: GroupRequests;
+  /** By the group that stands for a leader, then by member. */
+  #lines: Map<GroupId, Map<number, Line>> = new Map();
 
-  constructor(ownerOf: (group: GroupId) => ShardId, send: (to: ShardId, message: QueueMessage) => void) {
-    this.#ownerOf = ownerOf;
-    this.#send = send;
+  constructor(peers: GroupRequests) {
+    this.#peers = peers;
   }
 
   get isEmpty(): boolean {
@@ -47,15 +45,15 @@ export class DoneLines {
     if (this.#lines.size === 0) return;
     const lines = this.#lines;
     this.#lines = new Map();
-    for (const [owner, members] of lines) this.#send(owner, { kind: 'shared-done', members: [...members.values()] });
+    for (const [leader, members] of lines) this.#peers.tell(ORDER, leader, { kind: 'shared-done', members: [...members.values()] });
   }
 
   #lineOf(member: number, group: GroupId): Line {
-    const owner = this.#ownerOf(group);
-    let members = this.#lines.get(owner);
+    const leader = this.#peers.leaderOf(group);
+    let members = this.#lines.get(leader);
     if (members === undefined) {
       members = new Map();
-      this.#lines.set(owner, members);
+      this.#lines.set(leader, members);
     }
     let line = members.get(member);
     if (line === undefined) {

@@ -3,11 +3,11 @@ import type { GroupId } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { LogPlaces } from '../messages/stored-run.js';
-import type { ShardId, SubscribeRequest } from '../model.js';
-import type { QueueMessage } from '../ports.js';
-import type { PendingJoin } from '../waiting.js';
+import type { SubscribeRequest } from '../model.js';
 import { publisherHashOf } from './member-choice.js';
 import { groupOfPlace, isShared, shareOf } from './places.js';
+import type { SharedQueueOrder } from './ports.js';
+import { ORDER } from './requests.js';
 import type { Share, Shares } from './shares.js';
 
 /*
@@ -45,32 +45,29 @@ export function joinShared(context: ShardContext, session: Session, requests: re
     const share = shares.add(context.memberLast, key, isDurable, options, (index) => isIndexUsed(session, index));
     if (share === null) continue;
     context.members.set(share.member, { session, share });
-    for (const owner of context.shards) {
+    for (const leader of context.peers.leaders) {
       open += 1;
-      ask(context, session, share, owner, settle);
+      join(context, session, share, leader, settle);
     }
   }
   settle();
 }
 
-function ask(context: ShardContext, session: Session, share: Share, owner: ShardId, done: () => void): void {
-  const ticket = context.takeTicket();
-  const question = joinOf(context, session, share, ticket);
-  context.joins.set(ticket, { owner, question, done });
-  context.broker.sendQueueMessage(owner, question);
+function join(context: ShardContext, session: Session, share: Share, leader: GroupId, done: () => void): void {
+  // A member that has left meanwhile must not come back at a new leader.
+  if (!context.members.has(share.member)) done();
+  else
+    context.peers.ask(ORDER, leader, joinOf(context, session, share), (isJoined) => {
+      if (isJoined === null) join(context, session, share, leader, done);
+      else done();
+    });
 }
 
-function joinOf(context: ShardContext, session: Session, share: Share, ticket: number): PendingJoin['question'] {
+function joinOf(context: ShardContext, session: Session, share: Share): SharedQueueOrder {
   const { member, key, options } = share;
   const name = session.durable === null ? null : ([session.key, session.durable.uid] as const);
   const window = windowOf(context, session, share);
-  return { kind: 'shared-join', ticket, member, key, session: name, qos: options.qos, window, hash: publisherHashOf(session) };
-}
-
-export function onJoined(context: ShardContext, ticket: number): void {
-  const join = context.joins.get(ticket);
-  context.joins.delete(ticket);
-  join?.done();
+  return { kind: 'shared-join', member, key, session: name, qos: options.qos, window, hash: publisherHashOf(session) };
 }
 
 /** What one owner may give at a time: its part of the client's window. */
@@ -79,7 +76,7 @@ function windowOf(context: ShardContext, session: Session, { options }: Share): 
   if (connection === null || session.slot < 0) return 0;
   if (options.qos === 0) return WINDOW_MAX;
   const window = Math.min(context.limits.inflightMax, connection.receiveMaximum);
-  return Math.min(WINDOW_MAX, Math.ceil(window / context.shards.length));
+  return Math.min(WINDOW_MAX, Math.ceil(window / context.peers.leaders.length));
 }
 
 /** UNSUBSCRIBE. What the client has in hand it may finish; what waits for it goes back. */
@@ -143,18 +140,12 @@ function releaseQueued(session: Session, isMeant: (place: number) => boolean): v
   session.updateReady();
 }
 
-/** An owner was replaced by one that knows of no members. What it had given and nobody has sent it gives again. */
-export function onQueueOwnerReplaced(context: ShardContext, owner: ShardId): void {
+/** The new leader of these groups knows of no members. It gives again what its predecessor had given and nobody has sent. */
+export function rejoinShared(context: ShardContext, groups: readonly GroupId[]): void {
+  if (groups.length === 0) return;
   for (const { session, share } of context.members.values()) {
-    releaseOwned(context, session, owner);
-    const join = joinOf(context, session, share, 0);
-    let isAsked = false;
-    for (const pending of context.joins.values())
-      if (pending.owner === owner && pending.question.member === share.member) {
-        context.broker.sendQueueMessage(owner, pending.question);
-        isAsked = true;
-      }
-    if (!isAsked) context.broker.sendQueueMessage(owner, join);
+    dropUnsent(session, groups);
+    context.peers.tell(ORDER, groups[0], joinOf(context, session, share));
   }
 }
 
@@ -164,9 +155,9 @@ export function releaseUnsent(context: ShardContext, session: Session, group: Gr
   context.doneLines.flush();
 }
 
-function releaseOwned(context: ShardContext, session: Session, owner: ShardId): void {
+function dropUnsent(session: Session, groups: readonly GroupId[]): void {
   session.queue?.dropLogged(
-    ({ group }) => isShared(group) && context.ownerOfGroup(groupOfPlace(group)) === owner,
+    ({ group }) => isShared(group) && groups.includes(groupOfPlace(group)),
     () => {},
   );
   session.updateReady();
@@ -180,7 +171,7 @@ function isIndexUsed(session: Session, index: number): boolean {
   return isUsed;
 }
 
-function tellOwners(context: ShardContext, message: QueueMessage): void {
+function tellOwners(context: ShardContext, order: SharedQueueOrder): void {
   context.doneLines.flush(); // What comes behind it is not overtaken.
-  for (const owner of context.shards) context.broker.sendQueueMessage(owner, message);
+  for (const leader of context.peers.leaders) context.peers.tell(ORDER, leader, order);
 }

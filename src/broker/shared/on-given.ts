@@ -5,18 +5,16 @@ import { encodeSubscriptionIdentifiers } from '../../wire/frame/properties.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { describeRun } from '../messages/run-view.js';
-import type { QueueMessage } from '../ports.js';
 import { isKeptFrom, rightsOf } from '../sessions/rights.js';
 import { sharedPlace } from './places.js';
+import type { SharedGiven } from './ports.js';
 import type { Share } from './shares.js';
-
-type Given = Extract<QueueMessage, { kind: 'shared-given' }>;
 
 /** Frames that wait as one run. */
 const RUN_FRAMES_MAX = 256;
 
 /** An owner of queues gives messages to a member of this shard. */
-export function onGiven(context: ShardContext, message: Given): void {
+export function onGiven(context: ShardContext, message: SharedGiven): void {
   const known = context.members.get(message.member);
   // It left, or lost its client, while they were on the way.
   if (known === undefined || known.session.slot < 0) {
@@ -29,7 +27,7 @@ export function onGiven(context: ShardContext, message: Given): void {
   session.drain();
 }
 
-function forEachPlace({ groups, sequences }: Given, visit: (group: GroupId, sequence: Sequence) => void): void {
+function forEachPlace({ groups, sequences }: SharedGiven, visit: (group: GroupId, sequence: Sequence) => void): void {
   let at = 0;
   for (const [group, count] of groups) for (const end = at + count; at < end; at += 1) visit(group, sequences[at]);
 }
@@ -39,12 +37,12 @@ class GivenRuns {
   readonly #context: ShardContext;
   readonly #session: Session;
   readonly #share: Share;
-  readonly #message: Given;
+  readonly #message: SharedGiven;
   /** A copy that lives as long as a message in it waits. */
   readonly #frames: Uint8Array;
   readonly #identifiers: Uint8Array | null;
 
-  constructor(context: ShardContext, session: Session, share: Share, message: Given) {
+  constructor(context: ShardContext, session: Session, share: Share, message: SharedGiven) {
     const { identifier } = share.options;
     this.#context = context;
     this.#session = session;

@@ -6,7 +6,8 @@ import type { ShardContext } from '../context.js';
 import { addPlainRecord, isPlainRecord, messageOf } from '../messages/record.js';
 import type { Front } from '../peers/ports.js';
 import type { SessionName } from './offers.js';
-import type { MissingPart, SharedQueueHost } from './ports.js';
+import type { MissingPart, SharedGiven, SharedQueueHost } from './ports.js';
+import { GIVEN } from './requests.js';
 import { recallOffers, whenFrontsCaughtUp, whenHomesServe } from './taking.js';
 
 /** What the queues of shared subscriptions need of their shard: records become frames. */
@@ -38,6 +39,10 @@ export class SessionQueueHost implements SharedQueueHost {
     this.frame = sink.bytes;
     this.frameLength = sink.length;
     return (sink.bytes[0] >> 1) & 3;
+  }
+
+  give(front: Front, given: SharedGiven): void {
+    this.#context.peers.askFront(GIVEN, front, given);
   }
 
   topicHash(): number {

@@ -8,7 +8,6 @@ export interface QueueFilters {
   readonly indexed: Pick<ShardFilters['indexed'], 'onWanted' | 'onUnwanted'>;
   readonly interest: Pick<ShardFilters['interest'], 'add' | 'remove'>;
   readonly versions: Pick<ShardFilters['versions'], 'groupsOf'>;
-  readonly logOf: ShardFilters['logOf'];
 }
 
 const NONE: readonly SharedQueue[] = [];
@@ -16,11 +15,16 @@ const NONE: readonly SharedQueue[] = [];
 /** Which log groups have parts of the queues of this shard, and which should have. A group indexes the filter of each part that it has. */
 export class QueuePlacement {
   readonly #filters: QueueFilters;
+  readonly #logs = new Map<GroupId, GroupLog>();
   /** The queues that have parts, by their inner filter. */
   readonly #byFilter = new Map<string, readonly SharedQueue[]>();
 
   constructor(filters: QueueFilters) {
     this.#filters = filters;
+  }
+
+  beginLead(log: GroupLog): void {
+    this.#logs.set(log.id, log);
   }
 
   ofFilter(filter: string): readonly SharedQueue[] {
@@ -52,7 +56,7 @@ export class QueuePlacement {
 
   /** The groups among these that this shard leads. */
   logsOf(groups: Iterable<GroupId>): GroupLog[] {
-    return [...groups].flatMap((group) => this.#filters.logOf(group) ?? []);
+    return [...groups].flatMap((group) => this.#logs.get(group) ?? []);
   }
 
   missingParts(isMeant: (filter: string) => boolean): MissingPart[] {
@@ -61,9 +65,8 @@ export class QueuePlacement {
 
   /** The parts that a queue needs on other shards. A wildcard needs none, because each shard begins its own. */
   missingOf({ key, filter, parts }: SharedQueue): MissingPart[] {
-    const filters = this.#filters;
     const [home] = parts.keys();
     if (home === undefined || /[+#]/.test(filter)) return [];
-    return filters.versions.groupsOf(filter).flatMap((group) => (filters.logOf(group) === undefined ? [[home, key, group] as const] : []));
+    return this.#filters.versions.groupsOf(filter).flatMap((group) => (this.#logs.has(group) ? [] : [[home, key, group] as const]));
   }
 }

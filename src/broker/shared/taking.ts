@@ -7,9 +7,11 @@ import type { OutboxKind } from '../outbox/ports.js';
 import type { Front, FrontKind, RequestKind } from '../peers/ports.js';
 import { nextPacketIdAfter } from '../sessions/outbound.js';
 import { sessionRowOf } from '../sessions/rows.js';
-import { releaseUnsent } from './membership.js';
+import { rejoinShared, releaseUnsent } from './membership.js';
 import type { SessionName } from './offers.js';
+import { onGiven } from './on-given.js';
 import { groupOfPlace, shareOf } from './places.js';
+import { GIVEN, ORDER } from './requests.js';
 
 /*
   How a persistent session takes a QoS 2 message of a queue:
@@ -49,6 +51,9 @@ export function leadQueues(context: ShardContext): void {
     queues.beginLead(log);
     return { end: () => queues.endLead(log) };
   });
+  peers.serve(ORDER, (order, call) => queues.onOrder(call.from, order, () => call.answer(true)));
+  peers.serveFront(GIVEN, (given) => onGiven(context, given));
+  peers.onNewLeader({ after: (groups) => rejoinShared(context, groups) });
   outbox.handle(TAKEN, ([key, group, uid, sequences]) => {
     queues.onTaken(key, group, uid, sequences);
     return true;

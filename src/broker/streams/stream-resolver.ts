@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.js';
 import { DEFAULT_TENANT, plainName, tenantOf } from '../../base/tenant-names.js';
 import type { GroupId, StreamId } from '../../journal/ports.js';
-import type { LogTarget, ShardId } from '../model.js';
+import type { LogTarget } from '../model.js';
 import { TopicTrie } from '../routes/topic-trie.js';
 import { CATCH_ALL, RETAINED, type StreamDefinition } from './definition.js';
 import { edgeNodeOf } from './edge-node.js';
@@ -12,7 +12,6 @@ import { dottedName } from './topic-name.js';
 /** Where partitions are; the same on every shard. */
 export interface Placement {
   groupOf(stream: StreamId, partition: number): GroupId;
-  ownerOf(group: GroupId): ShardId;
 }
 
 /** A filter that is bound: of several that match, the one that was bound first counts. */
@@ -136,7 +135,6 @@ export class StreamResolver {
       stream: stream.id,
       partition,
       group,
-      owner: this.#placement.ownerOf(group),
       settings: stream.settings,
       takesQos0,
       key,

@@ -1,5 +1,4 @@
 import { tickOf } from '../flow/meter.js';
-import type { ShardId } from '../model.js';
 import { NO_ROW, type NodeQuotas, type TenantLimits } from '../quotas/ports.js';
 import type { RewriteRules } from '../rewrite/rewrite-rules.js';
 import type { RouteCache } from '../routes/route-cache.js';
@@ -17,8 +16,6 @@ export interface Tenant<S> {
   number: number;
   /** By the topic numbers of this shard's transport. */
   readonly routes: RouteCache<S>;
-  /** By those of other shards. */
-  readonly peerRoutes: Map<ShardId, RouteCache<S>>;
   /** What becomes of topics that its clients publish to; null: nothing. */
   rewrites: RewriteRules | null;
   /** Null: nothing of the tenant is limited. */
@@ -71,7 +68,6 @@ export class Tenants<S> {
       name,
       number: NO_NUMBER,
       routes: this.#makeRoutes(name),
-      peerRoutes: new Map(),
       rewrites: this.#publishRewritesOf(name),
       limits: null,
       quotaRow: NO_ROW,

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.js';
 import type { Clock } from '../../base/clock.js';
 import type { SegmentId, StateTableStore } from '../../storage/ports.js';
 import { BatchView } from '../batch/batch-view.js';
@@ -6,16 +7,21 @@ import { CODEC } from '../batch/layout.js';
 import { INDEX_NUMBERS_TABLE, INDEX_TABLE } from '../index/definitions.js';
 import { SequenceIndexes } from '../index/sequence-indexes.js';
 import type { BlockKeeper, EntryPlace } from '../keeper.js';
+import { partitionKeyOf } from '../partition-key.js';
+import { durableSiblingOf, MEMORY_STREAMS_FROM, memorySiblingOf } from '../placement.js';
 import type {
   CommitNumber,
   GroupId,
   GroupLog,
+  Journal,
+  Offset,
   PartitionKey,
   PartitionSettings,
   RecordVisitor,
   Sequence,
   SequenceIndex,
   StateTable,
+  StreamId,
 } from '../ports.js';
 import { StateTables } from '../state/state-tables.js';
 import type { BatchRows } from './batch-rows.js';
@@ -30,8 +36,14 @@ import type { Segments } from './segments.js';
 import { SEQUENCE_TABLE, SequenceMark } from './sequence-mark.js';
 import { restoreTransactions } from './transactions.js';
 
+/** What a group needs of the journal of its shard. */
+export interface GroupJournal extends Pick<Journal, 'group' | 'groupOf' | 'truncate' | 'trim'> {
+  onOpened(partition: Partition): void;
+}
+
 /** What a group needs of its lane. */
 export interface GroupHost {
+  readonly journal: GroupJournal;
   readonly clock: Clock;
   readonly segments: Segments;
   readonly writers: Writers;
@@ -149,6 +161,35 @@ export class Group implements GroupLog, RecordsOwner {
     return this.#partitions.values();
   }
 
+  get onDisk(): GroupLog {
+    return this.#sibling(durableSiblingOf(this.id));
+  }
+
+  holderOf(stream: StreamId): GroupLog {
+    return stream < MEMORY_STREAMS_FROM ? this.onDisk : this.#sibling(memorySiblingOf(durableSiblingOf(this.id)));
+  }
+
+  partition(stream: StreamId, partition: number, settings: PartitionSettings): Partition {
+    const key = partitionKeyOf(stream, partition);
+    const known = this.#partitions.get(key);
+    if (known !== undefined) {
+      known.settings = settings;
+      return known;
+    }
+    assert(this.#host.journal.groupOf(stream, partition) === this.id, 'a partition is opened in its own group');
+    const opened = this.open(key, settings);
+    this.#host.journal.onOpened(opened);
+    return opened;
+  }
+
+  truncate(key: PartitionKey, below: Offset): void {
+    this.#host.journal.truncate(key, below);
+  }
+
+  trim(key: PartitionKey, below: Offset): void {
+    this.#host.journal.trim(key, below);
+  }
+
   find(key: PartitionKey): Partition | undefined {
     return this.#partitions.get(key);
   }
@@ -228,6 +269,12 @@ export class Group implements GroupLog, RecordsOwner {
   /** Where the entry with the sequence is. @returns false if there is none, or nobody can tell any more. @throws StoreError busy. */
   #locate(sequence: Sequence, into: EntryLocation): boolean {
     return this.segments.guarded(this.records.segmentOf(sequence), this.id, () => this.records.locate(sequence, into), false);
+  }
+
+  #sibling(id: GroupId): GroupLog {
+    const group = id === this.id ? this : this.#host.journal.group(id);
+    assert(group !== undefined, 'siblings have one leader');
+    return group;
   }
 
   /** What cannot be read is not there. */

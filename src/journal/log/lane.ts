@@ -14,7 +14,7 @@ import type { EntryPlace, FooterRow } from '../keeper.js';
 import type { CommitNumber, GroupId } from '../ports.js';
 import { ENTRY_HEAD_BYTES } from './entry.js';
 import { EntryBuilder, EntryMemory } from './entry-builder.js';
-import { Group, type GroupHost } from './group.js';
+import { Group, type GroupHost, type GroupJournal } from './group.js';
 import { InflatedBatches } from './inflated-batches.js';
 import { type PendingBytes, Writers } from './pending-batch.js';
 import { recover } from './recovery.js';
@@ -39,6 +39,7 @@ export interface LaneLimits {
 }
 
 export interface LaneOptions {
+  readonly journal: GroupJournal;
   readonly store: SegmentStore;
   readonly groups: readonly GroupId[];
   readonly limits: LaneLimits;
@@ -78,6 +79,7 @@ interface OpenSegment {
     a full segment drains: what is under way lands, then its footers are written and it is sealed. The next one is in use meanwhile.
 */
 export class Lane implements GroupHost {
+  readonly journal: GroupJournal;
   readonly groups: readonly Group[];
   readonly clock: Clock;
   readonly segments: Segments;
@@ -107,6 +109,7 @@ export class Lane implements GroupHost {
   constructor(options: LaneOptions) {
     const { store, groups, limits, clock, log } = options;
     this.#options = options;
+    this.journal = options.journal;
     this.store = store;
     this.clock = clock;
     this.pending = options.pending;

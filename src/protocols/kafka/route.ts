@@ -1,5 +1,5 @@
 import type { ShardContext } from '../../broker/context.js';
-import type { ShardId } from '../../broker/model.js';
+import type { GroupId } from '../../journal/ports.js';
 import type { Client } from './client.js';
 import type { KafkaCatalogue, KafkaNode, KafkaTopics } from './ports.js';
 import type { Api, ApiDefinition } from './wire/api.js';
@@ -31,21 +31,25 @@ export interface Exchange<Response> {
   onHurry: () => void;
 }
 
-/** Which shard has what a request is about. */
+/** A log group that stands for all groups of its leader, or `HERE`. */
+export type Leader = GroupId;
+/** The shard that has the client's connection. */
+export const HERE: Leader = -1;
+
+/** Says which leader has what a request is about. */
 export interface Places {
-  readonly self: ShardId;
-  readonly all: readonly ShardId[];
-  ofGroup(groupId: string): ShardId;
-  /** This shard, if there is no such partition. */
-  ofPartition(topic: { readonly name: string | null; readonly topicId: string }, partition: number): ShardId;
+  readonly all: readonly Leader[];
+  ofGroup(groupId: string): Leader;
+  /** `HERE` if there is no such partition. */
+  ofPartition(topic: { readonly name: string | null; readonly topicId: string }, partition: number): Leader;
 }
 
-/** Of a request about what several shards have. */
+/** Divides a request that concerns the groups of several leaders. */
 export interface Spread<Request, Response> {
   /** What each of them is asked. */
-  split(request: Request, places: Places): ReadonlyMap<ShardId, Request>;
-  /** One answer of all. There is at least one. */
-  join(answers: readonly Response[]): Response;
+  split(request: Request, places: Places): ReadonlyMap<Leader, Request>;
+  /** Makes one answer of all. There is at least one. @param leaders who gave each answer. */
+  join(answers: readonly Response[], leaders: readonly Leader[]): Response;
 }
 
 /** Who answers an API. What is bytes in a request is good during the call alone. */

@@ -93,8 +93,7 @@ export class Routes {
     this.#offered = new Map(routes.map((route) => [route.api.definition.key, route]));
     // Shards ask each other for more than clients are offered.
     this.#peers = new Peers(context, new Map([...routes, this.#fetches.route].map((each) => [each.api.definition.key, each])), onExcess);
-    this.#isAlone = broker.shards.length === 1;
-    broker.protocolPeers.set('kafka', this.#peers);
+    this.#isAlone = broker.peers.fronts.length === 1;
   }
 
   /** Null: it is not offered. */

@@ -1,23 +1,22 @@
-import type { ShardId } from '../../broker/model.js';
 import { NO_TOPIC_ID } from './ports.js';
-import type { Spread } from './route.js';
+import type { Leader, Spread } from './route.js';
 
-/* Ways in which requests are spread over shards. */
+/* Ways in which requests are spread over leaders. */
 
-/** Things by the shard that has each. */
-export function byShard<T>(things: readonly T[], shardOf: (thing: T) => ShardId): ReadonlyMap<ShardId, readonly T[]> {
-  const found = new Map<ShardId, T[]>();
+/** Things by the leader that has each. */
+export function byLeader<T>(things: readonly T[], leaderOf: (thing: T) => Leader): ReadonlyMap<Leader, readonly T[]> {
+  const found = new Map<Leader, T[]>();
   for (const thing of things) {
-    const shard = shardOf(thing);
-    const known = found.get(shard);
-    if (known === undefined) found.set(shard, [thing]);
+    const leader = leaderOf(thing);
+    const known = found.get(leader);
+    if (known === undefined) found.set(leader, [thing]);
     else known.push(thing);
   }
   return found;
 }
 
-export function mapValues<T, R>(map: ReadonlyMap<ShardId, T>, change: (value: T, shard: ShardId) => R): ReadonlyMap<ShardId, R> {
-  return new Map([...map].map(([shard, value]) => [shard, change(value, shard)]));
+export function mapValues<T, R>(map: ReadonlyMap<Leader, T>, change: (value: T, leader: Leader) => R): ReadonlyMap<Leader, R> {
+  return new Map([...map].map(([leader, value]) => [leader, change(value, leader)]));
 }
 
 /** All of it is about one group. */
@@ -29,17 +28,17 @@ interface TopicPart {
   readonly partitions: readonly unknown[];
 }
 
-/** Topics with some of their partitions, by shard. */
-export function topicsByShard<T extends TopicPart>(
+/** Topics with some of their partitions, by leader. */
+export function topicsByLeader<T extends TopicPart>(
   topics: readonly T[],
-  shardOf: (topic: T, partition: T['partitions'][number]) => ShardId,
-): ReadonlyMap<ShardId, readonly T[]> {
-  const found = new Map<ShardId, T[]>();
+  leaderOf: (topic: T, partition: T['partitions'][number]) => Leader,
+): ReadonlyMap<Leader, readonly T[]> {
+  const found = new Map<Leader, T[]>();
   for (const topic of topics)
-    for (const [shard, partitions] of byShard(topic.partitions, (partition) => shardOf(topic, partition))) {
+    for (const [leader, partitions] of byLeader(topic.partitions, (partition) => leaderOf(topic, partition))) {
       const part = { ...topic, partitions };
-      const known = found.get(shard);
-      if (known === undefined) found.set(shard, [part]);
+      const known = found.get(leader);
+      if (known === undefined) found.set(leader, [part]);
       else known.push(part);
     }
   return found;
@@ -56,7 +55,7 @@ export function toPartitions<
   return {
     split: (request, { ofPartition }) =>
       mapValues(
-        topicsByShard(request.topics, (topic, partition) =>
+        topicsByLeader(request.topics, (topic, partition) =>
           ofPartition({ name: nameOf(topic), topicId: NO_TOPIC_ID }, partitionOf(partition)),
         ),
         (topics) => ({ ...request, topics }),
@@ -71,7 +70,7 @@ export function toPartitions<
   };
 }
 
-/** Each topic once, with the partitions of all shards: some clients take the last of two for all of it. */
+/** Each topic once, with the partitions of all leaders: some clients take the last of two for all of it. */
 export function joinTopics<T extends TopicPart>(parts: readonly T[], nameOf: (topic: T) => string): T[] {
   const byName = new Map<string, T & { partitions: unknown[] }>();
   for (const part of parts) {

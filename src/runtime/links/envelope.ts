@@ -95,20 +95,12 @@ const PEER_MESSAGE_KINDS: Readonly<Record<PeerMessage['kind'], true>> = {
   'interest-added': true,
   'interest-remove': true,
   'shared-loads': true,
-  protocol: true,
-  'shared-join': true,
-  'shared-joined': true,
-  'shared-window': true,
-  'shared-leave': true,
-  'shared-given': true,
-  'shared-done': true,
   'interest-told': true,
   'durable-interest': true,
   'runs-dropped': true,
   request: true,
   'front-request': true,
   response: true,
-  'forget-session': true,
 };
 
 /** @param bytes memory of its own, kept by the message: binary fields are views of it. */

@@ -64,6 +64,8 @@ export class NodeAnswers {
       shardCount: node.shardCount,
       clock: node.clock,
       catalogue: node.reader,
+      shardOfGroup: (group) => shardOf(group, node.shape, node.shardCount),
+      shardOfPartition: (stream, partition) => shardOf(groupOf(stream, partition, node.shape), node.shape, node.shardCount),
       askAll: (name, ask) => poll.mqtt(name, ask),
       askOne: (shard, name, ask) => poll.mqttOf(shard, name, ask),
       askSpans: (shards, questionFor) => poll.some<'spans'>(shards, questionFor),
@@ -234,7 +236,8 @@ export class NodeAnswers {
       if (session === null) continue;
       const waiting = await this.#waitingOf([session], BACKLOG_MAX);
       const { position: _, ...shown } = session;
-      return { session: { shard, ...shown, ...waiting.counts[0] }, silent: waiting.silent };
+      const cursors = shown.cursors.map(({ group, ...rest }) => ({ group, owner: this.#asked.shardOfGroup(group), ...rest }));
+      return { session: { shard, ...shown, cursors, ...waiting.counts[0] }, silent: waiting.silent };
     }
     throw this.#noSession(clientId, silent);
   }
@@ -254,7 +257,7 @@ export class NodeAnswers {
   async #waitingOf(sessions: readonly SessionSummary[], countMax: number): Promise<Silent & { readonly counts: readonly Waiting[] }> {
     const behind = sessions.flatMap(({ position }, index) => (position === null ? [] : [{ position, index }]));
     const positions = behind.map(({ position }): SessionPosition => position);
-    const owners = new Set(positions.flatMap(({ groups }) => groups.map(([, owner]) => owner)));
+    const owners = new Set(positions.flatMap(({ groups }) => groups.map(([group]) => this.#asked.shardOfGroup(group))));
     const { bodies, silent } = await this.#poll.some([...owners], () => ({ kind: 'backlogs', positions, countMax }));
     const counts = sessions.map(({ queued }) => ({ waiting: queued, waitsMore: false }));
     for (const [, backlogs] of bodies)

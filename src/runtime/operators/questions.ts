@@ -78,4 +78,9 @@ export interface Waiting {
 export type SessionOrder = Pick<SessionsAsk, 'sort' | 'afterValue' | 'tenant'>;
 
 export type SessionRow = Omit<SessionSummary, 'position'> & Waiting & { readonly shard: ShardId; readonly rank: number };
-export type SessionPage = Omit<SessionDetails, 'position'> & Waiting & { readonly shard: ShardId };
+export type SessionPage = Omit<SessionDetails, 'position' | 'cursors'> &
+  Waiting & {
+    readonly shard: ShardId;
+    /** `owner` is the shard that leads the group. */
+    readonly cursors: readonly (SessionDetails['cursors'][number] & { readonly owner: ShardId })[];
+  };

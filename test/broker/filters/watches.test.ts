@@ -46,19 +46,23 @@ class FilterRig {
     this.rig = new JournalRig({ store: openMemoryStore(disk) });
     const { journal } = this.rig;
     const allGroups = journal.groups.map(({ id }) => id);
-    const logs = { ownerOf: () => 0, groups: journal.groups, allGroups, group: (id: GroupId) => journal.group(id) };
     this.#resolver = new StreamResolver(journal, streams);
     const parts = { self: 0, shardCount: 1, seed: 1, post: () => {}, onChanged: () => {}, isQueued: () => false };
-    this.filters = new ShardFilters(parts, { journal: logs, resolver: this.#resolver, revision: streams.length });
+    this.filters = new ShardFilters(parts, { journal: { allGroups }, resolver: this.#resolver, revision: streams.length });
     let ticket = 0;
-    const peers: Peers = new Peers({ self: 0, journal, send: (_to, message) => peers.onMessage(0, message), takeTicket: () => ++ticket });
+    const peers: Peers = new Peers({
+      self: 0,
+      shardCount: 1,
+      journal,
+      send: (_to, message) => peers.onMessage(0, message),
+      takeTicket: () => ++ticket,
+    });
     const leadership = new Leadership(journal.groups);
     const broker = { filters: this.filters, queues: { missingParts: () => [] } };
     const host = { broker, journal, peers, leadership, nowMs: 0, later: (run: () => void) => this.#later.push(run) };
     this.watches = new Watches(host);
     const hasReserve = (): boolean => this.hasReserve;
     const shardJournal = {
-      groups: journal.groups,
       get hasReserve(): boolean {
         return hasReserve();
       },

@@ -12,7 +12,6 @@ const TARGET: LogTarget = {
   stream: 1,
   partition: 0,
   group: 0,
-  owner: 0,
   settings: SETTINGS,
   takesQos0: false,
   key: TOPIC,

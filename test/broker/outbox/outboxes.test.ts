@@ -42,12 +42,13 @@ class Shard {
     const places = { group: (id: number) => journal.group(id), ownerOf: (id: number) => id };
     this.peers = new Peers({
       self: 0,
+      shardCount: 2,
       journal: { ...places, allGroups: [] },
       send: (_to, message) => send(message),
       takeTicket: () => ++ticket,
     });
     const onUnreadable = (_source: number, error: unknown): number => this.unreadable.push(error);
-    this.outbox = new Outboxes({ leads, peers: this.peers, journal, clock, random, onUnreadable }, [this.log]);
+    this.outbox = new Outboxes({ leads, peers: this.peers, journal, clock, random, onUnreadable });
     this.outbox.handle(NUMBER, (value) => {
       assert.notEqual(value, 'poison');
       return this.append(value);

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { SubscriptionOptions } from '../../../src/broker/model.js';
+import { SharedGroups } from '../../../src/broker/routes/shared-groups.js';
 import { Subscriptions } from '../../../src/broker/routes/subscriptions.js';
-import { SharedGroups } from '../../../src/broker/shared/shared-groups.js';
 import { filterArbitrary, matches, optionsOf, randomRuns, topicArbitrary } from '../naive-matcher.js';
 
 function newSubscriptions(limit = 100): Subscriptions<string> {

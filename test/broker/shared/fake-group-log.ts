@@ -87,6 +87,26 @@ export class FakeGroupLog implements GroupLog {
     this.#index = new FakeIndex(filter);
   }
 
+  get onDisk(): GroupLog {
+    return this;
+  }
+
+  holderOf(): GroupLog {
+    return this;
+  }
+
+  partition(): never {
+    throw new Error('queues read by sequence');
+  }
+
+  find(): undefined {
+    return undefined;
+  }
+
+  truncate(): void {}
+
+  trim(): void {}
+
   /** With the next commit. Null: a record that the index does not have. */
   append(record: number | null): void {
     this.#pending.push(record);

@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import type { SeededRandom } from '../../../src/base/random.js';
 import type { ShardId } from '../../../src/broker/model.js';
-import type { PeerMessage } from '../../../src/broker/peer-messages.js';
-import type { SharedQueueHost, SharedQueueMessage, SharedQueueOrder, SharedStrategy } from '../../../src/broker/shared/ports.js';
+import type { SharedGiven, SharedQueueHost, SharedQueueOrder, SharedStrategy } from '../../../src/broker/shared/ports.js';
 import { SharedQueues } from '../../../src/broker/shared/shared-queues.js';
 import { FakeGroupLog } from './fake-group-log.js';
 
@@ -12,8 +11,6 @@ const FILTER = 'jobs';
 /** The owner of the queue is shard 0; members are on both. */
 // Two shards: this is a model of one owner and one other shard, and no broker runs.
 const SHARDS = 2;
-
-type Given = Extract<SharedQueueMessage, { kind: 'shared-given' }>;
 
 /** A message as it was published. The record's number is its index in `QueueWorld.published`. */
 export interface Published {
@@ -58,7 +55,7 @@ export class QueueWorld {
   readonly published: Published[] = [];
   readonly sessions: Session[] = [];
   readonly logs: readonly FakeGroupLog[];
-  readonly toMembers: PeerMessage[][] = Array.from({ length: SHARDS }, () => []);
+  readonly toMembers: SharedGiven[][] = Array.from({ length: SHARDS }, () => []);
   readonly toOwner: SharedQueueOrder[][] = Array.from({ length: SHARDS }, () => []);
   nowMs = 1000;
   /** QoS 2 messages that were settled for members whose shard died before they were sent. */
@@ -82,17 +79,13 @@ export class QueueWorld {
   }
 
   #start(): void {
-    const post = (to: ShardId, message: PeerMessage): void => {
-      this.toMembers[to].push(structuredClone(message)); // As a ring would: what is in it may be used again.
-    };
     const filters = {
       indexed: { onWanted: () => {}, onUnwanted: () => {} },
       interest: { add: () => {}, remove: () => {} },
       versions: { groupsOf: () => this.logs.map(({ id }) => id) },
-      logOf: (group: number) => this.logs[group],
     };
     const policy = { strategy: this.#strategy, isDurable: true, keepMs: 1e9, messagesMax: 1e9, bytesMax: 1e12 };
-    this.#owner = new SharedQueues({ self: 0, shardCount: SHARDS, post, policies: () => policy, seed: 7, filters, log: SILENT_LOGGER });
+    this.#owner = new SharedQueues({ policies: () => policy, seed: 7, filters, log: SILENT_LOGGER });
     this.#waiting = [];
     this.#owner.host = this.#host();
     for (const log of this.logs) this.#owner.beginLead(log);
@@ -110,6 +103,7 @@ export class QueueWorld {
       },
       frame,
       frameLength: 4,
+      give: (front, given) => this.toMembers[front].push(structuredClone(given)), // As a ring would: what is in it may be used again.
       topicHash: () => Math.imul(frame[3] + 1, 0x9e37_79b1),
       whenCommitted: (_logs, done) => this.#waiting.push(done),
       extend: (_parts, done) => done(),
@@ -178,7 +172,7 @@ export class QueueWorld {
     const { shard, member, isDurable, qos } = session;
     const name = isDurable ? (['client', this.#uidOf(session)] as const) : null;
     const window = session.isOnline ? this.#window : 0;
-    this.toOwner[shard].push({ kind: 'shared-join', ticket: 0, member, key: KEY, session: name, qos, window, hash: member * 7919 });
+    this.toOwner[shard].push({ kind: 'shared-join', member, key: KEY, session: name, qos, window, hash: member * 7919 });
   }
 
   /** One message arrives, on a random way. @returns false if there is none. */
@@ -196,16 +190,16 @@ export class QueueWorld {
     if (isForMembers) this.#onMessage(shard, this.toMembers[shard].shift());
     else {
       const message = this.toOwner[shard].shift();
-      if (message !== undefined) this.#owner.onMessage(shard, message);
+      if (message !== undefined) this.#owner.onOrder(shard, message);
     }
     return true;
   }
 
-  #onMessage(shard: ShardId, message: PeerMessage | undefined): void {
-    if (message?.kind === 'shared-given') this.#onGiven(shard, message);
+  #onMessage(shard: ShardId, message: SharedGiven | undefined): void {
+    if (message !== undefined) this.#onGiven(shard, message);
   }
 
-  #onGiven(shard: ShardId, { member, groups, sequences, frames }: Given): void {
+  #onGiven(shard: ShardId, { member, groups, sequences, frames }: SharedGiven): void {
     const session = this.#sessionOf(shard, member);
     const view = new DataView(frames.buffer, frames.byteOffset);
     const ids = groups.flatMap(([group, count]) => new Array<number>(count).fill(group));
@@ -316,8 +310,7 @@ export class QueueWorld {
   }
 
   /** QoS 2 for a member that ends with its connection is settled before it is sent: what is on the way is nobody's. */
-  #dropSettled(shard: ShardId, message: PeerMessage): void {
-    if (message.kind !== 'shared-given') return;
+  #dropSettled(shard: ShardId, message: SharedGiven): void {
     const session = this.#sessionOf(shard, message.member);
     if (session === undefined || session.isDurable || session.qos !== 2) return;
     const view = new DataView(message.frames.buffer, message.frames.byteOffset);
@@ -331,9 +324,9 @@ export class QueueWorld {
   memberDeath(shard: ShardId): void {
     for (const message of this.toMembers[shard]) this.#dropSettled(shard, message);
     this.toMembers[shard].length = 0;
-    for (const message of this.toOwner[shard].splice(0)) this.#owner.onMessage(shard, message);
+    for (const message of this.toOwner[shard].splice(0)) this.#owner.onOrder(shard, message);
     this.#lines[shard].clear();
-    this.#owner.onPeerReplaced(shard);
+    this.#owner.onFrontLost(shard);
     this.#memberLast[shard] = 0;
     for (const session of this.sessions) if (session.shard === shard) session.member = 0;
     for (const session of this.sessions) if (session.shard === shard) this.#afterCrash(session);

@@ -8,7 +8,7 @@ import { murmur2, partitionOfKey } from '../../../src/broker/streams/murmur2.js'
 import { StreamResolver } from '../../../src/broker/streams/stream-resolver.js';
 import { dottedName, isStreamName } from '../../../src/broker/streams/topic-name.js';
 
-const PLACEMENT = { groupOf: (stream: number, partition: number) => stream * 100 + partition, ownerOf: (group: number) => group % 2 };
+const PLACEMENT = { groupOf: (stream: number, partition: number) => stream * 100 + partition };
 
 function stream(id: number, name: string, more: Partial<StreamDefinition> = {}): StreamDefinition {
   return {
@@ -61,7 +61,6 @@ test('streams: the filter that was bound first decides, then the name of the top
   assert.equal(pump.keyIsTopic, false);
   assert.equal(pump.partition, partitionOfKey(Buffer.from('7'), 4));
   assert.equal(pump.group, 300 + pump.partition);
-  assert.equal(pump.owner, pump.group % 2);
   assert.equal(resolve(resolver, 'site/7').stream, 4);
   assert.equal(resolve(resolver, 'orders').stream, 5);
   assert.equal(resolve(resolver, 'a/b.c').stream, 6);

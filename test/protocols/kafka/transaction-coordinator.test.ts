@@ -26,10 +26,17 @@ class Scene {
   constructor(disk: MemoryDisk = new MemoryDisk()) {
     this.rig = new ShardRig(disk);
     const { context, kafka } = this.rig;
-    const { journal, leadership: leads, clock, random } = context;
+    const { leadership: leads, clock, random } = context;
+    const { journal } = this.rig.journal;
     let ticket = 0;
-    const peers: Peers = new Peers({ self: 0, journal, send: (_to, message) => peers.onMessage(0, message), takeTicket: () => ++ticket });
-    const outbox = new Outboxes({ leads, peers, journal, clock, random, onUnreadable: () => assert.fail('unreadable') }, journal.groups);
+    const peers: Peers = new Peers({
+      self: 0,
+      shardCount: 1,
+      journal,
+      send: (_to, message) => peers.onMessage(0, message),
+      takeTicket: () => ++ticket,
+    });
+    const outbox = new Outboxes({ leads, peers, journal, clock, random, onUnreadable: () => assert.fail('unreadable') });
     this.#outbox = outbox;
     Object.assign(context, { outbox });
     Object.assign(kafka.topics, {
@@ -110,7 +117,7 @@ test('transactions: a decision that format 8 stored without its markers is told 
   const { journal, nowMs } = old.context;
   const times = { timeoutMs: 60_000, startedMs: nowMs, usedMs: nowMs };
   const row = storedTransaction({ ...times, producerId: 7, epoch: 0, lastEpoch: -1, phase: 'PrepareCommit', topics: TOPICS, groups: [] });
-  journal.group(homeOf(journal, KEY))?.table('transactional-id').put(KEY, row);
+  old.journal.journal.group(homeOf(journal, KEY))?.table('transactional-id').put(KEY, row);
   await old.journal.settle();
   for (const expected of [['commit'], []]) {
     const scene = new Scene(disk);
@@ -151,7 +158,7 @@ test('transactions: a producer whose epochs have run out gets a new id, also whe
   const producer = { producerId: 7, epoch: 32_700 };
   const times = { timeoutMs: 60_000, startedMs: nowMs, usedMs: nowMs };
   const row = storedTransaction({ ...times, ...producer, lastEpoch: -1, phase: 'Ongoing', topics: TOPICS, groups: [] });
-  journal.group(homeOf(journal, KEY))?.table('transactional-id').put(KEY, row);
+  old.journal.journal.group(homeOf(journal, KEY))?.table('transactional-id').put(KEY, row);
   await old.journal.settle();
   const end = (): Promise<GivenProducer> => new Scene(disk).ask((home, done) => home.endWithNewEpoch(KEY, producer, true, done));
   const given = await end();

@@ -13,7 +13,7 @@ import { GROUP_PARTITIONS_MAX } from '../groups/subscriptions.js';
 import { byTopic, partitionsIn, type TopicPartition } from '../groups/topic-partitions.js';
 import { CONSUMER_GROUP_DESCRIBE, CONSUMER_GROUP_HEARTBEAT } from '../messages/consumer-groups.js';
 import { type Exchange, type KafkaContext, type Route, route, type Spread } from '../route.js';
-import { byShard, mapValues, toGroup } from '../spreads.js';
+import { byLeader, mapValues, toGroup } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { hostOf, operationsOnGroup } from './group-descriptions.js';
 import { mayByName } from './named-topics.js';
@@ -143,7 +143,7 @@ function readHeartbeat(
 }
 
 const DESCRIBED: Spread<RequestOf<typeof CONSUMER_GROUP_DESCRIBE>, ResponseOf<typeof CONSUMER_GROUP_DESCRIBE>> = {
-  split: (request, { ofGroup }) => mapValues(byShard(request.groupIds, ofGroup), (groupIds) => ({ ...request, groupIds })),
+  split: (request, { ofGroup }) => mapValues(byLeader(request.groupIds, ofGroup), (groupIds) => ({ ...request, groupIds })),
   join: (answers) => ({ ...answers[0], groups: answers.flatMap(({ groups }) => groups) }),
 };
 

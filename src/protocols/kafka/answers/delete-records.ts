@@ -1,6 +1,5 @@
+import type { Partitions } from '../../../broker/streams/ports.js';
 import { mayManage } from '../../../broker/streams/rights.js';
-import { storedPartition } from '../../../broker/streams/stored-partition.js';
-import type { GroupLog } from '../../../journal/ports.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { DELETE_RECORDS } from '../messages/records.js';
 import type { KafkaTopic } from '../ports.js';
@@ -33,7 +32,7 @@ export const deleteRecordsRoute: Route = route(
 function* deleteRecords(request: Request, exchange: Exchange<Response>): Sliced<Response> {
   const { kafka, client } = exchange;
   const topics: Response['topics'][number][] = [];
-  const changed = new Set<GroupLog>();
+  const changed = new Set<Partitions>();
   for (const { name, partitions: wanted } of request.topics) {
     const topic = visibleTopic(kafka, client, name);
     const isAllowed = !('errorCode' in topic) && mayManage(kafka.broker, client, 'delete-stream', name);
@@ -48,10 +47,7 @@ function* deleteRecords(request: Request, exchange: Exchange<Response>): Sliced<
     topics.push({ name, partitions });
     yield;
   }
-  // The start of a log is kept when its group is reopened, so after a lost commit the wait goes on.
-  const whenSaved = (log: GroupLog, resume: () => void): void =>
-    kafka.broker.leadership.whenCommitted(log, resume, () => whenSaved(log, resume));
-  for (const log of changed) yield (resume) => whenSaved(log, resume);
+  for (const partitions of changed) yield (resume) => partitions.whenDeleted(resume);
   return { throttleTimeMs: 0, topics };
 }
 
@@ -62,22 +58,23 @@ function deleteBelow(
   partitionIndex: number,
   offset: number,
   policyError: ErrorCode,
-  changed: Set<GroupLog>,
+  changed: Set<Partitions>,
 ): Answer {
   // The topic may have been replaced since an earlier slice.
   const isThere =
     partitionIndex >= 0 && partitionIndex < topic.partitionCount && topics.findById(client.tenantName, topic.topicId) !== null;
   const target = isThere ? topics.logOf(client.tenantName, topic, partitionIndex) : null;
   if (target === null) return refusedAnswer(partitionIndex, ERROR.unknownTopicOrPartition);
-  if (target.owner !== broker.broker.shard) return refusedAnswer(partitionIndex, ERROR.notLeaderOrFollower);
+  const partitions = broker.led.get(target.group)?.partitions;
+  if (partitions === undefined) return refusedAnswer(partitionIndex, ERROR.notLeaderOrFollower);
   if (policyError !== ERROR.none) return refusedAnswer(partitionIndex, policyError);
-  const log = storedPartition(broker, target);
+  const log = partitions.find(target);
   const end = log?.highWatermark ?? 0;
   const below = offset === TO_THE_END ? end : offset;
   if (below < 0 || below > end) return refusedAnswer(partitionIndex, ERROR.offsetOutOfRange);
   if (log !== undefined) {
-    broker.journal.truncate(log.key, below);
-    changed.add(log.group);
+    partitions.deleteBelow(target, below);
+    changed.add(partitions);
   }
   return { partitionIndex, lowWatermark: log?.logStart ?? 0, errorCode: ERROR.none };
 }

@@ -1,11 +1,10 @@
 import { countRecords } from '../../../broker/flow/batch-rates.js';
-import type { ShardId } from '../../../broker/model.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { KafkaConnection } from '../connection.js';
 import type { FETCH } from '../messages/records.js';
 import type { FETCH_PART } from '../messages/shards.js';
-import type { Exchange, Places, Route, Spread } from '../route.js';
-import { mapValues, topicsByShard } from '../spreads.js';
+import type { Exchange, Leader, Places, Route, Spread } from '../route.js';
+import { mapValues, topicsByLeader } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import type { Draft, Fields } from '../wire/fields.js';
 
@@ -81,15 +80,15 @@ export function batchesOf({ records }: Answer): readonly Uint8Array[] {
 /** Divides one request, in each of its rounds. */
 class FetchSpread implements Spread<Request, Part> {
   /** The bytes that each shard had in the round before. */
-  readonly #available = new Map<ShardId, number>();
+  readonly #available = new Map<Leader, number>();
   /** The shard of each partition, in the order of the request. */
-  #owners: ShardId[] = [];
+  #owners: Leader[] = [];
   #request: Request | null = null;
 
-  split(request: Request, { ofPartition }: Places): ReadonlyMap<ShardId, Request> {
+  split(request: Request, { ofPartition }: Places): ReadonlyMap<Leader, Request> {
     this.#request = request;
     this.#owners = [];
-    const parts = topicsByShard(request.topics, ({ topic, topicId }, { partition }) => {
+    const parts = topicsByLeader(request.topics, ({ topic, topicId }, { partition }) => {
       const owner = ofPartition({ name: topic, topicId }, partition);
       this.#owners.push(owner);
       return owner;
@@ -106,14 +105,14 @@ class FetchSpread implements Spread<Request, Part> {
     }));
   }
 
-  join(parts: readonly Part[]): Part {
+  join(parts: readonly Part[], leaders: readonly Leader[]): Part {
     const { topics = [], maxBytes = 0 } = this.#request ?? {};
-    const answers = new Map<ShardId, Iterator<Answer>>();
+    const answers = new Map<Leader, Iterator<Answer>>();
     let availableBytes = 0;
-    for (const part of parts) {
-      this.#available.set(part.shard, part.availableBytes);
+    for (const [at, part] of parts.entries()) {
+      this.#available.set(leaders[at], part.availableBytes);
       availableBytes += part.availableBytes;
-      answers.set(part.shard, answersOf(part));
+      answers.set(leaders[at], answersOf(part));
     }
     let at = 0;
     let bytes = 0;

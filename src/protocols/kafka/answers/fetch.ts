@@ -1,6 +1,7 @@
+import type { PartitionReader } from '../../../broker/streams/ports.js';
 import { mayRead } from '../../../broker/streams/rights.js';
 import { isTurnSpent } from '../../../broker/turn-budget.js';
-import type { Loan, PartitionLog, RecordBatch } from '../../../journal/ports.js';
+import type { Loan, RecordBatch } from '../../../journal/ports.js';
 import { unlessBusy } from '../../../storage/ports.js';
 import { ERROR } from '../error-codes.js';
 import { FETCH_PART } from '../messages/shards.js';
@@ -63,7 +64,7 @@ export class WaitingFetches {
 class Pass {
   readonly responses: { readonly topic: string; readonly topicId: string; readonly partitions: Answer[] }[] = [];
   /** The logs that were read, with the high watermark that each had then. */
-  readonly logs: Map<PartitionLog, number> = new Map();
+  readonly logs: Map<PartitionReader, number> = new Map();
   readonly prefetches: Promise<void>[] = [];
   /** Lists of batches that are still views of the journal's memory. */
   readonly lent: Uint8Array[][] = [];
@@ -161,7 +162,7 @@ class Fetch {
     if (availableBytes >= this.#request.minBytes || broker.clock.monotonicMs() >= this.untilMs) {
       if (this.#exchange.isKept) pass.keep();
       const { responses } = pass;
-      this.#exchange.answer({ throttleTimeMs: 0, errorCode: ERROR.none, responses, shard: broker.broker.shard, availableBytes });
+      this.#exchange.answer({ throttleTimeMs: 0, errorCode: ERROR.none, responses, availableBytes });
       return;
     }
     this.#waiting.add(this);
@@ -232,6 +233,6 @@ function refuse(pass: Pass, partitionIndex: number, errorCode: number): Answer {
   return { partitionIndex, errorCode, highWatermark: NONE, records: NO_BYTES };
 }
 
-function abortedOf({ transactions }: PartitionLog, from: number, to: number): { producerId: number; firstOffset: number }[] {
+function abortedOf({ transactions }: PartitionReader, from: number, to: number): { producerId: number; firstOffset: number }[] {
   return transactions.abortedIn(from, to).map(({ producerId, first }) => ({ producerId, firstOffset: first }));
 }

@@ -7,7 +7,7 @@ import type { Coordinators } from '../groups/coordinators.js';
 import { NOTHING } from '../groups/member.js';
 import { DELETE_GROUPS, DESCRIBE_GROUPS, LIST_GROUPS } from '../messages/groups.js';
 import { type KafkaContext, type Route, route, type Spread } from '../route.js';
-import { byShard, mapValues } from '../spreads.js';
+import { byLeader, mapValues } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 
 /* What admin clients ask about groups. */
@@ -25,17 +25,17 @@ const MAY_MANAGE = (1 << 6) | (1 << 11);
 type Described = ResponseOf<typeof DESCRIBE_GROUPS>['groups'][number];
 
 const DESCRIBED: Spread<RequestOf<typeof DESCRIBE_GROUPS>, ResponseOf<typeof DESCRIBE_GROUPS>> = {
-  split: (request, { ofGroup }) => mapValues(byShard(request.groups, ofGroup), (some) => ({ ...request, groups: some })),
+  split: (request, { ofGroup }) => mapValues(byLeader(request.groups, ofGroup), (some) => ({ ...request, groups: some })),
   join: (answers) => ({ ...answers[0], groups: answers.flatMap((answer) => answer.groups) }),
 };
 
 const LISTED: Spread<RequestOf<typeof LIST_GROUPS>, ResponseOf<typeof LIST_GROUPS>> = {
-  split: (request, { all }) => new Map(all.map((shard) => [shard, request])),
+  split: (request, { all }) => new Map(all.map((leader) => [leader, request])),
   join: (answers) => ({ ...answers[0], groups: answers.flatMap((answer) => answer.groups) }),
 };
 
 const DELETED: Spread<RequestOf<typeof DELETE_GROUPS>, ResponseOf<typeof DELETE_GROUPS>> = {
-  split: (request, { ofGroup }) => mapValues(byShard(request.groupsNames, ofGroup), (groupsNames) => ({ ...request, groupsNames })),
+  split: (request, { ofGroup }) => mapValues(byLeader(request.groupsNames, ofGroup), (groupsNames) => ({ ...request, groupsNames })),
   join: (answers) => ({ ...answers[0], results: answers.flatMap(({ results }) => results) }),
 };
 

@@ -1,5 +1,5 @@
+import type { PartitionReader } from '../../../broker/streams/ports.js';
 import { mayDescribe } from '../../../broker/streams/rights.js';
-import type { PartitionLog } from '../../../journal/ports.js';
 import { unlessBusy } from '../../../storage/ports.js';
 import { ERROR } from '../error-codes.js';
 import { LIST_OFFSETS } from '../messages/records.js';
@@ -32,7 +32,7 @@ type Request = RequestOf<typeof LIST_OFFSETS>;
 type Response = ResponseOf<typeof LIST_OFFSETS>;
 type Wanted = Request['topics'][number]['partitions'][number];
 type Answer = Response['topics'][number]['partitions'][number];
-type Found = ReturnType<PartitionLog['offsetForTimestamp']>;
+type Found = ReturnType<PartitionReader['offsetForTimestamp']>;
 
 const SPREAD: Spread<Request, Response> = toPartitions(
   ({ name }) => name,
@@ -86,12 +86,12 @@ function* answerOf({ kafka, client, version }: Exchange<Response>, name: string,
   return { partitionIndex, errorCode: ERROR.none, offset: found.offset, timestamp: found.timestampMs, leaderEpoch: LEADER_EPOCH };
 }
 
-function search(log: PartitionLog, timestampMs: number): Found | 'busy' {
+function search(log: PartitionReader, timestampMs: number): Found | 'busy' {
   return unlessBusy(() => log.offsetForTimestamp(timestampMs), 'busy');
 }
 
 /** The first of those with the highest timestamp. Each step halves what is left of the time in question. */
-function* newestOf(log: PartitionLog): Sliced<Found | 'busy'> {
+function* newestOf(log: PartitionReader): Sliced<Found | 'busy'> {
   let newest = search(log, 0);
   let above = Number.MAX_SAFE_INTEGER;
   while (newest !== null && newest !== 'busy' && newest.timestampMs + 1 < above) {

@@ -1,22 +1,34 @@
+import type { LogTarget } from '../../../broker/model.js';
+import type { PartitionReader, Partitions } from '../../../broker/streams/ports.js';
 import type { mayRead } from '../../../broker/streams/rights.js';
-import type { PartitionLog } from '../../../journal/ports.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { KafkaTopic } from '../ports.js';
 import type { KafkaContext } from '../route.js';
 
-/** The log of a partition, if this shard has it and the client may know of it; else the error to say. */
+/** The log of a partition, if this shard leads its group and the client may know of it; else the error to say. */
 export function localLog(
+  kafka: KafkaContext,
+  client: Client,
+  topic: KafkaTopic | null,
+  partition: number,
+  isAllowed: typeof mayRead,
+): PartitionReader | ErrorCode {
+  const found = localPartition(kafka, client, topic, partition, isAllowed);
+  return typeof found === 'number' ? found : found.partitions.open(found.target);
+}
+
+export function localPartition(
   { broker, topics }: KafkaContext,
   client: Client,
   topic: KafkaTopic | null,
   partition: number,
   isAllowed: typeof mayRead,
-): PartitionLog | ErrorCode {
+): { readonly partitions: Partitions; readonly target: LogTarget } | ErrorCode {
   if (topic !== null && !isAllowed(broker, client, topic)) return ERROR.topicAuthorizationFailed;
   if (topic === null || partition < 0 || partition >= topic.partitionCount) return ERROR.unknownTopicOrPartition;
   const target = topics.logOf(client.tenantName, topic, partition);
   if (target === null) return ERROR.unknownTopicOrPartition;
-  const { stream, owner, settings } = target;
-  return owner === broker.broker.shard ? broker.journal.partition(stream, partition, settings) : ERROR.notLeaderOrFollower;
+  const partitions = broker.led.get(target.group)?.partitions;
+  return partitions === undefined ? ERROR.notLeaderOrFollower : { partitions, target };
 }

@@ -1,5 +1,4 @@
 import { mayDescribe } from '../../../broker/streams/rights.js';
-import { storedPartition } from '../../../broker/streams/stored-partition.js';
 import { ERROR } from '../error-codes.js';
 import { DESCRIBE_LOG_DIRS } from '../messages/cluster.js';
 import type { KafkaTopic } from '../ports.js';
@@ -17,7 +16,7 @@ type TopicSizes = Response['results'][number]['topics'][number];
 
 /** Each shard tells of the partitions that it has. */
 const SPREAD: Spread<Request, Response> = {
-  split: (request, { all }) => new Map(all.map((shard) => [shard, request])),
+  split: (request, { all }) => new Map(all.map((leader) => [leader, request])),
   join: ([first, ...others]) => {
     const topics = [first, ...others].flatMap(({ results }) => results.flatMap((result) => result.topics));
     return { ...first, results: first.results.map((result) => ({ ...result, topics: joinTopics(topics, ({ name }) => name) })) };
@@ -48,8 +47,9 @@ function* describeSizes({ topics: wanted }: Request, { kafka, client }: Exchange
     const indexes = mayDescribe(broker, client, topic) ? (asked.get(topic) ?? new Array(topic.partitionCount).keys()) : [];
     for (const partitionIndex of indexes) {
       const target = known.logOf(client.tenantName, topic, partitionIndex);
-      if (target?.owner === broker.broker.shard)
-        partitions.push({ partitionIndex, partitionSize: storedPartition(broker, target)?.bytes ?? 0, offsetLag: 0, isFutureKey: false });
+      const led = target === null ? undefined : broker.led.get(target.group);
+      if (target !== null && led !== undefined)
+        partitions.push({ partitionIndex, partitionSize: led.partitions.find(target)?.bytes ?? 0, offsetLag: 0, isFutureKey: false });
       yield;
     }
     if (partitions.length > 0) topics.push({ name: topic.name, partitions });

@@ -7,7 +7,7 @@ import type { Coordinators } from '../groups/coordinators.js';
 import { OFFSET_FETCH } from '../messages/offsets.js';
 import { NO_TOPIC_ID } from '../ports.js';
 import { type Exchange, type KafkaContext, type Route, route, type Spread } from '../route.js';
-import { byShard, mapValues } from '../spreads.js';
+import { byLeader, mapValues } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { distinctPartitions, mayByName } from './named-topics.js';
 
@@ -27,7 +27,7 @@ const SPREAD: Spread<Request, Response> = {
     request.groups.length === 0
       ? new Map([[ofGroup(request.groupId), request]])
       : mapValues(
-          byShard(request.groups, ({ groupId }) => ofGroup(groupId)),
+          byLeader(request.groups, ({ groupId }) => ofGroup(groupId)),
           (groups) => ({ ...request, groups }),
         ),
   join: (answers) => ({ ...answers[0], groups: answers.flatMap(({ groups }) => groups) }),

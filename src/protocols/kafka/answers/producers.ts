@@ -1,12 +1,11 @@
-import { producersOf } from '../../../broker/publish/producers.js';
 import { mayRead } from '../../../broker/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR } from '../error-codes.js';
 import { DESCRIBE_PRODUCERS } from '../messages/transactions.js';
 import { type KafkaContext, type Route, route, type Spread } from '../route.js';
-import { joinTopics, mapValues, topicsByShard } from '../spreads.js';
+import { joinTopics, mapValues, topicsByLeader } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
-import { localLog } from './local-log.js';
+import { localPartition } from './local-log.js';
 import { distinctPartitions, mayByName } from './named-topics.js';
 
 /** The coordinator is this node, which has one epoch. */
@@ -18,7 +17,7 @@ type Response = ResponseOf<typeof DESCRIBE_PRODUCERS>;
 const SPREAD: Spread<Request, Response> = {
   split: ({ topics }, { ofPartition }) => {
     const named = topics.map(({ name, partitionIndexes }) => ({ name, partitions: partitionIndexes }));
-    const parts = topicsByShard(named, ({ name }, partition) => ofPartition({ name, topicId: '' }, partition));
+    const parts = topicsByLeader(named, ({ name }, partition) => ofPartition({ name, topicId: '' }, partition));
     return mapValues(parts, (some) => ({ topics: some.map(({ name, partitions }) => ({ name, partitionIndexes: partitions })) }));
   },
   join: (answers) => {
@@ -37,9 +36,10 @@ function describeTopic(kafka: KafkaContext, client: Client, name: string, indexe
   const topic = kafka.topics.find(client.tenantName, name);
   const isAllowed = mayByName(kafka, client, name, mayRead);
   const partitions = indexes.map((partitionIndex) => {
-    const log = isAllowed ? localLog(kafka, client, topic, partitionIndex, () => true) : ERROR.topicAuthorizationFailed;
-    if (typeof log === 'number') return { partitionIndex, errorCode: log, errorMessage: null, activeProducers: [] };
-    const activeProducers = producersOf(log).map(({ producerId, epoch, lastSequence, usedMs }) => ({
+    const found = isAllowed ? localPartition(kafka, client, topic, partitionIndex, () => true) : ERROR.topicAuthorizationFailed;
+    if (typeof found === 'number') return { partitionIndex, errorCode: found, errorMessage: null, activeProducers: [] };
+    const log = found.partitions.open(found.target);
+    const activeProducers = found.partitions.producersOf(found.target).map(({ producerId, epoch, lastSequence, usedMs }) => ({
       producerId,
       producerEpoch: epoch,
       lastSequence,

@@ -5,7 +5,7 @@ import { ERROR, type ErrorCode } from '../error-codes.js';
 import { wholeNameExpression } from '../groups/topic-patterns.js';
 import { DESCRIBE_TRANSACTIONS, LIST_TRANSACTIONS } from '../messages/transactions.js';
 import { type Route, route, type Spread } from '../route.js';
-import { byShard, mapValues } from '../spreads.js';
+import { byLeader, mapValues } from '../spreads.js';
 import type { TransactionCoordinator } from '../transactions/coordinator.js';
 import { PHASES } from '../transactions/transaction.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
@@ -24,12 +24,12 @@ type Described = ResponseOf<typeof DESCRIBE_TRANSACTIONS>;
 type Listed = ResponseOf<typeof LIST_TRANSACTIONS>;
 
 const DESCRIBED: Spread<RequestOf<typeof DESCRIBE_TRANSACTIONS>, Described> = {
-  split: (request, { ofGroup }) => mapValues(byShard(request.transactionalIds, ofGroup), (transactionalIds) => ({ transactionalIds })),
+  split: (request, { ofGroup }) => mapValues(byLeader(request.transactionalIds, ofGroup), (transactionalIds) => ({ transactionalIds })),
   join: (answers) => ({ ...answers[0], transactionStates: answers.flatMap(({ transactionStates }) => transactionStates) }),
 };
 
 const LISTED: Spread<RequestOf<typeof LIST_TRANSACTIONS>, Listed> = {
-  split: (request, { all }) => new Map(all.map((shard) => [shard, request])),
+  split: (request, { all }) => new Map(all.map((leader) => [leader, request])),
   join: (answers) => ({ ...answers[0], transactionStates: answers.flatMap(({ transactionStates }) => transactionStates) }),
 };
 

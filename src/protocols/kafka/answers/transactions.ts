@@ -6,7 +6,7 @@ import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { Coordinators } from '../groups/coordinators.js';
 import { ADD_OFFSETS_TO_TXN, ADD_PARTITIONS_TO_TXN, END_TXN, INIT_PRODUCER_ID, TXN_OFFSET_COMMIT } from '../messages/transactions.js';
-import { type KafkaContext, type Route, route, type Spread } from '../route.js';
+import { HERE, type KafkaContext, type Route, route, type Spread } from '../route.js';
 import { toGroup } from '../spreads.js';
 import type { TransactionCoordinator } from '../transactions/coordinator.js';
 import { askCoordinator, serveTransactionSteps } from '../transactions/requests.js';
@@ -58,8 +58,7 @@ export function initRoute(coordinator: TransactionCoordinator): Route {
         );
     },
     {
-      split: (request, { ofGroup, self }) =>
-        new Map([[request.transactionalId === null ? self : ofGroup(request.transactionalId), request]]),
+      split: (request, { ofGroup }) => new Map([[request.transactionalId === null ? HERE : ofGroup(request.transactionalId), request]]),
       join: ([answer]) => answer,
     },
   );

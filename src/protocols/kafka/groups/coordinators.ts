@@ -31,8 +31,7 @@ export class Coordinators implements ConsumerGroups {
     this.topics = topics;
     this.patterns = new TopicPatterns(topics);
     this.groupsMax = groupsMax;
-    const homes = journal.groups.filter(({ id }) => !journal.isVolatile(id));
-    const byHome = leadership.add((log) => new Coordinator(context, log, topics, () => this.#admitGroup()), homes);
+    const byHome = leadership.add((log) => new Coordinator(context, log, topics, () => this.#admitGroup()), 'on-disk');
     this.#byHome = byHome;
     this.offsets = {
       isHere: (id) => byHome.has(homeOf(journal, id)),

@@ -7,7 +7,7 @@ type Fetch = typeof FETCH.definition;
 interface FetchPart extends Omit<Fetch, 'key' | 'name' | 'response'> {
   readonly key: number;
   readonly name: string;
-  readonly response: Fetch['response'] & { readonly shard: 'int32'; readonly availableBytes: 'int32' };
+  readonly response: Fetch['response'] & { readonly availableBytes: 'int32' };
 }
 
 /** A Fetch of the partitions of one shard. `availableBytes` counts towards `minBytes`, and includes what did not fit into the response. */
@@ -15,5 +15,5 @@ export const FETCH_PART: Api<FetchPart> = new Api<FetchPart>({
   ...FETCH.definition,
   key: 10_101,
   name: 'FetchPart',
-  response: { ...FETCH.definition.response, shard: 'int32', availableBytes: 'int32' },
+  response: { ...FETCH.definition.response, availableBytes: 'int32' },
 });

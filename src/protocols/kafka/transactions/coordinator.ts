@@ -16,11 +16,10 @@ export class TransactionCoordinator {
   readonly #homes: ReadonlyMap<GroupId, TransactionalIds>;
 
   constructor(kafka: KafkaContext) {
-    const { journal, leadership } = kafka.broker;
+    const { leadership } = kafka.broker;
     this.#kafka = kafka;
     const hasRoom = (): boolean => [...this.#homes.values()].reduce((sum, { size }) => sum + size, 0) < IDS_MAX;
-    const logs = journal.groups.filter(({ id }) => !journal.isVolatile(id));
-    this.#homes = leadership.add((log) => new TransactionalIds(kafka, log, hasRoom), logs);
+    this.#homes = leadership.add((log) => new TransactionalIds(kafka, log, hasRoom), 'on-disk');
   }
 
   /** The result must not be kept, because it ends with the lead of its group. */

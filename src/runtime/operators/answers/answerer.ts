@@ -3,6 +3,7 @@ import type { AnyQuestion, Question } from '../../../admin/questions/question.js
 import type { Clock } from '../../../base/clock.js';
 import type { ShardId } from '../../../broker/model.js';
 import type { OperatorAnswer, OperatorAsk, OperatorQuestionName } from '../../../broker/operator/questions.js';
+import type { GroupId, StreamId } from '../../../journal/ports.js';
 import type { Command, CommandOutcome } from '../../../metadata/catalogue/commands.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { ShardAnswers, ShardQuestion } from '../../shard/questions.js';
@@ -16,6 +17,9 @@ export interface AskedNode {
   readonly shardCount: number;
   readonly clock: Clock;
   readonly catalogue: CatalogueReader;
+  /** The shard that leads a log group, and the one that has a partition. */
+  shardOfGroup(group: GroupId): ShardId;
+  shardOfPartition(stream: StreamId, partition: number): ShardId;
   /** To the broker engines of all shards that answer. */
   askAll<N extends OperatorQuestionName>(name: N, ask: OperatorAsk<N>): Promise<Heard<OperatorAnswer<N>>>;
   /** @throws BrokerError RMQ-1024 if it does not answer. */

@@ -40,7 +40,8 @@ async function follow(node: AskedNode, ask: FollowAsk): Promise<FollowAnswer> {
   try {
     if (begun.bodies.some(([, { isFollowed }]) => !isFollowed))
       throw new BrokerError('RMQ-1024', '(too many messages are being followed; try again in a few seconds)');
-    const owner = begun.bodies.find(([, body]) => body.owner !== null)?.[1].owner ?? null;
+    const logGroup = begun.bodies.find(([, body]) => body.logGroup !== null)?.[1].logGroup ?? null;
+    const owner = logGroup === null ? null : node.shardOfGroup(logGroup);
     const message = { ...{ tenant, topic, payload, qos, retain }, expirySeconds: 0, contentType: '', userProperties: [] };
     const published = owner === null ? await node.askAny('follow-publish', message) : await node.askOne(owner, 'follow-publish', message);
     const { outcome } = published;

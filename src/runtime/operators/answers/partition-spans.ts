@@ -19,10 +19,11 @@ export class PartitionSpans {
     const found = new PartitionSpans();
     const byShard = new Map<ShardId, PartitionName[]>();
     const asked = new Set<PartitionKey>();
-    for (const { owner, stream, partition } of places) {
+    for (const { stream, partition } of places) {
       const key = partitionKeyOf(stream, partition);
       if (asked.has(key)) continue;
       asked.add(key);
+      const owner = node.shardOfPartition(stream, partition);
       const names = byShard.get(owner);
       if (names === undefined) byShard.set(owner, [[stream, partition]]);
       else names.push([stream, partition]);

@@ -6,7 +6,7 @@ import { topicOfDottedName } from '../../../broker/streams/topic-name.js';
 import type { PageRecord } from '../../shard/questions.js';
 
 /** Where partitions are does not matter here. */
-const ANYWHERE = { groupOf: () => 0, ownerOf: () => 0 };
+const ANYWHERE = { groupOf: () => 0 };
 
 /** Topics of records, as broker/publish/hand-out.ts has them. */
 export class RecordTopics {

@@ -11,7 +11,7 @@ const SESSION_MS = 10_000;
 
 /** One life of a shard with the group `g`. */
 class Life extends ShardRig {
-  readonly groups: ClassicGroups = new ClassicGroups(this.context, this.context.journal.groups[0]);
+  readonly groups: ClassicGroups = new ClassicGroups(this.context, this.journal.journal.groups[0]);
 
   get group(): ClassicGroup {
     return this.groups.open('g');

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SharedGroups } from '../../../src/broker/routes/shared-groups.js';
 import { Subscription } from '../../../src/broker/routes/subscription.js';
 import type { SharedPolicies, SharedStrategy } from '../../../src/broker/shared/ports.js';
-import { SharedGroups } from '../../../src/broker/shared/shared-groups.js';
 import { optionsOf } from '../naive-matcher.js';
-import { EasyChoice } from './easy-choice.js';
+import { EasyChoice } from '../shared/easy-choice.js';
 
 function member(name: string, key: string): Subscription<string> {
   return new Subscription(name, key, optionsOf({ qos: 1 }));

@@ -2,9 +2,9 @@ import { assert } from '../../base/assert.js';
 import { SeededRandom } from '../../base/random.js';
 import type { Receiver, ShardId } from '../model.js';
 import type { SharedGroup as SharedGroupPort } from '../ports.js';
-import { MergedReceiver, type Subscription } from '../routes/subscription.js';
-import { affinity } from './affinity.js';
-import type { SharedChoice, SharedPolicy } from './ports.js';
+import { affinity } from '../shared/affinity.js';
+import type { SharedChoice, SharedPolicy } from '../shared/ports.js';
+import { MergedReceiver, type Subscription } from './subscription.js';
 
 const NOBODY = -1;
 

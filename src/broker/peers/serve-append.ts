@@ -4,11 +4,11 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { LogTarget, ShardId } from '../model.js';
 import type { AppendRequest, Route } from '../ports.js';
-import { stage } from './answer-run.js';
-import { APPENDED } from './appended.js';
-import { appendHere } from './log-publish.js';
-import { finish } from './settle.js';
-import { routeOf } from './spread.js';
+import { stage } from '../publish/answer-run.js';
+import { APPENDED } from '../publish/appended.js';
+import { appendRun } from '../publish/log-publish.js';
+import { finish } from '../publish/settle.js';
+import { routeOf } from '../publish/spread.js';
 
 /** A run of another shard's client for a log of ours. */
 export function onAppend(context: ShardContext, from: ShardId, request: AppendRequest): void {
@@ -37,7 +37,7 @@ export function onAppend(context: ShardContext, from: ShardId, request: AppendRe
   if (target === null) {
     pending.users += 1;
     finish(context, pending, route === null ? APPENDED.failed : APPENDED.returned);
-  } else appendHere(context, pending, target, request.version === 5 && request.count === 1);
+  } else appendRun(context, pending, target, request.version === 5 && request.count === 1);
 }
 
 /** The partition that the publisher's shard chose, which may not have heard of the latest change of streams. Null if its stream has been deleted. */

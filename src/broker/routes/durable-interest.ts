@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.js';
 import type { ShardId } from '../model.js';
-import { Interest } from '../routes/interest.js';
+import { Interest } from './interest.js';
 
 export interface DurableInterestMessage {
   readonly kind: 'durable-interest';

@@ -1,28 +1,16 @@
 import { assert } from '../../base/assert.js';
 import type { Receiver, ShardId } from '../model.js';
-import type { Subscription } from '../routes/subscription.js';
-import { TopicTrie } from '../routes/topic-trie.js';
-import type { SharedChoice, SharedPolicies } from './ports.js';
+import type { SharedChoice, SharedPolicies } from '../shared/ports.js';
+import { partsOfShared } from '../shared/shared-keys.js';
 import { SharedGroup } from './shared-group.js';
-
-const PREFIX = '$share/';
+import type { Subscription } from './subscription.js';
+import { TopicTrie } from './topic-trie.js';
 
 /** By turns, and kept only for members that outlive their connection. */
 export const BY_TURNS: SharedPolicies = () => ({
   ...{ strategy: 'round-robin', isDurable: false, keepMs: 0 },
   ...{ messagesMax: Number.MAX_SAFE_INTEGER, bytesMax: Number.MAX_SAFE_INTEGER },
 });
-
-/** `$share/<group>/<filter>` (MQTT 5.0 §4.8.2), whose group and filter the protocol checked. */
-export function isShared(filter: string): boolean {
-  return filter.startsWith(PREFIX);
-}
-
-/** `<group>/<filter>` apart. */
-export function partsOfShared(shared: string): { readonly group: string; readonly filter: string } {
-  const slash = shared.indexOf('/', PREFIX.length);
-  return { group: shared.slice(PREFIX.length, slash), filter: shared.slice(slash + 1) };
-}
 
 /** Groups whose load is counted in one tick. */
 const LOADS_PER_TICK = 512;

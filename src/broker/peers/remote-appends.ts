@@ -1,0 +1,93 @@
+import { assert } from '../../base/assert.js';
+import type { GroupId } from '../../journal/ports.js';
+import type { PendingRun } from '../clients/pending-runs.js';
+import type { ShardContext } from '../context.js';
+import type { LogTarget, ShardId } from '../model.js';
+import { type AppendRequest, NO_PUBLISHER } from '../ports.js';
+import { APPENDED, type Appended } from '../publish/appended.js';
+import { holdRun } from '../publish/held-runs.js';
+import { appendRun } from '../publish/log-publish.js';
+import { drop, finish } from '../publish/settle.js';
+import { tellAppended } from '../publish/tell-appended.js';
+import { NO_NUMBER } from '../tenants/tenants.js';
+import type { AppendLink } from './run-ports.js';
+
+/** Sends runs to the log groups that other shards lead. They have a link of their own, because a request would be encoded. */
+export class RemoteAppends implements AppendLink {
+  readonly #context: ShardContext;
+  readonly #ownerOf: (group: GroupId) => ShardId;
+  /** By ticket, oldest first. */
+  readonly #unanswered = new Map<number, PendingRun>();
+  readonly #request: AppendRequest = {
+    ...{ ticket: 0, tenant: 0, topic: 0, generation: 0, version: 4, count: 0, publisher: NO_PUBLISHER, publisherHash: 0 },
+    ...{ stream: 0, partition: 0, session: 0, own: 0, isForOwn: false, orderUs: 0 },
+    ...{ space: 0, bytes: new Uint8Array(0), offset: 0, length: 0 },
+  };
+
+  constructor(context: ShardContext, ownerOf: (group: GroupId) => ShardId) {
+    this.#context = context;
+    this.#ownerOf = ownerOf;
+  }
+
+  send(pending: PendingRun, target: LogTarget): void {
+    pending.users += 1;
+    this.#ask(pending, target);
+  }
+
+  onAnswer(ticket: number, outcome: Appended): void {
+    const context = this.#context;
+    const pending = this.#unanswered.get(ticket);
+    if (pending === undefined) return; // Its leader died and was given up.
+    this.#unanswered.delete(ticket);
+    if (outcome === APPENDED.returned) {
+      holdRun(context, pending, 'returned', appendRun);
+      drop(context, pending);
+      return;
+    }
+    if (context.live !== null && outcome === APPENDED.durable) tellAppended(context, pending);
+    finish(context, pending, outcome);
+  }
+
+  /**
+   * A shard was replaced, and what it had not answered may be in its log or not. Its successor is asked again, as a client would that hears
+   * nothing: at least once is kept. Not so where once is promised: those publishers hear that it is not known.
+   */
+  onShardReplaced(shard: ShardId): void {
+    for (const [ticket, pending] of [...this.#unanswered]) {
+      const { target } = pending;
+      if (target === null || this.#ownerOf(target.group) !== shard) continue;
+      this.#unanswered.delete(ticket);
+      if (pending.isPassing || (pending.ackQos === 2 && pending.sessionUid === 0)) finish(this.#context, pending, APPENDED.failed);
+      else this.#ask(pending, target);
+    }
+  }
+
+  #ask(pending: PendingRun, target: LogTarget): void {
+    const context = this.#context;
+    const request = this.#request;
+    const { slab } = pending;
+    assert(slab !== null, 'the frames are staged');
+    const ticket = context.takeTicket();
+    pending.ticket = ticket;
+    this.#unanswered.set(ticket, pending);
+    request.ticket = ticket;
+    request.tenant = pending.tenant?.number ?? NO_NUMBER;
+    request.topic = pending.topic;
+    request.generation = pending.generation;
+    request.version = pending.version;
+    request.count = pending.count;
+    request.publisher = pending.connection === null ? -1 : pending.connection.id;
+    request.publisherHash = pending.publisherHash;
+    request.stream = target.stream;
+    request.partition = target.partition;
+    request.session = pending.sessionUid;
+    request.own = pending.own;
+    request.isForOwn = pending.isForOwn;
+    request.orderUs = pending.orderUs;
+    request.bytes = slab.bytes;
+    request.offset = pending.offset;
+    request.length = pending.length;
+    const leader = this.#ownerOf(target.group);
+    if (!context.runLinks.append(leader, request) && pending.connection !== null) context.linkWaiters.hold(pending.connection, leader);
+  }
+}

@@ -1,0 +1,17 @@
+import type { Connection } from '../clients/connection.js';
+import type { PendingRun } from '../clients/pending-runs.js';
+import type { LogTarget, ShardId } from '../model.js';
+import type { Appended } from '../publish/appended.js';
+
+/** The way of runs into the log groups that other shards lead. */
+export interface AppendLink {
+  send(pending: PendingRun, target: LogTarget): void;
+  onAnswer(ticket: number, outcome: Appended): void;
+  onShardReplaced(shard: ShardId): void;
+}
+
+/** Holds publishers back while the link to a shard is congested. */
+export interface LinkThrottle {
+  hold(connection: Connection, shard: ShardId): void;
+  release(shard: ShardId): void;
+}

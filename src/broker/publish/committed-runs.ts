@@ -1,0 +1,73 @@
+import { assert } from '../../base/assert.js';
+import type { GroupLog } from '../../journal/ports.js';
+import { HISTOGRAM } from '../../telemetry/metrics/histogram.js';
+import { topicBytesOf } from '../../wire/frame/frame.js';
+import type { PendingRun } from '../clients/pending-runs.js';
+import type { ShardContext } from '../context.js';
+import { APPENDED } from './appended.js';
+import { noteLateRun } from './late-appends.js';
+import { finish } from './settle.js';
+import { routeOf, spread } from './spread.js';
+
+/* What becomes of the runs that wait for a commit. */
+
+/** Some groups have made the commit durable: their runs are delivered and acknowledged, in order. */
+export function onCommitted(context: ShardContext, commit: number): void {
+  for (let next = context.pending.takeDurable(commit); next !== null; ) {
+    const pending: PendingRun = next;
+    next = pending.next;
+    pending.next = null;
+    if (pending.slab !== null) deliverPending(context, pending);
+    finish(context, pending, APPENDED.durable);
+  }
+  const latencyMs = context.commitTimes.take(commit);
+  if (latencyMs >= 0) context.metrics.observe(HISTOGRAM.publishLatency, latencyMs);
+}
+
+/**
+ * The group has been reopened, so its runs that still wait were never stored.
+ * @returns a function that refuses them. They are taken out first, because the group's new roles may append more.
+ */
+export function takeLostRuns(context: ShardContext, log: GroupLog, why: 'full' | 'failed'): () => void {
+  let next = context.pending.takeAllOf(log);
+  return () => {
+    while (next !== null) {
+      const pending: PendingRun = next;
+      next = pending.next;
+      pending.next = null;
+      finish(context, pending, why === 'full' ? APPENDED.full : APPENDED.failed);
+    }
+  };
+}
+
+/** Delivers a run to the subscribers of all shards. */
+export function deliverPending(context: ShardContext, pending: PendingRun): void {
+  const { slab, batch, from, publisher, tenant } = pending;
+  assert(slab !== null && tenant !== null, 'what is delivered is staged, and has a tenant');
+  let { topic } = pending;
+  if (context.transport.topicGenerations[topic] !== pending.generation) {
+    // The topic's number was given to another one meanwhile.
+    topic = context.transport.internTopic(topicBytesOf(slab.bytes, pending.offset));
+  }
+  const run = context.run;
+  run.set(slab.space, slab.bytes, pending.offset, pending.length, pending.count, pending.version);
+  if (batch !== null) {
+    run.logGroup = batch.partition.group.id;
+    run.sequence = batch.baseSequence + pending.recordIndex;
+    run.orderUs = pending.orderUs;
+  }
+  run.publisherHash = pending.publisherHash;
+  const { connection } = pending;
+  const isHere = connection !== null && connection.session === pending.session;
+  if (isHere) {
+    run.connection = connection.id;
+    run.session = pending.session;
+  } else {
+    run.session = pending.session; // Also if its client has another connection by now.
+    run.publisherFront = from;
+    run.publisher = publisher;
+  }
+  const route = routeOf(context, tenant, topic);
+  if (batch !== null && route.isIndexed && route.log?.group !== run.logGroup) noteLateRun(context, route);
+  spread(context, isHere ? connection : null, topic, route);
+}
