@@ -50,6 +50,7 @@ import { handleCopies } from './publish/store-copy.js';
 import { handleMarks } from './publish/transactions.js';
 import { ForwardedRuns } from './pushes/forwarded-runs.js';
 import { LivePushes } from './pushes/live-pushes.js';
+import { PushDrain } from './pushes/push-drain.js';
 import { PushMarker } from './pushes/push-marker.js';
 import { serveMissed } from './pushes/serve-missed.js';
 import type { ClientQuota } from './quotas/client-quotas.js';
@@ -136,6 +137,7 @@ export class BrokerEngine {
     this.#pushes = new LivePushes(context);
     this.#forwarded = new ForwardedRuns(context, this.#pushes);
     this.#marks = new PushMarker(context);
+    new PushDrain(context.peers, [...context.led.keys()]);
     serveMissed(context, parts.streams);
     serveBatches(context);
     serveDelays(context);

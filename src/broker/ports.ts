@@ -148,7 +148,7 @@ export interface ForwardedRun {
   /** Where the records are: the group, and the sequence of the first. NOT_LOGGED and 0 if nowhere. */
   logGroup: number;
   sequence: number;
-  /** When it came, by the clock that all shards share (base/arrival-clock.ts); 0: it is not logged. */
+  /** When it came, by the clock that all shards share (base/arrival-clock.ts); 0 if it did not pass a log group. */
   orderUs: number;
   /** The frames. `space` is the receiver's number of the memory; the sender leaves it alone. */
   space: number;

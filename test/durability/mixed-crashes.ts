@@ -27,6 +27,9 @@ const PATIENCE = 3;
 /** How fast the plan's clock runs while the last readers listen for what the broker has kept. */
 const INSPECTION_SPEED = 0.25;
 
+/** A crash or a refusal may cut any one change of streams or transaction short, and a history needs some that completed. */
+const STEPS_OF_KIND_MIN = 5;
+
 export interface CrashReport {
   readonly findings: readonly Finding[];
   readonly history: History;
@@ -36,7 +39,8 @@ export interface CrashReport {
 export function drawCrashPlan(seed: number, crashes: number): Plan {
   const plan = drawPlan(seed, { faults: ['hop', 'change-stream'], shards: null });
   const changes = plan.steps.filter(({ kind }) => kind === 'change-stream');
-  if (changes.length === 0 || !plan.steps.some(({ kind }) => kind === 'transact')) return drawCrashPlan(seed + 1, crashes);
+  const transactions = plan.steps.filter(({ kind }) => kind === 'transact');
+  if (Math.min(changes.length, transactions.length) < STEPS_OF_KIND_MIN) return drawCrashPlan(seed + 1, crashes);
   const random = new SeededRandom(seed);
   const work = plan.steps.filter(({ kind }) => kind === 'publish' || kind === 'produce' || kind === 'transact');
   // Whether a DISCONNECT is read before the client's next CONNECT depends on how busy the machine is.

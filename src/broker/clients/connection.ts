@@ -24,6 +24,8 @@ export abstract class Connection implements ObservedConnection {
   /** Tag of the listener that it came by, for its gauge. */
   readonly listener: number;
   phase: Phase = 'waiting';
+  /** When it was opened (base/arrival-clock.ts). A run that came earlier is from a predecessor with the same `id`. */
+  openedUs: number = Number.POSITIVE_INFINITY;
   /** Of its protocol. */
   abstract readonly version: number;
   /** 100 ms ticks of silence after which the client counts as dead; 0: it may be silent for ever. */

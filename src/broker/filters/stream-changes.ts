@@ -2,6 +2,7 @@ import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
 import type { Homes } from '../homes/ports.js';
 import type { Leads } from '../leadership/ports.js';
 import type { GroupRequests, RequestKind } from '../peers/ports.js';
+import { DRAIN_PUSHES } from '../pushes/ports.js';
 import type { SharedQueueOwner } from '../shared/ports.js';
 import type { ShardFilters } from './shard-filters.js';
 import { Stalls } from './stalls.js';
@@ -30,8 +31,8 @@ interface Host {
 
     prepared   The catalogue has the change. Each shard holds publishes to the topics that move (publish/held-runs.ts), and the old groups
                take what is already on its way. Each home has its filters and queues watched in the new groups.
-    active     Every home has reported that this is committed, and the old groups have committed the shard's earlier appends. The shard
-               notes the revision, and the held publishes go to the new groups.
+    active     Every home has reported that this is committed, and so are its shard's earlier appends. Then the fronts have delivered
+               those. The shard notes the revision, and the held publishes go to the new groups.
 
   A shard that starts with another revision than the one it noted does not know which topics move, so all wait. That resumes a change after
   a crash. It also gives data of format 8 and before its rows before the first append.
@@ -47,6 +48,9 @@ export class StreamChanges {
   /** Work that waits until this shard has heard of a revision. */
   #unheard: { readonly revision: number; readonly run: () => void }[] = [];
   readonly #awaitingActive: (() => void)[] = [];
+  /** The groups have committed what this shard appended before it heard of this revision, and the reports that wait for that. */
+  #flushedRevision = -1;
+  #unflushed: { readonly revision: number; readonly run: () => void }[] = [];
   /** The homes that this shard leads. */
   readonly #homes: readonly GroupLog[];
 
@@ -106,21 +110,18 @@ export class StreamChanges {
         () => answer(revision),
         () => {},
       );
-    watches.whenAllCommitted(() => homes.whenTold(home, commit));
+    this.#whenFlushed(revision, () => watches.whenAllCommitted(() => homes.whenTold(home, commit)));
   }
 
-  /** Makes the latest revision active when the homes have prepared it, and the groups have committed this shard's earlier appends. */
+  /** Makes the latest revision active when the homes have prepared it, and subscribers have what was appended before. */
   #activate(done: () => void): void {
     const { broker, peers } = this.#context;
-    const { versions, groupsOnDisk } = broker.filters;
+    const { versions } = broker.filters;
     const { revision } = versions;
     const endWait = this.stalls.wait(() => {
       this.isStalled = true;
     });
-    let open = groupsOnDisk.length + 1;
-    const settle = (): void => {
-      open -= 1;
-      if (open > 0) return;
+    const activate = (): void => {
       endWait();
       if (versions.activate(revision)) {
         if (versions.isSettled) this.isStalled = false;
@@ -131,9 +132,28 @@ export class StreamChanges {
       }
       done();
     };
+    const drain = (): void => {
+      const settle = afterCalls(peers.leaders.length, activate);
+      for (const leader of peers.leaders) peers.ask(DRAIN_PUSHES, leader, null, settle);
+    };
+    this.#flush(revision);
+    this.#askHomes(() => this.#whenFlushed(revision, drain));
+  }
+
+  #flush(revision: number): void {
+    const { broker, peers } = this.#context;
+    const { groupsOnDisk } = broker.filters;
+    const settle = afterCalls(groupsOnDisk.length, () => {
+      this.#flushedRevision = Math.max(this.#flushedRevision, revision);
+      for (const waiting of this.#unflushed.splice(0)) this.#whenFlushed(waiting.revision, waiting.run);
+    });
     const nothing = { home: 0, filters: [], formerFilters: [], queues: [], awaitsCommit: true };
     for (const group of groupsOnDisk) peers.ask(WATCH, group, nothing, settle);
-    this.#askHomes(settle);
+  }
+
+  #whenFlushed(revision: number, run: () => void): void {
+    if (this.#flushedRevision >= revision) run();
+    else this.#unflushed.push({ revision, run });
   }
 
   #askHomes(done: () => void): void {
@@ -163,6 +183,16 @@ export class StreamChanges {
     this.#unheard = [];
     for (const { revision, run } of waiting) this.#whenHeard(revision, run);
   }
+}
+
+/** @returns a function whose last call, of so many, runs `done`. With a count of 0 it runs at once. */
+function afterCalls(count: number, done: () => void): () => void {
+  let open = count;
+  if (open === 0) done();
+  return () => {
+    open -= 1;
+    if (open === 0) done();
+  };
 }
 
 function readActive(home: GroupLog): number | null {

@@ -104,14 +104,15 @@ export function resumeByMeter(context: ShardContext, untilMs: number): void {
   });
 }
 
+/** A connection may be held back when it has already closed. Its `id` may be another connection's by then. */
 export function pause(context: ShardContext, connection: Connection): void {
   connection.pauses += 1;
-  if (connection.pauses === 1) context.commands.pauseReading(connection.id);
+  if (connection.pauses === 1 && connection.phase !== 'closing') context.commands.pauseReading(connection.id);
 }
 
 export function resume(context: ShardContext, connection: Connection): void {
   connection.pauses -= 1;
-  if (connection.pauses === 0 && connection.phase === 'connected') context.commands.resumeReading(connection.id);
+  if (connection.pauses === 0 && connection.phase !== 'closing') context.commands.resumeReading(connection.id);
 }
 
 /** A number that changes whenever the session's client took or acknowledged something. */

@@ -54,8 +54,8 @@ export function deliverPending(context: ShardContext, pending: PendingRun): void
   if (batch !== null) {
     run.logGroup = batch.partition.group.id;
     run.sequence = batch.baseSequence + pending.recordIndex;
-    run.orderUs = pending.orderUs;
   }
+  run.orderUs = pending.orderUs;
   run.publisherHash = pending.publisherHash;
   const { connection } = pending;
   const isHere = connection !== null && connection.session === pending.session;

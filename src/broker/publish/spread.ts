@@ -64,12 +64,13 @@ function spreadShared(
   const choice = context.memberChoice;
   choice.ask(route.topic, topicHash, run.session === null ? run.publisherHash : publisherHashOf(run.session), run.qos);
   const { space, bytes, offset, length, count, version, connection: publisher, session, publisherFront, publisher: remote } = run;
-  const { logGroup, sequence, qos } = run;
+  const { logGroup, sequence, qos, orderUs } = run;
   const restore = (): void => {
     run.connection = publisher;
     run.session = session;
     run.publisherFront = publisherFront;
     run.publisher = remote;
+    run.orderUs = orderUs;
   };
   let position = offset;
   for (let i = 0; i < count; i += 1) {

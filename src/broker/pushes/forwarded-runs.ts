@@ -33,7 +33,7 @@ export class ForwardedRuns {
     run.sequence = forwarded.sequence;
     run.orderUs = forwarded.orderUs;
     const connection = publisher < 0 ? null : context.connections[publisher];
-    if (connection !== null && connection !== undefined) {
+    if (connection !== null && connection !== undefined && connection.openedUs < forwarded.orderUs) {
       run.connection = connection.id;
       run.session = connection.session;
     }

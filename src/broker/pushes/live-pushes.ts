@@ -4,7 +4,7 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { Route } from '../ports.js';
 import { deliverMissed, endReceiversOf } from './deliver-missed.js';
-import { type MissedPage, PUSH_MARKS, type PushMarks, READ_MISSED } from './ports.js';
+import { AWAIT_CATCH_UP, type MissedPage, PUSH_MARKS, type PushMarks, READ_MISSED } from './ports.js';
 import { PushPosition } from './push-position.js';
 
 /** A front gives up when it is so many records behind in one group, or has been reading for so long. */
@@ -25,11 +25,17 @@ export class LivePushes {
   /** A group is missing until its first mark, which comes before the leader confirms any subscription. */
   readonly #positions = new Map<GroupId, PushPosition>();
   readonly #behind = new Map<GroupId, CatchUp>();
+  /** Leaders that wait until this front has caught up with their groups. */
+  #awaited: { readonly groups: readonly GroupId[]; readonly answer: (isCaughtUp: true) => void }[] = [];
 
   constructor(context: ShardContext) {
     const { peers, journal } = context;
     this.#context = context;
     peers.serveFront(PUSH_MARKS, (marks) => this.#onMarks(marks));
+    peers.serveFront(AWAIT_CATCH_UP, (groups, answer) => {
+      this.#awaited.push({ groups, answer });
+      this.#answerAwaited();
+    });
     peers.onPushesDropped((groups) => this.#fallBehind(groups));
     peers.onNewLeader({
       before: (groups) => {
@@ -58,6 +64,15 @@ export class LivePushes {
   /** Asks again where the leader could not read. */
   onTick(): void {
     for (const [group, catchUp] of this.#behind) this.#ask(group, catchUp);
+  }
+
+  #answerAwaited(): void {
+    const awaited = this.#awaited;
+    this.#awaited = [];
+    for (const one of awaited) {
+      if (one.groups.some((group) => this.#behind.has(group))) this.#awaited.push(one);
+      else one.answer(true);
+    }
   }
 
   #onMarks({ atMs, groups }: PushMarks): void {
@@ -103,6 +118,7 @@ export class LivePushes {
     position.isBehind = false;
     position.mark(page.end, lag > 0 ? context.nowMs : position.markedAtMs);
     this.#behind.delete(group);
+    this.#answerAwaited();
     if (lag <= 0) return;
     const connections = endReceiversOf(context, group);
     const fields = { group, records: lag, connections };

@@ -33,3 +33,9 @@ export const PUSH_MARKS: FrontKind<PushMarks, never> = { name: 'push-marks' };
 
 /** Asks for the records from a sequence on that the leader would push to the front. */
 export const READ_MISSED: RequestKind<Sequence, MissedPage> = { name: 'read-missed', whenLeadEnds: 'unknown' };
+
+/** The answer says that every front has delivered what the leader had pushed, or would have pushed, when it got the request. */
+export const DRAIN_PUSHES: RequestKind<null, true> = { name: 'drain-pushes', whenLeadEnds: 'ask-again' };
+
+/** The front answers when it is behind in none of these groups. */
+export const AWAIT_CATCH_UP: FrontKind<readonly GroupId[], true> = { name: 'await-catch-up' };

@@ -85,6 +85,7 @@ export class MqttEngine implements ProtocolEngine, Protocol {
   onOpen(connection: ConnectionId, listenerTag: number): void {
     const context = this.#context;
     const opened = new MqttConnection(context, connection, Math.min(listenerTag, LISTENERS_MAX - 1));
+    opened.openedUs = context.shard.arrivals.next();
     put(context.connections, opened);
     put(context.shard.connections, opened);
     context.shard.rates.begin(connection, context.shard.clock.monotonicMs());

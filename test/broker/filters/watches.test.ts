@@ -9,6 +9,8 @@ import { PAGE_FILTERS_MAX } from '../../../src/broker/filters/watch-requests.js'
 import { Watches } from '../../../src/broker/filters/watches.js';
 import { Leadership } from '../../../src/broker/leadership/leadership.js';
 import { Peers } from '../../../src/broker/peers/peers.js';
+import { AWAIT_CATCH_UP } from '../../../src/broker/pushes/ports.js';
+import { PushDrain } from '../../../src/broker/pushes/push-drain.js';
 import type { StreamDefinition } from '../../../src/broker/streams/definition.js';
 import { StreamResolver } from '../../../src/broker/streams/stream-resolver.js';
 import type { GroupId, GroupLog } from '../../../src/journal/ports.js';
@@ -57,6 +59,8 @@ class FilterRig {
       send: (_to, message) => peers.onMessage(0, message),
       takeTicket: () => ++ticket,
     });
+    new PushDrain(peers, []);
+    peers.serveFront(AWAIT_CATCH_UP, (_groups, answer) => answer(true));
     const leadership = new Leadership(journal.groups);
     const broker = { filters: this.filters, queues: { missingParts: () => [] } };
     const host = { broker, journal, peers, leadership, nowMs: 0, later: (run: () => void) => this.#later.push(run) };

@@ -57,12 +57,20 @@ function listen(world: World, name: string, { filter = 't/#', atMs = 500, qos = 
   return heard;
 }
 
+const playWith = (steps: readonly Step[], ...wishes: Wish[]) => play(5, steps, wishes);
+/** A commit takes so long that clients can come and go meanwhile. */
+const playSlowly = (steps: readonly Step[], ...wishes: Wish[]) => play(300, steps, wishes);
+
 /** Plays the steps with some listeners for each wish. @returns what they heard, and the names of the messages that were sent. */
-async function playWith(steps: readonly Step[], ...wishes: Wish[]): Promise<{ heard: Heard[][]; sent: string[]; events: string[] }> {
+async function play(
+  flushMs: number,
+  steps: readonly Step[],
+  wishes: Wish[],
+): Promise<{ heard: Heard[][]; sent: string[]; events: string[] }> {
   const connects = WRITERS.map((client): Step => ({ kind: 'connect', client, atMs: 500 }));
   const plan: Plan = {
     seed: 1,
-    setup: { shards: SHARDS.length, lanes: SHARDS.length, flushMs: 5, segmentBytes: 2 ** 27, cacheBytes: 2 ** 20 },
+    setup: { shards: SHARDS.length, lanes: SHARDS.length, flushMs, segmentBytes: 2 ** 27, cacheBytes: 2 ** 20 },
     profiles: Object.fromEntries(WRITERS.map((name) => [name, WRITER])),
     steps: [...connects, ...steps].sort((a, b) => a.atMs - b.atMs),
   };
@@ -118,6 +126,28 @@ test('live pushes: what a full link dropped comes later, but not to those who su
   const { heard, sent } = await playWith([...publishAt(1000), ...fillLinks(1002, 500)], {}, { atMs: 1300 });
   for (const { payloads } of heard[0]) assert.deepEqual(payloads.sort(), sent);
   for (const { payloads, isClosed } of heard[1]) assert.deepEqual([payloads, isClosed], [[], false]);
+});
+
+test('live pushes: messages that a full link dropped are not overtaken when their topic moves to another log group', async () => {
+  const change: Step = { kind: 'change-stream', stream: 'mqtt', filters: null, addedPartitions: 3, atMs: 1050 };
+  const first = publishAt(1000);
+  const steps: Step[] = [...first, { kind: 'full-link', shard: 0, forMs: 500, atMs: 1002 }, change, ...publishAt(1200)];
+  const { heard } = await playWith(steps, {});
+  for (const { payloads } of heard[0]) {
+    const rounds = payloads.map((name) => (Number(name.split('.')[1]) <= TOPICS.length ? 1 : 2));
+    assert.equal(rounds.filter((round) => round === 1).length, first.length);
+    // A topic that stays in its group does not wait for the others, so only the two messages of one writer and topic are compared.
+    for (const [at, name] of payloads.entries()) {
+      const [writer, number] = name.split('.');
+      if (rounds[at] === 2) assert.ok(payloads.indexOf(`${writer}.${Number(number) - TOPICS.length}`) < at, name);
+    }
+  }
+});
+
+test('live pushes: a client with No Local gets the messages of a closed connection whose number it has taken over', async () => {
+  const leave = WRITERS.map((client): Step => ({ kind: 'hop', client, how: 'close', awayMs: 2000, atMs: 3001 }));
+  const { heard, sent } = await playSlowly([...publishAt(3000), ...leave], { noLocal: true, atMs: 3010 });
+  for (const { payloads } of heard[0]) assert.deepEqual(payloads.sort(), sent);
 });
 
 test('live pushes: Kafka records that no persistent session wants are recovered from their own partition', async () => {
