@@ -68,6 +68,10 @@ export class BrokerUnderTest {
     this.target = { ...this.#addressOf('mqtt'), pid: child.pid ?? 0 };
   }
 
+  get kafkaPort(): number {
+    return this.#addressOf('kafka').port;
+  }
+
   /** Publishers over TLS or WebSocket, with the authority that the broker made for itself; subscribers over plain TCP. */
   async targetOver(scheme: CarrierChoice['scheme']): Promise<Target> {
     const { host, port, path } = this.#addressOf(scheme);

@@ -24,6 +24,7 @@ const SLOW = [
   'test/auth/acl-matrix.test.ts',
   'test/auth/operations.test.ts',
   'test/bench/kafka.test.ts',
+  'test/bench/growth.test.ts',
   'test/bench/macro.test.ts',
   'test/broker/cursors/lives.test.ts',
   'test/broker/cursors/other-streams.test.ts',

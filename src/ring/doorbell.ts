@@ -39,10 +39,11 @@ export const SYSTEM_WAITS: CellWaits = {
   notify: (cells, cell) => void Atomics.notify(cells, cell),
 };
 
-/** Wakes the thread that sleeps on the cell; nothing if it is awake. Call it after publishing. Any thread. */
-export function ringDoorbell(cells: Int32Array, cell: number, waits: CellWaits = SYSTEM_WAITS): void {
-  if (Atomics.load(cells, cell) !== ASLEEP) return;
-  if (Atomics.compareExchange(cells, cell, ASLEEP, AWAKE) === ASLEEP) waits.notify(cells, cell);
+/** Wakes the thread that sleeps on the cell; nothing if it is awake. Call it after publishing. @returns whether it slept. */
+export function ringDoorbell(cells: Int32Array, cell: number, waits: CellWaits = SYSTEM_WAITS): boolean {
+  if (Atomics.load(cells, cell) !== ASLEEP || Atomics.compareExchange(cells, cell, ASLEEP, AWAKE) !== ASLEEP) return false;
+  waits.notify(cells, cell);
+  return true;
 }
 
 /** The sleeper's side of the cell; one per thread. */

@@ -23,12 +23,12 @@ export interface KafkaRequest {
 
 /** @returns whether nothing was wrong. */
 export async function runKafka({ plan, output }: KafkaRequest, screen: Screen, signal: AbortSignal): Promise<boolean> {
-  const outcome = await measure(plan, screen, signal);
+  const outcome = await measureKafka(plan, screen, signal);
   screen.out(output === 'json' ? jsonOf(plan, outcome) : formatOutcome(plan, outcome));
   return outcome.faults.length === 0;
 }
 
-async function measure(plan: KafkaPlan, screen: Screen, signal: AbortSignal): Promise<KafkaOutcome> {
+export async function measureKafka(plan: KafkaPlan, screen: Pick<Screen, 'live'>, signal: AbortSignal): Promise<KafkaOutcome> {
   const run = Math.floor(Math.random() * 2 ** 31);
   const topic = await BenchTopic.open(plan, run);
   const connectionsMax = plan.producers + topic.partitions.length + CONNECTIONS_SPARE;
@@ -66,7 +66,7 @@ async function storedSince(topic: BenchTopic, before: readonly number[], expecte
   }
 }
 
-function liveLines({ tally }: KafkaLoad, { live }: Screen): NodeJS.Timeout | undefined {
+function liveLines({ tally }: KafkaLoad, { live }: Pick<Screen, 'live'>): NodeJS.Timeout | undefined {
   if (live === null) return undefined;
   let [second, acknowledged, received] = [0, 0, 0];
   return setInterval(() => {

@@ -83,6 +83,8 @@ export class Links implements PeerLinks, RunLinks {
 
   /** Messages of a run found the way to their receivers' shard full. */
   onRunDropped: (count: number) => void = () => {};
+  /** Since they were last taken: records that came from other shards, and how often this shard woke another. */
+  readonly traffic: { records: number; wakeUps: number } = { records: 0, wakeUps: 0 };
   readonly #options: LinksOptions;
   readonly #sink: EnvelopeSink;
   readonly #stamps: SendStamps;
@@ -214,7 +216,9 @@ export class Links implements PeerLinks, RunLinks {
         } else if (rival === NO_RECORD || isLater(rival, typeWord)) rival = typeWord;
       }
       if (first === null || first.bytesRead >= RECEIVE_BYTES_MAX) break;
-      records += first.receiveBefore(rival, recordsMax - records, RECEIVE_BYTES_MAX, this.#stamps);
+      const read = first.receiveBefore(rival, recordsMax - records, RECEIVE_BYTES_MAX, this.#stamps);
+      records += read;
+      this.traffic.records += read;
     }
     return records;
   }
@@ -222,15 +226,11 @@ export class Links implements PeerLinks, RunLinks {
   /** Gives back the space of what was received. After the transport's `submit`: its commands may point into the rings. */
   release(): void {
     this.#fromMain.release(); // Main never waits for space.
-    const { cells } = this.#options.cells;
-    for (const link of this.#inbound) {
-      if (link?.release()) ringDoorbell(cells, this.#options.cells.doorbellOf(link.peer), this.#options.waits);
-    }
+    for (const link of this.#inbound) if (link?.release()) this.#wake(link.peer);
   }
 
   /** End of a turn: moves on what waits, wakes the peers that have something new, tells publishers that were held back. */
   flush(): void {
-    const { cells } = this.#options;
     for (let peer = 0; peer < this.shardCount; peer += 1) {
       const link = this.#outbound[peer];
       if (link === null) continue;
@@ -240,7 +240,7 @@ export class Links implements PeerLinks, RunLinks {
         answers.count = 0;
       }
       const isEmpty = link.pump();
-      if (link.takePublished()) ringDoorbell(cells.cells, cells.doorbellOf(peer), this.#options.waits);
+      if (link.takePublished()) this.#wake(peer);
       if (isEmpty && this.#isHeldBack[peer] === 1) {
         this.#isHeldBack[peer] = 0;
         this.onLinkRelieved(peer);
@@ -281,6 +281,11 @@ export class Links implements PeerLinks, RunLinks {
     this.#answers[peer].count = 0;
     this.onPeerReplaced(peer);
     this.flush(); // Tells publishers that were held back for the dead one.
+  }
+
+  #wake(peer: ShardId): void {
+    const { cells, waits } = this.#options;
+    if (ringDoorbell(cells.cells, cells.doorbellOf(peer), waits)) this.traffic.wakeUps += 1;
   }
 
   #fillHead(frames: ForwardedRun | AppendRequest): Int32Array {

@@ -8,6 +8,10 @@ export function setGauges({ engine, broker, links, journal, metrics }: ShardPart
   counts[COUNT.subscriptions] = broker.subscriptionCount;
   counts[COUNT.retained] = broker.retainedCount;
   counts[COUNT.linkBytesWaiting] = links.bytesWaiting;
+  counts[COUNT.linkRecords] += links.traffic.records;
+  counts[COUNT.linkWakeUps] += links.traffic.wakeUps;
+  links.traffic.records = 0;
+  links.traffic.wakeUps = 0;
   counts[COUNT.journalPendingBytes] = journal.pendingBytes;
   counts[COUNT.journalFull] = journal.state === 'full' ? 1 : 0;
 }

@@ -121,6 +121,8 @@ export const SLOT_FAMILIES: readonly SlotFamily[] = [
     help: 'Kafka requests answered with an error, including routine ones such as REBALANCE_IN_PROGRESS',
     samples: KAFKA_APIS.map(([api, key]) => [{ api }, COUNT.kafkaFailures + key] as const),
   },
+  single('robustmq_link_records_total', 'counter', 'Records that shards have sent to each other', COUNT.linkRecords),
+  single('robustmq_link_wakeups_total', 'counter', 'Times that a shard woke another one', COUNT.linkWakeUps),
   single('robustmq_sessions', 'gauge', 'Sessions of connected and offline clients', COUNT.sessions),
   single('robustmq_subscriptions', 'gauge', 'Subscriptions', COUNT.subscriptions),
   single('robustmq_retained_messages', 'gauge', 'Retained messages', COUNT.retained),

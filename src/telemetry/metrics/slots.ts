@@ -53,6 +53,9 @@ export const COUNT = {
   quotaRowsMissing: 89,
   /** What the disk has and this version could not take: sessions, messages, queues. */
   setAside: 90,
+  /** Records that came through the rings of other shards, and how often this shard woke another. */
+  linkRecords: 94,
+  linkWakeUps: 95,
   /** Row, by refusals.ts: connections that we ended. */
   connectionsEnded: 96,
   /** Rows, by the listener's tag, each by way-in.ts. */
