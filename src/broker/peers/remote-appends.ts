@@ -1,7 +1,9 @@
 import { assert } from '../../base/assert.js';
 import type { GroupId } from '../../journal/ports.js';
+import { packetIdOf } from '../../wire/frame/frame.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { ShardContext } from '../context.js';
+import { findRepeated } from '../cursors/repeated-ids.js';
 import type { LogTarget, ShardId } from '../model.js';
 import { type AppendRequest, NO_PUBLISHER } from '../ports.js';
 import { APPENDED, type Appended } from '../publish/appended.js';
@@ -18,6 +20,8 @@ export class RemoteAppends implements AppendLink {
   readonly #ownerOf: (group: GroupId) => ShardId;
   /** By ticket, oldest first. */
   readonly #unanswered = new Map<number, PendingRun>();
+  /** QoS 2 runs of persistent sessions that a dead leader may have stored. */
+  readonly #doubtful = new Set<PendingRun>();
   readonly #request: AppendRequest = {
     ...{ ticket: 0, tenant: 0, topic: 0, generation: 0, version: 4, count: 0, publisher: NO_PUBLISHER, publisherHash: 0 },
     ...{ stream: 0, partition: 0, session: 0, own: 0, isForOwn: false, orderUs: 0 },
@@ -35,17 +39,12 @@ export class RemoteAppends implements AppendLink {
   }
 
   onAnswer(ticket: number, outcome: Appended): void {
-    const context = this.#context;
     const pending = this.#unanswered.get(ticket);
     if (pending === undefined) return; // Its leader died and was given up.
     this.#unanswered.delete(ticket);
-    if (outcome === APPENDED.returned) {
-      holdRun(context, pending, 'returned', appendRun);
-      drop(context, pending);
-      return;
-    }
-    if (context.live !== null && outcome === APPENDED.durable) tellAppended(context, pending);
-    finish(context, pending, outcome);
+    const isDoubtful = this.#doubtful.size > 0 && this.#doubtful.delete(pending);
+    if (isDoubtful && outcome !== APPENDED.durable) this.#settleUnlessStored(pending, outcome);
+    else this.#settle(pending, outcome);
   }
 
   /**
@@ -57,9 +56,29 @@ export class RemoteAppends implements AppendLink {
       const { target } = pending;
       if (target === null || this.#ownerOf(target.group) !== shard) continue;
       this.#unanswered.delete(ticket);
+      if (pending.sessionUid !== 0) this.#doubtful.add(pending);
       if (pending.isPassing || (pending.ackQos === 2 && pending.sessionUid === 0)) finish(this.#context, pending, APPENDED.failed);
       else this.#ask(pending, target);
     }
+  }
+
+  /** A client that is refused uses the packet identifier again. If a group has that, it would take the next message for a repetition. */
+  #settleUnlessStored(pending: PendingRun, refusal: Appended): void {
+    const { slab, offset, sessionUid } = pending;
+    assert(slab !== null, 'the frames are staged');
+    const onFound = (isStored: boolean): void => this.#settle(pending, isStored ? APPENDED.durable : refusal);
+    findRepeated(this.#context, sessionUid, packetIdOf(slab.bytes, offset), onFound);
+  }
+
+  #settle(pending: PendingRun, outcome: Appended): void {
+    const context = this.#context;
+    if (outcome === APPENDED.returned) {
+      holdRun(context, pending, 'returned', appendRun);
+      drop(context, pending);
+      return;
+    }
+    if (context.live !== null && outcome === APPENDED.durable) tellAppended(context, pending);
+    finish(context, pending, outcome);
   }
 
   #ask(pending: PendingRun, target: LogTarget): void {

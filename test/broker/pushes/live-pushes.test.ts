@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BEHIND_MS_MAX } from '../../../src/broker/pushes/live-pushes.js';
 import { MqttLink } from '../../simulation/broker/clients/mqtt-link.js';
-import { GROUPS, type MqttProfile, type Plan, type Step } from '../../simulation/broker/plan.js';
+import { NEVER } from '../../simulation/broker/history.js';
+import { GROUPS, type Manner, type MqttProfile, type Plan, type Step } from '../../simulation/broker/plan.js';
 import { Actor, Scheduler } from '../../simulation/broker/scheduler.js';
 import { World } from '../../simulation/broker/world.js';
 
@@ -66,7 +67,7 @@ async function play(
   flushMs: number,
   steps: readonly Step[],
   wishes: Wish[],
-): Promise<{ heard: Heard[][]; sent: string[]; events: string[] }> {
+): Promise<{ heard: Heard[][]; sent: string[]; refused: string[]; events: string[] }> {
   const connects = WRITERS.map((client): Step => ({ kind: 'connect', client, atMs: 500 }));
   const plan: Plan = {
     seed: 1,
@@ -84,13 +85,12 @@ async function play(
   await scheduler.runUntil(() => isOver);
   const { messages, complaints, unfinished } = world.history;
   assert.deepEqual([scheduler.crash, unfinished], [null, []]);
-  return { heard, sent: messages.map(({ name }) => name).sort(), events: complaints.map(({ event }) => event) };
+  const refused = messages.filter(({ refusedMs }) => refusedMs !== NEVER).map(({ name }) => name);
+  return { heard, refused, sent: messages.map(({ name }) => name).sort(), events: complaints.map(({ event }) => event) };
 }
 
-function publishAt(atMs: number): Step[] {
-  return WRITERS.flatMap((client) =>
-    TOPICS.map((topic): Step => ({ kind: 'publish', client, topic, qos: 2, count: 1, manner: 'plain', atMs })),
-  );
+function publishAt(atMs: number, manner: Manner = 'plain'): Step[] {
+  return WRITERS.flatMap((client) => TOPICS.map((topic): Step => ({ kind: 'publish', client, topic, qos: 2, count: 1, manner, atMs })));
 }
 
 function fillLinks(atMs: number, forMs: number): Step[] {
@@ -104,6 +104,20 @@ test('live pushes: subscribers of the other shards get every message once when a
     const survivors = heard[0].filter(({ isClosed }) => !isClosed);
     assert.ok(survivors.length > 0);
     for (const { payloads } of survivors) assert.deepEqual(payloads.sort(), sent, `killed at ${killMs}`);
+  }
+});
+
+test('live pushes: a QoS 2 message that a dead shard has stored is not refused when the link to its successor is full', async () => {
+  for (const killMs of [1009, 1013]) {
+    // A retained message is stored one commit before it is answered.
+    const steps: Step[] = [...publishAt(1000, 'retain'), ...fillLinks(1002, 1000), { kind: 'kill-shard', shard: 1, atMs: killMs }];
+    const { heard, refused } = await playWith(steps, {});
+    const delivered = new Set(heard[0].flatMap(({ payloads }) => payloads));
+    assert.ok(delivered.size > 0);
+    assert.deepEqual(
+      refused.filter((name) => delivered.has(name)),
+      [],
+    );
   }
 });
 
