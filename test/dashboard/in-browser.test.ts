@@ -83,7 +83,7 @@ test('dashboard: the page of a client that is away says what waits for it', { sk
 test('dashboard: a new user with rights gets in, and may do what it was allowed', { skip: NO_BROWSER }, async (context) => {
   const broker = await sharedBroker(HTTP, 'node.id=61');
   const { page } = await openDashboard(context, broker);
-  await page.getByRole('link', { name: 'Users' }).click();
+  await page.getByRole('link', { name: 'Users', exact: true }).click();
   await page.getByRole('button', { name: 'New user' }).click();
   const dialog = page.getByRole('dialog');
   await dialog.getByLabel('Name').fill('meter');
