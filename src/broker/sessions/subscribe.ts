@@ -7,8 +7,12 @@ import { dropRetainedReplay, subscribeInOrder } from '../retained/retained-repla
 import { leaveShared } from '../shared/membership.js';
 import { claimExclusive, releaseExclusive } from './exclusive.js';
 import { addFilters, announceFilters, dropFilter } from './life.js';
+import { OpenSubscribes } from './open-subscribes.js';
 
 const NOT_GRANTED: SubscribeResult = { status: 'quota-exceeded', isNew: false, retained: [], more: [] };
+
+/** Only sessions with an unanswered SUBSCRIBE have an entry. */
+const openSubscribes = new WeakMap<Session, OpenSubscribes>();
 
 /**
  * Subscribes a session to filters that its protocol has checked and its rights allow. `done` when every shard routes by them, and the rows of a session
@@ -36,9 +40,19 @@ function subscribeFree(
   requests: readonly SubscribeRequest[],
   done: (results: readonly SubscribeResult[]) => void,
 ): void {
+  const open = openSubscribes.get(session) ?? new OpenSubscribes();
+  openSubscribes.set(session, open);
+  for (const { filter } of requests) open.begin(filter);
+  /** @returns the filters that the session must give up. */
+  const close = (isGranted: boolean): string[] => {
+    const fresh = requests.map(({ filter }) => filter).filter((filter) => open.end(filter, isGranted));
+    if (open.isEmpty) openSubscribes.delete(session);
+    return fresh;
+  };
   announceFilters(session, requests);
   subscribeInOrder(context, session, requests, (results, end) => {
-    for (const [i, { status }] of results.entries()) {
+    for (const [i, { status, isNew }] of results.entries()) {
+      if (status === 'granted' && isNew) open.noteNew(requests[i].filter);
       if (status === 'granted') continue;
       releaseExclusive(context, session, requests[i].filter);
       session.durable?.opening.delete(requests[i].filter);
@@ -49,12 +63,7 @@ function subscribeFree(
       isInTime();
       isRefused = true;
       // The disk has no room for what would be promised. What the session had before stays.
-      const fresh = requests.filter((_, i) => results[i].status === 'granted' && results[i].isNew);
-      unsubscribeSession(
-        context,
-        session,
-        fresh.map(({ filter }) => filter),
-      );
+      unsubscribeSession(context, session, close(false));
       done(results.map((result) => ({ ...result, status: 'quota-exceeded' })));
       end();
     };
@@ -64,6 +73,7 @@ function subscribeFree(
     const grant = (): void => {
       endWait();
       if (!isInTime() || isRefused) return;
+      close(true);
       done(results);
       end();
     };
