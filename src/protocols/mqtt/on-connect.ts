@@ -74,7 +74,8 @@ export function onConnect(context: MqttContext, connection: MqttConnection, pack
     return;
   }
   const clientId = choice.clientId === '' ? assignClientId(context) : choice.clientId;
-  const facts: ConnectFacts = { ...origin, protocol: 'mqtt', ...choice, clientId, password: packet.password };
+  // V8 gives an object that begins with a spread and then grows a hidden class of its own, which slows down everybody who reads it.
+  const facts: ConnectFacts = Object.assign({ protocol: 'mqtt' as const, password: packet.password }, origin, choice, { clientId });
   connection.phase = 'authenticating';
   connection.tenant = context.shard.tenantOf(tenant);
   const excess = enterByOrigin(context.shard, connection, origin);
@@ -86,7 +87,7 @@ export function onConnect(context: MqttContext, connection: MqttConnection, pack
   const { authenticationMethod: method, authenticationData: data } = packet;
   const onOutcome = (outcome: Outcome): void => {
     if (outcome.identity === null) refuseConnect(context, connection, outcome.refusal.reasonCode, outcome.refusal.sentence);
-    else enter(context, connection, packet, { ...facts, identity: outcome.identity, data: outcome.data });
+    else enter(context, connection, packet, Object.assign({ identity: outcome.identity, data: outcome.data }, facts));
   };
   const { internal } = origin;
   if (internal !== undefined) onOutcome({ identity: { ...internal, clientId }, data: null });

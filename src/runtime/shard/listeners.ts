@@ -280,7 +280,8 @@ export class ShardListeners {
       const carrier = listener.carried ?? listener.web;
       if (listener.definition.tag === tag && carrier?.has(id) === true) return originOf(listener.definition, carrier.peerOf(id));
     }
-    return originOf(current.definition, { ...PLAIN, ...this.#parts.transport.peerOf(id) });
+    const { address, port } = this.#parts.transport.peerOf(id);
+    return originOf(current.definition, { address, port, isEncrypted: false, certificate: null, pskIdentity: '' });
   }
 
   #openGate(definition: ListenerDefinition, web: WebSocketListener | null, carried: CarriedConnections | null): TlsGate {
