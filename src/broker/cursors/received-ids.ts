@@ -32,6 +32,15 @@ export function receive(id: ReceivedId): void {
   id.log.table(RECEIVED_TABLE).put(keyOf(id), NOTHING);
 }
 
+/**
+ * After a failed flush nobody knows what the disk has. A refused client would use the packet identifier again, and the next process might take
+ * that message for a repetition. So it hears nothing until the node ends, and then sends the message again.
+ * @param session 0 unless the message has QoS 2 and its session is persistent.
+ */
+export function mayRefuse({ journal }: Pick<ShardContext, 'journal'>, session: number): boolean {
+  return session === 0 || journal.state !== 'failed';
+}
+
 /** It is received, and has come again. `done` when the first try is durable or lost. */
 export function answerRepetition({ leadership }: ShardContext, id: ReceivedId, done: (isStored: boolean) => void): void {
   if (id.log.isSaved(RECEIVED_TABLE, keyOf(id))) done(true);

@@ -4,7 +4,7 @@ import { COUNT } from '../../telemetry/metrics/slots.js';
 import { packetIdOf } from '../../wire/frame/frame.js';
 import { CAUSE, type Cause } from '../cause.js';
 import type { ShardContext } from '../context.js';
-import { answerRepetition, isReceived, receive } from '../cursors/received-ids.js';
+import { answerRepetition, isReceived, mayRefuse, receive } from '../cursors/received-ids.js';
 import { appendDelayed } from '../messages/append-record.js';
 import type { OutboxKind } from '../outbox/ports.js';
 import type { Call, RequestKind } from '../peers/ports.js';
@@ -48,6 +48,7 @@ export function serveDelays(context: ShardContext): void {
 function onDelay(context: ShardContext, request: DelayRequest, call: Call<Cause>): void {
   const { journal, delayed, leadership } = context;
   const { log } = call;
+  if (!mayRefuse(context, request.session)) return;
   const id = request.session === 0 ? null : { log, session: request.session, packetId: packetIdOf(request.frame, 0) };
   if (id !== null && isReceived(id)) {
     answerRepetition(context, id, (isStored) => call.answer(isStored ? CAUSE.none : CAUSE.quotaExceeded));

@@ -5,6 +5,7 @@ import type { Connection } from '../clients/connection.js';
 import { OWN_FRONT, type PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { mayRefuse } from '../cursors/received-ids.js';
 import { releaseByAnswers } from '../flow/throttle.js';
 import { notePublishRefused } from '../observe/note-refusals.js';
 import { APPENDED, type Appended } from './appended.js';
@@ -15,7 +16,8 @@ import { endPassing } from './passing-runs.js';
 /** The commit is over, here or at the owner. */
 export function finish(context: ShardContext, pending: PendingRun, outcome: Appended): void {
   if (outcome !== APPENDED.durable) pending.outcome = outcome;
-  if (!pending.isEarly) settle(context, pending);
+  const isInDoubt = outcome !== APPENDED.durable && !mayRefuse(context, pending.sessionUid);
+  if (!pending.isEarly && !isInDoubt) settle(context, pending);
   drop(context, pending);
 }
 
