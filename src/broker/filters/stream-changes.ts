@@ -63,6 +63,11 @@ export class StreamChanges {
     context.peers.serve(PREPARE, ({ revision }, call) => this.#whenHeard(revision, () => this.#report(call.log, (to) => call.answer(to))));
   }
 
+  /** No start has made any streams active yet, so the data is new or was just converted. */
+  get isFirstStart(): boolean {
+    return this.#homes.every((home) => readActive(home) === null);
+  }
+
   /** The homes of this shard have opened their rows, and their filters are being watched. */
   start(): void {
     const { broker, watches } = this.#context;

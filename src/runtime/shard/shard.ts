@@ -19,6 +19,8 @@ import { shardStatus } from './status.js';
 import { Turns } from './turns.js';
 
 const TICK_MS = 100;
+/** On a full disk the commits of a conversion do not end, and readers must not wait for them. */
+const CONVERSION_MS_MAX = 2000;
 /** Ticks between two reports to main. */
 const STATUS_TICKS = 10;
 
@@ -115,6 +117,13 @@ export class Shard {
     this.#turns.run(() => engine.start());
     this.#turns.workRings();
     port.onOrder((order) => this.#onOrder(order));
+    const { streamChanges, delayed } = engine.context;
+    if (!streamChanges.isFirstStart || delayed.count === 0) return;
+    // Converted data takes a few commits before it can publish. What became due meanwhile should be there when the node is ready.
+    await new Promise<void>((resolve) => {
+      streamChanges.whenActive(resolve);
+      platform.loop.after(CONVERSION_MS_MAX, resolve);
+    });
   }
 
   #openListeners(): ShardListeners {
