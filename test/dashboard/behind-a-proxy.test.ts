@@ -16,6 +16,7 @@ async function startProxy(context: TestContext, target: string): Promise<string>
     if (!url.startsWith('/mq/')) return void response.writeHead(404).end();
     const forwarded = request(`http://${target}${url.slice('/mq'.length)}`, {
       method,
+      agent: false, // Like nginx by default, it opens a connection for each request. A kept one could be closed while it is reused.
       headers: { ...headers, authorization: 'Basic YTpi' },
     });
     forwarded.on('response', (answer) => answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)));

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { delimiter, join } from 'node:path';
-import { after, type TestContext } from 'node:test';
-import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
+import { after, afterEach, type TestContext } from 'node:test';
+import { type Browser, type BrowserContext, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import type { RunningNode } from '../../src/launcher/ports.js';
 
 /*
@@ -14,6 +14,8 @@ import type { RunningNode } from '../../src/launcher/ports.js';
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 /** As for clients: who passes does not wait for it. */
 const DEADLINE_MS = 20_000;
+/** The first request also loads the broker's HTTP server, while Chromium starts. That takes over 15 s on a busy machine. */
+const FIRST_PAGE_DEADLINE_MS = 90_000;
 
 /** Empty: none is installed. */
 const CHROMIUM: string =
@@ -27,7 +29,21 @@ export const NO_BROWSER: string | false = CHROMIUM === '' ? 'the package chromiu
 
 let browser: Promise<Browser> | null = null;
 
+/** The pages that each running test has opened, with the faults that they have seen. */
+const openPages = new Map<object, { readonly opened: BrowserContext; readonly faults: readonly string[] }[]>();
+
 after(async () => (await browser)?.close());
+
+// This hook runs before the test's own `after` hooks. They stop brokers and proxies, and an open page would report its next poll as failed.
+afterEach(async (context) => {
+  const pages = openPages.get(context) ?? [];
+  openPages.delete(context);
+  for (const { opened } of pages) await opened.close();
+  assert.deepEqual(
+    pages.flatMap(({ faults }) => faults),
+    [],
+  );
+});
 
 export interface OpenedPage {
   readonly page: Page;
@@ -53,11 +69,8 @@ export async function openDashboard(
   page.on('pageerror', (error) => faults.push(`page: ${error.stack}`));
   page.on('response', (answer) => answer.status() >= 400 && faults.push(`${answer.status()} ${answer.url()}`));
   page.on('request', (request) => new URL(request.url()).origin !== origin && faults.push(`other host: ${request.url()}`));
-  context.after(async () => {
-    await opened.close();
-    assert.deepEqual(faults, []);
-  });
-  await page.goto(broker.dashboardUrl());
+  openPages.set(context, [...(openPages.get(context) ?? []), { opened, faults }]);
+  await page.goto(broker.dashboardUrl(), { timeout: FIRST_PAGE_DEADLINE_MS });
   if (operator !== null) await signIn(page, operator.name, operator.password);
   await page.getByRole('heading', { name: 'Overview' }).waitFor();
   return { page, forgive: () => faults.splice(0) };
