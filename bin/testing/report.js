@@ -4,6 +4,10 @@
 
 const COUNTS = /^ℹ (tests|fail|cancelled|skipped) (\d+)$/gm;
 const SKIPPED = /^\s*﹣ (.+) \([\d.]+ms\) # (.+)$/gm;
+/** Node's reporter repeats the failures of a process after this line. */
+const FAILURES = '✖ failing tests:';
+const SUMMARY_LINES_MAX = 14;
+const SUMMARY_LINE_CHARS_MAX = 200;
 const NOT_CHOSEN = 'test name does not match pattern';
 
 class Report {
@@ -26,7 +30,7 @@ class Report {
     const isWell = code === 0 && counts.fail === 0 && counts.cancelled === 0;
     this.#tests += counts.tests ?? 0;
     this.#cpuMs += cpuMs;
-    if (!isWell) this.#failed.push(job.name);
+    if (!isWell) this.#failed.push({ name: job.name, summary: summarizeFailures(output) });
     for (const [, , reason] of output.matchAll(SKIPPED)) {
       if (reason === NOT_CHOSEN) continue;
       this.#skipped += 1;
@@ -41,12 +45,23 @@ class Report {
   /** @returns {boolean} whether all passed. */
   finish() {
     for (const [reason, count] of this.#reasons) process.stdout.write(`﹣ ${count} skipped: ${reason}\n`);
-    for (const name of this.#failed) process.stdout.write(`✖ failed: ${name} (its output is above)\n`);
+    for (const { name, summary } of this.#failed) process.stdout.write(`✖ failed: ${name} (its whole output is above)\n${summary}\n`);
     const isWell = this.#failed.length === 0;
     const took = `${secondsOf(performance.now() - this.#startedMs)}, processor ${secondsOf(this.#cpuMs)}`;
     process.stdout.write(`${isWell ? '✔ all well' : '✖ FAILED'}: ${this.#tests} tests, ${this.#skipped} skipped, ${took}\n`);
     return isWell;
   }
+}
+
+/** Returns the first failure of a process in a few lines, or the end of its output if it did not finish. */
+function summarizeFailures(output) {
+  const at = output.lastIndexOf(FAILURES);
+  const lines = output
+    .slice(at < 0 ? 0 : at + FAILURES.length)
+    .split('\n')
+    .filter((line) => line.trim() !== '' && !line.includes('node:internal/'));
+  const chosen = at < 0 ? lines.slice(-SUMMARY_LINES_MAX) : lines.slice(0, SUMMARY_LINES_MAX);
+  return chosen.map((line) => `  ${line.slice(0, SUMMARY_LINE_CHARS_MAX)}`).join('\n');
 }
 
 function secondsOf(ms) {
