@@ -1,3 +1,4 @@
+import { askAll } from '../../base/ask-all.js';
 import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
 import type { Homes } from '../homes/ports.js';
 import type { Leads } from '../leadership/ports.js';
@@ -137,10 +138,7 @@ export class StreamChanges {
       }
       done();
     };
-    const drain = (): void => {
-      const settle = afterCalls(peers.leaders.length, activate);
-      for (const leader of peers.leaders) peers.ask(DRAIN_PUSHES, leader, null, settle);
-    };
+    const drain = (): void => askAll(peers.leaders, (leader, settle) => peers.ask(DRAIN_PUSHES, leader, null, settle), activate);
     this.#flush(revision);
     this.#askHomes(() => this.#whenFlushed(revision, drain));
   }
@@ -148,12 +146,12 @@ export class StreamChanges {
   #flush(revision: number): void {
     const { broker, peers } = this.#context;
     const { groupsOnDisk } = broker.filters;
-    const settle = afterCalls(groupsOnDisk.length, () => {
+    const onFlushed = (): void => {
       this.#flushedRevision = Math.max(this.#flushedRevision, revision);
       for (const waiting of this.#unflushed.splice(0)) this.#whenFlushed(waiting.revision, waiting.run);
-    });
+    };
     const nothing = { home: 0, filters: [], formerFilters: [], queues: [], awaitsCommit: true };
-    for (const group of groupsOnDisk) peers.ask(WATCH, group, nothing, settle);
+    askAll(groupsOnDisk, (group, settle) => peers.ask(WATCH, group, nothing, settle), onFlushed);
   }
 
   #whenFlushed(revision: number, run: () => void): void {
@@ -188,16 +186,6 @@ export class StreamChanges {
     this.#unheard = [];
     for (const { revision, run } of waiting) this.#whenHeard(revision, run);
   }
-}
-
-/** @returns a function whose last call, of so many, runs `done`. With a count of 0 it runs at once. */
-function afterCalls(count: number, done: () => void): () => void {
-  let open = count;
-  if (open === 0) done();
-  return () => {
-    open -= 1;
-    if (open === 0) done();
-  };
 }
 
 function readActive(home: GroupLog): number | null {

@@ -17,7 +17,7 @@ import { finish, settle } from './settle.js';
 import { routeOf } from './spread.js';
 
 const NO_FILTERS: readonly string[] = [];
-/** Of the run that is being appended. */
+/** Describes the run that is being appended. It is reused for every run. */
 const arrival: { -readonly [Field in keyof Arrival]: Arrival[Field] } = { orderUs: 0, own: 0, isForOwn: false };
 
 /** Appends runs to one log group that this shard leads, whichever front their publisher has. */

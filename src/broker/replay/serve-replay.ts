@@ -22,7 +22,7 @@ interface OpenReplay {
   readonly call: Call<Replayed>;
   readonly question: ReplayRequest;
   readonly places: Map<PartitionKey, Offset>;
-  /** For `latest`: by topic, that of the longest ago first. */
+  /** For `latest`: the last record of each topic, oldest first. */
   readonly latest: Map<string, { readonly place: readonly [PartitionKey, Offset]; readonly timestampMs: number }>;
   /** It is at the end, and goes on after a commit. */
   isAtEnd: boolean;
@@ -45,7 +45,7 @@ const NOTHING_REPLAYED: Replayed = { places: [], frames: new Uint8Array(0), stre
 export class ReplayServer {
   readonly #context: ShardContext;
   readonly #logsOf: ReplayLogs;
-  /** By front and id. */
+  /** The open replays, keyed by front and id. */
   readonly #open = new Map<string, OpenReplay>();
 
   constructor(context: ShardContext, logsOf: ReplayLogs) {

@@ -15,7 +15,7 @@ const NONE: readonly never[] = [];
 interface Batch {
   readonly home: GroupId;
   readonly changes: Change[];
-  /** By the place of the change. */
+  /** The sender of each change, in the order of the changes. */
   readonly senders: { readonly holding: Holding<Session>; readonly waiters: readonly (() => void)[] }[];
   bytes: number;
 }

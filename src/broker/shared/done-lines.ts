@@ -13,7 +13,7 @@ interface Line {
 /** What became of messages that were given to members of this shard: told to the owners of their queues together, at the end of the turn. */
 export class DoneLines {
   readonly #peers: GroupRequests;
-  /** By the group that stands for a leader, then by member. */
+  /** The lines, keyed by the group that stands for a leader, and then by the member's number. */
   #lines: Map<GroupId, Map<number, Line>> = new Map();
 
   constructor(peers: GroupRequests) {

@@ -1,3 +1,4 @@
+import { askAll } from '../../base/ask-all.js';
 import { durableSiblingOf } from '../../journal/placement.js';
 import type { GroupId, Sequence } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
@@ -107,14 +108,4 @@ export function whenFrontsCaughtUp({ peers }: ShardContext, fronts: readonly Fro
 export function whenHomesServe({ peers, journal }: ShardContext, done: () => void): void {
   const homes = journal.allGroups.filter((group) => !journal.isVolatile(group));
   askAll(homes, (home, settle) => peers.ask(IS_SERVING, home, null, settle), done);
-}
-
-function askAll(targets: readonly number[], ask: (target: number, settle: () => void) => void, done: () => void): void {
-  let open = targets.length + 1;
-  const settle = (): void => {
-    open -= 1;
-    if (open === 0) done();
-  };
-  for (const target of targets) ask(target, settle);
-  settle();
 }

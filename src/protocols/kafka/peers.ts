@@ -22,7 +22,7 @@ import { KafkaWriter } from './wire/kafka-writer.js';
 */
 
 interface Part {
-  /** What the asking front calls it. */
+  /** The number that the asking front gave this part. */
   readonly id: number;
   readonly api: number;
   readonly version: number;

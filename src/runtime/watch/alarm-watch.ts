@@ -75,7 +75,7 @@ export class AlarmWatch {
   #cpuMicroseconds = 0;
   /** By shard, as of the last look. */
   readonly #memoryShortages: number[] = [];
-  /** By protocol. */
+  /** The last sample of each protocol. */
   readonly #samples = new Map<string, PublishSample>();
 
   constructor(alarms: Alarms, settings: () => AlarmSettings, facts: ProcessFacts, node: () => WatchedNode) {

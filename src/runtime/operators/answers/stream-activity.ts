@@ -21,7 +21,7 @@ type Size = Pick<StreamCounts, 'records' | 'bytes' | 'appended'>;
 const EMPTY: Size = { records: 0, bytes: 0, appended: 0 };
 
 export interface StreamSizes {
-  /** By the monotonic clock. */
+  /** A reading of the monotonic clock. */
   readonly atMs: number;
   readonly silent: readonly ShardId[];
   of(stream: StreamId): Size;
