@@ -170,6 +170,16 @@ napi_value releaseLargeBlocksAtOnce(napi_env, napi_callback_info) {
   return nullptr;
 }
 
+// (bytes): an ordinary ArrayBuffer over the same memory, or undefined where the runtime forbids that. The caller keeps the memory alive.
+napi_value aliasOf(napi_env env, napi_callback_info info) {
+  Arguments arguments(env, info);
+  size_t length = 0;
+  uint8_t* bytes = arguments.array<uint8_t>(0, napi_uint8_array, length);
+  napi_value alias = nullptr;
+  if (!arguments.isGood() || napi_create_external_arraybuffer(env, bytes, length, nullptr, nullptr, &alias) != napi_ok) return nullptr;
+  return alias;
+}
+
 napi_value layoutTable(napi_env env) {
   napi_value table = nullptr;
   if (napi_create_object(env, &table) != napi_ok) return nullptr;
@@ -208,6 +218,7 @@ extern "C" __attribute__((visibility("default"))) napi_value napi_register_modul
   robust::defineFunction(env, exports, "setThreadSlice", robust::threadSlice);
   robust::defineFunction(env, exports, "releaseFreeMemory", robust::releaseFreeMemory);
   robust::defineFunction(env, exports, "releaseLargeBlocksAtOnce", robust::releaseLargeBlocksAtOnce);
+  robust::defineFunction(env, exports, "aliasOf", robust::aliasOf);
   return exports;
 }
 

@@ -168,6 +168,8 @@ export interface NativeBinding {
   releaseFreeMemory(): void;
   /** From now on every large block that any thread frees goes back to the system at once. Allocating such blocks becomes slower. */
   releaseLargeBlocksAtOnce(): void;
+  /** An ordinary buffer over the same memory, which the caller must keep alive. Undefined if the runtime does not allow it. */
+  aliasOf(bytes: Uint8Array): ArrayBuffer | undefined;
 }
 
 export interface NativeUnavailable {
@@ -182,6 +184,7 @@ const FUNCTIONS = [
   ...['endProcess', 'argon2', 'setThreadSlice', 'releaseFreeMemory', 'writeRecords', 'readCached', 'prefetch'],
   'fragmentBytes',
   'releaseLargeBlocksAtOnce',
+  'aliasOf',
 ];
 
 /** The addon, or why there is none. Loading it again gives the same. */

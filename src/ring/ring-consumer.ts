@@ -9,6 +9,7 @@ import {
   RING_WAITS_CELL,
   recordBytes,
 } from './layout.js';
+import { ringBytesOf } from './ring-bytes.js';
 
 export const NO_RECORD: number = RECORD_TYPE_PADDING;
 
@@ -33,7 +34,7 @@ export class RingConsumer {
 
   constructor(memory: SharedArrayBuffer) {
     this.capacity = capacityOf(memory);
-    this.bytes = new Uint8Array(memory, RING_DATA_BYTE);
+    this.bytes = ringBytesOf(memory);
     this.words = new Int32Array(memory, RING_DATA_BYTE);
     this.#cells = new Int32Array(memory, 0, RING_DATA_BYTE / 4);
     this.#mask = this.capacity - 1;

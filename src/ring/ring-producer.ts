@@ -10,6 +10,7 @@ import {
   RING_WAITS_CELL,
   recordBytes,
 } from './layout.js';
+import { ringBytesOf } from './ring-bytes.js';
 
 /** `claim` answers so when the record does not fit now. */
 export const NO_SPACE = -1;
@@ -39,7 +40,7 @@ export class RingProducer {
   constructor(memory: SharedArrayBuffer) {
     this.capacity = capacityOf(memory);
     this.payloadBytesMax = payloadBytesMax(this.capacity);
-    this.bytes = new Uint8Array(memory, RING_DATA_BYTE);
+    this.bytes = ringBytesOf(memory);
     this.words = new Int32Array(memory, RING_DATA_BYTE);
     this.#cells = new Int32Array(memory, 0, RING_DATA_BYTE / 4);
     this.#mask = this.capacity - 1;
