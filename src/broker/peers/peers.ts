@@ -59,6 +59,10 @@ class OpenCall implements Call<unknown> {
   answer(body: unknown): void {
     if (this.#open.delete(this)) this.#parts.send(this.from, { kind: 'response', ticket: this.message.ticket, body });
   }
+
+  answerInPieces(pieces: readonly Uint8Array[]): void {
+    if (this.#open.delete(this)) this.#parts.send(this.from, { kind: 'response', ticket: this.message.ticket, pieces });
+  }
 }
 
 /** Requests to the leaders of log groups: those that this shard has asked, and those that it has to answer. */
@@ -163,7 +167,7 @@ export class Peers implements GroupRequests, FrontRequests {
   }
 
   onMessage(from: ShardId, message: PeerRequestMessage): void {
-    if (message.kind === 'response') this.#settle(message.ticket, message.body);
+    if (message.kind === 'response') this.#settle(message.ticket, message.pieces ? Buffer.concat(message.pieces) : message.body);
     else if (message.kind === 'request') this.#take(from, message);
     else if (message.kind === 'runs-dropped') for (const hook of this.#dropHooks) hook(this.#groupsOf(from));
     else {

@@ -31,6 +31,8 @@ export interface Call<Answer> {
   readonly isOpen: boolean;
   /** Does nothing unless the call is open. */
   answer(answer: Answer): void;
+  /** Like `answer`, for an answer that is one long array of bytes. Its pieces are copied within the call, and joined only by the caller. */
+  answerInPieces(pieces: readonly Extract<Answer, Uint8Array>[]): void;
 }
 
 export type PeerRequestMessage =
@@ -39,7 +41,9 @@ export type PeerRequestMessage =
   /** Logged runs of the sender's groups found the link full. */
   | { readonly kind: 'runs-dropped' }
   /** A body of null means that the outcome is unknown. */
-  | { readonly kind: 'response'; readonly ticket: number; readonly body: unknown };
+  | { readonly kind: 'response'; readonly ticket: number; readonly body: unknown; readonly pieces?: undefined }
+  /** The body is these bytes, one piece behind the other. A link delivers them as an ordinary body. */
+  | { readonly kind: 'response'; readonly ticket: number; readonly body?: undefined; readonly pieces: readonly Uint8Array[] };
 
 /** The one way to ask the leader of a log group. Callers name the group, never a shard. */
 export interface GroupRequests {

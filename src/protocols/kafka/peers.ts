@@ -8,7 +8,8 @@ import type { GroupId } from '../../journal/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import { type Client, KnownRights, tenantOf } from './client.js';
 import { type Exchange, HERE, type KafkaContext, type Leader, type Places, type Route } from './route.js';
-import { BudgetExceeded } from './wire/budget.js';
+import { AnswerWriter } from './wire/answer-writer.js';
+import { BudgetExceeded, RESPONSE_BYTES_MAX } from './wire/budget.js';
 import type { Draft, Fields } from './wire/fields.js';
 import { KafkaReader } from './wire/kafka-reader.js';
 import { KafkaWriter } from './wire/kafka-writer.js';
@@ -80,7 +81,7 @@ export class Peers {
   /** The parts that other fronts wait for, by front and id. */
   readonly #open = new Map<string, { readonly from: Front; readonly client: PeerClient; readonly exchange: Exchange<Response> }>();
   readonly #writer = new KafkaWriter();
-  readonly #responseWriter = new KafkaWriter(true);
+  readonly #responseWriter = new AnswerWriter(true);
   /** One turn may bring many parts and answers, and each may be as much work as a client's request. */
   readonly #arrivals: PacedQueue<() => void>;
   readonly #allLeaders: readonly Leader[];
@@ -175,10 +176,10 @@ export class Peers {
     assert(route !== undefined, 'both shards offer the same');
     const { from } = call;
     const id = `${from} ${partId}`;
-    const answer = (response: Uint8Array | null): void => {
-      if (this.#open.delete(id)) call.answer(response);
+    const refuse = (): void => {
+      if (this.#open.delete(id)) call.answer(null);
     };
-    const client = new PeerClient(said, () => answer(null));
+    const client = new PeerClient(said, refuse);
     const exchange: Exchange<Response> = {
       ...{ kafka: this.#context, client, version, clientId, isKept: false, answerNothing: () => {}, onHurry: () => {} },
       answer: (response) => {
@@ -186,17 +187,19 @@ export class Peers {
         writer.reset();
         try {
           route.api.writeResponse(writer, version, response);
+          // The writer does not count records, but a link has to carry them.
+          if (writer.length > RESPONSE_BYTES_MAX) throw new BudgetExceeded('the response is too long');
         } catch (error) {
           if (!(error instanceof BudgetExceeded)) throw error;
           this.#onExcess(client, error.message);
           return;
         }
-        answer(writer.written());
+        if (this.#open.delete(id)) call.answerInPieces(writer.parts());
       },
     };
     this.#open.set(id, { from, client, exchange });
     const asked = readOrNull(request, (reader) => route.api.readRequest(reader, version));
-    if (asked === null) answer(null);
+    if (asked === null) refuse();
     else route.serve(asked, exchange);
   }
 

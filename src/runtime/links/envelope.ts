@@ -85,9 +85,25 @@ export function shiftOfHead(word: number): number {
 // Maps, not msgpackr's records: those would tie a message to the ones before it, and a replaced peer has not seen them.
 const packr = new Packr({ useRecords: false });
 
-/** @returns bytes that are good until the next call. */
-export function encodeControl(message: PeerMessage): Uint8Array {
-  return packr.pack(message);
+/** MessagePack's `bin 32` begins with this byte and a length of four bytes. */
+const BINARY_MARK = 0xc6;
+const BINARY_HEAD_BYTES = 5;
+
+/** @returns the pieces of the encoded message. They are good until the next call. */
+export function encodeControl(message: PeerMessage): readonly Uint8Array[] {
+  if (message.kind !== 'response' || message.pieces === undefined) return [packr.pack(message)];
+  // The body is the last value, so the head of a binary value can replace the one byte of its null. That saves copying the pieces here.
+  const { kind, ticket, pieces } = message;
+  const head = Buffer.allocUnsafe(BINARY_HEAD_BYTES);
+  head[0] = BINARY_MARK;
+  head.writeUInt32BE(lengthOf(pieces), 1);
+  return [packr.pack({ kind, ticket, body: null }).subarray(0, -1), head, ...pieces];
+}
+
+export function lengthOf(pieces: readonly Uint8Array[]): number {
+  let length = 0;
+  for (const piece of pieces) length += piece.length;
+  return length;
 }
 
 const PEER_MESSAGE_KINDS: Readonly<Record<PeerMessage['kind'], true>> = {

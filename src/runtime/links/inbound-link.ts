@@ -215,7 +215,7 @@ export class InboundLink {
     const total = words[(offset >> 2) + PART_TOTAL];
     const piece = bytes.subarray(offset + PART_HEAD_BYTES, offset + length);
     assert(total > 0 && total <= ENVELOPE_BYTES_MAX, 'an envelope is within its limit');
-    const assembly = this.#assembly ?? { type, bytes: new Uint8Array(total), filled: 0 };
+    const assembly = this.#assembly ?? { type, bytes: new Uint8Array(Buffer.allocUnsafeSlow(total).buffer), filled: 0 };
     assert(assembly.type === type && assembly.bytes.length === total, 'parts of one envelope follow one another');
     assert(piece.length > 0 && assembly.filled + piece.length <= total, 'parts are no longer than the whole');
     assembly.bytes.set(piece, assembly.filled);

@@ -9,6 +9,7 @@ import {
   HEAD_COUNT,
   HEAD_VERSION,
   HEAD_WORDS,
+  lengthOf,
   PART_HEAD_BYTES,
   PART_TOTAL,
   PART_TYPE,
@@ -92,7 +93,7 @@ export class OutboundLink {
     const shift = offset & 3;
     const whole = HEAD_BYTES + shift + length;
     if (whole > this.#ring.payloadBytesMax) {
-      this.#sendParts(type, new Uint8Array(head.buffer, head.byteOffset, HEAD_BYTES), bytes, offset, length);
+      this.#sendParts(type, [new Uint8Array(head.buffer, head.byteOffset, HEAD_BYTES), bytes.subarray(offset, offset + length)]);
       return this.#outbox.isEmpty;
     }
     const at = this.#claim(type, whole);
@@ -123,14 +124,18 @@ export class OutboundLink {
   }
 
   /** @returns false if the peer must be given up: it does not read, and what waits for it is at its limit. */
-  sendControl(bytes: Uint8Array): boolean {
-    if (this.#outbox.byteLength + bytes.length > this.#limits.bytesMax) return false;
-    if (bytes.length > this.#ring.payloadBytesMax) {
-      this.#sendParts(ENVELOPE.control, NO_HEAD, bytes, 0, bytes.length);
+  sendControl(pieces: readonly Uint8Array[]): boolean {
+    const length = lengthOf(pieces);
+    if (this.#outbox.byteLength + length > this.#limits.bytesMax) return false;
+    if (length > this.#ring.payloadBytesMax) {
+      this.#sendParts(ENVELOPE.control, pieces);
       return true;
     }
-    const at = this.#claim(ENVELOPE.control, bytes.length);
-    this.#bytes.set(bytes, at);
+    let at = this.#claim(ENVELOPE.control, length);
+    for (const piece of pieces) {
+      this.#bytes.set(piece, at);
+      at += piece.length;
+    }
     this.#commit();
     return true;
   }
@@ -178,24 +183,28 @@ export class OutboundLink {
     this.#hasPublished = true;
   }
 
-  #sendParts(type: number, head: Uint8Array, body: Uint8Array, bodyOffset: number, bodyLength: number): void {
-    const total = head.length + bodyLength;
+  /** Sends an envelope that is longer than a record. Its pieces are joined, and cut again where a record is full. */
+  #sendParts(type: number, pieces: readonly Uint8Array[]): void {
+    const total = lengthOf(pieces);
     assert(total <= ENVELOPE_BYTES_MAX, 'an envelope is within its limit');
-    const pieceMax = this.#ring.payloadBytesMax - PART_HEAD_BYTES;
-    assert(head.length <= pieceMax, 'the head fits into the first part');
+    let piece = 0;
+    let from = 0;
     for (let sent = 0; sent < total; ) {
-      const piece = Math.min(pieceMax, total - sent);
-      const at = this.#claim(ENVELOPE.part, PART_HEAD_BYTES + piece);
+      const length = Math.min(this.#ring.payloadBytesMax - PART_HEAD_BYTES, total - sent);
+      const at = this.#claim(ENVELOPE.part, PART_HEAD_BYTES + length);
       this.#words[(at >> 2) + PART_TYPE] = type;
       this.#words[(at >> 2) + PART_TOTAL] = total;
-      const headPiece = sent === 0 ? head.length : 0;
-      if (headPiece > 0) this.#bytes.set(head, at + PART_HEAD_BYTES);
-      const from = bodyOffset + (sent === 0 ? 0 : sent - head.length);
-      this.#bytes.set(body.subarray(from, from + piece - headPiece), at + PART_HEAD_BYTES + headPiece);
+      for (let filled = 0; filled < length; ) {
+        const bytes = pieces[piece].subarray(from, from + length - filled);
+        this.#bytes.set(bytes, at + PART_HEAD_BYTES + filled);
+        filled += bytes.length;
+        from += bytes.length;
+        if (from < pieces[piece].length) continue;
+        piece += 1;
+        from = 0;
+      }
       this.#commit();
-      sent += piece;
+      sent += length;
     }
   }
 }
-
-const NO_HEAD: Uint8Array = new Uint8Array(0);

@@ -131,6 +131,19 @@ test('links: control messages keep their binary fields', () => {
   assert.deepEqual(second, { kind: 'response', ticket: 8, body: { key: 'é', state: null } });
 });
 
+test('links: a response that is sent in pieces arrives as one array of bytes, however long they are', () => {
+  fc.assert(
+    fc.property(fc.array(fc.uint8Array({ maxLength: 1500, size: 'max' }), { maxLength: 8 }), (pieces) => {
+      const { a, b } = openPair();
+      a.links.send(1, { kind: 'response', ticket: 70_000, pieces });
+      settle(a, b);
+      const [{ what }] = b.got;
+      assert.ok(what.kind === 'response' && what.body instanceof Uint8Array);
+      assert.deepEqual([b.got.length, what.ticket, Buffer.from(what.body)], [1, 70_000, Buffer.concat(pieces)]);
+    }),
+  );
+});
+
 test('links: what is longer than a record of the ring comes in parts, and gives its space back', () => {
   const { a, b } = openPair();
   const spacesBefore = b.spaces.count;
