@@ -1,6 +1,7 @@
 import { type AccessEvents, type Authenticator, type BanBook, NO_ACCESS_EVENTS, type Origin, type RightsBook } from '../auth/ports.js';
 import type { ArrivalClock } from '../base/arrival-clock.js';
 import { assert } from '../base/assert.js';
+import { BufferPool } from '../base/buffer-pool.js';
 import type { Clock } from '../base/clock.js';
 import { DeadlineHeap } from '../base/deadline-heap.js';
 import { describeError } from '../base/errors.js';
@@ -68,6 +69,8 @@ export interface BrokerParts {
   readonly transport: Transport;
   readonly broker: Broker<Session>;
   readonly runLinks: RunLinks;
+  /** The pool that the links take the memory of bulk messages from. */
+  readonly buffers?: BufferPool;
   readonly journal: Journal;
   readonly clock: Clock;
   readonly arrivals: ArrivalClock;
@@ -111,6 +114,7 @@ export class ShardContext {
   commands: CommandSink;
   readonly broker: Broker<Session>;
   readonly runLinks: RunLinks;
+  readonly buffers: BufferPool;
   readonly journal: JournalView;
   readonly limits: ShardLimits;
   readonly clock: Clock;
@@ -219,6 +223,7 @@ export class ShardContext {
     this.rates = new ConnectionRates(parts.transport);
     this.broker = parts.broker;
     this.runLinks = parts.runLinks;
+    this.buffers = parts.buffers ?? new BufferPool();
     this.journal = parts.journal;
     this.staging = new Staging(parts.transport);
     this.limits = parts.limits;

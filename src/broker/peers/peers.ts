@@ -112,7 +112,8 @@ export class Peers implements GroupRequests, FrontRequests {
     const { journal, send, takeTicket } = this.#parts;
     const ticket = takeTicket();
     const leader = journal.ownerOf(group);
-    const message: RequestMessage = { kind: 'request', ticket, name: kind.name, group, body };
+    const request: RequestMessage = { kind: 'request', ticket, name: kind.name, group, body };
+    const message: RequestMessage = kind.isBulk === true ? { ...request, isBulk: true } : request;
     this.#asked.set(ticket, { leader, policy: kind.whenLeadEnds, message, done: done as Asked['done'] });
     send(leader, message);
     return ticket;

@@ -11,6 +11,8 @@ export interface RequestKind<Request, Answer> {
    * `stay-open`: the server deals with lost commits itself, and still answers. The caller gets null only if the leader dies.
    */
   readonly whenLeadEnds: 'ask-again' | 'unknown' | 'stay-open';
+  /** The request brings many bytes. The server may release them to the shard's `buffers`, with all other bytes of the request. */
+  readonly isBulk?: boolean;
   /** Never set. It ties the two types to the kind. */
   readonly signature?: (request: Request) => Answer;
 }
@@ -31,12 +33,19 @@ export interface Call<Answer> {
   readonly isOpen: boolean;
   /** Does nothing unless the call is open. */
   answer(answer: Answer): void;
-  /** Like `answer`, for an answer that is one long array of bytes. Its pieces are copied within the call, and joined only by the caller. */
+  /** Like `answer`, for an answer that is one long array of bytes. Its pieces are copied within the call, and the caller may release the joined bytes to its `buffers`. */
   answerInPieces(pieces: readonly Extract<Answer, Uint8Array>[]): void;
 }
 
 export type PeerRequestMessage =
-  | { readonly kind: 'request'; readonly ticket: number; readonly name: string; readonly group: GroupId; readonly body: unknown }
+  | {
+      readonly kind: 'request';
+      readonly ticket: number;
+      readonly name: string;
+      readonly group: GroupId;
+      readonly body: unknown;
+      readonly isBulk?: true;
+    }
   | { readonly kind: 'front-request'; readonly ticket: number; readonly name: string; readonly body: unknown }
   /** Logged runs of the sender's groups found the link full. */
   | { readonly kind: 'runs-dropped' }

@@ -15,7 +15,7 @@ import { drop, settle } from './settle.js';
 
 type Done = (stored: StoredBatch) => void;
 
-const STORE_BATCH: RequestKind<BatchRequest, StoredBatch> = { name: 'store-batch', whenLeadEnds: 'unknown' };
+const STORE_BATCH: RequestKind<BatchRequest, StoredBatch> = { name: 'store-batch', whenLeadEnds: 'unknown', isBulk: true };
 const NOT_STORED: StoredBatch = { outcome: APPENDED.failed, baseOffset: -1 };
 const NO_ROOM: StoredBatch = { outcome: APPENDED.full, baseOffset: -1 };
 
@@ -25,7 +25,10 @@ export function serveBatches(context: ShardContext): void {
   openGate(context);
   // One turn may bring hundreds of batches, and each may have to be inflated and delivered.
   const arrivals = new PacedQueue<readonly [BatchRequest, Call<StoredBatch>]>(context, ([request, call]) => {
-    if (call.isOpen) storeBatch(context, call.log, request, (stored) => call.answer(stored));
+    // The target outlives this call, and its key is a view of the request's memory.
+    const target = { ...request.target, key: new Uint8Array(request.target.key) };
+    if (call.isOpen) storeBatch(context, call.log, { ...request, target }, (stored) => call.answer(stored));
+    context.buffers.release(request.bytes);
   });
   context.peers.serve(STORE_BATCH, (request, call) => arrivals.add([request, call]));
 }

@@ -1,5 +1,6 @@
 import { Packr } from 'msgpackr';
 import { assert } from '../../base/assert.js';
+import { lengthOf } from '../../base/byte-pieces.js';
 import type { PeerMessage } from '../../broker/peer-messages.js';
 
 /*
@@ -11,11 +12,12 @@ import type { PeerMessage } from '../../broker/peer-messages.js';
   APPEND    frames for the log of another shard, in the same form (APPEND_*)
   APPENDED  the answers to APPENDs of one turn: pairs of ticket and outcome, to the end of the record
   CONTROL   one PeerMessage, by msgpackr; bytes of clients stay binary inside it
+  BULK      a CONTROL with Kafka records, which the receiver reads into a buffer of its pool
   ACCEPTED  from the main thread: +0 listener tag  +4... accepted descriptors, to the end of the record
-  PART      a piece of a RUN, APPEND or CONTROL that is longer than a record of its ring; pieces of one envelope follow one another:
+  PART      a piece of a RUN, APPEND, CONTROL or BULK that is longer than a record of its ring; pieces of one envelope follow one another:
             +0 type of the whole  +4 bytes of the whole  +8 the piece, to the end of the record
 */
-export const ENVELOPE = { run: 1, control: 2, accepted: 3, part: 4, append: 5, appended: 6 } as const;
+export const ENVELOPE = { run: 1, control: 2, accepted: 3, part: 4, append: 5, appended: 6, bulk: 7 } as const;
 
 /** Words of the head of RUN and APPEND; they begin alike. */
 export const HEAD_TOPIC = 0;
@@ -100,10 +102,9 @@ export function encodeControl(message: PeerMessage): readonly Uint8Array[] {
   return [packr.pack({ kind, ticket, body: null }).subarray(0, -1), head, ...pieces];
 }
 
-export function lengthOf(pieces: readonly Uint8Array[]): number {
-  let length = 0;
-  for (const piece of pieces) length += piece.length;
-  return length;
+/** Whether the receiver releases the message's memory to its pool. Other messages may be kept, so they get memory of their exact size. */
+export function isBulk(message: PeerMessage): boolean {
+  return message.kind === 'response' ? message.pieces !== undefined : message.kind === 'request' && message.isBulk === true;
 }
 
 const PEER_MESSAGE_KINDS: Readonly<Record<PeerMessage['kind'], true>> = {

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import type { BufferPool } from '../../base/buffer-pool.js';
 import { type AppendRequest, type ForwardedRun, NO_GROUP, NO_PUBLISHER, NOT_LOGGED } from '../../broker/ports.js';
 import type { Appended } from '../../broker/publish/appended.js';
 import { NO_RECORD, RingConsumer } from '../../ring/ring-consumer.js';
@@ -43,6 +44,8 @@ export interface Spaces {
 
 /** Where envelopes go. `from` is the peer's number. */
 export interface EnvelopeSink {
+  /** Gives the memory for bulk messages. */
+  readonly buffers: BufferPool;
   /** The frames stay where they are until `release`; the object is good during the call. */
   onRun(from: number, run: ForwardedRun): void;
   onAppend(from: number, request: AppendRequest): void;
@@ -152,6 +155,9 @@ export class InboundLink {
       case ENVELOPE.control:
         this.#sink.onControl(this.peer, bytes.slice(offset, offset + length));
         return;
+      case ENVELOPE.bulk:
+        this.#sink.onControl(this.peer, this.#sink.buffers.join([bytes.subarray(offset, offset + length)]));
+        return;
       case ENVELOPE.accepted:
         this.#dispatchAccepted(offset, length);
         return;
@@ -215,7 +221,11 @@ export class InboundLink {
     const total = words[(offset >> 2) + PART_TOTAL];
     const piece = bytes.subarray(offset + PART_HEAD_BYTES, offset + length);
     assert(total > 0 && total <= ENVELOPE_BYTES_MAX, 'an envelope is within its limit');
-    const assembly = this.#assembly ?? { type, bytes: new Uint8Array(Buffer.allocUnsafeSlow(total).buffer), filled: 0 };
+    const assembly = this.#assembly ?? {
+      type,
+      bytes: type === ENVELOPE.bulk ? this.#sink.buffers.take(total) : new Uint8Array(total),
+      filled: 0,
+    };
     assert(assembly.type === type && assembly.bytes.length === total, 'parts of one envelope follow one another');
     assert(piece.length > 0 && assembly.filled + piece.length <= total, 'parts are no longer than the whole');
     assembly.bytes.set(piece, assembly.filled);
@@ -225,7 +235,7 @@ export class InboundLink {
   }
 
   #dispatchAssembled(assembly: Assembly): void {
-    if (assembly.type === ENVELOPE.control) {
+    if (assembly.type === ENVELOPE.control || assembly.type === ENVELOPE.bulk) {
       this.#sink.onControl(this.peer, assembly.bytes);
       return;
     }

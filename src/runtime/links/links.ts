@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import { BufferPool } from '../../base/buffer-pool.js';
 import type { ShardId } from '../../broker/model.js';
 import type { PeerMessage } from '../../broker/peer-messages.js';
 import { type AppendRequest, type ForwardedRun, NOT_LOGGED, type PeerLinks, type RunLinks } from '../../broker/ports.js';
@@ -27,6 +28,7 @@ import {
   HEAD_VERSION,
   HEAD_WORDS,
   headVersionWord,
+  isBulk,
   RUN_LOG_GROUP,
   RUN_SEQUENCE,
   RUN_SHARED_GROUP,
@@ -85,6 +87,8 @@ export class Links implements PeerLinks, RunLinks {
   onRunDropped: (count: number) => void = () => {};
   /** Since they were last taken: records that came from other shards, and how often this shard woke another. */
   readonly traffic: { records: number; wakeUps: number } = { records: 0, wakeUps: 0 };
+  /** The memory of bulk messages that came in. */
+  readonly buffers: BufferPool = new BufferPool();
   readonly #options: LinksOptions;
   readonly #sink: EnvelopeSink;
   readonly #stamps: SendStamps;
@@ -112,6 +116,7 @@ export class Links implements PeerLinks, RunLinks {
     this.#isStuck = new Uint8Array(this.shardCount);
     this.#answers = Array.from({ length: this.shardCount }, () => ({ pairs: new Int32Array(128), count: 0 }));
     this.#sink = {
+      buffers: this.buffers,
       onRun: (from, run) => this.onRun(from, run),
       onAppend: (from, request) => this.onAppend(from, request),
       onAppended: (from, ticket, outcome) => this.onAppended(from, ticket, outcome),
@@ -143,7 +148,7 @@ export class Links implements PeerLinks, RunLinks {
   send(to: ShardId, message: PeerMessage): void {
     const link = this.#outboundTo(to);
     if (message.kind === 'response') this.#knowsOfDrops[to] = 0;
-    if (link.sendControl(encodeControl(message)) || this.#isStuck[to] === 1) return;
+    if (link.sendControl(isBulk(message) ? ENVELOPE.bulk : ENVELOPE.control, encodeControl(message)) || this.#isStuck[to] === 1) return;
     this.#isStuck[to] = 1;
     this.onPeerStuck(to);
   }

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import { copyPieces, lengthOf } from '../../base/byte-pieces.js';
 import { COPY_BY_WORDS_BYTES_MAX, copyByWords } from '../../ring/copy.js';
 import { NO_SPACE, RingProducer } from '../../ring/ring-producer.js';
 import type { SendStamps } from './causal-order.js';
@@ -9,7 +10,6 @@ import {
   HEAD_COUNT,
   HEAD_VERSION,
   HEAD_WORDS,
-  lengthOf,
   PART_HEAD_BYTES,
   PART_TOTAL,
   PART_TYPE,
@@ -124,18 +124,15 @@ export class OutboundLink {
   }
 
   /** @returns false if the peer must be given up: it does not read, and what waits for it is at its limit. */
-  sendControl(pieces: readonly Uint8Array[]): boolean {
+  sendControl(type: number, pieces: readonly Uint8Array[]): boolean {
     const length = lengthOf(pieces);
     if (this.#outbox.byteLength + length > this.#limits.bytesMax) return false;
     if (length > this.#ring.payloadBytesMax) {
-      this.#sendParts(ENVELOPE.control, pieces);
+      this.#sendParts(type, pieces);
       return true;
     }
-    let at = this.#claim(ENVELOPE.control, length);
-    for (const piece of pieces) {
-      this.#bytes.set(piece, at);
-      at += piece.length;
-    }
+    const at = this.#claim(type, length);
+    copyPieces(pieces, this.#bytes, at);
     this.#commit();
     return true;
   }

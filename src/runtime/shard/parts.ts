@@ -168,6 +168,7 @@ function openEngine(parts: BaseParts, broker: ShardBroker<Session>, rules: MqttR
     broker,
     journal,
     runLinks: links,
+    buffers: links.buffers,
     clock,
     arrivals: platform.openArrivals(handOver.clockAnchor),
     random: platform.random,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { BufferPool } from '../../../src/base/buffer-pool.js';
 import { createRing } from '../../../src/ring/layout.js';
 import { InboundLink } from '../../../src/runtime/links/inbound-link.js';
 import { Dealer } from '../../../src/runtime/listeners/dealer.js';
@@ -24,6 +25,7 @@ function setUp(shards: number, connectionsMax = 1000, ringBytes = 4096) {
   const take = (shard: number, memory: SharedArrayBuffer = rings[shard]): number[] => {
     const got: number[] = [];
     const link = new InboundLink(-1, memory, new FakeSpaces(), {
+      buffers: new BufferPool(),
       onRun: () => assert.fail('no runs from main'),
       onAppend: () => assert.fail('no runs from main'),
       onAppended: () => assert.fail('no answers from main'),

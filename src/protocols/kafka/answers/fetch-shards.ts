@@ -50,6 +50,9 @@ export function fetchFromShards(ask: Ask, local: Route, request: Request, exchan
     }
     for (const topic of response.responses) countSent(exchange, topic);
     exchange.answer(response);
+    if (exchange.isKept) return;
+    for (const { partitions } of response.responses)
+      for (const partition of partitions) for (const batches of batchesOf(partition)) broker.buffers.release(batches);
   };
   askFor(waitMs);
 }

@@ -1,3 +1,4 @@
+import type { BufferPool } from '../../../base/buffer-pool.js';
 import type { PartitionReader } from '../../../broker/streams/ports.js';
 import { mayRead } from '../../../broker/streams/rights.js';
 import { isTurnSpent } from '../../../broker/turn-budget.js';
@@ -77,8 +78,8 @@ class Pass {
   hasError = false;
 
   /** Copies the batches, so that they outlast the loan. */
-  keep(): void {
-    for (const batches of this.lent.splice(0)) batches.splice(0, batches.length, Buffer.concat(batches));
+  keep(buffers: BufferPool): void {
+    for (const batches of this.lent.splice(0)) batches.splice(0, batches.length, buffers.join(batches));
   }
 }
 
@@ -123,7 +124,7 @@ class Fetch {
         this.#answerOrWait(pass);
         return;
       }
-      pass.keep();
+      pass.keep(broker.buffers);
       broker.later(() => this.serve(pass));
     }, this.#isPrefetched);
   }
@@ -160,7 +161,7 @@ class Fetch {
     const mayWait = !pass.hasError && !pass.isFull && this.#waiting.hasRoomFor(this);
     const availableBytes = mayWait ? Math.min(pass.availableBytes, ENOUGH_BYTES) : ENOUGH_BYTES;
     if (availableBytes >= this.#request.minBytes || broker.clock.monotonicMs() >= this.untilMs) {
-      if (this.#exchange.isKept) pass.keep();
+      if (this.#exchange.isKept) pass.keep(broker.buffers);
       const { responses } = pass;
       this.#exchange.answer({ throttleTimeMs: 0, errorCode: ERROR.none, responses, availableBytes });
       return;

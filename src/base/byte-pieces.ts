@@ -1,0 +1,15 @@
+/* Bytes that lie in several pieces, one behind the other. */
+
+export function lengthOf(pieces: readonly Uint8Array[]): number {
+  let length = 0;
+  for (const piece of pieces) length += piece.length;
+  return length;
+}
+
+export function copyPieces(pieces: readonly Uint8Array[], target: Uint8Array, targetOffset: number): void {
+  let at = targetOffset;
+  for (const piece of pieces) {
+    target.set(piece, at);
+    at += piece.length;
+  }
+}
