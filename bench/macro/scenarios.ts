@@ -7,13 +7,15 @@ export interface MacroScenario {
   readonly scheme?: CarrierChoice['scheme'];
 }
 
-/** The loads that the results page quotes. 128-byte payloads, MQTT 3.1.1, window 20. */
+/** The loads that the results page quotes. 128-byte payloads, MQTT 3.1.1, and a window of 20 unless one is given. */
 export const MACRO_SCENARIOS: readonly MacroScenario[] = [
   { name: 'fanout-q0', plan: planOfScenario('fanout', {}) },
   { name: 'fanout-q1', plan: planOfScenario('fanout', { qos: 1 }) },
   { name: 'fanin-q0', plan: planOfScenario('fanin', {}) },
   { name: 'fanin-q1', plan: planOfScenario('fanin', { qos: 1 }) },
   { name: 'p2p-q1', plan: planOfScenario('p2p', { qos: 1 }) },
+  { name: 'fleet-q1', plan: planOfScenario('fanin', { publishers: 5000, qos: 1, window: 1 }) },
+  { name: 'pairs-q1', plan: planOfScenario('p2p', { publishers: 1000, subscribers: 1000, topics: 1000, qos: 1, window: 1 }) },
   { name: 'paced-fanout', plan: planOfScenario('fanout', { rate: 40 }) },
   { name: 'paced-p2p', plan: planOfScenario('p2p', { publishers: 200, subscribers: 200, topics: 200, qos: 1, rate: 20_000 }) },
   { name: 'idle-10k', plan: planOfScenario('conn', { idle: 10_000 }) },
