@@ -65,9 +65,18 @@ export async function openDashboard(
   const page = await opened.newPage();
   const origin = `http://${broker.httpAddress}`;
   const faults: string[] = [];
-  page.on('console', (message) => message.type() === 'error' && faults.push(`console: ${message.text()}`));
+  // From signing out until signing in again, a poll that was already under way is rightly answered with 401.
+  let isSignedOut = false;
+  page.on('request', (request) => {
+    if (request.url().endsWith('/api/v1/session') && request.method() !== 'GET') isSignedOut = request.method() === 'DELETE';
+  });
+  page.on('console', (message) => {
+    if (message.type() === 'error' && !(isSignedOut && message.text().includes('status of 401'))) faults.push(`console: ${message.text()}`);
+  });
   page.on('pageerror', (error) => faults.push(`page: ${error.stack}`));
-  page.on('response', (answer) => answer.status() >= 400 && faults.push(`${answer.status()} ${answer.url()}`));
+  page.on('response', (answer) => {
+    if (answer.status() >= 400 && !(isSignedOut && answer.status() === 401)) faults.push(`${answer.status()} ${answer.url()}`);
+  });
   page.on('request', (request) => new URL(request.url()).origin !== origin && faults.push(`other host: ${request.url()}`));
   openPages.set(context, [...(openPages.get(context) ?? []), { opened, faults }]);
   await page.goto(broker.dashboardUrl(), { timeout: FIRST_PAGE_DEADLINE_MS });
