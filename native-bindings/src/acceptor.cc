@@ -1,12 +1,15 @@
 #include "acceptor.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <netinet/in.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 
@@ -111,6 +114,7 @@ void Acceptor::accept(Listener& listener) {
     int fd = ::accept4(listener.fd, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd >= 0) {
       descriptors_[count++] = fd;
+      if (fd >= manyDescriptors && !isTableGrown_) growDescriptorTable(fd);
       continue;
     }
     if (errno == EAGAIN || errno == EWOULDBLOCK) break;
@@ -123,6 +127,16 @@ void Acceptor::accept(Listener& listener) {
     break;
   }
   if (count > 0) host_.onAccepted(listener.tag, count);
+}
+
+// Linux doubles the table of descriptors when it is full. In a process with threads each doubling waits for an RCU grace period, which
+// holds up all accepts for 10 ms and more. So it grows once, by a copy of a descriptor with a high number.
+void Acceptor::growDescriptorTable(int anyDescriptor) {
+  isTableGrown_ = true;
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  int copy = ::fcntl(anyDescriptor, F_DUPFD_CLOEXEC, static_cast<int>(std::min<rlim_t>(limit.rlim_cur, grownDescriptors)) - 1);
+  if (copy >= 0) ::close(copy);
 }
 
 void Acceptor::retry() {

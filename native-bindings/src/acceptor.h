@@ -40,6 +40,8 @@ class Acceptor {
  private:
   static constexpr int backlog = 4096;
   static constexpr uint64_t retryMs = 100;
+  static constexpr int manyDescriptors = 200;
+  static constexpr int grownDescriptors = 65536;  // The table then takes 512 KiB of the kernel's memory.
 
   struct Listener {
     Acceptor* acceptor;
@@ -53,6 +55,7 @@ class Acceptor {
   int32_t add(int fd, int32_t tag);
   void watch(Listener& listener);
   void accept(Listener& listener);
+  void growDescriptorTable(int anyDescriptor);
 
   AcceptorHost& host_;
   LoopHandles handles_;
@@ -61,6 +64,7 @@ class Acceptor {
   double* counters_;
   std::vector<Listener*> listeners_;
   bool isClosed_ = false;
+  bool isTableGrown_ = false;
 };
 
 }  // namespace robust

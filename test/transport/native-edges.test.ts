@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { closeSync, readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { NativeAcceptor } from '../../src/transport/native/native-acceptor.js';
 import { NativeTransport } from '../../src/transport/native/native-transport.js';
 import { COUNTER, EVENT } from '../../src/transport/ports.js';
+import { eventually } from '../resilience/deadline.js';
 import { publish } from './mqtt-bytes.js';
 import { OPTIONS, Probe } from './probe.js';
 
@@ -72,4 +74,19 @@ test('native transport: a reset while paused with held frames costs no turns, an
     const frames = probe.rowsOf(connection, EVENT.publish).reduce((sum, row) => sum + row.count, 0);
     assert.ok(frames > 0 && frames <= count);
   });
+});
+
+test('native acceptor: the table of descriptors grows once when many clients connect', async (context) => {
+  const numberIn = (file: string, pattern: RegExp): number => Number(pattern.exec(readFileSync(`/proc/self/${file}`, 'latin1'))?.[1]);
+  const accepted: number[] = [];
+  const acceptor = NativeAcceptor.open((_tag, descriptors, count) => accepted.push(...descriptors.subarray(0, count)));
+  const { port } = acceptor.listen('127.0.0.1', 0, 1);
+  const sockets = Array.from({ length: 120 }, () => connect(port, '127.0.0.1').on('error', () => {}));
+  context.after(() => {
+    for (const socket of sockets) socket.destroy();
+    for (const descriptor of accepted) closeSync(descriptor);
+    acceptor.close();
+  });
+  await eventually('all clients are accepted', () => accepted.length === sockets.length);
+  assert.ok(numberIn('status', /^FDSize:\s+(\d+)/m) >= Math.min(65_536, numberIn('limits', /^Max open files +(\d+)/m)));
 });
