@@ -219,6 +219,7 @@ export class MqttStage {
         inputBudget: { bytesMax: Number.POSITIVE_INFINITY, isFull: false, hold: unused, release: unused },
         setBudgets: unused,
         onTick: unused,
+        keepInput: unused,
         setFrameLimit: unused,
         outputRoom: () => Number.POSITIVE_INFINITY,
         registerSpace: unused,

@@ -345,6 +345,22 @@ napi_value grantInputOf(Arguments& arguments, ReactorBinding* binding) {
   return nullptr;
 }
 
+// (from, to): an ArrayBuffer with these bytes of the arena, or undefined.
+napi_value takeHugeFrameOf(Arguments& arguments, ReactorBinding* binding) {
+  uint32_t to = static_cast<uint32_t>(arguments.integer(1, 0, UINT32_MAX));
+  uint32_t from = static_cast<uint32_t>(arguments.integer(0, 0, to));
+  if (!arguments.isGood()) return nullptr;
+  Buffer frame = binding->reactor()->takeHugeFrame(from, to);
+  if (frame.data == nullptr) return nullptr;
+  napi_value buffer = nullptr;
+  napi_finalize freeFrame = [](napi_env, void*, void* memory) { std::free(memory); };
+  napi_status status = napi_create_external_arraybuffer(arguments.env(), frame.data + frame.head, frame.length, freeFrame, frame.data, &buffer);
+  if (status == napi_ok) return buffer;
+  // After any other failure Node has called the finalizer, or the thread is ending.
+  if (status == napi_no_external_buffers_allowed) frame.release();
+  return nullptr;
+}
+
 napi_value isPausedOf(Arguments& arguments, ReactorBinding* binding) {
   Connection* connection = connectionAt(arguments, binding, 0);
   return connection == nullptr ? nullptr : toBoolean(arguments.env(), connection->isPaused);
@@ -365,7 +381,7 @@ napi_value tickOf(Arguments& arguments, ReactorBinding* binding) { return toNumb
 #define ROBUST_METHODS(X) \
   X(start) X(close) X(submit) X(drain) X(adopt) X(connect) X(openVirtual) X(pushVirtual) X(serveVirtual) X(acknowledgeOutput) X(closeVirtual) X(setList) \
   X(registerSpace) X(unregisterSpace) X(internTopic) X(topicName) X(topicTicks) X(peerOf) X(outputBytesOf) X(tick) \
-  X(setFrameLimit) X(grantInput) X(isPaused) X(setOutputBudget) X(maintain)
+  X(setFrameLimit) X(grantInput) X(takeHugeFrame) X(isPaused) X(setOutputBudget) X(maintain)
 
 namespace methods {
 #define X(name) ROBUST_METHOD(name)

@@ -59,6 +59,7 @@ Reactor::Reactor(const ReactorMemory& memory, ReactorHost& host, uv_loop_s* loop
 }
 
 Reactor::~Reactor() {
+  hugeFrame_.release();
   if (epoll_ >= 0) ::close(epoll_);
 }
 

@@ -97,6 +97,8 @@ class Reactor {
   void finishCommands();
   // Lets the connection read the rest of the long frame for which it asked.
   void grantInput(Connection& connection);
+  // The memory in which a huge frame of this batch arrived, if it has these bytes of the arena from `head` on. The caller frees it.
+  Buffer takeHugeFrame(uint32_t from, uint32_t to);
   void setOutputBudget(uint64_t bytes) { outputBudget_ = bytes; }
   // Periodic work, every 100 ms.
   void maintain();
@@ -121,6 +123,7 @@ class Reactor {
   static constexpr uint32_t roundsMax = 8;
   static constexpr uint64_t turnNsMax = 2'000'000;
   static constexpr uint32_t longFrameBytes = 16 * 1024;
+  static constexpr uint32_t hugeFrameBytes = 8 * 1024 * 1024;
   static constexpr uint32_t unadmittedReadBytes = 64 * 1024;
   // The arena keeps this much memory. What longer frames touch is given back when none has come for arenaIdleTicks.
   static constexpr uint32_t arenaKeptBytes = 2 * 1024 * 1024;
@@ -137,6 +140,7 @@ class Reactor {
   void readLongFrame(Connection& connection);
   void cutCarry(Connection& connection);
   void cutFresh(Connection& connection, uint32_t from, uint32_t end);
+  void keepHugeFrame(Buffer& carry, uint32_t from, uint32_t length);
   void onFramePart(Connection& connection);
   void touchArena(uint32_t end);
   void releaseInput(Connection& connection);
@@ -211,6 +215,8 @@ class Reactor {
   uint32_t arenaFill_ = 0;
   uint32_t arenaTouched_ = 0;  // End of the longest frame since the arena's pages were last given back.
   int32_t arenaTouchedTick_ = 0;
+  Buffer hugeFrame_;  // Has the same bytes as the arena from `hugeFrameFrom_` on, until the end of the batch.
+  uint32_t hugeFrameFrom_ = 0;
   std::vector<Connection*> ready_;  // Served in this round,
   std::vector<Connection*> later_;  // and in the next.
   std::vector<Row> events_;         // Rows that arose outside the cutter; they go first in the next batch.

@@ -89,6 +89,7 @@ bool Reactor::runBatch() {
         if (bad >= 0) host_.onBadCommand(bad);
       }
     }
+    hugeFrame_.release();
     finishCommands();
     if (isClosed_) return false;
   } while (at < ready_.size());
@@ -228,7 +229,11 @@ void Reactor::cutCarry(Connection& connection) {
     if (connection.isFaulted) {
       carry.release();
     } else {
-      carry.consume(stopped - from);
+      if (stopped - from >= hugeFrameBytes) {
+        keepHugeFrame(carry, from, stopped - from);
+      } else {
+        carry.consume(stopped - from);
+      }
       // More was there than fitted in the arena's share.
       if (carry.length > from + length - stopped && carry.length >= connection.need) connection.isHeld = true;
     }
@@ -243,6 +248,26 @@ void Reactor::cutCarry(Connection& connection) {
     notices_.push_back(Notice{VIRTUAL_READABLE, connection.id});
   }
   if (connection.isAtEnd && (!connection.isHeld || connection.isFaulted)) closeNow(connection, connection.endReason, 0);
+}
+
+// Consumes the frame, but keeps its memory for a protocol that has to hold the frame longer than its turn. A copy in new memory would
+// fault in every page at once, which takes up to 3 ms for each MiB in a virtual machine.
+void Reactor::keepHugeFrame(Buffer& carry, uint32_t from, uint32_t length) {
+  hugeFrame_.release();
+  hugeFrame_ = carry;
+  hugeFrameFrom_ = from;
+  carry = Buffer{};
+  carry.append(hugeFrame_.front() + length, hugeFrame_.length - length);
+  hugeFrame_.length = length;
+}
+
+Buffer Reactor::takeHugeFrame(uint32_t from, uint32_t to) {
+  if (hugeFrame_.data == nullptr || from < hugeFrameFrom_ || to > hugeFrameFrom_ + hugeFrame_.length || to - from < hugeFrame_.length / 2) return Buffer{};
+  Buffer taken = hugeFrame_;
+  hugeFrame_ = Buffer{};
+  taken.head += from - hugeFrameFrom_;
+  taken.length = to - from;
+  return taken;
 }
 
 void Reactor::endOfInput(Connection& connection, ssize_t received, int error) {

@@ -79,6 +79,8 @@ export interface NativeReactor {
   setFrameLimit(connection: number, frameBytesMax: number): void;
   /** Lets a connection read the rest of the long frame for which it asked. */
   grantInput(connection: number): void;
+  /** These bytes of the arena without a copy, if they are most of a huge frame of this batch. It works once for each frame. */
+  takeHugeFrame(from: number, to: number): ArrayBuffer | undefined;
   isPaused(connection: number): boolean | undefined;
   /** Bytes of memory that the output of all connections may take. */
   setOutputBudget(bytes: number): void;

@@ -325,6 +325,8 @@ export interface Transport {
   closeVirtual(connection: ConnectionId, reason: number): void;
   /** Changes the longest frame that a connection may send, at once. */
   setFrameLimit(connection: ConnectionId, frameBytesMax: number): void;
+  /** Returns these bytes of the arena in memory that outlasts the turn. The native reactor need not copy a huge frame for that. */
+  keepInput(from: number, to: number): Uint8Array;
   /** Bytes that are left of the output budget. */
   outputRoom(): number;
   peerOf(connection: ConnectionId): PeerAddress;

@@ -120,6 +120,7 @@ export class FakeTransport implements Transport {
 
   setBudgets: Transport['setBudgets'] = unused;
   onTick: Transport['onTick'] = unused;
+  keepInput: Transport['keepInput'] = unused;
   setFrameLimit: Transport['setFrameLimit'] = unused;
   outputRoom: Transport['outputRoom'] = unused;
   adopt: () => number = unused;

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { closeSync, readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
@@ -10,7 +11,7 @@ import { eventually } from '../resilience/deadline.js';
 import { publish } from './mqtt-bytes.js';
 import { OPTIONS, Probe } from './probe.js';
 
-const FRAME_BYTES_MAX = 1 << 20;
+const FRAME_BYTES_MAX = 10 << 20;
 
 /** One socket on a native transport. */
 async function withSocket(body: (probe: Probe, socket: Socket, connection: number) => Promise<void>): Promise<void> {
@@ -46,6 +47,20 @@ test('native transport: a long frame that trickles in comes out whole, and so do
     await probe.untilRow(connection, EVENT.publish, 3);
     const seen = Buffer.concat(probe.rowsOf(connection, EVENT.publish).map((row) => row.bytes));
     assert.ok(seen.equals(bytes));
+  });
+});
+
+test('native transport: the input that a protocol keeps stays as it came, whether it is copied or taken over', async () => {
+  await withSocket(async (probe, socket, connection) => {
+    const payloads = [9_000_000, 100, 9_500_000].map((length) => randomBytes(length / 2).toString('hex'));
+    const frames = payloads.map((payload, at) => publish({ topic: `t${at}`, payload }));
+    const kept: Uint8Array[][] = [];
+    probe.onRow = ({ kind, offset, length }) => {
+      if (kind === EVENT.publish) kept.push([3, 7].map((skipped) => probe.transport.keepInput(offset + skipped, offset + length)));
+    };
+    socket.write(Buffer.concat(frames));
+    await eventually('all frames have arrived', () => probe.rowsOf(connection, EVENT.publish).length === frames.length);
+    for (const [at, frame] of frames.entries()) assert.ok(frame.subarray(3).equals(kept[at][0]) && frame.subarray(7).equals(kept[at][1]));
   });
 });
 

@@ -119,8 +119,10 @@ export class KafkaConnection extends Connection implements Client {
 
   /** Queues a request; by default as the next one to be served. */
   requeue(bytes: Uint8Array, from: number, to: number, position = 0): void {
-    if (to - from > LONG_FRAME_BYTES) this.#broker.transport.inputBudget.hold(to - from);
-    this.#queued.splice(position, 0, bytes.slice(from, to));
+    const { transport } = this.#broker;
+    if (to - from > LONG_FRAME_BYTES) transport.inputBudget.hold(to - from);
+    // A frame outside the arena has been queued before, and has memory of its own.
+    this.#queued.splice(position, 0, bytes === transport.arena ? transport.keepInput(from, to) : bytes.subarray(from, to));
     this.#update();
   }
 

@@ -132,6 +132,11 @@ export class NativeTransport implements Transport {
     this.#reactor.maintain();
   }
 
+  keepInput(from: number, to: number): Uint8Array {
+    const frame = this.#reactor.takeHugeFrame(from, to);
+    return frame === undefined ? this.arena.slice(from, to) : new Uint8Array(frame);
+  }
+
   setFrameLimit(connection: ConnectionId, frameBytesMax: number): void {
     this.#reactor.setFrameLimit(connection, frameBytesMax);
   }

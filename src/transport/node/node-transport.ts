@@ -131,6 +131,10 @@ export class NodeTransport implements Transport {
     this.submit();
   }
 
+  keepInput(from: number, to: number): Uint8Array {
+    return this.arena.slice(from, to);
+  }
+
   setFrameLimit(connection: ConnectionId, frameBytesMax: number): void {
     this.#reactor.setFrameLimit(connection, frameBytesMax);
   }

@@ -145,7 +145,9 @@ class Produce {
       const span = new Uint8Array(first.buffer, first.byteOffset, last.byteOffset + last.length - first.byteOffset);
       this.#copiedFrom = first.byteOffset;
       // A frame outside the arena was queued by its connection, and is a copy already.
-      this.#copy = first.buffer === this.#exchange.kafka.broker.transport.arena.buffer ? span.slice() : span;
+      const { transport } = this.#exchange.kafka.broker;
+      const from = first.byteOffset - transport.arena.byteOffset;
+      this.#copy = first.buffer === transport.arena.buffer ? transport.keepInput(from, from + span.length) : span;
       this.#connection.hold();
     }
     return () => this.#run();
