@@ -1,15 +1,16 @@
 import type { SegmentId } from '../../storage/ports.js';
 import type { Offset } from '../ports.js';
+import { Column } from './column.js';
 
 /** Where the batches of one partition in one segment are: a row each, rising. */
 export class BatchRows {
   segment: SegmentId;
-  readonly baseOffsets: Offset[] = [];
+  readonly baseOffsets: Column = new Column();
   /** Offset after the last record. */
-  readonly ends: Offset[] = [];
+  readonly ends: Column = new Column();
   /** Index of the entry in the group. */
-  readonly entries: number[] = [];
-  readonly maxTimestamps: number[] = [];
+  readonly entries: Column = new Column();
+  readonly maxTimestamps: Column = new Column();
   /** Records that are there: fewer than offsets where some were compacted away. */
   records = 0;
   /** Of the batches. */
@@ -24,7 +25,7 @@ export class BatchRows {
   }
 
   get end(): Offset {
-    return this.length === 0 ? 0 : this.ends[this.length - 1];
+    return this.length === 0 ? 0 : this.ends.get(this.length - 1);
   }
 
   add(baseOffset: Offset, end: Offset, entry: number, maxTimestamp: number, records: number, bytes: number): void {
@@ -42,7 +43,7 @@ export class BatchRows {
     let high = this.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.ends[middle] > offset) high = middle;
+      if (this.ends.get(middle) > offset) high = middle;
       else low = middle + 1;
     }
     return low;
@@ -50,9 +51,9 @@ export class BatchRows {
 
   summary(): SealedPart {
     let maxTimestamp = 0;
-    for (const timestamp of this.maxTimestamps) if (timestamp > maxTimestamp) maxTimestamp = timestamp;
+    for (let row = 0; row < this.length; row += 1) maxTimestamp = Math.max(maxTimestamp, this.maxTimestamps.get(row));
     const { segment, records, bytes } = this;
-    return { segment, first: this.baseOffsets[0], end: this.end, records, bytes, maxTimestamp };
+    return { segment, first: this.baseOffsets.get(0), end: this.end, records, bytes, maxTimestamp };
   }
 }
 

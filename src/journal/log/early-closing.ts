@@ -50,7 +50,7 @@ function isDue({ settings }: Partition, { maxTimestamps, bytes }: BatchRows, now
   const { pace, isCompacted } = settings;
   if (pace === undefined) return false;
   const { segmentMs, segmentBytes, lagMsMax } = pace;
-  const ageMs = nowMs - maxTimestamps[0];
+  const ageMs = nowMs - maxTimestamps.get(0);
   const isOld = (segmentMs > 0 && ageMs >= segmentMs) || (isCompacted && lagMsMax > 0 && ageMs >= lagMsMax);
   return isOld || (segmentBytes > 0 && bytes >= segmentBytes);
 }

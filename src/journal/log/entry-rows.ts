@@ -1,10 +1,11 @@
 import type { Sequence } from '../ports.js';
+import { Column } from './column.js';
 
 /** Which sequences the entries of one group in one segment have: a row for each entry with records, rising. */
 export class EntryRows {
-  readonly indexes: number[] = [];
-  readonly firsts: Sequence[] = [];
-  readonly ends: Sequence[] = [];
+  readonly indexes: Column = new Column();
+  readonly firsts: Column = new Column();
+  readonly ends: Column = new Column();
 
   get length(): number {
     return this.ends.length;
@@ -16,10 +17,16 @@ export class EntryRows {
     this.ends.push(end);
   }
 
+  /** The last entry has more records than were known. */
+  extendLast(end: Sequence): void {
+    this.ends.pop();
+    this.ends.push(end);
+  }
+
   clear(): void {
-    this.indexes.length = 0;
-    this.firsts.length = 0;
-    this.ends.length = 0;
+    this.indexes.clear();
+    this.firsts.clear();
+    this.ends.clear();
   }
 
   /** The row with this sequence; -1 if there is none. */
@@ -28,9 +35,9 @@ export class EntryRows {
     let high = this.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.ends[middle] > sequence) high = middle;
+      if (this.ends.get(middle) > sequence) high = middle;
       else low = middle + 1;
     }
-    return low < this.length && this.firsts[low] <= sequence ? low : -1;
+    return low < this.length && this.firsts.get(low) <= sequence ? low : -1;
   }
 }

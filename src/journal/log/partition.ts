@@ -65,7 +65,7 @@ export class Partition implements PartitionLog {
   }
 
   get sealedEnd(): Offset {
-    return this.unsealed[0]?.baseOffsets[0] ?? this.highWatermark;
+    return this.unsealed[0]?.baseOffsets.get(0) ?? this.highWatermark;
   }
 
   get transactions(): Transactions {
@@ -283,7 +283,8 @@ export class Partition implements PartitionLog {
     }
     for (const rows of this.unsealed)
       for (let row = rows.rowAfter(offset); row < rows.length; row += 1)
-        if (!visit(rows.segment, rows.baseOffsets[row], rows.ends[row], rows.entries[row], rows.maxTimestamps[row])) return true;
+        if (!visit(rows.segment, rows.baseOffsets.get(row), rows.ends.get(row), rows.entries.get(row), rows.maxTimestamps.get(row)))
+          return true;
     return true;
   }
 

@@ -129,8 +129,8 @@ export function batchFooters(group: GroupId, parts: readonly (readonly [Partitio
   };
   for (const [key, batches] of parts) {
     for (let row = 0; row < batches.length; ) {
-      if (inPage === ROWS_PER_PAGE) finish(row > 0 ? batches.baseOffsets[row] + 1 : 0);
-      if (pageKey === null) pageKey = batchesKey(group, key, batches.baseOffsets[row]);
+      if (inPage === ROWS_PER_PAGE) finish(row > 0 ? batches.baseOffsets.get(row) + 1 : 0);
+      if (pageKey === null) pageKey = batchesKey(group, key, batches.baseOffsets.get(row));
       const count = Math.min(ROWS_PER_PAGE - inPage, batches.length - row);
       page.reserve(PART_BYTES_MAX + count * ROW_BYTES_MAX);
       page.put(streamOf(key));
@@ -138,13 +138,13 @@ export function batchFooters(group: GroupId, parts: readonly (readonly [Partitio
       page.put(count);
       let [end, entry, timestamp] = [0, 0, 0];
       for (const last = row + count; row < last; row += 1) {
-        page.put(batches.baseOffsets[row] - end);
-        page.put(batches.ends[row] - batches.baseOffsets[row]);
-        page.put(batches.entries[row] - entry);
-        page.putSigned(batches.maxTimestamps[row] - timestamp);
-        end = batches.ends[row];
-        entry = batches.entries[row];
-        timestamp = batches.maxTimestamps[row];
+        page.put(batches.baseOffsets.get(row) - end);
+        page.put(batches.ends.get(row) - batches.baseOffsets.get(row));
+        page.put(batches.entries.get(row) - entry);
+        page.putSigned(batches.maxTimestamps.get(row) - timestamp);
+        end = batches.ends.get(row);
+        entry = batches.entries.get(row);
+        timestamp = batches.maxTimestamps.get(row);
       }
       inPage += count;
     }
@@ -189,15 +189,15 @@ export function readBatches(footers: Footers, group: GroupId, key: PartitionKey,
 export function entryFooters(group: GroupId, entries: EntryRows, rows: FooterRow[]): void {
   for (let row = 0; row < entries.length; ) {
     const key = prefixOf(group, PAGE.entries, PREFIX_BYTES + 6);
-    writeU48(key, PREFIX_BYTES, entries.firsts[row]);
+    writeU48(key, PREFIX_BYTES, entries.firsts.get(row));
     let [end, index] = [0, 0];
     for (const last = Math.min(entries.length, row + ROWS_PER_PAGE); row < last; row += 1) {
       page.reserve(ROW_BYTES_MAX);
-      page.put(entries.firsts[row] - end);
-      page.put(entries.ends[row] - entries.firsts[row]);
-      page.put(entries.indexes[row] - index);
-      end = entries.ends[row];
-      index = entries.indexes[row];
+      page.put(entries.firsts.get(row) - end);
+      page.put(entries.ends.get(row) - entries.firsts.get(row));
+      page.put(entries.indexes.get(row) - index);
+      end = entries.ends.get(row);
+      index = entries.indexes.get(row);
     }
     rows.push([key, page.take()]);
   }
@@ -221,8 +221,8 @@ export function readSpan(footers: Footers, group: GroupId, into: EntryRows): { r
   footers.scanFooters(prefixOf(group, PAGE.entries, PREFIX_BYTES), (_key, value) => {
     into.clear();
     takeEntries(value, into);
-    if (first < 0) first = into.firsts[0];
-    end = into.ends[into.length - 1];
+    if (first < 0) first = into.firsts.get(0);
+    end = into.ends.get(into.length - 1);
     return true;
   });
   return first < 0 ? null : { first, end };

@@ -160,7 +160,7 @@ export class Records implements BlockKeeper {
     const span = view.lastOffsetDelta + 1;
     const { entries } = this.#openUnsealed(place.segment);
     const row = entries.length - 1;
-    if (row >= 0 && entries.indexes[row] === place.index) entries.ends[row] = first + span;
+    if (row >= 0 && entries.indexes.get(row) === place.index) entries.extendLast(first + span);
     else entries.add(place.index, first, first + span);
     this.#sawSequence(first + span);
     const partition = this.#owner.partitionFor(key);
@@ -208,7 +208,7 @@ export class Records implements BlockKeeper {
     if (at < 0) return;
     const [{ entries, partitions }] = this.#unsealed.splice(at, 1);
     for (const partition of partitions) partition.seal(segment);
-    if (entries.length > 0) this.#sealed.push({ segment, first: entries.firsts[0], end: entries.ends[entries.length - 1] });
+    if (entries.length > 0) this.#sealed.push({ segment, first: entries.firsts.get(0), end: entries.ends.get(entries.length - 1) });
   }
 
   /** At the start, for segments in the order of their entries. @throws StoreError, WireViolation. */
@@ -269,7 +269,7 @@ export class Records implements BlockKeeper {
   locate(sequence: Sequence, into: EntryLocation): boolean {
     for (let i = this.#unsealed.length - 1; i >= 0; i -= 1) {
       const { segment, entries } = this.#unsealed[i];
-      if (entries.length === 0 || sequence < entries.firsts[0]) continue;
+      if (entries.length === 0 || sequence < entries.firsts.get(0)) continue;
       return this.#locateIn(segment, entries, sequence, into);
     }
     for (let i = this.#sealed.length - 1; i >= 0; i -= 1) {
@@ -278,7 +278,7 @@ export class Records implements BlockKeeper {
       if (sequence >= end) return false;
       const page = this.#page;
       const isThere =
-        this.#pageSegment === segment && page.length > 0 && page.firsts[0] <= sequence && sequence < page.ends[page.length - 1];
+        this.#pageSegment === segment && page.length > 0 && page.firsts.get(0) <= sequence && sequence < page.ends.get(page.length - 1);
       if (!isThere) {
         this.#pageSegment = segment;
         if (!readEntries(this.#owner.footers(segment), this.#owner.id, sequence, page)) return false;
@@ -292,9 +292,9 @@ export class Records implements BlockKeeper {
     const row = entries.rowOf(sequence);
     if (row < 0) return false;
     into.segment = segment;
-    into.index = entries.indexes[row];
-    into.first = entries.firsts[row];
-    into.end = entries.ends[row];
+    into.index = entries.indexes.get(row);
+    into.first = entries.firsts.get(row);
+    into.end = entries.ends.get(row);
     return true;
   }
 

@@ -119,7 +119,7 @@ function startOf(partition: Partition, nowMs: number, seesOpen: boolean): Offset
   }
   if (!seesOpen || timeMs === 0) return start;
   for (const rows of partition.unsealed) {
-    if (rows.maxTimestamps[rows.length - 1] >= nowMs - timeMs || rows.summary().maxTimestamp >= nowMs - timeMs) return start;
+    if (rows.maxTimestamps.get(rows.length - 1) >= nowMs - timeMs || rows.summary().maxTimestamp >= nowMs - timeMs) return start;
     start = rows.end;
   }
   return start;

@@ -193,7 +193,7 @@ async function isSealed(target: WritableSegment, footers: FooterRow[] | null): P
 
 /** From now on the journal reads the new segment. */
 function replace({ group, parts, entries }: Kept, segments: Segments, from: SegmentId, to: SegmentId): void {
-  for (const index of entries.indexes) segments.onReplaced(group.id, index);
+  for (let row = 0; row < entries.length; row += 1) segments.onReplaced(group.id, entries.indexes.get(row));
   for (const partition of group.partitions()) {
     if (!partition.sealed.some(({ segment }) => segment === from)) continue;
     const rows = parts.get(partition.key);

@@ -1,8 +1,9 @@
 import { assert } from '../../base/assert.js';
+import { CHUNK_ROWS, Column } from './column.js';
 import { type EntryMemory, heldBytes } from './entry-builder.js';
 
-/** Places at the front of a list that are used no more are given up from here on. */
-const FRONT_MAX = 1024;
+/** Places at the front of a list that are used no more are given up when there are so many. */
+const FRONT_MAX = 4 * CHUNK_ROWS;
 
 /** Entries of one group, by index, in columns: a hundred thousand views would keep the garbage collector busy. Those before `head` are gone. */
 interface GroupTail {
@@ -10,9 +11,9 @@ interface GroupTail {
   first: number;
   head: number;
   /** Null: it is gone. */
-  memories: (ArrayBufferLike | null)[];
-  offsets: number[];
-  lengths: number[];
+  readonly memories: (ArrayBufferLike | null)[];
+  readonly offsets: Column;
+  readonly lengths: Column;
 }
 
 /*
@@ -26,7 +27,7 @@ export class Tail {
   readonly #memory: EntryMemory;
   readonly #bytesMax: number;
   /** The groups of the entries as they came, from `#front` on. */
-  #order: number[] = [];
+  readonly #order = new Column();
   #front = 0;
   /** Entries at the front that may go. */
   #settled = 0;
@@ -42,7 +43,7 @@ export class Tail {
   add(group: number, index: number, { buffer, byteOffset, length }: Uint8Array): void {
     let tail = this.#groups.get(group);
     if (tail === undefined) {
-      tail = { first: index, head: 0, memories: [], offsets: [], lengths: [] };
+      tail = { first: index, head: 0, memories: [], offsets: new Column(), lengths: new Column() };
       this.#groups.set(group, tail);
     }
     assert(tail.first + tail.lengths.length === index, 'indexes of a group have no gaps');
@@ -61,8 +62,8 @@ export class Tail {
 
   /** All that are not durable are lost: the next ones have their indexes. */
   takeBack(): void {
-    for (const group of this.#order.splice(this.#front + this.#settled)) {
-      const tail = this.#tailOf(group);
+    while (this.#order.length > this.#front + this.#settled) {
+      const tail = this.#tailOf(this.#order.pop());
       this.#release(tail, tail.lengths.length - 1);
       for (const column of [tail.memories, tail.offsets, tail.lengths]) column.pop();
     }
@@ -85,7 +86,7 @@ export class Tail {
     if (tail === undefined) return null;
     const row = index - tail.first;
     const memory = memoryAt(tail, row);
-    return memory === null ? null : new Uint8Array(memory, tail.offsets[row], tail.lengths[row]);
+    return memory === null ? null : new Uint8Array(memory, tail.offsets.get(row), tail.lengths.get(row));
   }
 
   #tailOf(group: number): GroupTail {
@@ -95,20 +96,20 @@ export class Tail {
   }
 
   #dropFirst(): void {
-    const tail = this.#tailOf(this.#order[this.#front]);
+    const tail = this.#tailOf(this.#order.get(this.#front));
     this.#front += 1;
     this.#settled -= 1;
     this.#release(tail, tail.head);
     tail.head += 1;
-    if (tail.head > FRONT_MAX && tail.head * 2 > tail.lengths.length) {
-      tail.memories = tail.memories.slice(tail.head);
-      tail.offsets = tail.offsets.slice(tail.head);
-      tail.lengths = tail.lengths.slice(tail.head);
-      tail.first += tail.head;
+    if (tail.head === FRONT_MAX) {
+      tail.memories.splice(0, FRONT_MAX);
+      tail.offsets.dropFirst(FRONT_MAX);
+      tail.lengths.dropFirst(FRONT_MAX);
+      tail.first += FRONT_MAX;
       tail.head = 0;
     }
-    if (this.#front > FRONT_MAX && this.#front * 2 > this.#order.length) {
-      this.#order = this.#order.slice(this.#front);
+    if (this.#front === FRONT_MAX) {
+      this.#order.dropFirst(FRONT_MAX);
       this.#front = 0;
     }
   }
@@ -117,7 +118,7 @@ export class Tail {
     const memory = tail.memories[row];
     if (memory === null) return;
     tail.memories[row] = null;
-    const held = heldBytes(memory, tail.lengths[row]);
+    const held = heldBytes(memory, tail.lengths.get(row));
     this.bytes -= held;
     if (held === memory.byteLength) this.#memory.give(new Uint8Array(memory));
   }

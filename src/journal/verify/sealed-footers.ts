@@ -100,8 +100,8 @@ export class SealedFooters implements Footers {
       if (!beginsWith(key, footerPrefix(BLOCK.records, group)) || key.length !== ENTRIES_KEY_BYTES || key[3] !== ENTRIES_PAGE) continue;
       readEntries(this, group, readU48(key, ENTRIES_KEY_BYTES - 6), page);
       for (let row = 0; row < page.length; row += 1) {
-        if (records?.entries.get(page.indexes[row]) === page.firsts[row]) continue;
-        report(`a footer says that entry ${page.indexes[row]} begins with sequence ${page.firsts[row]}, and it does not`);
+        if (records?.entries.get(page.indexes.get(row)) === page.firsts.get(row)) continue;
+        report(`a footer says that entry ${page.indexes.get(row)} begins with sequence ${page.firsts.get(row)}, and it does not`);
         break;
       }
     }

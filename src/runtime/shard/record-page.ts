@@ -146,7 +146,7 @@ function behindFault(partition: Partition, offset: Offset): Offset {
   }
   for (const rows of partition.unsealed) {
     const row = rows.rowAfter(offset);
-    if (row < rows.length) return Math.max(rows.ends[row], offset + 1);
+    if (row < rows.length) return Math.max(rows.ends.get(row), offset + 1);
   }
   return partition.highWatermark;
 }

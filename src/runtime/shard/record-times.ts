@@ -33,7 +33,7 @@ export function batchTimeAt(partition: Partition, wanted: Offset): number | null
   }
   for (const rows of partition.unsealed) {
     const row = rows.rowAfter(offset);
-    if (row < rows.length) return rows.maxTimestamps[row];
+    if (row < rows.length) return rows.maxTimestamps.get(row);
   }
   return null;
 }

@@ -8,6 +8,22 @@ export type SettleDone = (error: Error | null) => void;
 /** Writes entries to their segment and flushes them. */
 export type Settle = (segment: SegmentId, entries: readonly SegmentEntry[], done: SettleDone) => void;
 
+/**
+ * This is a class because V8 moves an object literal to the old generation for good once most of its objects have survived a scavenge.
+ * These views are made a thousand at a time and dropped soon after, so that would only bring full collections.
+ */
+class EntryView implements SegmentEntry {
+  readonly group: number;
+  readonly index: number;
+  readonly bytes: Uint8Array;
+
+  constructor(group: number, index: number, bytes: Uint8Array) {
+    this.group = group;
+    this.index = index;
+    this.bytes = bytes;
+  }
+}
+
 /** One half of the write-ahead log: frames are added to it until it is full, and it is used again when their entries are in their segments. */
 export class Half {
   readonly from: number;
@@ -35,7 +51,7 @@ export class Half {
 
   /** Its bytes are good until it is in its segment. */
   read({ group, index, from, length, bytes }: PlacedEntry): SegmentEntry {
-    return { group, index, bytes: bytes ?? this.#memory.subarray(from, from + length) };
+    return new EntryView(group, index, bytes ?? this.#memory.subarray(from, from + length));
   }
 
   /** Hands its entries to their segments. @param sealing segments that get theirs from whoever seals them. */
