@@ -1,22 +1,40 @@
 import { setFlagsFromString } from 'node:v8';
 import { loadNative } from '../../native/binding.js';
+import { residentBytes } from '../threads/resident-memory.js';
 
 /** Ticks between two returns of free memory to the system: else the process stays as large as it was at its busiest. */
 const RELEASE_TICKS = 150;
+const LOOK_TICKS = 10;
 /** A heap is collected when it has grown by so much of what was alive. By itself V8 waits for up to 300 %, on every thread. */
 const HEAP_GROWTH_PERCENT = 50;
+/** Under load a small heap grows by half every few seconds, and so many full collections would make the p99 of deliveries. */
+const BUSY_HEAP_GROWTH_PERCENT = 300;
+const BUSY_MESSAGES_PER_SECOND = 5000;
+/** Heaps may grow further only while the process uses less than this share of its limit, so that they cannot take more than half of it. */
+const ROOMY_SHARE = 1 / 8;
 const HEAP_GROWTH_FLAG = /^--heap[-_]growing[-_]percent/;
 
-/** Keeps the process about as large as what it uses. */
+/** Keeps the process about as large as what it uses, unless it is busy and has memory to spare. */
 export class MemoryKeeper {
   readonly #native = loadNative();
+  readonly #isSetByOperator = process.execArgv.some((flag) => HEAP_GROWTH_FLAG.test(flag));
   #ticks = 0;
+  #busyUntilTick = 0;
+  #growthPercent = 0;
 
-  onTick(): void {
+  /** Called every 100 ms. @param messagesPerSecond the messages that the node receives. */
+  onTick(messagesPerSecond: number, memoryMaxBytes: number): void {
     this.#ticks += 1;
+    if (messagesPerSecond >= BUSY_MESSAGES_PER_SECOND) this.#busyUntilTick = this.#ticks + RELEASE_TICKS;
     // Not at the start: once a flag is set, V8 takes none of the code that it has compiled before, and a thread needs twice the time to begin.
-    if (this.#ticks === RELEASE_TICKS && !process.execArgv.some((flag) => HEAP_GROWTH_FLAG.test(flag)))
-      setFlagsFromString(`--heap-growing-percent=${HEAP_GROWTH_PERCENT}`);
+    if (this.#ticks >= RELEASE_TICKS && this.#ticks % LOOK_TICKS === 0 && !this.#isSetByOperator) this.#setGrowth(memoryMaxBytes);
     if (this.#ticks % RELEASE_TICKS === 0 && !('unavailable' in this.#native)) this.#native.releaseFreeMemory();
+  }
+
+  #setGrowth(memoryMaxBytes: number): void {
+    const mayGrow = this.#ticks < this.#busyUntilTick && residentBytes() < memoryMaxBytes * ROOMY_SHARE;
+    const percent = mayGrow ? BUSY_HEAP_GROWTH_PERCENT : HEAP_GROWTH_PERCENT;
+    if (percent !== this.#growthPercent) setFlagsFromString(`--heap-growing-percent=${percent}`);
+    this.#growthPercent = percent;
   }
 }

@@ -9,6 +9,7 @@ import { dashboardLink, dashboardUrl } from '../listeners/dashboard-link.js';
 import { withConnectionsThatFit } from '../listeners/descriptor-share.js';
 import { Listeners, type OpenListener } from '../listeners/listeners.js';
 import type { NodeQuestion } from '../operators/questions.js';
+import { memoryMaxBytes } from '../shard/memory-budgets.js';
 import type { ShardFailure } from '../shard/orders.js';
 import { levelIndexOf } from '../threads/port-logger.js';
 import { ThreadCells } from '../threads/thread-cells.js';
@@ -186,10 +187,10 @@ export class RunningNode {
   }
 
   #tick(): void {
-    const { listeners, cells, log, shards, auth, watch } = this.#parts;
+    const { listeners, cells, log, shards, auth, watch, settings } = this.#parts;
     this.#ticks += 1;
     if (this.#ticks % LOOK_TICKS === 0) listeners.certificates.look(Date.now());
-    this.#memory.onTick();
+    this.#memory.onTick(watch.numbers.rates.messagesIn, memoryMaxBytes(settings.inForce));
     cells.logLevel = levelIndexOf(log);
     this.#watchDescriptors();
     shards.tick();

@@ -6,11 +6,11 @@ import { promisify } from 'node:util';
 const KEEPER = new URL('../../../src/runtime/main/memory-keeper.js', import.meta.url).href;
 
 /** The most that a heap takes, as a multiple of what is alive, while all of that is replaced again and again. */
-async function growthAfter(ticks: number): Promise<number> {
+async function growthAfter(ticks: number, messagesPerSecond = 0, memoryMaxBytes = 2 ** 34): Promise<number> {
   const program = `
     import { MemoryKeeper } from '${KEEPER}';
     const keeper = new MemoryKeeper();
-    for (let i = 0; i < ${ticks}; i += 1) keeper.onTick();
+    for (let i = 0; i < ${ticks}; i += 1) keeper.onTick(i < 100 ? ${messagesPerSecond} : 0, ${memoryMaxBytes});
     const alive = Array.from({ length: 50_000 }, () => new Array(100).fill(0));
     gc();
     const aliveBytes = process.memoryUsage().heapUsed;
@@ -27,4 +27,9 @@ async function growthAfter(ticks: number): Promise<number> {
 test('memory: after the start a heap stays near what is alive in it', async () => {
   const growth = await growthAfter(150);
   assert.ok(growth < 2, `${growth} times`);
+});
+
+test('memory: a busy node lets its heaps grow further, but only while it is busy and far from its limit', async () => {
+  const [busy, calmAgain, crowded] = await Promise.all([growthAfter(150, 5000), growthAfter(300, 5000), growthAfter(150, 5000, 2 ** 27)]);
+  assert.ok(busy > 3 && calmAgain < 2 && crowded < 2, `${busy}, ${calmAgain} and ${crowded} times`);
 });
