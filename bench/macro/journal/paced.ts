@@ -12,10 +12,9 @@ import { NodeProcess } from './node-process.js';
   200 pairs with 20,000 messages of QoS 1 a second, beside a bare write and fdatasync that this thread makes every 10 ms meanwhile: what a message takes from
   publisher to subscriber, and what the disk takes at that moment. Several rounds; medians.
 
-    node dist/bench/macro/journal/paced.js [directory] [--rounds n]
+    node dist/bench/macro/journal/paced.js [directory] [--rounds n] [--rate messages per second]
 */
 
-const PLAN = planOfScenario('p2p', { publishers: 200, subscribers: 200, topics: 200, qos: 1, rate: 20_000, durationMs: 4000 });
 const FLUSH_EVERY_MS = 10;
 const CHUNK_BYTES = 278;
 
@@ -40,7 +39,11 @@ async function flushUntil(path: string, load: Promise<unknown>): Promise<readonl
   return times.sort((a, b) => a - b);
 }
 
-const { values, positionals } = parseArgs({ options: { rounds: { type: 'string', default: '5' } }, allowPositionals: true });
+const { values, positionals } = parseArgs({
+  options: { rounds: { type: 'string', default: '5' }, rate: { type: 'string', default: '20000' } },
+  allowPositionals: true,
+});
+const plan = planOfScenario('p2p', { publishers: 200, subscribers: 200, topics: 200, qos: 1, rate: Number(values.rate), durationMs: 4000 });
 const directory = mkdtempSync(join(positionals[0] ?? '.', 'paced-'));
 warnOfMemory(directory);
 const node = await NodeProcess.start(join(directory, 'data'), 'runtime.shards=1');
@@ -48,12 +51,12 @@ try {
   const outcomes = [];
   const flushes: (readonly number[])[] = [];
   for (let round = 0; round < Number(values.rounds); round += 1) {
-    const load = runLoad(PLAN, { host: '127.0.0.1', port: node.port, pid: node.pid }, () => undefined, new AbortController().signal);
+    const load = runLoad(plan, { host: '127.0.0.1', port: node.port, pid: node.pid }, () => undefined, new AbortController().signal);
     flushes.push(await flushUntil(join(directory, 'raw'), load));
     outcomes.push(await load);
   }
   const figures = new Map<string, number>();
-  for (const metric of metricsOf(PLAN)) figures.set(metric.key, medianOf(metric, outcomes) ?? Number.NaN);
+  for (const metric of metricsOf(plan)) figures.set(metric.key, medianOf(metric, outcomes) ?? Number.NaN);
   for (const percent of [50, 99]) {
     const ours = figures.get(`latency_p${percent}_us`) ?? Number.NaN;
     const bare = median(flushes.map((times) => times[Math.floor((times.length * percent) / 100)]));
