@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "connection-peer.h"
+#include "external-buffer.h"
 #include "owned.h"
 #include "reactor.h"
 #include "topic-binding.h"
@@ -351,14 +352,7 @@ napi_value takeHugeFrameOf(Arguments& arguments, ReactorBinding* binding) {
   uint32_t from = static_cast<uint32_t>(arguments.integer(0, 0, to));
   if (!arguments.isGood()) return nullptr;
   Buffer frame = binding->reactor()->takeHugeFrame(from, to);
-  if (frame.data == nullptr) return nullptr;
-  napi_value buffer = nullptr;
-  napi_finalize freeFrame = [](napi_env, void*, void* memory) { std::free(memory); };
-  napi_status status = napi_create_external_arraybuffer(arguments.env(), frame.data + frame.head, frame.length, freeFrame, frame.data, &buffer);
-  if (status == napi_ok) return buffer;
-  // After any other failure Node has called the finalizer, or the thread is ending.
-  if (status == napi_no_external_buffers_allowed) frame.release();
-  return nullptr;
+  return frame.data == nullptr ? nullptr : toArrayBuffer(arguments.env(), frame);
 }
 
 napi_value isPausedOf(Arguments& arguments, ReactorBinding* binding) {
