@@ -2,7 +2,7 @@ import { loadNative } from '../native/binding.js';
 import { RING_DATA_BYTE } from './layout.js';
 
 const native = loadNative();
-/** Keeps the shared memory alive as long as any view of its alias is. */
+/** Keeps the shared memory alive for as long as a view of its alias exists. */
 const memoryOfAlias = new WeakMap<ArrayBuffer, SharedArrayBuffer>();
 
 /**

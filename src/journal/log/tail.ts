@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.js';
 import { CHUNK_ROWS, Column } from './column.js';
 import { type EntryMemory, heldBytes } from './entry-builder.js';
 
-/** Places at the front of a list that are used no more are given up when there are so many. */
+/** The number of dropped rows at the front of a list at which they are removed from it. */
 const FRONT_MAX = 4 * CHUNK_ROWS;
 
 /** Entries of one group, by index, in columns: a hundred thousand views would keep the garbage collector busy. Those before `head` are gone. */

@@ -7,7 +7,7 @@ const RELEASE_TICKS = 150;
 const LOOK_TICKS = 10;
 /** A heap is collected when it has grown by so much of what was alive. By itself V8 waits for up to 300 %, on every thread. */
 const HEAP_GROWTH_PERCENT = 50;
-/** Under load a small heap grows by half every few seconds, and so many full collections would make the p99 of deliveries. */
+/** Under load a small heap grows by half every few seconds. Full collections at that rate would raise the p99 latency. */
 const BUSY_HEAP_GROWTH_PERCENT = 300;
 const BUSY_MESSAGES_PER_SECOND = 5000;
 /** Heaps may grow further only while the process uses less than this share of its limit, so that they cannot take more than half of it. */
