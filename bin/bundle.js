@@ -27,6 +27,7 @@ const ENTRIES = [
   'workers/raft.ts',
   'workers/auth.ts',
   'workers/hash.ts',
+  'workers/hub.ts',
   'bench/robust-bench/main.ts',
   'bench/robust-bench/load-worker.ts',
 ];

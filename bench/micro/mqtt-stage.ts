@@ -62,7 +62,14 @@ const LIMITS: MqttLimits = {
 };
 
 /** No shard but this one. */
-const NO_PEERS: PeerLinks = { self: 0, shardCount: 1, send: () => undefined, onMessage: () => undefined, onPeerReplaced: () => undefined };
+const NO_PEERS: PeerLinks = {
+  self: 0,
+  shardCount: 1,
+  members: [0],
+  send: () => undefined,
+  onMessage: () => undefined,
+  onPeerReplaced: () => undefined,
+};
 const NO_RUNS: RunLinks = {
   forward: () => true,
   append: unused,

@@ -9,6 +9,7 @@ const BATCH = 100;
 class AloneLinks implements PeerLinks {
   readonly self = 0;
   readonly shardCount = 1;
+  readonly members = [0];
   onMessage: PeerLinks['onMessage'] = () => {};
   onPeerReplaced: PeerLinks['onPeerReplaced'] = () => {};
   send(): void {

@@ -33,6 +33,14 @@ const SLOW = [
   'test/clients/events.test.ts',
   'test/clients/long-texts.test.ts',
   'test/clients/message-order.test.ts',
+  'test/cluster/demo.test.ts',
+  'test/cluster/faults/crashes.test.ts',
+  'test/cluster/faults/membership.test.ts',
+  'test/cluster/faults/partitions.test.ts',
+  'test/cluster/faults/session-races.test.ts',
+  'test/cluster/forming.test.ts',
+  'test/cluster/operators.test.ts',
+  'test/cluster/old-data.test.ts',
   'test/cluster/outage.test.ts',
   'test/dashboard/behind-a-proxy.test.ts',
   'test/dashboard/by-keyboard.test.ts',
@@ -79,6 +87,7 @@ const SLOW = [
   'test/runtime/tls/tls-keys.test.ts',
   'test/runtime/tls/tls-node.test.ts',
   'test/runtime/watch/listener-samples.test.ts',
+  'test/simulation/broker/cluster/cluster.test.ts',
 ];
 /** A change to one of them may reach everything. */
 const FOUNDATIONS = ['package-lock.json', 'tsconfig.json', 'bin/build.js', 'bin/bundle.js'];

@@ -1,6 +1,6 @@
 # Example Prometheus alert rules for RobustMQ. Adjust the thresholds to your traffic.
-# The broker's own alarms (disk, memory, overload, certificates, refused publishes) are passed on by the two RobustMQAlarm rules.
-# Their thresholds are in [alarms] of the broker's settings, and docs/alarms.md says what to do about each.
+# The broker's own alarms (disk, memory, overload, certificates, refused publishes, lanes and nodes of a cluster) are passed on by the
+# two RobustMQAlarm rules. Their thresholds are in [alarms] of the broker's settings, and docs/alarms.md says what to do.
 
 groups:
   - name: robustmq
@@ -15,7 +15,7 @@ groups:
           description: "Run robust-server status on the node. If the broker runs, check whether the token of Prometheus has expired."
 
       - alert: RobustMQAlarmCritical
-        expr: robustmq_alarms_active{alarm=~"disk-full|publishes-refused|descriptors-short|overload-shedding"} > 0
+        expr: robustmq_alarms_active{alarm=~"disk-full|publishes-refused|descriptors-short|overload-shedding|lane-no-leader"} > 0
         labels:
           severity: critical
         annotations:
@@ -23,7 +23,7 @@ groups:
           description: "robust-ctl alarm list and the dashboard show the cause."
 
       - alert: RobustMQAlarm
-        expr: robustmq_alarms_active{alarm!~"disk-full|publishes-refused|descriptors-short|overload-shedding"} > 0
+        expr: robustmq_alarms_active{alarm!~"disk-full|publishes-refused|descriptors-short|overload-shedding|lane-no-leader"} > 0
         labels:
           severity: warning
         annotations:
@@ -110,3 +110,42 @@ groups:
         annotations:
           summary: "Tenant {{ $labels.tenant }} uses {{ $value | humanizePercentage }} of its quota of {{ $labels.resource }}"
           description: "At the quota, its clients are refused. Raise it with robust-ctl tenant set."
+
+  # A broker that is a single node does not export these metrics. With several clusters in one Prometheus, give each its own job.
+  - name: robustmq-cluster
+    rules:
+      - alert: RobustMQUnderReplicatedTooLong
+        expr: max by (job) (robustmq_cluster_lanes_under_replicated) > 0
+        for: 30m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} lanes have had too few copies in sync for 30 minutes"
+          description: "The loss of another node may stop the cluster. Run robust-ctl cluster groups, and start or replace the missing node."
+
+      - alert: RobustMQCopyLagging
+        expr: max by (job, node) (robustmq_lane_copy_lag_entries) > 10000
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A copy on node {{ $labels.node }} is {{ $value | humanize }} entries behind its leader"
+          description: "Check the disk and the network of that node."
+
+      - alert: RobustMQCopyNotFilling
+        expr: robustmq_lane_copy_fill_ratio < 1 and changes(robustmq_lane_copy_fill_ratio[15m]) == 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The new copy of lane {{ $labels.lane }} on node {{ $labels.node }} makes no progress"
+          description: "Check the free disk space and the log of that node, and the setting cluster.copy_rate."
+
+      # A restart of one node changes the leader of each of its lanes twice.
+      - alert: RobustMQFrequentElections
+        expr: max by (job) (increase(robustmq_cluster_leader_changes_total[30m]) / robustmq_cluster_lanes) > 4
+        labels:
+          severity: warning
+        annotations:
+          summary: "Each lane changed its leader {{ $value | humanize }} times in 30 minutes"
+          description: "Clients pause at each change. Look for a node that restarts, a slow disk, or packet loss between the nodes."

@@ -59,7 +59,7 @@ export function List<Row>({ list, filters, isShort = false, ...table }: ListProp
     <div class="list">
       {filters && <div class="filters">{filters}</div>}
       <ProblemNotice problem={problem} />
-      <Silent shards={value?.silent} />
+      <Silent of={value} />
       <Table {...table} rows={value?.items ?? null} />
       {!isShort && value !== null && (hasPages || (length > 0 && value.total !== undefined)) && (
         <nav class="pages" aria-label={t.parts.pagesOf(table.caption)}>

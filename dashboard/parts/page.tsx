@@ -1,5 +1,6 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import type { Silence } from '../../src/admin/questions/question.js';
 import { t } from '../texts/texts.js';
 import { plainText } from './foreign-text.js';
 
@@ -95,12 +96,13 @@ export function State({ tone, children }: { readonly tone: Tone; readonly childr
   return <span class={`state ${tone}`}>{children}</span>;
 }
 
-/** Rows are missing, and whose they are. Nothing if all shards answered. */
-export function Silent({ shards }: { readonly shards: readonly number[] | undefined }): JSX.Element | null {
-  if (shards === undefined || shards.length === 0) return null;
+/** Says which shards, lanes or nodes are missing from an answer. Shows nothing if all answered. */
+export function Silent({ of: answer }: { readonly of: Partial<Silence> | null }): JSX.Element | null {
+  const { silent = [], silentNames } = answer ?? {};
+  if (silent.length === 0) return null;
   return (
     <p class="notice warning" role="status">
-      {t.parts.silent(shards)}
+      {silentNames === undefined ? t.parts.silent(silent) : t.parts.silentInCluster([...new Set(silentNames)])}
     </p>
   );
 }

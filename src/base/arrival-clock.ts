@@ -9,6 +9,8 @@ export interface ClockAnchor {
 }
 
 const READINGS = 16;
+/** Other nodes can set this clock ahead by at most so much, so that one wrong clock does not spoil the stamps of all nodes. */
+export const PULL_US_MAX = 60_000_000;
 
 export function anchorClock(): ClockAnchor {
   return { epochUs: Date.now() * 1000, monotonicUs: monotonicUs() };
@@ -19,7 +21,8 @@ export function anchorClock(): ClockAnchor {
  * notice when the system's clock is set; a process that starts after that counts from the new time.
  */
 export class ArrivalClock {
-  readonly #offsetUs: number;
+  #offsetUs: number;
+  readonly #offsetUsMax: number;
   readonly #clock: Clock;
   #last = 0;
 
@@ -27,6 +30,7 @@ export class ArrivalClock {
   constructor(anchor: ClockAnchor, clock: Clock = new SystemClock(), zeroUs: number = originUs()) {
     this.#clock = clock;
     this.#offsetUs = anchor.epochUs - anchor.monotonicUs + zeroUs;
+    this.#offsetUsMax = this.#offsetUs + PULL_US_MAX;
   }
 
   /** @returns microseconds since the epoch, whole, more than at the call before. */
@@ -34,6 +38,14 @@ export class ArrivalClock {
     const now = Math.floor(this.#clock.monotonicMs() * 1000 + this.#offsetUs);
     this.#last = now > this.#last ? now : this.#last + 1;
     return this.#last;
+  }
+
+  /** A message with this stamp came from another node. If that node's clock is ahead, this one runs on from there. */
+  raiseTo(stampUs: number): void {
+    if (!(stampUs > this.#last)) return;
+    const elapsedUs = this.#clock.monotonicMs() * 1000;
+    this.#offsetUs = Math.min(Math.max(this.#offsetUs, stampUs - elapsedUs), this.#offsetUsMax);
+    this.#last = Math.max(this.#last, Math.floor(Math.min(stampUs, elapsedUs + this.#offsetUsMax)));
   }
 }
 

@@ -164,8 +164,8 @@ export const ERROR_TABLE = {
   'RMQ-1028': {
     title: 'the cluster refuses this node',
     cause:
-      'The node was removed, belongs to another cluster, or has the id of a node with a different data directory. Ids are never reused: a node with an empty data_path is a new node.',
-    cure: 'Keep a copy of its data_path, since no other node has its messages; then join with an empty one: `robust-ctl cluster join <address> --token <token>`',
+      'The node was removed, belongs to another cluster, runs a version that is too old for it, or has the id of a node with a different data directory. Ids are never reused: a node with an empty data_path is a new node.',
+    cure: 'Keep a copy of its data_path if it was a separate broker; then join with an empty one: `robust-ctl cluster join <address> --token <token>`',
   },
   'RMQ-1029': {
     title: 'metadata service is not available',
@@ -196,7 +196,7 @@ export const ERROR_TABLE = {
   'RMQ-1034': {
     title: 'membership change refused',
     cause:
-      'The only voter cannot leave, and a node that has messages can leave only with --discard-messages. A node with streams or users of its own cannot join another cluster.',
+      'The only voter and the last journal node cannot leave. A change that would give up the only copy of messages needs --discard-messages. A node with streams or users of its own cannot join another cluster, nor can one whose version is too old for it.',
     cure: 'Check the nodes with `robust-ctl cluster members`',
   },
   'RMQ-1035': {

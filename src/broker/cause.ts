@@ -14,6 +14,8 @@ export const CAUSE = {
   credentialsExpired: 9,
   /** The tenant stores as much as it may. */
   storageFull: 10,
+  /** This node cannot reach the leaders of all log groups. */
+  unavailable: 11,
 } as const;
 export type Cause = (typeof CAUSE)[keyof typeof CAUSE];
 

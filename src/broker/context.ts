@@ -7,7 +7,7 @@ import { DeadlineHeap } from '../base/deadline-heap.js';
 import { describeError } from '../base/errors.js';
 import type { Logger } from '../base/logger.js';
 import type { Random } from '../base/random.js';
-import type { GroupId, Journal, JournalView } from '../journal/ports.js';
+import type { GroupId, GroupLog, Journal, JournalView } from '../journal/ports.js';
 import type { ShardMetrics } from '../telemetry/metrics/shard-metrics.js';
 import type { CommandSink, ConnectionId, Transport } from '../transport/ports.js';
 import type { Connection } from './clients/connection.js';
@@ -77,6 +77,7 @@ export interface BrokerParts {
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: ShardMetrics;
+  /** The number of shards that lead log groups. */
   readonly shardCount: number;
   readonly originOf: OriginOf;
   readonly authenticator: Authenticator;
@@ -146,6 +147,8 @@ export class ShardContext {
   readonly connections: (Connection | null)[] = [];
   readonly sessions: Map<string, Session> = new Map();
   readonly overload: Overload;
+  /** Why this shard serves no clients now, or null if it does. */
+  unavailable: string | null = null;
   /** Null: it is not measured how long deliveries take. */
   slow: SlowSubscriptions | null;
   /** Null: no message is followed. */
@@ -256,7 +259,8 @@ export class ShardContext {
     this.leadership = new Leadership(journal.groups);
     this.peers = new Peers({
       self: broker.shard,
-      shardCount: parts.shardCount,
+      members: () => broker.members,
+      isLinked: (shard) => parts.runLinks.isLinked?.(shard) !== false,
       journal,
       send: (to, message) => broker.sendRequestMessage(to, message),
       takeTicket: () => this.takeTicket(),
@@ -293,6 +297,19 @@ export class ShardContext {
   later(run: () => void): void {
     this.spare.push(run);
     if (this.spare.length === 1) this.onSpareWork();
+  }
+
+  /**
+   * Calls `done` when it is certain that this shard still led the group at the time of this call. A deposed leader does not know that its
+   * tables are old, and never gets there. Outside a cluster `done` is called at once, and so it is on a full disk, where reading must go on.
+   */
+  whenLeadConfirmed(log: GroupLog, done: () => void): void {
+    if (!this.peers.isClustered || !this.journal.hasReserve) {
+      done();
+      return;
+    }
+    log.onDisk.confirmLead();
+    this.leadership.whenCommitted(log.onDisk, done, () => this.whenLeadConfirmed(log, done));
   }
 
   /** Names a request or a run that another shard answers. It has 31 bits, so that it is a small integer. */

@@ -1,6 +1,7 @@
 import type { Identity } from '../auth/ports.js';
 import { DEFAULT_TENANT, tenantOfFilter } from '../base/tenant-names.js';
 import type { CommitNumber, GroupLog } from '../journal/ports.js';
+import { CAUSE } from './cause.js';
 import type { Protocol } from './clients/protocol.js';
 import { type BrokerParts, type ContextFeatures, ShardContext } from './context.js';
 import { CursorServer } from './cursors/cursor-server.js';
@@ -11,7 +12,8 @@ import { writeLateProgress } from './cursors/turn.js';
 import { publishDue } from './delayed/publish-due.js';
 import { serveDelays } from './delayed/serve-delay.js';
 import { serveWatches } from './filters/serve-watches.js';
-import { countInTenant, countTenant } from './flow/entry.js';
+import { ClusterStorage } from './flow/cluster-storage.js';
+import { countInTenant, countTenant, releaseTenants } from './flow/entry.js';
 import { answerLate } from './flow/patience.js';
 import { releaseMetered } from './flow/release.js';
 import { watchOverload } from './flow/shedding.js';
@@ -38,6 +40,7 @@ import {
 import { answerOperator, type OperatorQuestionName } from './operator/questions.js';
 import { LinkWaiters } from './peers/link-waiters.js';
 import { RemoteAppends } from './peers/remote-appends.js';
+import { serveRoundTrips } from './peers/round-trip.js';
 import { onAppend } from './peers/serve-append.js';
 import type { AppendRequest, ForwardedRun } from './ports.js';
 import { onCommitted, takeLostRuns } from './publish/committed-runs.js';
@@ -46,6 +49,7 @@ import { gateOf } from './publish/hand-out-pace.js';
 import { releaseRuns } from './publish/held-runs.js';
 import { serveBatches, storeBatch } from './publish/publish-batch.js';
 import { handlePublishes } from './publish/publish-in-group.js';
+import type { RemoteBatches } from './publish/remote-batches.js';
 import { handleCopies } from './publish/store-copy.js';
 import { handleMarks } from './publish/transactions.js';
 import { ForwardedRuns } from './pushes/forwarded-runs.js';
@@ -108,6 +112,8 @@ export class BrokerEngine {
   readonly #pushes: LivePushes;
   readonly #forwarded: ForwardedRuns;
   readonly #marks: PushMarker;
+  readonly #batches: RemoteBatches;
+  readonly #storage: ClusterStorage;
   readonly #retained: () => readonly LogTarget[];
 
   constructor(parts: BrokerParts) {
@@ -139,7 +145,9 @@ export class BrokerEngine {
     this.#marks = new PushMarker(context);
     new PushDrain(context.peers, [...context.led.keys()]);
     serveMissed(context, parts.streams);
-    serveBatches(context);
+    this.#batches = serveBatches(context);
+    this.#storage = new ClusterStorage(context.peers);
+    serveRoundTrips(context.peers);
     serveDelays(context);
     handlePublishes(context);
     handleCopies(context);
@@ -171,6 +179,12 @@ export class BrokerEngine {
   takeRules(rules: BrokerRules, letsStay: ((listener: string, identity: Identity) => boolean) | null): void {
     takeRules(this.context, rules);
     if (letsStay !== null) endUnwelcome(this.context, letsStay);
+  }
+
+  /** Within a turn. With a reason, all clients are disconnected and new ones are refused. Null lets them in again. */
+  setUnavailable(why: string | null): void {
+    this.context.unavailable = why;
+    if (why !== null) for (const connection of this.context.connections) connection?.end(CAUSE.unavailable, why);
   }
 
   /** Which tenants there are. The sessions of those that are gone end. */
@@ -234,6 +248,11 @@ export class BrokerEngine {
     broker.endAnnouncements();
     context.outbox.onTick();
     publishDue(context);
+  }
+
+  /** The engine is thrown away while its thread lives on. What it has counted leaves the node's quotas. */
+  close(): void {
+    releaseTenants(this.context);
   }
 
   get sessionCount(): number {
@@ -322,13 +341,14 @@ export class BrokerEngine {
     releaseJournal(context);
   }
 
-  /** A shard has died, and its successor leads its groups. */
-  onPeerReplaced(peer: ShardId): void {
+  /** See `PeerLinks.onPeerReplaced`. @param hasKeptMemory the new link leads to the same leader of a lane as the one before. */
+  onPeerReplaced(peer: ShardId, hasKeptMemory = false): void {
     const { context } = this;
+    context.broker.retained.inFlight.forgetAsker(peer); // What follows must not answer the old link's questions on the new one.
     this.#forwarded.onShardReplaced(peer);
-    context.peers.onShardReplaced(peer);
+    context.peers.onShardReplaced(peer, hasKeptMemory);
     context.remoteAppends.onShardReplaced(peer);
-    relocateFilters(context);
+    if (context.peers.leadsGroups(peer)) relocateFilters(context);
     context.linkWaiters.release(peer);
   }
 
@@ -360,9 +380,10 @@ export class BrokerEngine {
     this.#marks.onTick();
     context.outbox.onTick();
     gateOf(context).onTick();
+    this.#batches.onTick();
     publishDue(context);
     if (this.#ticks % TRIM_TICKS === 0) context.delayed.trim();
-    measureStorage(context, this.#ticks);
+    measureStorage(context, this.#storage, this.#ticks);
     this.#ticks += 1;
     context.memberChoice.askForAny();
     context.broker.tellSharedLoads(context.memberChoice);

@@ -58,6 +58,8 @@ export interface Route<S> {
 
 export interface Broker<S> {
   readonly shard: ShardId;
+  /** See `PeerLinks`. */
+  readonly members: readonly ShardId[];
   /** Raised by every change that can alter a route. */
   readonly subscriptionVersion: number;
   /** Whether somebody on any shard subscribes to it now. */
@@ -110,15 +112,24 @@ export interface Broker<S> {
 /** Filters of a session, and from where on in groups where it is still before that. */
 export type FilterPositions = readonly (readonly [filter: string, since: GroupPositions])[];
 
-/** How a broker reaches the other shards of its node. First in, first out per peer. */
+/** How a broker reaches the other shards. First in, first out per peer. */
 export interface PeerLinks {
   readonly self: ShardId;
-  /** All shards of the node, also this one. */
+  /**
+   * The shards that exist now, ascending, including this one. It is a new array after each change. In a cluster, all lanes are always
+   * members, and a front is one while it is linked (base/shard-numbers.ts).
+   */
+  readonly members: readonly ShardId[];
+  /** The number of shards that lead log groups. Limits such as those of retained messages are shared among them. */
   readonly shardCount: number;
+  /** What is sent to a shard that is not linked is dropped. */
   send(to: ShardId, message: PeerMessage): void;
   /** Set once by the broker. */
   onMessage: (from: ShardId, message: PeerMessage) => void;
-  /** A peer died and was replaced by an empty one: forget its interest and sessions, tell it ours, answer what waited for it. Set once by the broker. */
+  /**
+   * Everything that the peer knew of this shard is lost, and nothing that it sent before arrives any more. If it is a member, a link to it
+   * begins: it may be a successor, or the same shard after a broken link. Otherwise it has gone. Set once by the broker.
+   */
   onPeerReplaced: (peer: ShardId) => void;
 }
 
@@ -193,6 +204,8 @@ export interface RunLinks {
   /** Likewise; answered by `onAppended`, unless `to` is replaced meanwhile. */
   append(to: ShardId, request: AppendRequest): boolean;
   answerAppend(to: ShardId, ticket: number, outcome: Appended): void;
+  /** False while a lane of a cluster has no leader that takes requests. What is sent to it then is certainly dropped. Absent: always true. */
+  isLinked?(to: ShardId): boolean;
   /** So much waits for the shard that long answers should not be added. */
   isFull(to: ShardId): boolean;
   /** Set once by the engine. */

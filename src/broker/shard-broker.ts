@@ -45,7 +45,8 @@ export class ShardBroker<S> implements Broker<S> {
   constructor(options: ShardBrokerOptions) {
     const { links, clock, limits, log = SILENT_LOGGER, hashSeed = 0, awaitsHolds = false, resolveLog = () => null, durableLogs } = options;
     const { self, shardCount } = links;
-    assert(self >= 0 && self < shardCount, 'a shard is one of its node');
+    const members = (): readonly ShardId[] => links.members;
+    assert(links.members.includes(self), 'a shard is a member of its links');
     this.shard = self;
     this.#links = links;
     this.#clock = clock;
@@ -53,7 +54,7 @@ export class ShardBroker<S> implements Broker<S> {
     this.#groups = new SharedGroups(self, hashSeed, options.sharedPolicies);
     this.#subscriptions = new Subscriptions(limits.subscriptionsMax, this.#groups, hashSeed);
     this.#announcements = new Announcements(this.#subscriptions, this.#groups);
-    this.#interest = new Interest(shardCount, hashSeed, awaitsHolds);
+    this.#interest = new Interest(hashSeed, awaitsHolds ? links.members : null);
 
     const post = (to: ShardId, message: PeerMessage): void => this.#post(to, message);
     const retainedLimitsOf = (tenant: string): RetainedLimits | null => {
@@ -63,7 +64,7 @@ export class ShardBroker<S> implements Broker<S> {
     this.retained = new RetainedMessages(clock, shareOf(limits.retained, shardCount), retainedLimitsOf, hashSeed);
     this.#rounds = new SubscribeRounds({
       self,
-      shardCount,
+      members,
       post,
       announce: (filter, ticket) => this.#announcements.of(filter, ticket),
       retained: this.retained,
@@ -72,7 +73,7 @@ export class ShardBroker<S> implements Broker<S> {
       this.#version += 1;
     };
     const isQueued = (group: number, filter: string): boolean => this.queues.isQueued(group, filter);
-    this.filters = new ShardFilters({ self, shardCount, post, seed: hashSeed, onChanged, isQueued }, durableLogs);
+    this.filters = new ShardFilters({ self, members, post, seed: hashSeed, onChanged, isQueued }, durableLogs);
     const policies = options.sharedPolicies ?? BY_TURNS;
     this.queues = new SharedQueues({ log, seed: hashSeed, filters: this.filters, policies });
     this.#lacksLiveInterest = options.replacesDead === true;
@@ -85,6 +86,10 @@ export class ShardBroker<S> implements Broker<S> {
     this.#subscriptions.limit = subscriptionsMax;
     this.retained.take(shareOf(retained, this.#links.shardCount));
     for (const asked of [this.#groups, this.queues]) asked.onPoliciesChanged();
+  }
+
+  get members(): readonly ShardId[] {
+    return this.#links.members;
   }
 
   get subscriptionVersion(): number {
@@ -191,7 +196,7 @@ export class ShardBroker<S> implements Broker<S> {
   }
 
   endAnnouncements(): void {
-    for (let shard = 0; shard < this.#links.shardCount; shard += 1) this.#post(shard, { kind: 'interest-told' });
+    for (const shard of this.#links.members) this.#post(shard, { kind: 'interest-told' });
   }
 
   sendRequestMessage(to: ShardId, message: PeerRequestMessage): void {
@@ -233,7 +238,7 @@ export class ShardBroker<S> implements Broker<S> {
     this.#subscriptions.remove(subscription);
     this.onSubscribed(filter, -1);
     this.#version += 1;
-    if (this.#links.shardCount === 1) return;
+    if (this.#links.members.length === 1) return;
     // Others may still want it. Shared: then the peers hear how many are left.
     const announcement = this.#announcements.of(filter, NO_ANSWER);
     if (announcement === null) this.#postToPeers({ kind: 'interest-remove', filter });
@@ -247,7 +252,7 @@ export class ShardBroker<S> implements Broker<S> {
   }
 
   #postToPeers(message: PeerMessage): void {
-    for (let shard = 0; shard < this.#links.shardCount; shard += 1) if (shard !== this.shard) this.#links.send(shard, message);
+    for (const shard of this.#links.members) if (shard !== this.shard) this.#links.send(shard, message);
   }
 
   #onMessage(from: ShardId, message: PeerMessage): void {
@@ -267,8 +272,7 @@ export class ShardBroker<S> implements Broker<S> {
         for (const [group, free, load] of message.loads) this.#groups.byNumber(group)?.onLoad(from, free, load);
         return;
       case 'interest-told':
-        if (this.#interest.onAllTold(from)) this.#version += 1;
-        if (this.#interest.isComplete) this.#lacksLiveInterest = false;
+        this.#onAllTold(from);
         return;
       case 'durable-interest':
         this.filters.interest.onMessage(from, message);
@@ -297,10 +301,18 @@ export class ShardBroker<S> implements Broker<S> {
     this.#groups.forgetPeer(peer);
     this.#version += 1;
     this.retained.inFlight.forgetAsker(peer);
-    this.#rounds.onPeerReplaced(peer, this.#announcements.filters());
+    const isMember = this.#links.members.includes(peer);
+    if (isMember) this.#rounds.onPeerReplaced(peer, this.#announcements.filters());
+    else this.#rounds.onPeerGone(peer);
     this.filters.interest.onPeerReplaced(peer);
     this.queues.onFrontLost(peer);
-    this.#post(peer, { kind: 'interest-told' });
+    if (isMember) this.#post(peer, { kind: 'interest-told' });
+    else this.#onAllTold(peer);
+  }
+
+  #onAllTold(peer: ShardId): void {
+    if (this.#interest.onAllTold(peer)) this.#version += 1;
+    if (this.#interest.isComplete) this.#lacksLiveInterest = false;
   }
 }
 

@@ -208,6 +208,11 @@ export interface GroupLog {
   dropIndex(key: string): void;
   indexKeys(): IterableIterator<string>;
   table(name: string): StateTable;
+  /**
+   * Makes the group's next commit prove that this node still leads it, so that an answer which waits for that commit is not that of a deposed
+   * leader. It does nothing in a group without copies.
+   */
+  confirmLead(): void;
   /** Whether what a row says now would be so after a crash. */
   isSaved(table: string, key: string): boolean;
   /**

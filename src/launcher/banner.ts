@@ -56,6 +56,7 @@ function addressLines(listeners: readonly RunningListener[]): string[] {
 }
 
 function reachNote(listeners: readonly RunningListener[], { auth, security }: Settings): string {
+  if (listeners.length === 0) return 'No clients: this node does not have the role broker.';
   const far = listeners.filter((listener) => !isLoopback(listener.host));
   if (far.length === 0) return 'Local only: other machines cannot connect.';
   const open = far.filter(({ name }) => takesAnonymous(auth, security.profile, name)).map(({ name }) => name);

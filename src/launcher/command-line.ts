@@ -5,7 +5,7 @@ import { hideEmptyDefaults, pointToHelp } from './help.js';
   robust-server <verb> [config.toml] [--set section.key=value]...
 */
 
-export type Verb = 'start' | 'stop' | 'restart' | 'status' | 'reload' | 'check' | 'settings';
+export type Verb = 'start' | 'stop' | 'restart' | 'status' | 'reload' | 'check' | 'settings' | 'demo-cluster';
 
 export interface CommandLine {
   readonly verb: Verb;
@@ -18,6 +18,8 @@ export interface CommandLine {
   readonly output: 'table' | 'json';
   /** `settings` only: what names or meanings contain; none: all. */
   readonly words?: readonly string[];
+  /** `demo-cluster` only. */
+  readonly demo?: { readonly folder: string; readonly takesAnyPorts: boolean };
 }
 
 /** What to print and how to end when there is no command to run. */
@@ -127,6 +129,17 @@ export function parseCommandLine(args: readonly string[], version: string): Comm
     .addHelpText('after', examplesText(['settings mqtt.tls', 'settings certificate', 'settings -o json']))
     .action((words: readonly string[], { output = 'table' }: VerbOptions) => {
       result = { verb: 'settings', configPath: null, assignments: [], isForeground: false, output, words };
+    });
+  program
+    .command('demo-cluster')
+    .summary('Run a cluster of three nodes on this machine, until Ctrl-C')
+    .description('Run a cluster of three nodes on this machine, until Ctrl-C. Their settings and data stay in the folder for the next run')
+    .argument('[folder]', 'folder for the settings and data of the nodes', 'demo-cluster')
+    .option('--any-ports', 'in a new folder, use any free ports instead of 1883, 1983, 2083 and so on')
+    .addHelpText('after', examplesText(['demo-cluster', 'demo-cluster /tmp/demo', 'demo-cluster --any-ports']))
+    .action((folder: string, { anyPorts = false }: { readonly anyPorts?: boolean }) => {
+      const demo = { folder, takesAnyPorts: anyPorts };
+      result = { verb: 'demo-cluster', configPath: null, assignments: [], isForeground: true, output: 'table', demo };
     });
   pointToHelp(program);
 

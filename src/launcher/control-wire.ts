@@ -64,18 +64,19 @@ export type ControlQuestion =
   | { readonly verb: 'journal-status' }
   /** One of admin/questions. Its form is checked where it is answered. */
   | { readonly verb: 'ask'; readonly question: string; readonly ask: unknown }
-  | { readonly verb: 'cluster-status' | 'cluster-members' }
+  | { readonly verb: 'cluster-status' | 'cluster-members' | 'cluster-health' }
   | { readonly verb: 'cluster-begin-anew' }
-  | { readonly verb: 'cluster-join'; readonly address: string; readonly token: string }
+  | { readonly verb: 'cluster-join'; readonly address: string; readonly token: string; readonly discardsMessages?: boolean | undefined }
   | { readonly verb: 'cluster-transfer'; readonly node: string }
-  | { readonly verb: 'cluster-leave'; readonly node: string; readonly discardsMessages: boolean };
+  | { readonly verb: 'cluster-leave'; readonly node: string; readonly discardsMessages: boolean; readonly cancels?: boolean | undefined }
+  | { readonly verb: 'cluster-unite'; readonly node: string; readonly discardsMessages: boolean };
 
 const whole = z.int().min(0);
 const tenant = z.string().optional();
 
 export const CONTROL_REQUEST: z.ZodType<ControlRequest, unknown> = z.discriminatedUnion('verb', [
   z.strictObject({
-    verb: z.enum(['status', 'stop', 'journal-status', 'cluster-status', 'cluster-members', 'cluster-begin-anew']),
+    verb: z.enum(['status', 'stop', 'journal-status', 'cluster-status', 'cluster-members', 'cluster-health', 'cluster-begin-anew']),
   }),
   z.strictObject({
     verb: z.enum(['reload', 'compare']),
@@ -93,9 +94,15 @@ export const CONTROL_REQUEST: z.ZodType<ControlRequest, unknown> = z.discriminat
   z.strictObject({ verb: z.literal('session-list'), after: z.string(), limit: whole.max(SESSIONS_MAX), match: z.string() }),
   z.strictObject({ verb: z.enum(['session-show', 'session-delete']), clientId: z.string() }),
   z.strictObject({ verb: z.literal('ask'), question: z.string(), ask: z.unknown() }),
-  z.strictObject({ verb: z.literal('cluster-join'), address: z.string(), token: z.string() }),
+  z.strictObject({ verb: z.literal('cluster-join'), address: z.string(), token: z.string(), discardsMessages: z.boolean().optional() }),
   z.strictObject({ verb: z.literal('cluster-transfer'), node: z.string() }),
-  z.strictObject({ verb: z.literal('cluster-leave'), node: z.string(), discardsMessages: z.boolean().default(false) }),
+  z.strictObject({
+    verb: z.literal('cluster-leave'),
+    node: z.string(),
+    discardsMessages: z.boolean().default(false),
+    cancels: z.boolean().optional(),
+  }),
+  z.strictObject({ verb: z.literal('cluster-unite'), node: z.string(), discardsMessages: z.boolean().default(false) }),
 ]);
 
 export const CONTROL_ANSWER: z.ZodType<ControlAnswer> = z.union([

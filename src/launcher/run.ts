@@ -1,3 +1,4 @@
+import { assert } from '../base/assert.js';
 import { BrokerError } from '../base/errors.js';
 import { PRODUCT_VERSION } from '../base/version.js';
 import { dataPathOf, examineSettings, loadSettings, type SettingsInput } from '../settings/parse.js';
@@ -64,6 +65,9 @@ async function runVerb(run: Run): Promise<number> {
       return checkSettings(input, parsed.output, run.checkWorld);
     case 'settings':
       return (await import('./settings-list.js')).listSettings(parsed.words ?? [], parsed.output);
+    case 'demo-cluster':
+      assert(parsed.demo !== undefined, 'the verb has its options');
+      return (await import('./demo-cluster.js')).runDemoCluster(parsed.demo, run.scriptPath);
   }
 }
 

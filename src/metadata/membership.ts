@@ -3,6 +3,8 @@ import type { ChangeType, ConfigurationState, NodeId } from '../raft/messages.js
 import type { RaftStatus } from '../raft/status.js';
 import type { Command, CommandEnvelope } from './catalogue/commands.js';
 import type { ResourceRecord } from './catalogue/resources.js';
+import { dataNodes, isDraining, unionOf } from './cluster-records.js';
+import { raiseOfLevel } from './feature-level.js';
 import type { CatalogueDriver } from './node-status.js';
 import type { CatalogueReader } from './ports.js';
 import type { ProposeAnswer } from './requests.js';
@@ -43,6 +45,7 @@ export interface MembershipRules {
     registered, not a member            add as a learner: it gets a snapshot and does not count
     learner, role meta, has caught up   make it a voter, as long as there are few enough
     member, joining, has caught up      active
+    leaving, lanes have copies on it    wait
     leaving                             remove; when it is gone, the catalogue keeps its number as removed
 
   Whoever asks for a change only writes to the catalogue. So a leader that dies in the middle leaves nothing half done: the next one goes on.
@@ -51,7 +54,7 @@ export function nextMembershipStep(catalogue: CatalogueReader, status: RaftStatu
   const { configuration } = status;
   if (configuration.votersOutgoing.length > 0) return NONE; // A change is under way.
   for (const node of catalogue.list('node', { limit: NODES_MAX })) {
-    const step = stepOf(node, status, votersMax);
+    const step = isDraining(catalogue, node) ? drainingStep(node, status) : stepOf(node, status, votersMax);
     if (step.kind !== 'none') return step;
   }
   return NONE;
@@ -63,6 +66,8 @@ export function takeMembershipStep(node: LeadingNode, driver: CatalogueDriver, {
   if (status === undefined || node.reader.get('cluster', {}) === null) return;
   const step = nextMembershipStep(node.reader, status, votersMax);
   const propose = (command: Command): void => node.propose([{ command, requestId: null }], CHANGE_MS_MAX, () => {});
+  const raise = raiseOfLevel(node.reader);
+  if (raise !== null) propose(raise);
   switch (step.kind) {
     case 'change': {
       const change = { transition: 'auto', changes: [{ type: step.type, node: step.node }], context: new Uint8Array(0) } as const;
@@ -99,6 +104,13 @@ function stepOf(node: ResourceRecord<'node'>, status: RaftStatus, votersMax: num
   return node.state === 'joining' ? { kind: 'activate', node } : NONE;
 }
 
+/** A node follows the catalogue as long as it has copies. */
+function drainingStep({ id }: ResourceRecord<'node'>, { configuration }: RaftStatus): MembershipStep {
+  return configuration.voters.includes(id) || configuration.learners.includes(id)
+    ? NONE
+    : { kind: 'change', type: 'add-learner', node: id };
+}
+
 function leaveStep(node: ResourceRecord<'node'>, status: RaftStatus, isVoter: boolean): MembershipStep {
   const others = status.configuration.voters.filter((id) => id !== node.id);
   if (isVoter && others.length === 0) return NONE; // The last one has nobody to leave to.
@@ -113,10 +125,18 @@ function hasCaughtUp(node: NodeId, status: RaftStatus): boolean {
   return member?.isRecentlyActive === true && member.match + CAUGHT_UP_ENTRIES >= status.commit;
 }
 
-/** What is gone with a node that leaves, in words; null: nothing. Messages are on the node that took them, and nowhere else. */
-export function lossByLeaving({ name, roles }: ResourceRecord<'node'>): string | null {
-  if (!roles.includes('journal')) return null;
+/** What is gone with a node that leaves, in words; null: nothing. A separate broker has the only copy of its messages. */
+export function lossByLeaving(catalogue: CatalogueReader, { id, name, roles }: ResourceRecord<'node'>): string | null {
+  const union = unionOf(catalogue);
+  if (!roles.includes('journal') || union?.state === 'founded' || (union !== null && union.founder !== id)) return null;
   return `the messages, retained messages and sessions of node ${name} exist on no other node and would be lost`;
+}
+
+/** Why the copies of this node could not move to others, in words; null if they can. */
+export function faultOfDraining(catalogue: CatalogueReader, { id, name, roles }: ResourceRecord<'node'>): string | null {
+  if (!roles.includes('journal') || unionOf(catalogue)?.state !== 'founded') return null;
+  const hasHeir = dataNodes(catalogue).some((other) => other.id !== id && other.state !== 'leaving' && other.roles.includes('journal'));
+  return hasHeir ? null : `node ${name} is the last one with the role journal, so no other node could take its messages; add one first`;
 }
 
 /** Why this node may not leave, in words; null if it may. */

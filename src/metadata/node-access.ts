@@ -3,7 +3,9 @@ import type { ServiceDefinition as Definition, UntypedServiceImplementation as I
 import type { Command, CommandEnvelope, CommandOutcome } from './catalogue/commands.js';
 import type { Delta } from './catalogue/delta.js';
 import type { NodeValue, ResourceRecord } from './catalogue/resources.js';
+import { faultOfVersion } from './feature-level.js';
 import type { ClusterAnswer, JoinAnswer, JoiningNode, MetadataAccess } from './grpc/ports.js';
+import { faultOfDraining } from './membership.js';
 import type { MetadataNode } from './metadata-node.js';
 import type { MemberRow, NodeStatus } from './node-status.js';
 import { PEER_EXCHANGE, type PeerStream } from './peers/peer-acceptor.js';
@@ -78,6 +80,11 @@ export class NodeAccess implements MetadataAccess {
       done({ kind: 'denied' });
       return;
     }
+    const fault = faultOfVersion(this.reader, self.version);
+    if (fault !== null) {
+      done({ kind: 'refused', why: fault });
+      return;
+    }
     this.#proposeOne({ kind: 'register-node', id: 0, ...self }, deadlineMs, (answer) => {
       if (answer.kind !== 'accepted') {
         done(answer.kind === 'done' ? { kind: 'unknown' } : answer);
@@ -90,16 +97,24 @@ export class NodeAccess implements MetadataAccess {
   }
 
   leave(id: number, deadlineMs: number, done: (answer: ClusterAnswer) => void): void {
-    const node = this.#find(id);
-    const fault = node === null ? `node ${id} does not exist` : this.node.faultOfLeaving(id);
-    if (node === null || fault !== null) {
-      done({ kind: 'refused', why: fault ?? '' });
-      return;
-    }
-    this.#change(node, { ...node, state: 'leaving' }, deadlineMs, (answer) => {
+    this.beginLeaving(id, deadlineMs, (answer) => {
       if (answer.kind !== 'done') done(answer);
       else this.#whenSo(() => this.reader.get('node', { id })?.state === 'removed', deadlineMs, done);
     });
+  }
+
+  /** Done as soon as the catalogue says that the node is leaving. */
+  beginLeaving(id: number, deadlineMs: number, done: (answer: ClusterAnswer) => void): void {
+    const node = this.#find(id);
+    const fault = node === null ? `node ${id} does not exist` : (this.node.faultOfLeaving(id) ?? faultOfDraining(this.reader, node));
+    if (node === null || fault !== null) done({ kind: 'refused', why: fault ?? '' });
+    else this.#change(node, { ...node, state: 'leaving' }, deadlineMs, done);
+  }
+
+  cancelLeaving(id: number, deadlineMs: number, done: (answer: ClusterAnswer) => void): void {
+    const node = this.#find(id);
+    if (node?.state === 'leaving') this.#change(node, { ...node, state: 'active' }, deadlineMs, done);
+    else done({ kind: 'refused', why: `node ${id} is not leaving` });
   }
 
   transfer(to: number, deadlineMs: number, done: (answer: ClusterAnswer) => void): void {

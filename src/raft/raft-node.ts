@@ -130,6 +130,11 @@ export class RaftNode {
     this.#stepLocal({ type: 'forget-leader' });
   }
 
+  /** A leader that knows that it cannot reach a majority need not wait for its timeout. */
+  stepDown(): void {
+    if (this.#core.role === 'leader') becomeFollower(this.#core, this.#core.term, NO_NODE);
+  }
+
   reportUnreachable(node: NodeId): void {
     this.#stepLocal({ type: 'unreachable', from: node });
   }

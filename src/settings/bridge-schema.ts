@@ -66,7 +66,13 @@ const bridge = z.strictObject({
     .union([z.literal(4), z.literal(5)])
     .default(5)
     .describe('Protocol version: 4 is MQTT 3.1.1, 5 is MQTT 5'),
-  client_id: z.string().max(1024).default('').describe('Client identifier on the remote broker; empty: robustmq-<node.id>-<name>'),
+  client_id: z
+    .string()
+    .max(1024)
+    .default('')
+    .describe(
+      'Client identifier on the remote broker; empty: robustmq-<node.id>-<name>; in a cluster, the first 8 characters of its id replace node.id',
+    ),
   user: z.string().default('').describe('User name on the remote broker'),
   password: z.string().default('').describe('Password on the remote broker'),
   password_file: secretFile('password'),

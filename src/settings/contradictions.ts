@@ -5,7 +5,7 @@ import { faultsOfBridges } from './bridge-schema.js';
 import { faultsOfStream } from './journal-schema.js';
 import { faultsOfListeners } from './listener-schema.js';
 import { listenerNamesOf, listenersOf } from './listeners.js';
-import { faultOfRoles, faultsOfMetadata } from './metadata-schema.js';
+import { faultsOfMetadata } from './metadata-schema.js';
 import type { Settings } from './schema.js';
 import { doubtsOfFilters, faultsOfFilters } from './topic-filters.js';
 
@@ -25,8 +25,8 @@ export function contradictionsIn(settings: Settings): (readonly [path: string, w
     names.add(name);
     for (const fault of faultsOfStream(stream)) report(`streams.${index}`, `"${name}": ${fault}`);
   }
-  const roleFault = faultOfRoles(settings.roles);
-  if (roleFault !== null) report('roles', roleFault);
+  if (new Set(settings.roles).size < settings.roles.length) report('roles', 'contains the same role twice');
+  if (grpc.enabled && grpc.port !== 0 && settings.cluster.port === grpc.port) report('cluster.port', 'must differ from grpc.port');
   if (metadata.peers.length > 0 && !settings.roles.includes('meta')) report('metadata.peers', 'needs "meta" in roles');
   faults.push(...faultsOfMetadata(node.id, metadata, grpc, isLoopback(grpc.host)));
   faults.push(...faultsOfAuth(settings.auth, listenerNamesOf(settings)));

@@ -5,6 +5,7 @@ import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
 
 export interface JournalSettings {
   readonly groups: number;
+  readonly replicas: number;
   readonly streams_max: number;
   readonly partitions_max: number;
   readonly segment_bytes: number;
@@ -52,6 +53,7 @@ export const JOURNAL_SCHEMA: z.ZodType<JournalSettings, Partial<Record<keyof Jou
     1024,
     'Log groups that partitions are spread over, which is the most shards that can write the log; fixed when data_path is created',
   ),
+  replicas: count(3, 1, 5, 'Copies of each message in a cluster; the value of the first node is fixed when the cluster forms'),
   streams_max: count(
     STREAM_LIMITS_DEFAULT.streams_max,
     1,

@@ -218,7 +218,8 @@ export const LISTENER_SCHEMAS: {
 export function faultsOfListeners(settings: ListenedSettings): readonly (readonly [path: string, what: string])[] {
   const faults: (readonly [string, string])[] = [];
   const listeners = listenersOf(settings);
-  if (listeners.every(({ isOptional }) => isOptional)) faults.push(['mqtt.tcp.enabled', 'no listener is enabled']);
+  const servesClients = settings.roles?.includes('broker') !== false;
+  if (servesClients && listeners.every(({ isOptional }) => isOptional)) faults.push(['mqtt.tcp.enabled', 'no listener is enabled']);
   const places = new Map<string, string>();
   const names = new Set<string>(DEFAULT_NAMES);
   for (const { name } of settings.mqtt.listeners) {

@@ -33,6 +33,8 @@ const NOT_ADVERTISED: AdvertisedSettings = { advertised_host: '', advertised_por
 
 /** Settings that say where clients come in. */
 export interface ListenedSettings {
+  /** Absent: the node has every role. */
+  readonly roles?: readonly string[];
   readonly mqtt: ListenersSettings;
   readonly kafka: KafkaSettings;
 }
@@ -46,8 +48,9 @@ export interface ListenerDefinition extends FurtherListenerSettings, AdvertisedS
   readonly tag: number;
 }
 
-/** In the order of their tags. */
-export function listenersOf({ mqtt: { tcp, tls, ws, wss, listeners }, kafka }: ListenedSettings): ListenerDefinition[] {
+/** In the order of their tags. A node without the role `broker` has none. */
+export function listenersOf({ roles, mqtt: { tcp, tls, ws, wss, listeners }, kafka }: ListenedSettings): ListenerDefinition[] {
+  if (roles?.includes('broker') === false) return [];
   const no = { ...NO_WEB, ...NO_TLS, socket: '', socket_mode: '660' };
   const ofMqtt: readonly FurtherListenerSettings[] = [
     { ...no, ...tcp, name: 'mqtt.tcp', kind: 'tcp' },

@@ -37,6 +37,7 @@ export const LIVE_RULES: ReadonlyMap<string, LiveRule> = new Map([
   ['journal.interval_flush', taken('shards')],
   ['journal.free_space_min', taken('shards')],
   ['journal.pending_bytes_max', taken('shards')],
+  ['cluster.copy_rate', taken('shards')],
   ['mqtt', taken('main', 'shards')],
   ['kafka', taken('main', 'shards')],
   ['mqtt.connections_max', upTo(CONNECTIONS_ROOM, 'needs larger connection tables', 'main', 'shards')],

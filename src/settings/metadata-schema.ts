@@ -34,6 +34,16 @@ const PEER_FORM = /^([A-Za-z0-9][A-Za-z0-9._-]{0,62})=(\[[0-9A-Fa-f:.]+\]|[A-Za-
 const ADDRESS_FORM = /^$|^(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(\d{1,5})$/;
 const UNREACHABLE = 'must be an address that other nodes can connect to (not 0.0.0.0), with a port from 1 to 65535';
 
+/** The schema of a host:port that other nodes are told to connect to. It may be empty, which is its default. */
+export function advertisedAddress(meaning: string): z.ZodDefault<z.ZodString> {
+  return z
+    .string()
+    .regex(ADDRESS_FORM, { error: 'must be host:port', abort: true })
+    .refine((address) => address === '' || isReachableAddress(address), UNREACHABLE)
+    .default('')
+    .describe(meaning);
+}
+
 export const METADATA_SCHEMA: z.ZodType<MetadataSettings, Partial<Record<keyof MetadataSettings, unknown>>> = z.strictObject({
   peers: z
     .array(
@@ -58,12 +68,7 @@ export const GRPC_SCHEMA: z.ZodType<GrpcSettings, Partial<Record<keyof GrpcSetti
   enabled: z.boolean().default(true).describe('Serve gRPC, for other nodes and for operators'),
   host: host('listen', 'Address to listen on'),
   port: count(1228, 0, 65_535, 'Port to listen on; 0 picks a free one'),
-  advertised: z
-    .string()
-    .regex(ADDRESS_FORM, { error: 'must be host:port', abort: true })
-    .refine((address) => address === '' || isReachableAddress(address), UNREACHABLE)
-    .default('')
-    .describe('Address (host:port) at which other nodes reach this one; empty: host and port'),
+  advertised: advertisedAddress('Address (host:port) at which other nodes reach this one; empty: host and port'),
   tls: z
     .strictObject({
       cert: file('Certificate of this node (PEM file)'),
@@ -72,12 +77,6 @@ export const GRPC_SCHEMA: z.ZodType<GrpcSettings, Partial<Record<keyof GrpcSetti
     })
     .prefault({}),
 });
-
-/** Records and the broker that takes them are on one node, until groups of the journal have copies on several. */
-export function faultOfRoles(roles: readonly string[]): string | null {
-  if (roles.includes('broker') !== roles.includes('journal')) return 'must contain both broker and journal, or neither';
-  return new Set(roles).size < roles.length ? 'contains the same role twice' : null;
-}
 
 /** What is wrong with the two together. */
 export function faultsOfMetadata(

@@ -5,6 +5,9 @@ import type { MetadataSettings } from './metadata-schema.js';
 /** More voters than that make commits slow and nothing safer. */
 export const VOTERS_MAX = 7;
 
+/** The port of the links between nodes while `cluster.port` is "auto", unless it is taken. */
+export const CLUSTER_PORT_USUAL = 1238;
+
 export interface PeerAddress {
   readonly name: string;
   readonly address: string;

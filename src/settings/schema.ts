@@ -4,6 +4,7 @@ import { MACHINE } from '../base/machine.js';
 import { AUDIT_SCHEMA, type AuditSettings, FLAPPING_SCHEMA, type FlappingSettings } from './access-schema.js';
 import { AUTH_SCHEMA, type AuthSettings } from './auth-schema.js';
 import { BRIDGES_SCHEMA, type BridgeSettings } from './bridge-schema.js';
+import { CLUSTER_SCHEMA, type ClusterSettings } from './cluster-schema.js';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
 import { HTTP_SCHEMA, type HttpSettings } from './http-schema.js';
 import { JOURNAL_SCHEMA, type JournalSettings, STREAMS_SCHEMA, type StreamSettings } from './journal-schema.js';
@@ -65,7 +66,7 @@ export interface MqttSettings extends MqttKeptSettings, MqttOfferSettings, Liste
 }
 
 export interface Settings {
-  readonly node: { readonly id: string };
+  readonly node: { readonly id: string; readonly zone: string };
   readonly roles: readonly Role[];
   /** Absolute. */
   readonly data_path: string;
@@ -77,6 +78,7 @@ export interface Settings {
   readonly streams: readonly StreamSettings[];
   readonly metadata: MetadataSettings;
   readonly grpc: GrpcSettings;
+  readonly cluster: ClusterSettings;
   readonly auth: AuthSettings;
   readonly audit: AuditSettings;
   readonly http: HttpSettings;
@@ -142,13 +144,18 @@ export const SETTINGS_SCHEMA: z.ZodType<Settings> = z.strictObject({
         .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, 'must be letters, digits, . _ - (at most 63)')
         .default('node-1')
         .describe('Name of this node; unique in the cluster'),
+      zone: z
+        .string()
+        .regex(/^[A-Za-z0-9._-]{0,63}$/, 'must be letters, digits, . _ - (at most 63)')
+        .default('')
+        .describe('Availability zone or rack of this node; a cluster spreads the copies of messages over zones'),
     })
     .prefault({}),
   roles: z
     .array(z.enum(['meta', 'broker', 'journal']))
     .min(1)
     .default(['meta', 'broker', 'journal'])
-    .describe('What this node does: a node with meta alone stores only cluster metadata; broker and journal go together'),
+    .describe('What this node does in a cluster; broker: serves clients, journal: stores messages, meta: votes on metadata'),
   data_path: z.string().min(1).default(DATA_PATH_DEFAULT).describe('Directory of all stored data').meta({ place: 'data' }),
   runtime: z
     .strictObject({
@@ -185,6 +192,7 @@ export const SETTINGS_SCHEMA: z.ZodType<Settings> = z.strictObject({
   streams: STREAMS_SCHEMA,
   metadata: METADATA_SCHEMA.prefault({}),
   grpc: GRPC_SCHEMA.prefault({}),
+  cluster: CLUSTER_SCHEMA.prefault({}),
   auth: AUTH_SCHEMA.prefault({}),
   audit: AUDIT_SCHEMA.prefault({}),
   http: HTTP_SCHEMA.prefault({}),

@@ -237,8 +237,8 @@ class MemoryTable implements StateTableStore {
     return this.#rows.get(key)?.slice() ?? null;
   }
 
-  scan(prefix: Uint8Array, visit: (key: Uint8Array, value: Uint8Array) => boolean): void {
-    this.#rows.scan(prefix, visit);
+  scan(prefix: Uint8Array, visit: (key: Uint8Array, value: Uint8Array) => boolean, from?: Uint8Array): void {
+    this.#rows.scan(prefix, visit, from);
   }
 
   apply(changes: readonly TableChange[], done: StoreDone): void {

@@ -121,14 +121,16 @@ export interface TableChange {
 /** A small ordered table that outlives segments. Keys are at most 512 bytes. */
 export interface StateTableStore {
   get(key: Uint8Array): Uint8Array | null;
-  /** Ascending; both arrays are valid during the call. Ends when `visit` returns false. */
-  scan(prefix: Uint8Array, visit: (key: Uint8Array, value: Uint8Array) => boolean): void;
+  /** Ascending; both arrays are valid during the call. Ends when `visit` returns false. @param from the least key; it begins with the prefix. */
+  scan(prefix: Uint8Array, visit: (key: Uint8Array, value: Uint8Array) => boolean, from?: Uint8Array): void;
   /** All of it or nothing. Calls may overlap; they are done in order. */
   apply(changes: readonly TableChange[], done: StoreDone): void;
 }
 
 export interface SegmentStore {
   readonly kind: 'memory' | 'lmdb';
+  /** A write is durable when most of the lane's copies have it, and another node may have taken the lead meanwhile. */
+  readonly isReplicated?: boolean;
   readonly table: StateTableStore;
   /** Ascending by id. */
   list(): readonly SegmentListing[];
@@ -146,6 +148,8 @@ export interface SegmentStore {
    * @returns what was appended to it last and is somewhere else still, as a new segment of that number; null if there is nothing.
    */
   quarantine(id: SegmentId, why: string): WritableSegment | null;
+  /** An entry or a footer of the segment is not as it was written. A store with copies elsewhere has another one serve. */
+  onDamage?(id: SegmentId): void;
   /** Bytes that can still be written. */
   freeBytes(): number;
   /** Waits for what is under way. Idempotent. */

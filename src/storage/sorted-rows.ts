@@ -75,8 +75,8 @@ export class SortedRows {
   }
 
   /** Rows whose keys begin with the prefix, ascending, until `visit` returns false. `visit` must not change the rows. */
-  scan(prefix: Uint8Array, visit: (key: Uint8Array, value: Uint8Array) => boolean): void {
-    for (let at = this.lowerBound(prefix); at < this.#rows.length; at += 1) {
+  scan(prefix: Uint8Array, visit: (key: Uint8Array, value: Uint8Array) => boolean, from: Uint8Array = prefix): void {
+    for (let at = this.lowerBound(from); at < this.#rows.length; at += 1) {
       const { key, value } = this.#rows[at];
       if (!beginsWith(key, prefix) || !visit(key, value)) return;
     }

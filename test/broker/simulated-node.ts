@@ -40,6 +40,7 @@ export interface NodeLimits {
 class SimulatedLinks implements PeerLinks {
   readonly self: ShardId;
   readonly shardCount: number;
+  readonly members: readonly ShardId[];
   onMessage: (from: ShardId, message: PeerMessage) => void = () => assert.fail('no broker yet');
   onPeerReplaced: (peer: ShardId) => void = () => assert.fail('no broker yet');
   readonly #send: (to: ShardId, message: PeerMessage) => void;
@@ -47,6 +48,7 @@ class SimulatedLinks implements PeerLinks {
   constructor(self: ShardId, shardCount: number, send: (to: ShardId, message: PeerMessage) => void) {
     this.self = self;
     this.shardCount = shardCount;
+    this.members = Array.from({ length: shardCount }, (_, shard) => shard);
     this.#send = send;
   }
 

@@ -149,8 +149,9 @@ test('cluster: a node with an empty disk is refused under its old number, and jo
   const member = cluster.client(third);
   await eventually('it has a vote', async () => (await statusOf(member)).voters.includes(4), 60_000);
   assert.equal(await get(member, 'kept', DEADLINE_MS), '1');
-  assert.throws(() => first.ctl('cluster', 'leave', '3', '--yes'), /RMQ-1034 .*exist on no other node/);
-  assert.match(first.ctl('cluster', 'leave', '3', '--discard-messages', '--yes'), /node n3 \(3\) has left/);
+  assert.throws(() => first.ctl('cluster', 'leave', 'n3', '--yes'), /RMQ-1034 .*the nodes 3 and 4 have the name "n3"/);
+  assert.match(first.ctl('cluster', 'leave', '3', '--yes'), /node n3 \(3\) has left/);
+  assert.doesNotMatch(first.ctl('cluster', 'status'), /Problems/, 'its copies are on the new node');
   assert.deepEqual((await statusOf(member)).voters, [1, 2, 4]);
   assert.throws(() => first.ctl('cluster', 'join', third.address, '--token', cluster.token), /RMQ-1034 .*in a cluster with other nodes/);
 });

@@ -11,6 +11,9 @@ const HEAD = `# Alarms
 The broker raises an alarm when a problem has lasted for 10 seconds (\`alarms.hold\`), and resolves it when the problem has been gone for as
 long. \`memory-short\` and \`shard-restarted\` are raised at once and stay for 10 minutes (\`alarms.event_stays\`).
 
+In a cluster, each node raises the alarms about lanes and nodes by what it sees, and never before 8 seconds have passed, so that an election
+raises none. The list of alarms on any node has those of all nodes.
+
 Alarms appear in the dashboard, in the log (\`alarm.activated\`), in the metric \`robustmq_alarms_active\` and under \`$SYS\`.
 [Monitoring](monitoring.md#alarms) shows how to list them and how to be notified.
 

@@ -22,6 +22,7 @@ import { Shell } from './shell.js';
 /** Commands that are not run here, and why. */
 const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ['npm pack\nnpm install --global ./robustmq-*.tgz', '.ci/installed does it, into a folder of its own'],
+  ['robust-server demo-cluster', 'test/cluster/demo.test.ts runs it, on free ports'],
   ['npm ci', 'would replace the dependencies of this very run; .ci/run does it in a fresh clone'],
 ]);
 

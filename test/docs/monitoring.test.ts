@@ -7,8 +7,10 @@ import { TENANTS } from '../../src/admin/questions/mqtt-rules.js';
 import { STREAM_CREATE, STREAM_SHOW } from '../../src/admin/questions/streams.js';
 import { diskOf } from '../../src/runtime/data-directory/free-space.js';
 import type { RunningNode } from '../../src/runtime/main/node.js';
+import { ClusterSamples } from '../../src/runtime/watch/cluster-samples.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { eventually } from '../resilience/deadline.js';
+import { FakeClusterViews } from '../runtime/fake-cluster-view.js';
 import { listenerOf } from '../runtime/listener-rig.js';
 import { askOf, beginTransaction, commitOffsets, produceAged } from '../runtime/operators/answers/consumer-rig.js';
 import { sharedNode } from '../runtime/shared-node.js';
@@ -45,6 +47,9 @@ before(async () => {
     samples = await scrape();
     return awaited.every((name) => samplesOf(name).length > 0) && valueFor('robustmq_alarms_active', { alarm: 'disk-low' }) === 1;
   });
+  // Only a member of a cluster serves these.
+  for (const { name, samples: series } of new ClusterSamples(new FakeClusterViews().viewOf(1)).samples())
+    samples.push(...series.map(([labels, value]) => ({ name, labels: { ...labels }, value })));
 });
 after(() => client.close());
 

@@ -19,7 +19,7 @@ const NAMED_PORTS = {
   9092: 'KAFKA_TCP',
 } as const;
 /** Of the second and third node of a cluster. */
-const FURTHER_PORTS = [1229, 1230, 1885, 1886] as const;
+const FURTHER_PORTS = [1229, 1230, 1885, 1886, 9192, 9292] as const;
 
 /** What takes the place of robust-ctl: it asks ctl-host.ts, but for a command that goes on until somebody ends it. */
 const CTL = `#!/usr/bin/env bash
@@ -69,6 +69,7 @@ export class Shell {
     this.#environment = {
       ...process.env,
       ROBUST_MQ_SERVER_RUNTIME_SHARDS: '3',
+      ROBUST_MQ_SERVER_CLUSTER_PORT: '0',
       ...Object.fromEntries(settings),
       ...data,
       PATH: path,

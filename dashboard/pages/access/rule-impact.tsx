@@ -31,11 +31,11 @@ export function RuleImpact({ preview, allowsRest = false }: RuleImpactProps): JS
 }
 
 function Findings({ preview, impact }: { readonly preview: RuleTestAnswer; readonly impact: Impact }): JSX.Element {
-  const { connected, idle, isLast, silent } = preview;
+  const { connected, idle, isLast } = preview;
   const { affected, items } = impact;
   return (
     <>
-      <Silent shards={silent} />
+      <Silent of={preview} />
       {affected < preview.affected && (
         <p class="notice warning">{t.rules.aloneCutsOff(preview.affected, connected, protocolsOf(preview))}</p>
       )}

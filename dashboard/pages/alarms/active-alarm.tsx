@@ -33,6 +33,11 @@ export function ActiveAlarm({ alarm, hasAdvice = false }: { readonly alarm: Alar
     <div class="notice bad lines">
       <p>
         <strong>{titleOf(alarm)}</strong> <span class="quiet">{t.parts.forTime(duration(Date.now() - activatedAtMs))}</span>{' '}
+        {alarm.node !== undefined && (
+          <>
+            <Badge>{t.alarms.raisedBy(alarm.node)}</Badge>{' '}
+          </>
+        )}
         {hasAdvice && <Badge>{name}</Badge>}
       </p>
       <ForeignText of={capitalized(message)} lengthMax={1000} />

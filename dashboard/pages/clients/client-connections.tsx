@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 import type { ClientDetails, ConnectedClient } from '../../../src/admin/questions/clients.js';
 import { protocolName } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
+import { nodeColumn } from '../../parts/node-column.js';
 import { count, duration, rate, size } from '../../parts/numbers.js';
 import { Box, Facts } from '../../parts/page.js';
 import { Table } from '../../parts/table.js';
@@ -17,7 +18,7 @@ export interface ConnectionsProps {
 
 /** The facts of a client's only connection. */
 export function OneConnection({ client, connections: [connection] }: ConnectionsProps): JSX.Element {
-  const { user, listener, software, keepAliveSeconds, lastActivityAtMs, outputBytes, shard } = connection;
+  const { user, listener, software, keepAliveSeconds, lastActivityAtMs, outputBytes, shard, node } = connection;
   return (
     <Box title={t.client.connection}>
       <Facts
@@ -31,6 +32,7 @@ export function OneConnection({ client, connections: [connection] }: Connections
           ...(keepAliveSeconds === 0 ? [] : [[t.client.keepAlive, duration(keepAliveSeconds * 1000)] as const]),
           [t.client.lastActivity, t.parts.ago(duration(Date.now() - lastActivityAtMs))],
           [t.client.outputBytes, size(outputBytes)],
+          ...(node === undefined ? [] : [[t.words.node, node] as const]),
           [t.words.shard, shard],
         ]}
       />
@@ -53,6 +55,7 @@ export function ManyConnections({ client, connections }: ConnectionsProps): JSX.
           { name: t.clients.messagesIn, isNumber: true, cell: ({ messagesInRate }) => rate(messagesInRate) },
           { name: t.clients.messagesOut, isNumber: true, cell: ({ messagesOutRate }) => rate(messagesOutRate) },
           { name: t.clients.since, isNumber: true, cell: ({ connectedAtMs }) => duration(Date.now() - connectedAtMs) },
+          ...nodeColumn(connections, ({ node }) => node),
           { name: t.words.shard, isNumber: true, isExtra: true, cell: ({ shard }) => shard },
         ]}
       />

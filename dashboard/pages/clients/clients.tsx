@@ -5,6 +5,7 @@ import { Empty } from '../../parts/empty.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
+import { nodeColumn } from '../../parts/node-column.js';
 import { count, duration, rate, sizeRate } from '../../parts/numbers.js';
 import { Page } from '../../parts/page.js';
 import type { Column } from '../../parts/table.js';
@@ -85,7 +86,7 @@ export function ClientsPage({ query }: PlaceProps): JSX.Element {
         keyOf={(row) => `${row.protocol} ${row.tenant} ${row.clientId}`}
         sort={sort}
         onSort={(word) => replaceQuery({ sort: word })}
-        columns={COLUMNS}
+        columns={[...COLUMNS, ...nodeColumn(list.value?.items, ({ nodes }) => nodes?.join(', '))]}
       />
     </Page>
   );

@@ -73,7 +73,7 @@ export function ClientPage({ rest, query }: PlaceProps): JSX.Element {
       actions={details !== null && <ClientActions details={details} isBanned={isBanned} onDone={again} />}
     >
       <ProblemNotice problem={shown.problem ?? explained.problem} />
-      <Silent shards={details?.silent} />
+      <Silent of={details} />
       {isKnown && <Stats stats={statsOf(details)} />}
       <div class="boxes">
         <Explain

@@ -3,6 +3,7 @@ import type { SessionRow } from '../../../src/admin/questions/mqtt-sessions.js';
 import { Badge } from '../../parts/badge.js';
 import { Empty } from '../../parts/empty.js';
 import { List, useList } from '../../parts/list.js';
+import { nodeColumn } from '../../parts/node-column.js';
 import { count, duration } from '../../parts/numbers.js';
 import { Page } from '../../parts/page.js';
 import { type PlaceProps, replaceQuery } from '../../shell/route.js';
@@ -42,6 +43,7 @@ export function SessionsPage({ query }: PlaceProps): JSX.Element {
           { name: t.sessions.inFlight, isNumber: true, isExtra: true, cell: (row) => count(row.inFlight) },
           { name: t.clients.drops, sort: 'drops', isNumber: true, cell: (row) => count(row.drops) },
           { name: t.sessions.subscriptions, isNumber: true, isExtra: true, cell: (row) => count(row.subscriptions) },
+          ...nodeColumn(list.value?.items, ({ node }) => node),
         ]}
       />
     </Page>

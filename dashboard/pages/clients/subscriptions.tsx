@@ -133,7 +133,7 @@ function SlowSubscribers(): JSX.Element {
   return (
     <div class="list">
       <ProblemNotice problem={problem} />
-      <Silent shards={value?.silent} />
+      <Silent of={value} />
       <Table
         caption={words.slow}
         rows={value?.items ?? null}

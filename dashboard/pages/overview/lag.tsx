@@ -26,7 +26,7 @@ export function LaggingConsumers({ consumers: { value, problem } }: { readonly c
   return (
     <Box title={t.overview.behind} side={<a href={linkToCause('consumers')}>{t.overview.allConsumers}</a>}>
       <ProblemNotice problem={problem} />
-      <Silent shards={value?.silent} />
+      <Silent of={value} />
       <Table
         caption={t.overview.behind}
         rows={value?.items.filter(({ lag }) => lag > 0) ?? null}

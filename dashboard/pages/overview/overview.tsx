@@ -24,6 +24,7 @@ import { Disk, diskStat } from './disk.js';
 import { causesOf, Drops, toneOf } from './drops.js';
 import { LaggingConsumers, lagStat } from './lag.js';
 import { resourceCharts, trafficCharts } from './node-charts.js';
+import { Nodes } from './nodes.js';
 import { Shards } from './shards.js';
 
 const NOW_MS = 2000;
@@ -41,11 +42,11 @@ export function OverviewPage(): JSX.Element {
   const history = useAnswer<typeof RATES>('/rates', { seconds, step: STEP_SECONDS }, { everyMs: CHARTS_MS });
   const consumers = useAnswer<ConsumerPage>('/consumers', { tenant, sort: 'lag', limit: CONSUMERS_SHOWN }, { everyMs: CHARTS_MS });
   const protocols = now?.protocols.map(({ protocol }) => protocol) ?? [];
-  const about = now && t.overview.about(now.node.name, now.node.version, duration(now.nowMs - now.node.startedAtMs));
+  const about = now && aboutText(now);
   return (
     <Page title={t.overview.title} about={tenant === '' ? about : `${about ?? ''}. ${t.overview.wholeNode}`}>
       <ProblemNotice problem={problem ?? history.problem} />
-      <Silent shards={now?.silent} />
+      <Silent of={now} />
       {isOfAll() && <ActiveAlarms />}
       <Stats stats={statsOf(now, consumers.value)} />
       <Charts charts={trafficCharts(protocols)} answer={history.value} period={seconds} onPeriod={setSeconds} />
@@ -54,12 +55,18 @@ export function OverviewPage(): JSX.Element {
         <LaggingConsumers consumers={consumers} />
         <Drops now={now} />
         <WhyNot />
+        {now?.nodes && <Nodes nodes={now.nodes} />}
         {now?.disk && <Disk disk={now.disk} />}
         <Shards shards={now?.shards ?? null} />
       </div>
       <ChartGrid charts={resourceCharts(protocols)} answer={history.value} />
     </Page>
   );
+}
+
+function aboutText({ node, nodes, nowMs }: NodeNow): string {
+  const own = t.overview.about(node.name, node.version, duration(nowMs - node.startedAtMs));
+  return nodes === undefined ? own : t.overview.aboutCluster(nodes.length, own);
 }
 
 function statsOf(now: NodeNow | null, consumers: ConsumerPage | null): Stat[] {
@@ -99,7 +106,7 @@ function ActiveAlarms(): JSX.Element | null {
   return (
     <section class="list" aria-label={t.alarms.active}>
       {value.items.map((alarm) => (
-        <ActiveAlarm key={`${alarm.name} ${alarm.subject}`} alarm={alarm} />
+        <ActiveAlarm key={`${alarm.name} ${alarm.subject} ${alarm.node}`} alarm={alarm} />
       ))}
       {value.next !== null && <a href={linkTo(['alarms'])}>{t.alarms.more}</a>}
     </section>

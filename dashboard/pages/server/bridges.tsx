@@ -4,6 +4,7 @@ import { Badge } from '../../parts/badge.js';
 import { Empty } from '../../parts/empty.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { List, useList } from '../../parts/list.js';
+import { nodeColumn } from '../../parts/node-column.js';
 import { count, moment } from '../../parts/numbers.js';
 import { Page, type Tone } from '../../parts/page.js';
 import { capitalized, Prose } from '../../parts/prose.js';
@@ -32,6 +33,7 @@ export function BridgesPage(): JSX.Element {
         columns={[
           { name: t.words.name, cell: ({ name }) => name },
           { name: t.words.state, cell: ({ state }) => <Badge tone={TONES[state] ?? 'bad'}>{capitalized(state)}</Badge> },
+          ...nodeColumn(list.value?.items, ({ node }) => node),
           { name: t.bridges.backlog, isNumber: true, cell: ({ backlog }) => count(backlog) },
           { name: t.bridges.sent, isNumber: true, cell: ({ sent }) => count(sent) },
           { name: t.bridges.received, isNumber: true, cell: ({ received }) => count(received) },

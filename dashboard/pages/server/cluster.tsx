@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import type { CLUSTER_SHOW, ClusterPage as Cluster } from '../../../src/admin/questions/cluster.js';
+import type { CLUSTER_LANES } from '../../../src/admin/questions/cluster-lanes.js';
 import type { NODE_SHOW } from '../../../src/admin/questions/node.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { Badge } from '../../parts/badge.js';
@@ -9,20 +10,26 @@ import { Box, Page, type Tone } from '../../parts/page.js';
 import { capitalized } from '../../parts/prose.js';
 import { Table } from '../../parts/table.js';
 import { t } from '../../texts/texts.js';
+import { Lanes } from './lanes.js';
 import { Checks, NodeFacts } from './node-facts.js';
 import { Certificates, Listeners, NodeShards } from './node-tables.js';
 
 const AGAIN_MS = 5000;
+/** An election takes a few seconds, and the node answers this from its memory. */
+const LANES_AGAIN_MS = 2000;
 
 /** The nodes of the cluster, and what this one is doing. */
 export function ClusterPage(): JSX.Element {
   const cluster = useAnswer<typeof CLUSTER_SHOW>('/cluster', {}, { everyMs: AGAIN_MS });
   const node = useAnswer<typeof NODE_SHOW>('/node', {}, { everyMs: AGAIN_MS });
+  const lanes = useAnswer<typeof CLUSTER_LANES>('/cluster/lanes', {}, { everyMs: LANES_AGAIN_MS });
+  const replicated = lanes.value?.isReplicated === true ? lanes.value : null;
   const leader = cluster.value === null ? null : cluster.value.leaderName;
   return (
     <Page title={t.cluster.title} about={leader === null ? null : leader === '' ? t.cluster.noLeader : t.cluster.led(leader)}>
-      <ProblemNotice problem={cluster.problem ?? node.problem} />
-      {cluster.value !== null && <Members of={cluster.value} />}
+      <ProblemNotice problem={cluster.problem ?? lanes.problem ?? node.problem} />
+      {replicated !== null && <Lanes of={replicated} />}
+      {cluster.value !== null && <Members of={cluster.value} title={replicated === null ? t.cluster.members : t.cluster.metadataMembers} />}
       {node.value !== null && (
         <>
           <div class="boxes">
@@ -38,11 +45,11 @@ export function ClusterPage(): JSX.Element {
   );
 }
 
-function Members({ of: { members, nodeId } }: { readonly of: Cluster }): JSX.Element {
+function Members({ of: { members, nodeId }, title }: { readonly of: Cluster; readonly title: string }): JSX.Element {
   return (
-    <Box title={t.cluster.members}>
+    <Box title={title}>
       <Table
-        caption={t.cluster.members}
+        caption={title}
         rows={members}
         keyOf={({ id }) => String(id)}
         columns={[

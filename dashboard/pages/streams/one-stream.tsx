@@ -9,6 +9,7 @@ import { Empty } from '../../parts/empty.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { type ChartPlan, History } from '../../parts/history.js';
 import { List, useList } from '../../parts/list.js';
+import { nodeColumn } from '../../parts/node-column.js';
 import { ProblemNotice } from '../../parts/notice.js';
 import { count, rate, size } from '../../parts/numbers.js';
 import { Page, Silent } from '../../parts/page.js';
@@ -65,7 +66,7 @@ export function StreamPage({ rest, query }: PlaceProps): JSX.Element {
       actions={actions}
     >
       <ProblemNotice problem={problem} />
-      <Silent shards={stream?.silent} />
+      <Silent of={stream} />
       {stream !== null && (
         <>
           <TransactionNotices of={stream.transactions} />
@@ -158,6 +159,7 @@ function Partitions({ of: { tenant, name, partitionRows } }: { readonly of: Stre
         { name: t.words.size, isNumber: true, cell: ({ bytes }) => size(bytes) },
         { name: t.stream.startOffset, isNumber: true, cell: ({ start }) => count(start) },
         { name: t.stream.endOffset, isNumber: true, cell: ({ end }) => count(end) },
+        ...nodeColumn(partitionRows, ({ node }) => node),
         { name: t.words.shard, isNumber: true, cell: ({ shard }) => shard },
       ]}
     />

@@ -58,7 +58,7 @@ export function Records({ tenant, name, partitions, query }: RecordsProps): JSX.
         />
       </Form>
       <ProblemNotice problem={records.problem} />
-      <Silent shards={records.silent} />
+      <Silent of={records} />
       <div class="buttons">
         <span class="quiet" {...(isTailing ? {} : { role: 'status' as const })}>
           {t.records.state(count(records.rows.length), count(records.scanned), records.isBusy && !isTailing)}

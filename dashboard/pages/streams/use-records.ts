@@ -28,6 +28,7 @@ export interface Records {
   readonly hasOlder: boolean;
   readonly problem: Problem | null;
   readonly silent: readonly number[];
+  readonly silentNames?: readonly string[] | undefined;
 }
 
 export interface RecordsControl extends Records {
@@ -59,9 +60,9 @@ export function useRecords(wish: RecordsWish | null, isTailing: boolean, answers
     asking.current = stop;
     setRecords((before) => ({ ...before, isBusy: true, problem: null }));
     try {
-      await readPages(wish, direction, answersMax, shown.current, stop.signal, ({ scanned, silent }) => {
+      await readPages(wish, direction, answersMax, shown.current, stop.signal, ({ scanned, silent, silentNames }) => {
         const { rows, previous } = shown.current;
-        setRecords((before) => ({ ...before, rows, scanned: before.scanned + scanned, hasOlder: previous !== null, silent }));
+        setRecords((before) => ({ ...before, rows, scanned: before.scanned + scanned, hasOlder: previous !== null, silent, silentNames }));
       });
     } catch (error) {
       if (stop.signal.aborted) return;

@@ -37,7 +37,7 @@ export function TopicPage({ rest }: PlaceProps): JSX.Element {
       badges={details?.stream === topic && <span class="badge plain kafka">{t.topics.stream}</span>}
     >
       <ProblemNotice problem={shown.problem} />
-      <Silent shards={details?.silent} />
+      <Silent of={details} />
       {details !== null && (
         <>
           <Stats stats={statsOf(details)} />

@@ -51,7 +51,7 @@ export function Publish({ tenant, topic, onPublished }: PublishProps): JSX.Eleme
 }
 
 function Way({ tenant, of }: { readonly tenant: string; readonly of: FollowAnswer }): JSX.Element {
-  const { stream, storedMs, receivers, more, groups, moreGroups, silent } = of;
+  const { stream, storedMs, receivers, more, groups, moreGroups } = of;
   const readers = (
     <>
       {groups.map(({ group, members, lag }) => (
@@ -75,7 +75,7 @@ function Way({ tenant, of }: { readonly tenant: string; readonly of: FollowAnswe
           ...(groups.length === 0 ? [] : [[t.publish.groups, readers] as const]),
         ]}
       />
-      <Silent shards={silent} />
+      <Silent of={of} />
       <Table
         caption={t.publish.receivers}
         rows={receivers}

@@ -17,6 +17,7 @@ export const PARTS = {
     user: 'User',
     tenant: 'Tenant',
     shard: 'Shard',
+    node: 'Node',
     actions: 'Actions',
     create: 'Create',
     save: 'Save',
@@ -31,6 +32,8 @@ export const PARTS = {
     moreCharacters: (count: number) => `… ${count.toLocaleString('en-GB')} more ${plural(count, 'character', 'characters')}`,
     silent: (shards: readonly number[]) =>
       `${plural(shards.length, 'Shard', 'Shards')} ${shards.join(', ')} did not answer, so this page is incomplete.`,
+    silentInCluster: (names: readonly string[]) =>
+      `This page is incomplete, because ${names.join(', ')} ${plural(names.length, 'does', 'do')} not answer.`,
     code: (code: string) => `Error ${code}`,
     loading: 'Loading …',
     nothing: 'Nothing to show.',

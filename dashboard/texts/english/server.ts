@@ -1,3 +1,5 @@
+import { plural } from './plural.js';
+
 /* Texts of the pages about the server. */
 
 export const SERVER = {
@@ -6,6 +8,7 @@ export const SERVER = {
     led: (name: string) => `The metadata leader is ${name}.`,
     noLeader: 'No leader is elected. Metadata cannot be changed until a majority of the nodes can reach each other.',
     members: 'Nodes',
+    metadataMembers: 'Metadata',
     thisOne: 'This node',
     notReached: 'Unreachable',
     leads: 'Leader',
@@ -30,6 +33,33 @@ export const SERVER = {
     noCertificates: 'No listener uses a certificate.',
     over: 'Expired',
     endsIn: (time: string) => `in ${time}`,
+  },
+  lanes: {
+    title: 'Lanes',
+    about:
+      'A lane is a set of log groups that is replicated as one unit. Its leader serves it while a majority of its copies is reachable.',
+    nodes: 'Broker and journal nodes',
+    linked: 'Nodes linked',
+    unlinked: (names: readonly string[]) => `No link to ${names.join(', ')}`,
+    leaderless: 'Lanes without a leader',
+    short: 'Lanes with too few copies',
+    filling: 'Copies being filled',
+    leftToCopy: (size: string) => `${size} left`,
+    roles: 'Roles',
+    zone: 'Zone',
+    leads: 'Lanes led',
+    copies: 'Copies',
+    lane: 'Lane',
+    term: 'Term',
+    groups: 'Log groups',
+    states: { healthy: 'Healthy', moving: 'Moving', 'under-replicated': 'Too few copies', 'no-leader': 'No leader' } as Readonly<
+      Record<string, string>
+    >,
+    copyStates: { 'in-sync': 'in sync', unreachable: 'unreachable', planned: 'planned', unknown: 'unknown' } as Readonly<
+      Record<string, string>
+    >,
+    behind: (entries: number) => `${entries.toLocaleString('en-GB')} ${plural(entries, 'entry', 'entries')} behind`,
+    filled: (share: string) => `filling, ${share}`,
   },
   settings: {
     title: 'Settings',
@@ -62,7 +92,7 @@ export const SERVER = {
   },
   authSources: {
     title: 'Authentication',
-    about: 'Authentication sources are tried in this order.',
+    about: 'The authentication sources of this node, in the order in which they are tried.',
     none: 'No authentication source is in use',
     noneAbout: 'Passwords are not checked. Add a user, or configure a source such as LDAP or JWT in the settings file.',
     states: { up: 'Up', idle: 'Idle', down: 'Down' },
@@ -78,7 +108,7 @@ export const SERVER = {
   },
   audit: {
     title: 'Audit log',
-    about: 'Changes by operators, and refused requests. The newest are first.',
+    about: 'The audit log of this node: changes by operators, and refused requests. The newest are first.',
     match: 'Contains',
     none: 'The audit log is empty.',
     who: 'Who',

@@ -3,7 +3,8 @@
 export const TENANTS = {
   tenants: {
     title: 'Tenants',
-    about: 'Each tenant has its own topics, streams, users and rules. The table shows what it uses, and its quota where it has one.',
+    about:
+      'Each tenant has its own topics, streams, users and rules. The table shows what it uses, and its quota where it has one. In a cluster, a quota that holds for each node is compared with the busiest node.',
     filter: 'Name starts with',
     create: 'New tenant',
     quotasAbout: 'An empty field means no limit. Quotas apply immediately.',

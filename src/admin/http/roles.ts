@@ -26,7 +26,7 @@ export interface Need {
 export const ADMIN_OF_ALL: Need = { role: 'admin', tenant: 'none' };
 
 const RANKS: Readonly<Record<Role, number>> = { viewer: 0, operator: 1, admin: 2 };
-const LOOKS = /(?:^|-)(?:list|show|explain|test|read|status|overview|rates)$/;
+const LOOKS = /(?:^|-)(?:list|show|explain|test|read|status|overview|rates|lanes)$/;
 
 /** What is done to clients and messages every day. */
 const ACTIONS: ReadonlySet<string> = new Set([

@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { type Page, type PageAsk, pageAsk, pageOf, type Question } from './question.js';
+import { nodeField, type OnNode, type Page, type PageAsk, pageAsk, pageOf, type Question } from './question.js';
 
 /* Alarms of the node: states that somebody should do something about. */
 
-export interface AlarmRow {
+export interface AlarmRow extends OnNode {
   readonly name: string;
   /** Empty: the node. */
   readonly subject: string;
@@ -31,6 +31,7 @@ export const ALARM_LIST: Question<AlarmListAsk, Page<AlarmRow>> = {
   answers: pageOf(
     z.looseObject({
       name: z.string(),
+      node: nodeField,
       subject: z.string(),
       message: z.string(),
       summary: z.string(),

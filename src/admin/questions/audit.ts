@@ -38,7 +38,7 @@ const entry = z.looseObject({ who: z.string(), what: z.string(), about: z.string
 
 export const AUDIT_LIST: Question<AuditListAsk, AuditPage> = {
   name: 'audit-list',
-  summary: 'Lists records of the audit log, newest first',
+  summary: 'Lists records of the audit log of this node, newest first',
   asks: z.strictObject({
     ...pageAsk,
     match: z.string().max(1000).default('').describe('Only records that contain this text, such as a user or an address; case-insensitive'),

@@ -26,7 +26,7 @@ export interface AuthSourceRow {
 
 export const AUTH_SOURCE_LIST: Question<PageAsk, Page<AuthSourceRow>> = {
   name: 'auth-source-list',
-  summary: 'Lists authentication sources, with their state, backlog and last error',
+  summary: 'Lists the authentication sources of this node, with their state, backlog and last error',
   asks: z.strictObject(pageAsk),
   answers: pageOf(
     z.looseObject({

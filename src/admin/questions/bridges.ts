@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { type Page, type PageAsk, pageAsk, pageOf, type Question } from './question.js';
+import { nodeField, type OnNode, type Page, type PageAsk, pageAsk, pageOf, type Question } from './question.js';
 
-export interface BridgeRow {
+export interface BridgeRow extends OnNode {
   readonly name: string;
   /** Of the other broker. */
   readonly url: string;
@@ -33,7 +33,15 @@ export const BRIDGE_LIST: Question<PageAsk, Page<BridgeRow>> = {
   answers: pageOf(
     z.looseObject({
       ...{ name: z.string(), url: z.string(), tenant: z.string(), state: z.string(), sinceMs: z.number().nullable() },
-      ...{ shard: z.int().nullable(), backlog: z.int().nullable(), sent: z.int(), received: z.int(), inFlight: z.int(), held: z.int() },
+      ...{
+        shard: z.int().nullable(),
+        node: nodeField,
+        backlog: z.int().nullable(),
+        sent: z.int(),
+        received: z.int(),
+        inFlight: z.int(),
+        held: z.int(),
+      },
       dropped: z.record(z.string(), z.int()),
       ...{ lastDropped: z.string(), lastFault: z.string(), lastFaultAtMs: z.number().nullable() },
     }),

@@ -6,6 +6,8 @@ import {
   countedPageOf,
   DONE,
   type Done,
+  nodeField,
+  type OnNode,
   type PageAsk,
   pageAsk,
   type Question,
@@ -15,7 +17,10 @@ import {
 
 /* Connected clients of all protocols. A client is all connections of one protocol that have the same tenant and client id. */
 
-export type ConnectedClient = ClientSummary;
+export interface ConnectedClient extends ClientSummary {
+  /** Only in lists of a cluster: the names of the nodes that have its connections. */
+  readonly nodes?: readonly string[] | undefined;
+}
 
 const CLIENT: z.ZodType<ConnectedClient> = z.looseObject({
   clientId: z.string(),
@@ -44,6 +49,7 @@ const CLIENT: z.ZodType<ConnectedClient> = z.looseObject({
   inFlight: z.int(),
   drops: z.number(),
   refused: z.number(),
+  nodes: z.array(z.string()).optional(),
 });
 
 export interface ClientsAsk extends PageAsk, ClientFilter {
@@ -117,7 +123,7 @@ export interface ClientDetails extends OneClientAsk {
   /** Null unless it is connected. */
   readonly client: ConnectedClient | null;
   /** At most 100, oldest first. */
-  readonly connections: readonly ConnectionFacts[];
+  readonly connections: readonly (ConnectionFacts & OnNode)[];
   readonly uses: readonly ClientUse[];
   /** It uses more topics or streams than `uses` has. */
   readonly hasMoreUses: boolean;
@@ -139,7 +145,7 @@ export const USE_ACTION: z.ZodType<UseAction> = z.enum([
   'use-transaction',
 ]);
 
-const CONNECTION: z.ZodType<ConnectionFacts> = z.looseObject({
+const CONNECTION: z.ZodType<ConnectionFacts & OnNode> = z.looseObject({
   user: z.string(),
   address: z.string(),
   port: z.int(),
@@ -147,6 +153,7 @@ const CONNECTION: z.ZodType<ConnectionFacts> = z.looseObject({
   isEncrypted: z.boolean(),
   software: z.string(),
   shard: z.int(),
+  node: nodeField,
   connectedAtMs: z.number(),
   lastActivityAtMs: z.number(),
   keepAliveSeconds: z.number(),

@@ -5,6 +5,8 @@ import {
   countedPageOf,
   DONE,
   type Done,
+  nodeField,
+  type OnNode,
   type PageAsk,
   pageAsk,
   type Question,
@@ -14,7 +16,7 @@ import {
 
 /* Clients that are connected over MQTT. */
 
-export interface ClientRow extends Omit<ClientFacts, 'key'> {
+export interface ClientRow extends Omit<ClientFacts, 'key'>, OnNode {
   readonly shard: number;
 }
 
@@ -45,6 +47,7 @@ export const CLIENT_ROW: z.ZodType<ClientRow> = z.looseObject({
   bytesInRate: z.number(),
   bytesOutRate: z.number(),
   shard: z.int(),
+  node: nodeField,
 });
 
 export const CLIENT_SORTS: readonly ClientSort[] = [

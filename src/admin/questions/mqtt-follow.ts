@@ -59,6 +59,7 @@ export interface FollowAnswer {
   readonly groups: readonly FollowedGroupRow[];
   readonly moreGroups: number;
   readonly silent: readonly number[];
+  readonly silentNames?: readonly string[] | undefined;
 }
 
 export const FOLLOW: Question<FollowAsk, FollowAnswer> = {

@@ -1,10 +1,20 @@
 import { z } from 'zod';
 import type { SessionSort } from '../../broker/operator/ports.js';
-import { type CountedPage, countedPageOf, type PageAsk, pageAsk, type Question, tenantAsk, tenantPatternAsk } from './question.js';
+import {
+  type CountedPage,
+  countedPageOf,
+  nodeField,
+  type OnNode,
+  type PageAsk,
+  pageAsk,
+  type Question,
+  tenantAsk,
+  tenantPatternAsk,
+} from './question.js';
 
 /* Sessions of MQTT clients, whether the client is there or away. */
 
-export interface SessionRow {
+export interface SessionRow extends OnNode {
   /** Where a list goes on. */
   readonly key: string;
   readonly clientId: string;
@@ -32,6 +42,7 @@ const sessionRow = {
   clientId: z.string(),
   tenant: z.string(),
   shard: z.int(),
+  node: nodeField,
   state: z.string(),
   sinceMs: z.number().nullable(),
   expirySeconds: z.number().nullable(),

@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { PAGE_MAX, type Question } from './question.js';
+import { nodeField, type OnNode, PAGE_MAX, type Question } from './question.js';
 
 /* Subscriptions whose clients take long for their messages. */
 
-export interface SlowRow {
+export interface SlowRow extends OnNode {
   readonly clientId: string;
   readonly tenant: string;
   readonly topic: string;
@@ -32,7 +32,7 @@ export const SLOW_LIST: Question<{ readonly limit: number }, SlowAnswer> = {
     items: z.array(
       z.looseObject({
         ...{ clientId: z.string(), tenant: z.string(), topic: z.string(), longestMs: z.number(), lastMs: z.number() },
-        ...{ lastAtMs: z.number(), count: z.int(), shard: z.int() },
+        ...{ lastAtMs: z.number(), count: z.int(), shard: z.int(), node: nodeField },
       }),
     ),
     silent: z.array(z.int()),

@@ -1,9 +1,21 @@
 import { z } from 'zod';
-import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantAsk, tenantPatternAsk } from './question.js';
+import {
+  DONE,
+  type Done,
+  nodeField,
+  type OnNode,
+  type Page,
+  type PageAsk,
+  pageAsk,
+  pageOf,
+  type Question,
+  tenantAsk,
+  tenantPatternAsk,
+} from './question.js';
 
 /* Subscriptions of sessions, also of clients that are away. */
 
-export interface SubscriptionRow {
+export interface SubscriptionRow extends OnNode {
   readonly clientId: string;
   readonly tenant: string;
   /** `$share/...` included. */
@@ -27,6 +39,7 @@ const SUBSCRIPTION_ROW: z.ZodType<SubscriptionRow> = z.looseObject({
   retainHandling: z.int(),
   identifier: z.int(),
   shard: z.int(),
+  node: nodeField,
 });
 
 /** Empty: anything. */

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantAsk } from './question.js';
+import { DONE, type Done, nodeField, type OnNode, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantAsk } from './question.js';
 
 /* Traces of packets: of one client, topic or address. */
 
@@ -49,7 +49,7 @@ export const TRACE_START: Question<TraceStartAsk, Done> = {
   http: { method: 'POST', path: '/mqtt/traces' },
 };
 
-export interface TraceListRow {
+export interface TraceListRow extends OnNode {
   readonly name: string;
   readonly isRunning: boolean;
   /** `client sensor-*`; empty: it ended. */
@@ -70,6 +70,7 @@ export const TRACE_LIST: Question<PageAsk, Page<TraceListRow>> = {
     z.looseObject({
       ...{ name: z.string(), isRunning: z.boolean(), of: z.string(), bytes: z.number(), changedAtMs: z.number() },
       ...{ endsAtMs: z.number().nullable(), lost: z.int() },
+      node: nodeField,
     }),
   ),
   http: { method: 'GET', path: '/mqtt/traces' },

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { DropReason } from '../../telemetry/metrics/drops.js';
-import type { Question } from './question.js';
+import { type Question, type Silence, silenceFields } from './question.js';
 
 /* How the node is now. */
 
@@ -82,7 +82,18 @@ export interface ClientAddress {
   readonly isTls: boolean;
 }
 
-export interface OverviewPage extends OverviewAnswer {
+/** One node of a cluster. The figures are null if it did not answer. */
+export interface NodeOverview {
+  readonly name: string;
+  readonly totals: NodeTotals | null;
+  readonly rates: NodeRates | null;
+  readonly disk: DiskRow | null;
+}
+
+/** In a cluster, totals, rates, protocols, drops and alarms cover all nodes. The other fields describe the node that was asked. */
+export interface OverviewPage extends OverviewAnswer, Silence {
+  /** Only in a cluster. */
+  readonly nodes?: readonly NodeOverview[] | undefined;
   readonly protocols: readonly (ProtocolTraffic & { readonly connections: number })[];
   /** Only reasons that have occurred, the most frequent first. */
   readonly dropReasons: readonly DropRow[];
@@ -93,15 +104,26 @@ export interface OverviewPage extends OverviewAnswer {
 
 const traffic = { messagesIn: z.number(), messagesOut: z.number(), bytesIn: z.number(), bytesOut: z.number() };
 
+const totals = z.looseObject({ connections: z.int(), sessions: z.int(), subscriptions: z.int(), retained: z.int() });
+const rates = z.looseObject({ ...traffic, drops: z.number() });
+const disk = z.looseObject({
+  freeBytes: z.number(),
+  totalBytes: z.number(),
+  reservedBytes: z.number(),
+  fillBytesPerSecond: z.number(),
+  fullInMs: z.number().nullable(),
+  observedMs: z.number(),
+});
+
 export const OVERVIEW: Question<Record<never, never>, OverviewPage> = {
   name: 'overview',
-  summary: 'Shows the state of the node: connections, sessions, rates by protocol, drops by reason, disk, and the load of its shards',
+  summary: 'Shows the state of the broker: connections, sessions, rates by protocol, drops by reason, disk, and the load of its shards',
   asks: z.strictObject({}),
   answers: z.looseObject({
     node: z.looseObject({ name: z.string(), version: z.string(), startedAtMs: z.number() }),
     nowMs: z.number(),
-    totals: z.looseObject({ connections: z.int(), sessions: z.int(), subscriptions: z.int(), retained: z.int() }),
-    rates: z.looseObject({ ...traffic, drops: z.number() }),
+    totals,
+    rates,
     protocols: z.array(z.looseObject({ protocol: z.string(), connections: z.int(), ...traffic })),
     dropReasons: z.array(
       z.looseObject({
@@ -116,21 +138,15 @@ export const OVERVIEW: Question<Record<never, never>, OverviewPage> = {
     ),
     addresses: z.array(z.looseObject({ protocol: z.string(), host: z.string(), port: z.int(), isTls: z.boolean() })),
     failedChecks: z.array(z.string()),
-    disk: z
-      .looseObject({
-        freeBytes: z.number(),
-        totalBytes: z.number(),
-        reservedBytes: z.number(),
-        fillBytesPerSecond: z.number(),
-        fullInMs: z.number().nullable(),
-        observedMs: z.number(),
-      })
-      .nullable(),
+    disk: disk.nullable(),
     alarms: z.int(),
     shards: z.array(
       z.looseObject({ shard: z.int(), isServing: z.boolean(), busy: z.number(), connections: z.int(), outputBytes: z.number() }),
     ),
-    silent: z.array(z.int()),
+    nodes: z
+      .array(z.looseObject({ name: z.string(), totals: totals.nullable(), rates: rates.nullable(), disk: disk.nullable() }))
+      .optional(),
+    ...silenceFields,
   }),
   http: { method: 'GET', path: '/overview' },
 };

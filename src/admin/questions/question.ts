@@ -61,17 +61,35 @@ export const pageAsk: { readonly after: z.ZodType<string>; readonly limit: z.Zod
   limit: z.int().min(1).max(PAGE_MAX).default(PAGE_DEFAULT).describe('Maximum number of rows in the page'),
 };
 
+/** Names the shards that did not answer. Whatever they have is missing from the answer. */
+export interface Silence {
+  readonly silent: readonly number[];
+  /** Only in a cluster: a name for each number of `silent`, such as `node n2` or `lane 3`. Names may repeat. */
+  readonly silentNames?: readonly string[] | undefined;
+}
+
+export const silenceFields: { readonly silent: z.ZodType<number[]>; readonly silentNames: z.ZodOptional<z.ZodType<string[]>> } = {
+  silent: z.array(z.int()),
+  silentNames: z.array(z.string()).optional(),
+};
+
+/** A row that belongs to one node of a cluster. */
+export interface OnNode {
+  /** The name of the node. It is absent if the broker is a single node. */
+  readonly node?: string | undefined;
+}
+
+export const nodeField: z.ZodOptional<z.ZodString> = z.string().optional();
+
 /** A page of a list. It may have fewer rows than were asked for, or none, and yet not be the last. */
-export interface Page<Row> {
+export interface Page<Row> extends Silence {
   readonly items: readonly Row[];
   /** Where to go on; null: this is the last. */
   readonly next: string | null;
-  /** Numbers of shards that did not answer: what they have is missing. */
-  readonly silent: readonly number[];
 }
 
 export function pageOf<Row>(row: z.ZodType<Row>): z.ZodType<Page<Row>> {
-  return z.looseObject({ items: z.array(row), next: z.string().nullable(), silent: z.array(z.int()) });
+  return z.looseObject({ items: z.array(row), next: z.string().nullable(), ...silenceFields });
 }
 
 /** A page that says how many rows all pages have, as far as shards answered. */
@@ -80,7 +98,7 @@ export interface CountedPage<Row> extends Page<Row> {
 }
 
 export function countedPageOf<Row>(row: z.ZodType<Row>): z.ZodType<CountedPage<Row>> {
-  return z.looseObject({ items: z.array(row), next: z.string().nullable(), total: z.int(), silent: z.array(z.int()) });
+  return z.looseObject({ items: z.array(row), next: z.string().nullable(), total: z.int(), ...silenceFields });
 }
 
 /** Of what was changed: a sentence. */

@@ -20,11 +20,14 @@ export const RATE_SERIES: readonly RateSeries[] = [
 ];
 
 /** Besides `RATE_SERIES` it has the traffic of each protocol, such as `kafka.messagesIn`. */
-export type RatesAnswer = SeriesAnswer;
+export interface RatesAnswer extends SeriesAnswer {
+  /** Only in a cluster, where the series are sums: the shards of the nodes whose history is missing. */
+  readonly silent?: readonly number[] | undefined;
+}
 
 export const RATES: Question<{ readonly seconds: number; readonly step: number }, RatesAnswer> = {
   name: 'rates',
-  summary: 'Reads the history of the node, up to 24 hours: rates in total and by protocol, connections, memory and CPU',
+  summary: 'Reads the history of the broker, up to 24 hours: rates in total and by protocol, connections, memory and CPU',
   asks: z.strictObject({
     seconds: secondsAsk,
     step: z.int().min(1).max(60).default(1).describe('Average each point over at least this many seconds'),
@@ -33,6 +36,7 @@ export const RATES: Question<{ readonly seconds: number; readonly step: number }
     stepSeconds: z.int(),
     endsAtMs: z.number(),
     series: z.object(Object.fromEntries(RATE_SERIES.map((name) => [name, SERIES]))).catchall(SERIES),
+    silent: z.array(z.int()).optional(),
   }),
   http: { method: 'GET', path: '/rates' },
 };

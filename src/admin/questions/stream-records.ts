@@ -59,6 +59,7 @@ export interface RecordPage {
   /** Partitions with records that cannot be read: they are passed over. */
   readonly damaged: readonly number[];
   readonly silent: readonly number[];
+  readonly silentNames?: readonly string[] | undefined;
 }
 
 const place = z.string().max(20_000).default('');

@@ -2,7 +2,18 @@ import { z } from 'zod';
 import { isScale } from '../../settings/as-meant.js';
 import { bareNumberIn, judgeBareNumber } from '../../settings/bare-numbers.js';
 import { STREAM_FIELDS, type StreamChanges, type StreamSettings, withoutDefault } from '../../settings/journal-schema.js';
-import { type CountedPage, countedPageOf, DONE, type Done, type PageAsk, pageAsk, type Question, tenantAsk } from './question.js';
+import {
+  type CountedPage,
+  countedPageOf,
+  DONE,
+  type Done,
+  nodeField,
+  type OnNode,
+  type PageAsk,
+  pageAsk,
+  type Question,
+  tenantAsk,
+} from './question.js';
 import { TRANSACTION_ROW, type TransactionRow } from './transactions.js';
 
 /* Streams: what they are like, and how much is in them. What is in their records is asked in stream-records.ts. */
@@ -87,7 +98,7 @@ export interface StreamAsk {
 
 const streamAsk = { name: z.string().min(1).max(249).describe('Name of the stream'), tenant: tenantAsk };
 
-export interface StreamPartitionRow {
+export interface StreamPartitionRow extends OnNode {
   readonly partition: number;
   /** Offsets from `start` to before `end` can be read. */
   readonly start: number;
@@ -112,7 +123,15 @@ export const STREAM_SHOW: Question<StreamAsk, StreamPage> = {
   answers: z.looseObject({
     ...row,
     partitionRows: z.array(
-      z.looseObject({ partition: z.int(), start: z.int(), end: z.int(), records: z.int(), bytes: z.int(), shard: z.int() }),
+      z.looseObject({
+        partition: z.int(),
+        start: z.int(),
+        end: z.int(),
+        records: z.int(),
+        bytes: z.int(),
+        shard: z.int(),
+        node: nodeField,
+      }),
     ),
     transactions: z.array(TRANSACTION_ROW),
     silent: z.array(z.int()),

@@ -4,7 +4,10 @@ import { type Page, pageAsk, pageOf, type Question } from './question.js';
 import type { Kept, ResourceListAsk } from './resources.js';
 
 export interface TenantUsageRow extends Kept<Tenant> {
-  /** The current use of each quota on this node. The rates are those at which the tenant's clients send. */
+  /**
+   * The current use of each quota. The rates are those at which the tenant's clients send. In a cluster it is the sum over all nodes,
+   * or the use on the busiest node if the tenant has a quota that holds for each node.
+   */
   readonly usage: Tenant['quotas'];
 }
 

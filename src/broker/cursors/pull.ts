@@ -58,8 +58,10 @@ function pullFrom(context: ShardContext, session: Session, durable: DurableSessi
     bytesMax: session.isRestricted ? RESTRICTED_BYTES : Math.max(GROUP_BYTES, Math.ceil(PULL_BYTES / groups)),
   };
   const asked = cursors.map(({ group }) => group);
+  const { openedCount } = durable;
   context.pulls.ask(durable, PULL, asked, request, (pulled) => {
-    if (pulled === null) pull(context, session);
+    // An answer for fewer filters would move the cursors past the messages of a new subscription.
+    if (pulled === null || durable.openedCount !== openedCount) pull(context, session);
     else onPulled(context, session, pulled);
   });
 }

@@ -5,7 +5,7 @@ import { pull } from './pull.js';
 /** Makes persistent sessions pull what a group may not have pushed, after its leader has died or a link has dropped its runs. */
 export function pullAfterGaps(context: ShardContext): void {
   context.peers.onPushesDropped((groups) => onGap(context, groups, false));
-  context.peers.onNewLeader({ after: (groups) => onGap(context, groups, true) });
+  context.peers.onNewLeader({ after: (groups, hasKeptMemory) => onGap(context, groups, !hasKeptMemory) });
 }
 
 function onGap(context: ShardContext, groups: readonly GroupId[], hasNewLeader: boolean): void {

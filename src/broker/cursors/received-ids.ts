@@ -42,10 +42,11 @@ export function mayRefuse({ journal }: Pick<ShardContext, 'journal'>, session: n
 }
 
 /** It is received, and has come again. `done` when the first try is durable or lost. */
-export function answerRepetition({ leadership }: ShardContext, id: ReceivedId, done: (isStored: boolean) => void): void {
-  if (id.log.isSaved(RECEIVED_TABLE, keyOf(id))) done(true);
+export function answerRepetition(context: ShardContext, id: ReceivedId, done: (isStored: boolean) => void): void {
+  // A later leader may have released the packet identifier, so that this is a new message.
+  if (id.log.isSaved(RECEIVED_TABLE, keyOf(id))) context.whenLeadConfirmed(id.log, () => done(true));
   else
-    leadership.whenCommitted(
+    context.leadership.whenCommitted(
       id.log,
       () => done(true),
       () => done(false),
@@ -57,19 +58,30 @@ function keyOf({ session, packetId }: Omit<ReceivedId, 'log'>): string {
 }
 
 /** PUBREL of a client. `done` when its packet id is free for good. */
-export function releaseReceived({ peers, journal }: ShardContext, durable: DurableSession, packetId: number, done: () => void): void {
+export function releaseReceived(
+  { peers, journal }: ShardContext,
+  session: Session,
+  durable: DurableSession,
+  packetId: number,
+  done: () => void,
+): void {
+  const { connection } = session;
+  // In a cluster the client may have gone on through another node, and a late repetition would release its next message.
+  const isWanted = (): boolean => session.connection === connection || !peers.isClustered;
   const known = durable.receivedGroups.get(packetId);
   durable.receivedGroups.delete(packetId);
   const groups = known === undefined ? journal.allGroups : [known];
   let open = groups.length;
-  const onReleased = (): void => {
+  const onReleased = (isReleased: true | null): void => {
+    if (isReleased === null) return;
     open -= 1;
     if (open === 0) done();
   };
-  for (const group of groups) peers.ask(RELEASE_RECEIVED, group, { session: durable.uid, packetId }, onReleased);
+  for (const group of groups) peers.ask(RELEASE_RECEIVED, group, { session: durable.uid, packetId }, onReleased, isWanted);
 }
 
-export function serveReleases({ peers, leadership, journal }: ShardContext): void {
+export function serveReleases(context: ShardContext): void {
+  const { peers, leadership, journal } = context;
   peers.serve(FORGET_RECEIVED, (session, call) => {
     for (const group of journal.allGroups) forgetSession(call.logOf(group), session);
   });
@@ -78,7 +90,7 @@ export function serveReleases({ peers, leadership, journal }: ShardContext): voi
     const answer = (): void => call.answer(true);
     call.log.table(RECEIVED_TABLE).delete(key);
     // The row may be gone without being saved, because the client has asked before. After a loss the request is served again.
-    if (call.log.isSaved(RECEIVED_TABLE, key)) answer();
+    if (call.log.isSaved(RECEIVED_TABLE, key)) context.whenLeadConfirmed(call.log, answer);
     else leadership.whenCommitted(call.log, answer, answer);
   });
 }
@@ -98,7 +110,7 @@ function forgetSession(log: GroupLog | undefined, session: number): void {
 /** PUBREL of a session that outlives its connection: PUBCOMP when the owner of the log has forgotten the packet id. */
 export function onDurablePubrel(context: ShardContext, session: Session, durable: DurableSession, packetId: number): void {
   const { connection } = session;
-  releaseReceived(context, durable, packetId, () => {
+  releaseReceived(context, session, durable, packetId, () => {
     session.received?.remove(packetId);
     // A later connection sends PUBREL again, and gets its own answer.
     if (session.connection === connection) session.onReceivedReleased(packetId);

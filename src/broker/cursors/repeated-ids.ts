@@ -32,7 +32,7 @@ export function serveRepeated(context: ShardContext): void {
       open += 1;
       answerRepetition(context, id, settle);
     }
-    settle();
+    context.whenLeadConfirmed(call.log, settle);
   });
 }
 

@@ -77,7 +77,17 @@ function takeFrame(
   const uid = qos === 2 ? (durable?.uid ?? 0) : 0;
   const request: DelayRequest = { frame, version, dueMs, tenant: session.tenant, publisher: session.clientId, session: uid };
   const kind = qos === 2 && uid === 0 ? DELAY_ONCE : DELAY;
-  const ask = (): void => void context.peers.ask(kind, group, request, (refusal) => onAnswer(context, pending, refusal ?? CAUSE.notStored));
+  const ask = (): void => {
+    const { peers } = context;
+    let wasSent = peers.isReachable(group);
+    const mayRepeat = (): boolean => {
+      const isSafe = kind === DELAY || !wasSent;
+      wasSent = true;
+      // In a cluster, a client whose connection is over may have sent the message again through another node long ago.
+      return isSafe && (connection.phase === 'connected' || !peers.isClustered);
+    };
+    peers.ask(kind, group, request, (refusal) => onAnswer(context, pending, refusal ?? CAUSE.notStored), mayRepeat);
+  };
   const mayBeStored = uid !== 0 && isRepeated;
   if (!mayBeStored && !isHeld(context, connection)) {
     ask();

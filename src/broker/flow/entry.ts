@@ -91,6 +91,16 @@ export function countTenant(context: ShardContext, { name, quotaRow, storageKiB 
   }
 }
 
+/** The shard ends. It gives back the rows of its tenants, with all that it has counted there. */
+export function releaseTenants(context: ShardContext): void {
+  for (const tenant of context.tenants.all()) {
+    if (tenant.quotaRow === NO_ROW) continue;
+    countTenant(context, tenant, -1);
+    context.quotas.rows.release(tenant.quotaRow);
+    tenant.quotaRow = NO_ROW;
+  }
+}
+
 function enter(context: ShardContext, connection: Connection, name: string, limits: SharedLimits | null): Refusal | null {
   return limits === null ? null : count(context, connection, hold(context, connection, name, limits), limits, name);
 }

@@ -1,7 +1,7 @@
 import type { Call, Front, FrontRequests } from '../peers/ports.js';
 import type { HomeRows } from './home-rows.js';
 import { REFUSED } from './ports.js';
-import { type Claim, type Grant, type Hold, RESTORE, REVOKE, SURRENDER } from './requests.js';
+import { type Claim, type Grant, type Hold, RESTORE, REVOKE, type ReportedHold, SURRENDER } from './requests.js';
 
 /** A holder that has not surrendered a session by then loses it. */
 const SURRENDER_MS_MAX = 10_000;
@@ -101,15 +101,16 @@ export class Holders {
   }
 
   /** A front tells this new leader what it holds. Where the rows or a later claim say otherwise, they count. */
-  onReport(front: Front, holds: readonly Hold[]): void {
+  onReport(front: Front, holds: readonly ReportedHold[]): void {
+    const { rows, fronts } = this.#parts;
     for (const hold of holds) {
       const { key, epoch } = hold;
       this.#epoch = Math.max(this.#epoch, epoch);
-      const isFree = !this.#holders.has(key) && (!this.#parts.rows.has(key) || this.#unreadable.has(key));
+      const isFree = !this.#holders.has(key) && (rows.has(key) ? this.#unreadable.has(key) : !hold.wasStored);
       if (isFree) this.#holders.set(key, { front, epoch, isPresumed: false });
       const holder = this.#holders.get(key);
       if (holder !== undefined && this.isCurrent(front, hold)) holder.isPresumed = false;
-      else this.#parts.fronts.askFront(REVOKE, front, hold);
+      else fronts.askFront(REVOKE, front, { key, epoch, isTakenBack: holder === undefined || holder.front === fronts.self });
     }
     if (holds.length === 0) this.#takeBack((holder) => holder.front === front && holder.isPresumed);
   }
@@ -155,7 +156,7 @@ export class Holders {
     };
     const giveUp = (): void => {
       forget();
-      fronts.askFront(REVOKE, front, { key, epoch });
+      fronts.askFront(REVOKE, front, { key, epoch, isTakenBack: false });
       this.#serve(waiting);
     };
     const asked: Asked = { untilMs: nowMs() + SURRENDER_MS_MAX, giveUp };

@@ -14,12 +14,23 @@ import type { REFUSED } from './ports.js';
        |-- changes with epoch->|     The home refuses any other epoch, and that front drops its copy.
 
   If a holder dies, the home restores the session from its rows. If the home's leader dies, the holders report to its successor.
+  A broken link counts as both: the holder reports, and loses the sessions that the home has restored.
 */
 
 /** One holding of a session by one front. */
 export interface Hold {
   readonly key: string;
   readonly epoch: number;
+}
+
+export interface ReportedHold extends Hold {
+  /** The home has had rows of this holding. If it has none now, it has taken the session back and ended it, and has sent its will. */
+  readonly wasStored: boolean;
+}
+
+export interface Revocation extends Hold {
+  /** No other connection has the session. The home took it back because it lost its link to the holder. */
+  readonly isTakenBack: boolean;
 }
 
 export interface Claim {
@@ -92,11 +103,11 @@ export const SAVE: RequestKind<readonly Change[], readonly number[]> = { name: '
 export const RELEASE: RequestKind<Hold, never> = { name: 'release-session', whenLeadEnds: 'unknown' };
 export const FOLLOW: RequestKind<Follow, Followed | typeof REFUSED> = { name: 'follow-filters', whenLeadEnds: 'ask-again' };
 /** What a front holds, for a new leader. An empty list ends the report. */
-export const REPORT: RequestKind<readonly Hold[], never> = { name: 'report-sessions', whenLeadEnds: 'unknown' };
+export const REPORT: RequestKind<readonly ReportedHold[], never> = { name: 'report-sessions', whenLeadEnds: 'unknown' };
 
 export const SURRENDER: FrontKind<Surrender, Surrendered> = { name: 'surrender-session' };
 /** The epoch is over. The front drops its copy and saves nothing. */
-export const REVOKE: FrontKind<Hold, never> = { name: 'revoke-session' };
+export const REVOKE: FrontKind<Revocation, never> = { name: 'revoke-session' };
 /** The front holds the session from now on, offline. The answer is false if the rows cannot be read. */
 export const RESTORE: FrontKind<Restore, boolean> = { name: 'restore-session' };
 /** A change of streams has brought topics of these sessions to groups in which they have no cursor. They start at these sequences. */

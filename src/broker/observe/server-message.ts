@@ -1,7 +1,10 @@
+import { isClusterFront } from '../../base/shard-numbers.js';
 import { routingName } from '../../base/tenant-names.js';
 import { buildPublish } from '../../wire/frame/build-frame.js';
 import type { ShardContext } from '../context.js';
-import { routeOf, spread, takeFrame } from '../publish/spread.js';
+import { deliver, routeOf, spread, takeFrame } from '../publish/spread.js';
+import { planOf } from '../routes/compile-plan.js';
+import { namesNoNode } from './system-topics.js';
 
 /** What the server itself says under `$SYS`: a topic and its text. */
 export interface ServerMessage {
@@ -19,7 +22,9 @@ export function publishServerMessage(context: ShardContext, tenant: string, topi
   if (!context.broker.isHeard(routingName(tenant, topic))) return;
   const topicBytes = Buffer.from(topic);
   const number = takeFrame(context, null, topicBytes, frameOf(topicBytes, Buffer.from(textOf())), 5);
-  spread(context, null, number, routeOf(context, context.tenantOf(tenant), number));
+  const route = routeOf(context, context.tenantOf(tenant), number);
+  if (namesNoNode(topic) && isClusterFront(context.peers.self)) deliver(context, planOf(context, route));
+  else spread(context, null, number, route);
 }
 
 /** Of QoS 0, for MQTT 5. */

@@ -37,8 +37,11 @@ export interface ClientPart {
   readonly mayWrite: Permission[];
 }
 
+/** A part as a shard sends it. */
+export type SentClientPart = Omit<ClientPart, 'uses'> & { readonly uses: readonly (readonly [key: string, use: ClientUse])[] };
+
 /** @returns one part for each protocol that has a client of this name here. */
-export async function describeClient(context: ShardContext, ask: ClientDetailsAsk): Promise<readonly ClientPart[]> {
+export async function describeClient(context: ShardContext, ask: ClientDetailsAsk): Promise<readonly SentClientPart[]> {
   const parts = new Map<string, ClientPart>();
   await forEachConnection(context, ANY_CLIENT, (client) => {
     if (!hasName(client, ask)) return;
@@ -52,7 +55,7 @@ export async function describeClient(context: ShardContext, ask: ClientDetailsAs
     addPermission(part.mayRead, decideOnName(context, client.identity, 'read-stream', ask.stream));
     addPermission(part.mayWrite, decideOnName(context, client.identity, 'write-stream', ask.stream));
   });
-  return [...parts.values()];
+  return [...parts.values()].map((part) => ({ ...part, uses: [...part.uses] }));
 }
 
 function emptyPart(summary: ClientSummary): ClientPart {

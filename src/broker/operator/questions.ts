@@ -19,7 +19,8 @@ import { listTopics } from './topics.js';
 
 /*
   What main asks a shard for operators. Each is a function of the context and of plain data, which answers with plain data, at
-  once or later; it runs in a turn of its own, so it may change things. A new one is a line here.
+  once or later; it runs in a turn of its own, so it may change things. A new one is a line here. Questions and answers must not
+  contain a Map, because the links of a cluster turn it into an object.
 */
 export class OperatorQuestions extends ConsumerQuestions {
   readonly clients: typeof listClients = listClients;
@@ -58,6 +59,11 @@ const OPERATOR_QUESTIONS = new OperatorQuestions();
 export type OperatorQuestionName = keyof OperatorQuestions;
 export type OperatorAsk<N extends OperatorQuestionName> = Parameters<OperatorQuestions[N]>[1];
 export type OperatorAnswer<N extends OperatorQuestionName> = Awaited<ReturnType<OperatorQuestions[N]>>;
+
+/** A node of a later version may ask what this one does not know. */
+export function isOperatorQuestion(name: string): boolean {
+  return Object.hasOwn(OPERATOR_QUESTIONS, name);
+}
 
 /** Within a turn. The same build asks, in the form of the name. */
 export function answerOperator(context: ShardContext, name: OperatorQuestionName, ask: unknown): unknown {

@@ -24,7 +24,8 @@ export interface RuleImpactAsk {
 
 /** Clients of one shard. Those without a session may be on other shards too, so they are named instead of counted. */
 export interface ClientCount {
-  readonly withSession: Map<string, number>;
+  /** Counts by protocol. */
+  readonly withSession: Record<string, number>;
   readonly keys: Set<string>;
 }
 
@@ -87,11 +88,11 @@ function lossesOf(context: ShardContext, client: ClientConnection, uses: readonl
 }
 
 function emptyCount(): ClientCount {
-  return { withSession: new Map(), keys: new Set() };
+  return { withSession: {}, keys: new Set() };
 }
 
 function count({ withSession, keys }: ClientCount, client: ClientConnection): void {
   const { session, protocol } = client.connection;
-  if (session !== null) withSession.set(protocol, (withSession.get(protocol) ?? 0) + 1);
+  if (session !== null) withSession[protocol] = (withSession[protocol] ?? 0) + 1;
   else if (keys.size < KEYS_MAX) keys.add(clientKeyOf(client));
 }

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import { isClusterFront } from '../../base/shard-numbers.js';
 import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
 import type { ShardId } from '../model.js';
 import type { Call, Front, FrontKind, FrontRequests, GroupRequests, PeerRequestMessage, RequestKind } from './ports.js';
@@ -13,10 +14,11 @@ const NO_ANSWER = 0;
 
 export interface PeersParts {
   readonly self: ShardId;
-  readonly shardCount: number;
+  readonly members: () => readonly ShardId[];
   readonly journal: Pick<Journal, 'group' | 'ownerOf' | 'allGroups'>;
   /** A message to this shard itself is handled within the call. */
   readonly send: (to: ShardId, message: PeerRequestMessage) => void;
+  readonly isLinked?: (shard: ShardId) => boolean;
   readonly takeTicket: () => number;
 }
 
@@ -25,6 +27,7 @@ interface Asked {
   readonly policy: Policy;
   readonly message: Extract<PeerRequestMessage, { ticket: number }>;
   readonly done: (answer: unknown) => void;
+  readonly mayRepeat: (() => boolean) | undefined;
 }
 
 interface Server {
@@ -68,7 +71,6 @@ class OpenCall implements Call<unknown> {
 /** Requests to the leaders of log groups: those that this shard has asked, and those that it has to answer. */
 export class Peers implements GroupRequests, FrontRequests {
   readonly self: Front;
-  readonly fronts: readonly Front[];
   readonly leaders: readonly GroupId[];
   readonly #parts: PeersParts;
   /** The first group of each shard, which is on the disk. */
@@ -86,12 +88,21 @@ export class Peers implements GroupRequests, FrontRequests {
   constructor(parts: PeersParts) {
     this.#parts = parts;
     this.self = parts.self;
-    this.fronts = Array.from({ length: parts.shardCount }, (_, shard) => shard);
     for (const group of parts.journal.allGroups) {
       const shard = parts.journal.ownerOf(group);
       if (!this.#firstGroups.has(shard)) this.#firstGroups.set(shard, group);
     }
     this.leaders = [...this.#firstGroups.values()];
+  }
+
+  get fronts(): readonly Front[] {
+    return this.#parts.members();
+  }
+
+  /** A lane that no front is linked to serves no client, so it need not know better. */
+  get isClustered(): boolean {
+    const { fronts } = this;
+    return isClusterFront(fronts[fronts.length - 1]);
   }
 
   leaderOf(group: GroupId): GroupId {
@@ -102,19 +113,29 @@ export class Peers implements GroupRequests, FrontRequests {
     return this.#parts.journal.ownerOf(group) === this.self;
   }
 
+  isReachable(group: GroupId): boolean {
+    return this.isLedHere(group) || this.#parts.isLinked?.(this.#parts.journal.ownerOf(group)) !== false;
+  }
+
   serve<Request, Answer>(kind: RequestKind<Request, Answer>, take: (request: Request, call: Call<Answer>) => void): void {
     assert(!this.#servers.has(kind.name), 'a kind of request has one server');
     // Both ends are of one build, so the name tells the types.
     this.#servers.set(kind.name, { policy: kind.whenLeadEnds, take: take as Server['take'] });
   }
 
-  ask<Request, Answer>(kind: RequestKind<Request, Answer>, group: GroupId, body: Request, done: (answer: Answer | null) => void): number {
+  ask<Request, Answer>(
+    kind: RequestKind<Request, Answer>,
+    group: GroupId,
+    body: Request,
+    done: (answer: Answer | null) => void,
+    mayRepeat?: () => boolean,
+  ): number {
     const { journal, send, takeTicket } = this.#parts;
     const ticket = takeTicket();
     const leader = journal.ownerOf(group);
     const request: RequestMessage = { kind: 'request', ticket, name: kind.name, group, body };
     const message: RequestMessage = kind.isBulk === true ? { ...request, isBulk: true } : request;
-    this.#asked.set(ticket, { leader, policy: kind.whenLeadEnds, message, done: done as Asked['done'] });
+    this.#asked.set(ticket, { leader, policy: kind.whenLeadEnds, message, done: done as Asked['done'], mayRepeat });
     send(leader, message);
     return ticket;
   }
@@ -153,13 +174,14 @@ export class Peers implements GroupRequests, FrontRequests {
   }
 
   askFront<Request, Answer>(kind: FrontKind<Request, Answer>, front: Front, body: Request, done?: (answer: Answer | null) => void): void {
-    if (front >= this.fronts.length) {
+    if (!this.fronts.includes(front)) {
       done?.(null);
       return;
     }
     const ticket = done === undefined ? NO_ANSWER : this.#parts.takeTicket();
     const message: Asked['message'] = { kind: 'front-request', ticket, name: kind.name, body };
-    if (done !== undefined) this.#asked.set(ticket, { leader: front, policy: 'unknown', message, done: done as Asked['done'] });
+    if (done !== undefined)
+      this.#asked.set(ticket, { leader: front, policy: 'unknown', message, done: done as Asked['done'], mayRepeat: undefined });
     this.#parts.send(front, message);
   }
 
@@ -196,18 +218,26 @@ export class Peers implements GroupRequests, FrontRequests {
     };
   }
 
-  /** A shard has died, and its successor leads its groups. */
-  onShardReplaced(shard: ShardId): void {
+  /** The link to a shard has ended, and a new one has begun if it is still a member. See `onNewLeader` for `hasKeptMemory`. */
+  onShardReplaced(shard: ShardId, hasKeptMemory = false): void {
     for (const call of this.#open) if (call.from === shard) this.#open.delete(call);
-    const { send } = this.#parts;
     const groups = this.#groupsOf(shard);
-    const unanswered = [...this.#asked.values()].filter(({ leader }) => leader === shard);
-    for (const { before } of this.#leaderHooks) before?.(groups);
+    const hooks = groups.length === 0 ? [] : this.#leaderHooks;
+    const unanswered = [...this.#asked.values()].filter(({ leader, message }) => leader === shard && message.kind === 'request');
+    for (const { before } of hooks) before?.(groups, hasKeptMemory);
+    const givenUp: number[] = [];
     // Repetitions go first, so that what the callbacks ask cannot overtake them.
-    for (const { policy, message } of unanswered) if (policy === 'ask-again') send(shard, message);
-    for (const { after } of this.#leaderHooks) after?.(groups);
-    for (const { policy, message } of unanswered)
-      if (policy !== 'ask-again' && message.kind === 'request') this.#settle(message.ticket, null);
+    for (const { policy, message, mayRepeat } of unanswered) {
+      if (mayRepeat?.() ?? policy === 'ask-again') this.#parts.send(shard, message);
+      else givenUp.push(message.ticket);
+    }
+    for (const { after } of hooks) after?.(groups, hasKeptMemory);
+    for (const ticket of givenUp) this.#settle(ticket, null);
+  }
+
+  /** Whether the shard leads any log group. A front of a cluster does not. */
+  leadsGroups(shard: ShardId): boolean {
+    return this.#firstGroups.has(shard);
   }
 
   /** The second step after a shard's death, when routes have forgotten it too: what its front held may be taken up elsewhere. */

@@ -56,29 +56,43 @@ export type PeerRequestMessage =
 
 /** The one way to ask the leader of a log group. Callers name the group, never a shard. */
 export interface GroupRequests {
+  /** The shards are on the nodes of a cluster, where a leader can be deposed and a link can break while both ends live on. */
+  readonly isClustered: boolean;
   /** One group for each leader, for requests that concern all groups of a leader. */
   readonly leaders: readonly GroupId[];
   /** The one of `leaders` that has the same leader as the group. */
   leaderOf(group: GroupId): GroupId;
   /** Whether a request to the group is served within the call. */
   isLedHere(group: GroupId): boolean;
+  /** False if a request to the group would certainly be dropped now. Such a request is safe to repeat, whatever its kind. */
+  isReachable(group: GroupId): boolean;
   /** Says how this shard serves a kind of request for the groups that it leads. Once for each kind, before the shard starts. */
   serve<Request, Answer>(kind: RequestKind<Request, Answer>, take: (request: Request, call: Call<Answer>) => void): void;
   /**
    * Requests to one group arrive in order. If this shard leads the group, the request is served within this call, and `done` may be too.
-   * @param done gets null only for a kind whose policy is not `ask-again`.
+   * @param done gets null only if the request is not repeated.
+   * @param mayRepeat decides, in place of the kind's policy, whether the request is sent again when its leader or its link is replaced.
    * @returns a ticket for `forget`.
    */
-  ask<Request, Answer>(kind: RequestKind<Request, Answer>, group: GroupId, request: Request, done: (answer: Answer | null) => void): number;
+  ask<Request, Answer>(
+    kind: RequestKind<Request, Answer>,
+    group: GroupId,
+    request: Request,
+    done: (answer: Answer | null) => void,
+    mayRepeat?: () => boolean,
+  ): number;
   /** Like `ask`, in the same order, but there is no answer. The request is lost if the leader dies first. */
   tell<Request>(kind: RequestKind<Request, unknown>, group: GroupId, request: Request): void;
   /** The answer is no longer wanted, and the request is not repeated. */
   forget(ticket: number): void;
   /**
-   * Calls back when groups have a new leader that knows nothing of this front. What `before` sends arrives before the requests that are
-   * repeated, and what `after` sends arrives behind them.
+   * Calls back when groups have a leader that knows nothing of this front. What `before` sends arrives before the requests that are
+   * repeated, and what `after` sends arrives behind them. With `hasKeptMemory` only the link is new, and groups in memory are as they were.
    */
-  onNewLeader(hooks: { before?(groups: readonly GroupId[]): void; after?(groups: readonly GroupId[]): void }): void;
+  onNewLeader(hooks: {
+    before?(groups: readonly GroupId[], hasKeptMemory: boolean): void;
+    after?(groups: readonly GroupId[], hasKeptMemory: boolean): void;
+  }): void;
   /** Calls back when a full link has dropped runs that these groups pushed to this front. It may drop more before the next answer comes. */
   onPushesDropped(hook: (groups: readonly GroupId[]) => void): void;
   /**
@@ -92,11 +106,14 @@ export interface GroupRequests {
 export interface FrontRequests {
   /** The front of this shard. */
   readonly self: Front;
-  /** All fronts of the node. A stored one may be of an earlier process that had more. */
+  /** The fronts that exist now. In a cluster they come and go, and a lane is one too, because it holds offline sessions. */
   readonly fronts: readonly Front[];
   serveFront<Request, Answer>(kind: FrontKind<Request, Answer>, take: (request: Request, answer: (answer: Answer) => void) => void): void;
   /** @param done gets null if the front dies first, or does not exist. Without it no answer is sent. */
   askFront<Request, Answer>(kind: FrontKind<Request, Answer>, front: Front, request: Request, done?: (answer: Answer | null) => void): void;
-  /** Calls back when a front has died with all its connections. Its successor has the same name, and has not been heard yet. */
+  /**
+   * Calls back when a front has died, or the link to it has broken or begun. If it is still one of `fronts`, it has not been heard yet, and
+   * may be a successor or the same front with all its connections.
+   */
   onFrontLost(hook: (front: Front) => void): void;
 }

@@ -1,17 +1,19 @@
 import { assert } from '../../base/assert.js';
 import type { GroupId } from '../../journal/ports.js';
 import { packetIdOf } from '../../wire/frame/frame.js';
+import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { ShardContext } from '../context.js';
 import { findRepeated } from '../cursors/repeated-ids.js';
 import type { LogTarget, ShardId } from '../model.js';
 import { type AppendRequest, NO_PUBLISHER } from '../ports.js';
 import { APPENDED, type Appended } from '../publish/appended.js';
-import { holdRun } from '../publish/held-runs.js';
+import { holdRun, openLine, releaseLine } from '../publish/held-runs.js';
 import { appendRun } from '../publish/log-publish.js';
 import { drop, finish } from '../publish/settle.js';
 import { tellAppended } from '../publish/tell-appended.js';
 import { NO_NUMBER } from '../tenants/tenants.js';
+import { afterRoundTrip } from './round-trip.js';
 import type { AppendLink } from './run-ports.js';
 
 /** Sends runs to the log groups that other shards lead. They have a link of their own, because a request would be encoded. */
@@ -22,6 +24,8 @@ export class RemoteAppends implements AppendLink {
   readonly #unanswered = new Map<number, PendingRun>();
   /** QoS 2 runs of persistent sessions that a dead leader may have stored. */
   readonly #doubtful = new Set<PendingRun>();
+  /** Runs that were dropped because their lane had no leader, so that they are certainly in no log. */
+  readonly #unsent = new Set<PendingRun>();
   readonly #request: AppendRequest = {
     ...{ ticket: 0, tenant: 0, topic: 0, generation: 0, version: 4, count: 0, publisher: NO_PUBLISHER, publisherHash: 0 },
     ...{ stream: 0, partition: 0, session: 0, own: 0, isForOwn: false, orderUs: 0 },
@@ -35,7 +39,9 @@ export class RemoteAppends implements AppendLink {
 
   send(pending: PendingRun, target: LogTarget): void {
     pending.users += 1;
-    this.#ask(pending, target);
+    // No client is connected then, but operators can still publish, and their runs must not pile up.
+    if (this.#context.unavailable !== null) finish(this.#context, pending, APPENDED.failed);
+    else this.#ask(pending, target);
   }
 
   onAnswer(ticket: number, outcome: Appended): void {
@@ -52,14 +58,39 @@ export class RemoteAppends implements AppendLink {
    * nothing: at least once is kept. Not so where once is promised: those publishers hear that it is not known.
    */
   onShardReplaced(shard: ShardId): void {
+    const context = this.#context;
+    const publishers = new Set<Connection>();
     for (const [ticket, pending] of [...this.#unanswered]) {
-      const { target } = pending;
+      const { target, connection } = pending;
       if (target === null || this.#ownerOf(target.group) !== shard) continue;
       this.#unanswered.delete(ticket);
-      if (pending.sessionUid !== 0) this.#doubtful.add(pending);
-      if (pending.isPassing || (pending.ackQos === 2 && pending.sessionUid === 0)) finish(this.#context, pending, APPENDED.failed);
-      else this.#ask(pending, target);
+      const mayRepeat = this.#unsent.delete(pending) || !(pending.isPassing || (pending.ackQos === 2 && pending.sessionUid === 0));
+      if (!mayRepeat) finish(context, pending, APPENDED.failed);
+      else if (connection !== null && context.peers.isClustered) {
+        publishers.add(connection);
+        holdRun(context, pending, 'unanswered', appendRun);
+        drop(context, pending);
+      } else {
+        if (pending.sessionUid !== 0) this.#doubtful.add(pending);
+        this.#ask(pending, target);
+      }
     }
+    for (const connection of publishers) this.#releaseIfStillHeld(connection);
+  }
+
+  /**
+   * While this front was cut off, the client may have gone on through another node, and the old runs would come twice and out of order.
+   * So they wait for the session's home, which ends such a connection before it answers.
+   */
+  #releaseIfStillHeld(connection: Connection): void {
+    const context = this.#context;
+    const home = connection.session?.holding?.home;
+    let hasAnswer = false;
+    openLine(context, connection).unshift({ orderUs: 0, maybeRelease: () => hasAnswer });
+    afterRoundTrip(context.peers, home === undefined ? [] : [home], () => {
+      hasAnswer = true;
+      releaseLine(context, connection);
+    });
   }
 
   /** A client that is refused uses the packet identifier again. If a group has that, it would take the next message for a repetition. */
@@ -107,6 +138,7 @@ export class RemoteAppends implements AppendLink {
     request.offset = pending.offset;
     request.length = pending.length;
     const leader = this.#ownerOf(target.group);
+    if (context.runLinks.isLinked?.(leader) === false) this.#unsent.add(pending);
     if (!context.runLinks.append(leader, request) && pending.connection !== null) context.linkWaiters.hold(pending.connection, leader);
   }
 }

@@ -1,7 +1,7 @@
 import { BatchError, type BatchFault } from '../../journal/batch/batch-error.js';
 import { BatchView, INFLATED_BYTES_MAX } from '../../journal/batch/batch-view.js';
 import { deflateRecords, HAS_ZSTD } from '../../journal/batch/deflate.js';
-import { AT, ATTRIBUTE, BATCH_HEAD_BYTES, CODEC, readI16, readI64 } from '../../journal/batch/layout.js';
+import { AT, ATTRIBUTE, BATCH_HEAD_BYTES, CODEC, readI16, readI32, readI64 } from '../../journal/batch/layout.js';
 import { clearAppendTime, recodeBatchAsync, setAppendTime, withRecords } from '../../journal/batch/recode.js';
 import { BATCH_LIMITS, type BatchLimits, validateBatch } from '../../journal/batch/validate.js';
 import { HEADER } from '../messages/header-names.js';
@@ -67,6 +67,18 @@ const view = new BatchView();
 const limits: { -readonly [Name in keyof BatchLimits]: BatchLimits[Name] } = { ...BATCH_LIMITS };
 /** The thread compresses one batch at a time, which bounds the memory and leaves the thread pool to the disk. */
 const recoding: { last: Promise<unknown> } = { last: Promise.resolve() };
+
+export interface SequencedBatch {
+  readonly producerId: number;
+  readonly epoch: number;
+  readonly baseSequence: number;
+}
+
+/** What the head of an unchecked batch says of its idempotent producer; null for any other bytes. */
+export function sequenceOf(bytes: Uint8Array): SequencedBatch | null {
+  const producerId = bytes.length < BATCH_HEAD_BYTES ? -1 : readI64(bytes, AT.producerId);
+  return producerId < 0 ? null : { producerId, epoch: readI16(bytes, AT.producerEpoch), baseSequence: readI32(bytes, AT.baseSequence) };
+}
 
 /** The producer of a batch that says that it belongs to a transaction; null for any other bytes. */
 export function transactionalProducerOf(bytes: Uint8Array): { readonly producerId: number; readonly epoch: number } | null {

@@ -15,8 +15,9 @@ import { routeOf } from './spread.js';
  * `moving`: its topic moves to another partition, or an earlier run of its connection is held.
  * `repeated`: it has QoS 2 and may have been stored before, by streams that have changed since.
  * `returned`: the leader of its log has heard that the stream is deleted, and this shard may not have.
+ * `unanswered`: in a cluster, it was sent to a leader or over a link that has been replaced. It is sent again if its connection lasts.
  */
-export type HoldReason = 'moving' | 'repeated' | 'returned';
+export type HoldReason = 'moving' | 'repeated' | 'returned' | 'unanswered';
 
 interface HeldRun {
   readonly orderUs: number;
@@ -34,15 +35,17 @@ type Append = (context: ShardContext, pending: PendingRun, target: LogTarget, ha
 export function holdRun(context: ShardContext, pending: PendingRun, reason: HoldReason, append: Append): void {
   const { connection, session, sessionUid, slab, offset, orderUs } = pending;
   assert(slab !== null, 'the frames are staged');
-  let isStored = reason === 'repeated' ? null : false;
+  const mayBeStored = reason === 'repeated' || (reason === 'unanswered' && sessionUid !== 0);
+  const isOlder = reason === 'returned' || reason === 'unanswered';
+  let isStored = mayBeStored ? null : false;
   const held = { orderUs, maybeRelease: () => isStored !== null && maybeRelease(context, pending, reason, isStored, append) };
   const line = openLine(context, connection);
   pending.users += 1;
-  line.splice(reason === 'returned' ? line.findLastIndex((other) => other.orderUs <= orderUs) + 1 : line.length, 0, held);
+  line.splice(isOlder ? line.findLastIndex((other) => other.orderUs <= orderUs) + 1 : line.length, 0, held);
   if (sessionUid === 0) return;
   const packetId = packetIdOf(slab.bytes, offset);
   session?.durable?.receivedGroups.delete(packetId); // The group is not known yet, so PUBREL goes to all.
-  if (reason === 'repeated')
+  if (mayBeStored)
     findRepeated(context, sessionUid, packetId, (isFound) => {
       isStored = isFound;
       releaseLine(context, connection);
@@ -83,10 +86,10 @@ function maybeRelease(context: ShardContext, pending: PendingRun, reason: HoldRe
   pending.topic = context.transport.internTopic(topicBytesOf(slab.bytes, pending.offset));
   pending.generation = context.transport.topicGenerations[pending.topic];
   const { log, isMoving } = routeOf(context, tenant, pending.topic);
-  // The client sends an unanswered QoS 2 message again, and may have finished it on another connection by now.
-  const isAbandoned = sessionUid !== 0 && connection?.phase !== 'connected';
+  // The client sends an unanswered message again, and may have finished it on another connection by now.
+  const isAbandoned = (sessionUid !== 0 || reason === 'unanswered') && connection?.phase !== 'connected';
   if (isStored) finish(context, pending, APPENDED.durable);
-  else if (log === null || isAbandoned) finish(context, pending, APPENDED.failed);
+  else if (log === null || isAbandoned || context.unavailable !== null) finish(context, pending, APPENDED.failed);
   else if (!isMoving && !(reason === 'returned' && log.stream === pending.target?.stream)) {
     pending.target = log;
     append(context, pending, log, pending.version === 5 && pending.count === 1);

@@ -1,6 +1,7 @@
 import { BatchView } from '../../journal/batch/batch-view.js';
 import type { GroupLog, Offset, PartitionLog } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
+import type { Connection } from '../clients/connection.js';
 import type { ShardContext } from '../context.js';
 import type { Call, RequestKind } from '../peers/ports.js';
 import { PacedQueue } from '../turn-budget.js';
@@ -9,6 +10,7 @@ import { HandOut, mayBeHeard, mayConcern } from './hand-out.js';
 import { BATCH_RECORDS_MAX, gateOf, type HandOutTime, openGate } from './hand-out-pace.js';
 import type { BatchRequest, StoredBatch } from './ports.js';
 import { forgetBatch, isInLog, judgeProducer, noteProducer } from './producers.js';
+import { RemoteBatches } from './remote-batches.js';
 import { drop, settle } from './settle.js';
 
 /* Whole batches, as producers of other protocols send them: stored untouched but for their offsets, then indexed and delivered like any publish (hand-out.ts). */
@@ -21,25 +23,54 @@ const NO_ROOM: StoredBatch = { outcome: APPENDED.full, baseOffset: -1 };
 
 const view = new BatchView();
 
-export function serveBatches(context: ShardContext): void {
+export function serveBatches(context: ShardContext): RemoteBatches {
   openGate(context);
+  const batches = new RemoteBatches(context, (request, { log }, done) => storeBatch(context, log, request, done));
   // One turn may bring hundreds of batches, and each may have to be inflated and delivered.
   const arrivals = new PacedQueue<readonly [BatchRequest, Call<StoredBatch>]>(context, ([request, call]) => {
     // The target outlives this call, and its key is a view of the request's memory.
     const target = { ...request.target, key: new Uint8Array(request.target.key) };
-    if (call.isOpen) storeBatch(context, call.log, { ...request, target }, (stored) => call.answer(stored));
+    batches.take({ ...request, target }, call);
     context.buffers.release(request.bytes);
   });
   context.peers.serve(STORE_BATCH, (request, call) => arrivals.add([request, call]));
+  return batches;
 }
 
-/** `done` when the batch is durable, wherever its partition is, or was not stored. Who hears that it failed may send it again. */
-export function publishBatch(context: ShardContext, request: BatchRequest, done: Done): void {
+/**
+ * `done` when the batch is durable, wherever its partition is, or was not stored. Who hears that it failed may send it again.
+ * @param producer in a cluster, the next leader gets the unanswered batches of an idempotent producer in their order, while it is connected.
+ * Otherwise its later batch could be the first that the partition sees, and the earlier one would be refused for good. Other
+ * producers' batches are sent again only if they never left.
+ */
+export function publishBatch(
+  context: ShardContext,
+  request: BatchRequest,
+  done: Done,
+  producer: Pick<Connection, 'isOpen' | 'phase'> | null = null,
+): void {
   const { group } = request.target;
   // The bytes are the caller's after this call, so a batch for a group of this shard must not wait among the arrivals.
   const led = context.led.get(group);
   if (led !== undefined) led.storeBatch(request, done);
-  else context.peers.ask(STORE_BATCH, group, request, (stored) => done(stored ?? NOT_STORED));
+  else if (producer !== null && context.peers.isClustered && (isIdempotent(request) || !context.peers.isReachable(group))) {
+    const bytes = context.buffers.join([request.bytes]);
+    const onStored = (stored: StoredBatch | null): void => {
+      context.buffers.release(bytes);
+      done(stored ?? NOT_STORED);
+    };
+    let repeatsLeft = isIdempotent(request) ? Number.POSITIVE_INFINITY : 1;
+    const mayRepeat = (): boolean => {
+      repeatsLeft -= 1;
+      return repeatsLeft >= 0 && producer.isOpen && producer.phase !== 'closing';
+    };
+    context.peers.ask(STORE_BATCH, group, { ...request, bytes }, onStored, mayRepeat);
+  } else context.peers.ask(STORE_BATCH, group, request, (stored) => done(stored ?? NOT_STORED));
+}
+
+function isIdempotent({ bytes }: BatchRequest): boolean {
+  view.reset(bytes, 0, bytes.length);
+  return view.producerId >= 0;
 }
 
 /** At the leader of the batch's group. @param hasWaited the batch has passed the gate. */

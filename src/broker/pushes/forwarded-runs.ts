@@ -16,12 +16,11 @@ export class ForwardedRuns {
   readonly #context: ShardContext;
   readonly #pushes: LivePushes;
   /** For each shard and tenant, the routes by that shard's topic numbers. */
-  readonly #routes: readonly WeakMap<Tenant<Session>, RouteCache<Session>>[];
+  readonly #routes = new Map<ShardId, WeakMap<Tenant<Session>, RouteCache<Session>>>();
 
   constructor(context: ShardContext, pushes: LivePushes) {
     this.#context = context;
     this.#pushes = pushes;
-    this.#routes = context.peers.fronts.map(() => new WeakMap());
   }
 
   take(from: ShardId, forwarded: ForwardedRun): void {
@@ -49,11 +48,7 @@ export class ForwardedRuns {
     }
     const tenant = context.tenants.ofNumber(forwarded.tenant);
     if (tenant === null) return; // Nobody of it was ever here.
-    let routes = this.#routes[from].get(tenant);
-    if (routes === undefined) {
-      routes = context.newRouteCache(tenant.name);
-      this.#routes[from].set(tenant, routes);
-    }
+    const routes = this.#routes.get(from)?.get(tenant) ?? this.#addRoutes(from, tenant);
     const route =
       routes.find(topic, generation) ?? routes.compile(topic, generation, routes.nameOf(topic, generation) ?? topicOfFrame(bytes, offset));
     if (this.#pushes.admit(route)) deliver(context, planOf(context, route));
@@ -62,6 +57,13 @@ export class ForwardedRuns {
 
   /** The topic numbers of a dead shard mean nothing any more. */
   onShardReplaced(shard: ShardId): void {
-    for (const tenant of this.#context.tenants.all()) this.#routes[shard].get(tenant)?.clear();
+    for (const tenant of this.#context.tenants.all()) this.#routes.get(shard)?.get(tenant)?.clear();
+    this.#routes.delete(shard);
+  }
+
+  #addRoutes(shard: ShardId, tenant: Tenant<Session>): RouteCache<Session> {
+    const routes = this.#context.newRouteCache(tenant.name);
+    this.#routes.set(shard, (this.#routes.get(shard) ?? new WeakMap()).set(tenant, routes));
+    return routes;
   }
 }

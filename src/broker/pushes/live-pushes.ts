@@ -38,10 +38,10 @@ export class LivePushes {
     });
     peers.onPushesDropped((groups) => this.#fallBehind(groups));
     peers.onNewLeader({
-      before: (groups) => {
+      before: (groups, hasKeptMemory) => {
         for (const group of groups) {
           // The sequences of a group in memory begin anew.
-          if (journal.isVolatile(group)) this.#positions.get(group)?.mark(1, 0);
+          if (!hasKeptMemory && journal.isVolatile(group)) this.#positions.get(group)?.mark(1, 0);
           const catchUp = this.#behind.get(group);
           if (catchUp !== undefined) catchUp.answeredMs = null;
         }
@@ -76,10 +76,14 @@ export class LivePushes {
   }
 
   #onMarks({ atMs, groups }: PushMarks): void {
+    const { peers, nowMs } = this.#context;
     for (const [group, next] of groups) {
-      const position = this.#positions.get(group);
-      if (position === undefined) this.#positions.set(group, new PushPosition(next, atMs));
-      else if (!position.isBehind) position.mark(next, atMs);
+      const position = this.#positions.get(group) ?? new PushPosition(next, atMs);
+      this.#positions.set(group, position);
+      if (position.isBehind) continue;
+      position.mark(next, atMs);
+      // By a slow clock, a missed record would seem older than a subscription that should have it.
+      if (peers.isClustered) position.skewMs = Math.max(0, nowMs - atMs);
     }
   }
 
@@ -131,7 +135,7 @@ export class LivePushes {
       const frame = frames.subarray(offset, offset + frameLength(frames, offset));
       offset += frame.length;
       // A Kafka producer may have given the record any timestamp.
-      if (position.take(sequence)) deliverMissed(this.#context, tenant, frame, Math.max(timeMs, position.markedAtMs));
+      if (position.take(sequence)) deliverMissed(this.#context, tenant, frame, Math.max(timeMs, position.markedAtMs) + position.skewMs);
     }
   }
 }

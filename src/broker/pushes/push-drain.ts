@@ -27,7 +27,8 @@ export class PushDrain {
     const calls = this.#waiting;
     this.#waiting = [];
     this.#isAsking = true;
-    let open = peers.fronts.length;
+    const { fronts } = peers;
+    let open = fronts.length;
     const settle = (): void => {
       open -= 1;
       if (open > 0) return;
@@ -35,6 +36,6 @@ export class PushDrain {
       if (this.#waiting.length > 0) this.#askFronts();
       else this.#isAsking = false;
     };
-    for (const front of peers.fronts) peers.askFront(AWAIT_CATCH_UP, front, this.#groups, settle);
+    for (const front of fronts) peers.askFront(AWAIT_CATCH_UP, front, this.#groups, settle);
   }
 }

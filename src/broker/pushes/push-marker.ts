@@ -15,11 +15,12 @@ export class PushMarker {
   constructor(context: ShardContext) {
     this.#context = context;
     this.#ends = context.leadership.addLasting((log) => () => log.nextSequence);
-    context.peers.onFrontLost((front) => context.peers.askFront(PUSH_MARKS, front, this.#marks()));
+    if (this.#ends.size > 0) context.peers.onFrontLost((front) => context.peers.askFront(PUSH_MARKS, front, this.#marks()));
   }
 
   /** Also at the start, before the shard confirms any subscription. */
   onTick(): void {
+    if (this.#ends.size === 0) return;
     const { peers, nowMs } = this.#context;
     const last = this.#last;
     const isRecent = last !== null && Math.abs(nowMs - last.atMs) < IDLE_MS;

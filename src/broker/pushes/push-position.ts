@@ -11,6 +11,8 @@ export class PushPosition {
   next: Sequence;
   /** The records from `next` on were committed after this time, in milliseconds since the epoch. */
   markedAtMs: number;
+  /** In a cluster, the leader's clock was at most so far behind this front's when its last mark came. */
+  skewMs = 0;
   /** Pushes were lost, and the front has not caught up yet. */
   isBehind = false;
   /** The first sequence and the end of each range that has been pushed since the last mark. */

@@ -39,7 +39,7 @@ export interface SharedLimits {
 export interface TenantLimits extends SharedLimits {
   readonly sessions: number;
   readonly subscriptions: number;
-  /** On this node. */
+  /** In a cluster this limit holds for all nodes together, and the others for each node. */
   readonly storageBytes: number;
 }
 

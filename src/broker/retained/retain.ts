@@ -32,7 +32,7 @@ const READ_PAGE: RequestKind<{ readonly filter: string; readonly place: Retained
   name: 'retained-page',
   whenLeadEnds: 'ask-again',
 };
-/** The way of direct changes, for `WriteOrder`. No group has this number. */
+/** The way of direct changes, for `WriteOrder`. No group has this number. In a cluster, each front has a way of its own below it. */
 const DIRECT = -1;
 
 const view = new PublishView();
@@ -58,7 +58,10 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
   });
   peers.serve(RETAIN_DIRECTLY, (change, call) => {
     const isStored = journal.state === 'writable';
-    const status = isStored || change.isBestEffort ? groupOf(call.log).apply(change, DIRECT, isStored) : 'not-stored';
+    const status =
+      isStored || change.isBestEffort
+        ? groupOf(call.log).apply(change, peers.isClustered ? DIRECT - call.from : DIRECT, isStored)
+        : 'not-stored';
     if (status !== 'stored' || !isStored) call.answer(status);
     else
       leadership.whenCommitted(
@@ -107,6 +110,10 @@ export function retainFrom(context: ShardContext, source: GroupLog, change: Reta
 
 /** Asks the group to make the change. `done` is called when it is committed or refused. */
 export function retainDirectly(context: ShardContext, change: DirectChange, done: (status: RetainStatus) => void): void {
+  if (context.unavailable !== null) {
+    done('not-stored');
+    return;
+  }
   const end = context.broker.retained.inFlight.begin(change.topic);
   context.peers.ask(RETAIN_DIRECTLY, retainedGroupOf(context, change.topic), change, (status) => {
     end();

@@ -10,8 +10,8 @@ export interface DurableInterestMessage {
 
 export interface DurableInterestParts {
   readonly self: ShardId;
-  readonly shardCount: number;
   readonly seed: number;
+  members(): readonly ShardId[];
   /** A message to this shard itself is handled within the call. */
   post(to: ShardId, message: DurableInterestMessage): void;
   /** Routes must be compiled again. */
@@ -30,7 +30,7 @@ export class DurableInterest {
 
   constructor(parts: DurableInterestParts) {
     this.#parts = parts;
-    this.#all = new Interest(parts.shardCount, parts.seed);
+    this.#all = new Interest(parts.seed);
   }
 
   get isEmpty(): boolean {
@@ -66,12 +66,14 @@ export class DurableInterest {
 
   onPeerReplaced(peer: ShardId): void {
     this.#all.forget(peer);
+    if (!this.#parts.members().includes(peer)) return;
     for (const filter of this.#own.keys()) this.#parts.post(peer, { kind: 'durable-interest', filter, isWanted: true });
   }
 
   #tellOthers(filter: string, isWanted: boolean): void {
-    const { shardCount, post } = this.#parts;
+    const { post } = this.#parts;
+    const members = this.#parts.members();
     // A single shard leads every log, and its rows are exact.
-    if (shardCount > 1) for (let shard = 0; shard < shardCount; shard += 1) post(shard, { kind: 'durable-interest', filter, isWanted });
+    if (members.length > 1) for (const shard of members) post(shard, { kind: 'durable-interest', filter, isWanted });
   }
 }

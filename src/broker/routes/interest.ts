@@ -1,4 +1,3 @@
-import { assert } from '../../base/assert.js';
 import type { ShardId } from '../model.js';
 import { TopicTrie } from './topic-trie.js';
 
@@ -10,24 +9,20 @@ import { TopicTrie } from './topic-trie.js';
  * one array per shard.
  */
 export class Interest {
-  readonly #shardCount: number;
-  readonly #alone: readonly (readonly ShardId[])[];
+  readonly #alone = new Map<ShardId, readonly ShardId[]>();
   readonly #trie: TopicTrie<readonly ShardId[]>;
-  /** 1 for each shard met by the match under way. */
-  readonly #isMatched: Uint8Array;
+  /** The shards that the current match has found. */
+  #matched: readonly ShardId[] = NO_SHARDS;
   /** Shards that have sessions from before, or may have, and have not told all of their interest yet. Null: there are never any. */
   readonly #untold: Set<ShardId> | null;
   readonly #onMatch = (shards: readonly ShardId[]): void => {
-    for (let index = 0; index < shards.length; index += 1) this.#isMatched[shards[index]] = 1;
+    this.#matched = unionOf(this.#matched, shards);
   };
 
-  /** @param isTold each shard says when it has told everything from before: at the start, and after it was replaced. */
-  constructor(shardCount: number, seed: number, isTold = false) {
-    this.#shardCount = shardCount;
-    this.#alone = Array.from({ length: shardCount }, (_, shard) => [shard]);
+  /** @param awaited the shards that will say when they have told all their interest. Null if no shard ever says that. */
+  constructor(seed: number, awaited: readonly ShardId[] | null = null) {
     this.#trie = new TopicTrie(seed);
-    this.#isMatched = new Uint8Array(shardCount);
-    this.#untold = isTold ? new Set(Array.from({ length: shardCount }, (_, shard) => shard)) : null;
+    this.#untold = awaited === null ? null : new Set(awaited);
   }
 
   /** False: somebody may have a subscription and not have said so yet. */
@@ -46,17 +41,9 @@ export class Interest {
 
   /** False if it was known. */
   add(shard: ShardId, filter: string): boolean {
-    assert(shard >= 0 && shard < this.#shardCount, 'interest comes from a shard of this node');
-    const shards = this.#trie.get(filter);
-    if (shards === undefined) {
-      this.#trie.set(filter, this.#alone[shard]);
-      return true;
-    }
+    const shards = this.#trie.get(filter) ?? NO_SHARDS;
     if (shards.includes(shard)) return false;
-    this.#trie.set(
-      filter,
-      [...shards, shard].sort((left, right) => left - right),
-    );
+    this.#trie.set(filter, unionOf(shards, this.#only(shard)));
     return true;
   }
 
@@ -74,25 +61,43 @@ export class Interest {
   forget(shard: ShardId): void {
     this.#untold?.add(shard);
     this.#trie.rewrite((shards) => (shards.includes(shard) ? this.#without(shards, shard) : shards));
+    this.#alone.delete(shard);
   }
 
   /** The shards that have a matching filter, ascending. */
   shardsOf(topic: string): readonly ShardId[] {
     if (this.#trie.size === 0) return NO_SHARDS;
     this.#trie.match(topic, this.#onMatch);
-    const shards: ShardId[] = [];
-    for (let shard = 0; shard < this.#shardCount; shard += 1) {
-      if (this.#isMatched[shard] === 1) shards.push(shard);
-    }
-    this.#isMatched.fill(0);
+    const shards = this.#matched;
+    this.#matched = NO_SHARDS;
     return shards;
   }
 
   #without(shards: readonly ShardId[], shard: ShardId): readonly ShardId[] | undefined {
     if (shards.length === 1) return undefined;
     const others = shards.filter((other) => other !== shard);
-    return others.length === 1 ? this.#alone[others[0]] : others;
+    return others.length === 1 ? this.#only(others[0]) : others;
+  }
+
+  #only(shard: ShardId): readonly ShardId[] {
+    const shards = this.#alone.get(shard) ?? [shard];
+    this.#alone.set(shard, shards);
+    return shards;
   }
 }
 
 const NO_SHARDS: readonly ShardId[] = [];
+
+/** Merges two ascending arrays. The result may be one of them. */
+function unionOf(left: readonly ShardId[], right: readonly ShardId[]): readonly ShardId[] {
+  if (left.length === 0) return right;
+  if (left === right) return left;
+  const union: ShardId[] = [];
+  let at = 0;
+  for (const shard of right) {
+    for (; at < left.length && left[at] <= shard; at += 1) if (left[at] < shard) union.push(left[at]);
+    union.push(shard);
+  }
+  for (; at < left.length; at += 1) union.push(left[at]);
+  return union;
+}

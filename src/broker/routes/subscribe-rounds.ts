@@ -8,7 +8,7 @@ export const NO_ANSWER = 0;
 
 export interface RoundLinks {
   readonly self: ShardId;
-  readonly shardCount: number;
+  members(): readonly ShardId[];
   post(to: ShardId, message: PeerMessage): void;
   /** The `interest-add` of a filter as things are now; null if nobody here has the filter any more. */
   announce(filter: string, ticket: number): PeerMessage | null;
@@ -95,7 +95,8 @@ export class SubscribeRounds {
 
   onInterestAdded(from: ShardId, { ticket, ...found }: InterestAdded): void {
     const round = this.#rounds.get(ticket);
-    assert(round !== undefined, 'an answer has a question');
+    // A round that began just before `onPeerReplaced` has asked the peer twice.
+    if (round?.awaited.has(from) !== true) return;
     take(round, found);
     this.#countAnswer(ticket, round, from);
   }
@@ -128,14 +129,20 @@ export class SubscribeRounds {
     this.#tell(peer, last, this.#ticketLast);
   }
 
+  /** No subscription waits for a shard that has gone. */
+  onPeerGone(peer: ShardId): void {
+    for (const [ticket, round] of [...this.#rounds]) if (round.awaited.has(peer)) this.#countAnswer(ticket, round, peer);
+  }
+
   #ask(round: Round): void {
-    const { self, shardCount } = this.#links;
+    const { self } = this.#links;
+    const members = this.#links.members();
     this.#ticketLast += 1;
     const ticket = this.#ticketLast;
     this.#rounds.set(ticket, round);
     // Whom we wait for is complete before anything is posted.
-    for (let shard = 0; shard < shardCount; shard += 1) round.awaited.add(shard);
-    for (let shard = 0; shard < shardCount; shard += 1) {
+    for (const shard of members) round.awaited.add(shard);
+    for (const shard of members) {
       if (shard !== self && !this.#askOne(shard, ticket, round)) this.#countAnswer(ticket, round, shard);
     }
     const answerHere = (): void => this.#countAnswer(ticket, round, self);

@@ -42,7 +42,8 @@ export function claimSession(
 ): void {
   connection.phase = 'claiming';
   const { tenant, clientId, user, address } = identity;
-  context.holder.claim({ key, owner: user, discard }, (outcome) => {
+  const isWanted = (): boolean => connection.phase === 'claiming';
+  context.holder.claim({ key, owner: user, discard }, isWanted, (outcome) => {
     if (connection.phase === 'claiming') {
       if (outcome === REFUSED)
         context.accessEvents.refused({ what: 'session', why: 'it is that of another user', tenant, clientId, user, address });

@@ -26,6 +26,8 @@ export class DurableSession {
   readonly filters: Map<string, Map<GroupId, Sequence>> = new Map();
   /** Filters that are being subscribed to: nobody knows yet from where on they count, and nothing that waits is theirs. */
   readonly opening: Set<string> = new Set();
+  /** How often filters have left `opening`. A pull that was asked before does not cover them. */
+  openedCount = 0;
   /** Those of `filters` whose subscriptions have QoS 0 by now (cursors/downgraded.ts); null: none. */
   downgraded: Set<string> | null = null;
   /** Filters of a session that has just moved here, until their logs are asked: it may be taken further before that. */

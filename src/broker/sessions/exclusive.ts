@@ -1,3 +1,4 @@
+import type { GroupId } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { noteRecord } from '../cursors/turn.js';
@@ -46,7 +47,9 @@ export function serveExclusive(context: ShardContext): void {
   };
   const parts: ExclusiveParts = { leads: leadership, isHeld, later: (run) => context.later(run) };
   const homes = leadership.add((log) => new ExclusiveFilters(parts, log), 'on-disk');
-  peers.serve(CLAIM, ([filter, key], call) => homes.get(call.log.id)?.claim(filter, [key, call.from], (granted) => call.answer(granted)));
+  peers.serve(CLAIM, ([filter, key], call) =>
+    homes.get(call.log.id)?.claim(filter, [key, call.from], (granted) => context.whenLeadConfirmed(call.log, () => call.answer(granted))),
+  );
   peers.serve(RELEASE, (filter, { log }) => homes.get(log.id)?.check(filter));
   peers.serve(IS_HELD_BY_ROW, ([filter, key], call) => {
     const stored = context.homes.rowsOf(call.log, key);
@@ -60,6 +63,16 @@ export function serveExclusive(context: ShardContext): void {
   peers.onFrontLost(() => {
     for (const home of homes.values()) home.sweep();
   });
+  // While this front had no link, the home may have given its filters to other sessions.
+  peers.onNewLeader({ after: (groups) => peers.isClustered && claimAgain(context, groups) });
+}
+
+function claimAgain(context: ShardContext, homes: readonly GroupId[]): void {
+  for (const session of context.sessions.values()) {
+    if (session.claimedFilters === null) continue;
+    const requests = context.broker.subscriptionsOf(session).filter(({ filter }) => homes.includes(homeOf(context.journal, filter)));
+    restoreExclusive(context, session, requests);
+  }
 }
 
 /** Claims what is exclusive of these. `done` says which the session may not have, and subscribes to the others within its call. */

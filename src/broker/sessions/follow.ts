@@ -35,6 +35,7 @@ export function followNew(
   };
   ask(context, session, durable, filters, 'now', (followed) => {
     for (const filter of added.keys()) durable.opening.delete(filter);
+    if (added.size > 0) durable.openedCount += 1;
     if (followed !== null) place(context, session, durable, followed, (at) => added.get(filters[at]));
     settle();
   });

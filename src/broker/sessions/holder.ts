@@ -5,7 +5,7 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { pagesOf } from '../filters/watch-round.js';
 import { REFUSED } from '../homes/ports.js';
-import { CLAIM, type Claim, type Hold, RELEASE, REPORT } from '../homes/requests.js';
+import { CLAIM, type Claim, type Grant, type Hold, RELEASE, REPORT } from '../homes/requests.js';
 import { homeOf } from '../leadership/ports.js';
 import type { OutboxKind } from '../outbox/ports.js';
 import { Holding, type Unsaved } from './holding.js';
@@ -13,7 +13,7 @@ import type { ClaimOutcome, Holder } from './ports.js';
 import { Saves } from './saves.js';
 
 export class SessionHolder implements Holder {
-  onFenced: (session: Session) => void = () => {};
+  onFenced: (session: Session, isTakenBack: boolean) => void = () => {};
   readonly saves: Saves;
   readonly #context: ShardContext;
   readonly #holdings = new Map<string, Holding<Session>>();
@@ -21,21 +21,26 @@ export class SessionHolder implements Holder {
   constructor(context: ShardContext) {
     this.#context = context;
     this.saves = new Saves(context, (hold) => this.fence(hold));
-    context.peers.onNewLeader({ before: (groups) => this.#report(groups), after: (groups) => this.endReport(groups) });
+    context.peers.onNewLeader({
+      before: (groups, hasKeptMemory) => this.#report(groups, hasKeptMemory),
+      after: (groups) => this.endReport(groups),
+    });
   }
 
-  claim(claim: Claim, done: (outcome: ClaimOutcome) => void): void {
+  claim(claim: Claim, isWanted: () => boolean, done: (outcome: ClaimOutcome) => void): void {
     const { peers, journal } = this.#context;
     const { key } = claim;
-    peers.ask(CLAIM, homeOf(journal, key), claim, (grant) => {
-      assert(grant !== null, 'a claim is repeated until it is answered');
+    const onGrant = (grant: Grant | typeof REFUSED | null): void => {
+      if (grant === null) return;
       if (grant === REFUSED) done(REFUSED);
       else if (!grant.isKept) {
         this.take({ key, epoch: grant.epoch }, grant.state !== null);
         done(grant.state);
       } else if (this.find({ key, epoch: grant.epoch }) !== undefined) done(null);
-      else this.claim(claim, done); // The session ended here while the grant was on its way.
-    });
+      else this.claim(claim, isWanted, done); // The session ended here while the grant was on its way.
+    };
+    // A client that has given up may have connected elsewhere since, and a repeated claim would take its session away.
+    peers.ask(CLAIM, homeOf(journal, key), claim, onGrant, isWanted);
   }
 
   take(hold: Hold, hasRows: boolean): void {
@@ -76,10 +81,10 @@ export class SessionHolder implements Holder {
     if (holding !== undefined) this.#forget(holding);
   }
 
-  fence(hold: Hold): void {
+  fence(hold: Hold, isTakenBack = false): void {
     const session = this.find(hold)?.session ?? null;
     this.abandon(hold);
-    if (session !== null) this.onFenced(session);
+    if (session !== null) this.onFenced(session, isTakenBack);
   }
 
   send<Message>(session: Session, target: GroupId, kind: OutboxKind<Message>, message: Message): void {
@@ -97,10 +102,11 @@ export class SessionHolder implements Holder {
     for (const home of broker.filters.groupsOnDisk) if (groups.includes(home)) peers.tell(REPORT, home, []);
   }
 
-  #report(groups: readonly GroupId[]): void {
+  #report(groups: readonly GroupId[], hasKeptMemory: boolean): void {
     for (const [home, holdings] of groupBy(this.#holdings.values(), ({ home }) => home)) {
       if (!groups.includes(home)) continue;
-      const holds = holdings.map(({ key, epoch }): Hold => ({ key, epoch }));
+      // The same leader may have stored a row whose confirmation was lost with the link.
+      const holds = holdings.map(({ key, epoch, wasStored, hasRows }) => ({ key, epoch, wasStored: hasKeptMemory ? hasRows : wasStored }));
       for (const page of pagesOf(holds, ({ key }) => key)) this.#context.peers.tell(REPORT, home, page);
     }
   }

@@ -20,6 +20,8 @@ export class Holding<Session> implements Hold {
   session: Session | null = null;
   /** The home has rows of the session, or has been sent some. */
   hasRows: boolean;
+  /** The home has confirmed a row of this holding. */
+  wasStored = false;
   serial = 0;
   /** The number of changes that the home has not answered. */
   saving = 0;

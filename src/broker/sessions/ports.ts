@@ -19,14 +19,15 @@ export interface SessionSaves {
 
 /** The sessions that this front holds for their homes. homes/requests.ts shows the conversation. */
 export interface Holder {
-  /** Set once: the home has ended the epoch of this session, and nothing of it is saved any more. */
-  onFenced: (session: Session) => void;
+  /** Set once: the home has ended the epoch of this session, and nothing of it is saved any more. See `Revocation` for the flag. */
+  onFenced: (session: Session, isTakenBack: boolean) => void;
   readonly saves: SessionSaves;
   /**
    * Calls `done` when no other connection has the session any more. Unless the claim is refused, this front holds the session then, and the
    * caller binds a session to it or calls `release` before it returns.
+   * @param isWanted if this is false when the home's leader is replaced, the claim ends without a call of `done`.
    */
-  claim(claim: Claim, done: (outcome: ClaimOutcome) => void): void;
+  claim(claim: Claim, isWanted: () => boolean, done: (outcome: ClaimOutcome) => void): void;
   /** The home has given this front a session. An earlier epoch of it is over. */
   take(hold: Hold, hasRows: boolean): void;
   /** The protocol has made the session that was claimed or restored. */
@@ -39,7 +40,7 @@ export interface Holder {
   /** Drops a holding without a word to its home. */
   abandon(hold: Hold): void;
   /** Drops a holding that its home no longer accepts, and the session's copy with it. */
-  fence(hold: Hold): void;
+  fence(hold: Hold, isTakenBack?: boolean): void;
   /** Puts a message into the outbox of the session's home exactly once, in the entry that has the session's next change. */
   send<Message>(session: Session, target: GroupId, kind: OutboxKind<Message>, message: Message): void;
   /** What is added to the result goes to the home with the session's next change. Null if this front no longer holds the session. */

@@ -102,6 +102,7 @@ export class Saves implements SessionSaves {
             continue;
           }
         }
+        holding.wasStored ||= changes[at].session !== null;
         if (holding.isDeferred && holding.session !== null) this.#changed.add(holding.session);
         for (const done of waiters) done();
       }

@@ -7,17 +7,20 @@ import type { ShardContext } from '../context.js';
 import { REFUSED } from '../homes/ports.js';
 import { PLACE, RESTORE, REVOKE, SURRENDER, type Surrender, type Surrendered } from '../homes/requests.js';
 import { TAKEN_OVER } from '../observe/turned-away.js';
+import { afterRoundTrip } from '../peers/round-trip.js';
 import { takeStarts } from './follow.js';
 import { restoreSession } from './restore.js';
 import { endSession, keepSession, scheduleExpiry } from './session-end.js';
 import { decodeSessionState, encodeSessionState, restoreSubscriptions } from './session-state.js';
 
+const LINK_LOST = 'this node lost its link to the node that stores the session; connect again';
+
 /** Has this front answer the homes of sessions. Called once, before the shard starts. */
 export function serveHomes(context: ShardContext): void {
   const { peers, holder, sessions } = context;
-  holder.onFenced = (session) => dropFenced(context, session);
+  holder.onFenced = (session, isTakenBack) => dropFenced(context, session, isTakenBack);
   peers.serveFront(SURRENDER, (surrender, answer) => onSurrender(context, surrender, answer));
-  peers.serveFront(REVOKE, (hold) => holder.fence(hold));
+  peers.serveFront(REVOKE, (revocation) => holder.fence(revocation, revocation.isTakenBack));
   peers.serveFront(RESTORE, (restore, answer) => answer(restoreSession(context, restore)));
   peers.serveFront(PLACE, (placed, answer) => {
     for (const [key, starts] of placed) {
@@ -49,10 +52,19 @@ function onSurrender(context: ShardContext, surrender: Surrender, answer: (outco
   }
   if (surrender.discard || verdict === 'unowned') endSession(context, session);
   if (session.hasEnded) answer('gone');
-  else if (!surrender.isOwn) answer(giveAway(context, session));
+  else if (!surrender.isOwn)
+    whenQos2Arrived(context, session, () => answer(session.holding === null ? 'gone' : giveAway(context, session)));
   // Without its filters it would take what waits for messages that are not its own.
   else if (session.whenArrived === null) answer(keep(context, session));
   else session.whenArrived.push(() => answer(keep(context, session)));
+}
+
+/**
+ * The links of a cluster keep no order among each other. A QoS 2 publish that is still on its way could reach its log after the client has
+ * sent it again through the next holder and released it, and would be stored twice.
+ */
+function whenQos2Arrived({ peers }: ShardContext, { received }: Session, done: () => void): void {
+  afterRoundTrip(peers, peers.isClustered && (received?.count ?? 0) > 0 ? peers.leaders : [], done);
 }
 
 function keep({ holder }: ShardContext, session: Session): Surrendered {
@@ -73,13 +85,15 @@ function giveAway(context: ShardContext, session: Session): Uint8Array {
 }
 
 /** The home has given the session to another front, or has restored it from its rows. */
-function dropFenced(context: ShardContext, session: Session): void {
+function dropFenced(context: ShardContext, session: Session, isTakenBack: boolean): void {
   context.log.warn('session.lost', 'a shard dropped its copy of a session, which goes on from its stored state', {
     clientId: session.key,
     why: 'the session has a later holder',
   });
   session.isMoving = true;
-  session.connection?.end(CAUSE.takenOver, TAKEN_OVER);
+  // Many clients do not come back after they were taken over.
+  if (isTakenBack && context.peers.isClustered) session.connection?.end(CAUSE.unavailable, LINK_LOST);
+  else session.connection?.end(CAUSE.takenOver, TAKEN_OVER);
   dropCopy(context, session);
 }
 

@@ -6,6 +6,7 @@ import type { ShardContext } from '../context.js';
 import { homeOf } from '../leadership/ports.js';
 import type { OutboxKind } from '../outbox/ports.js';
 import type { Front, FrontKind, RequestKind } from '../peers/ports.js';
+import { afterRoundTrip } from '../peers/round-trip.js';
 import { nextPacketIdAfter } from '../sessions/outbound.js';
 import { sessionRowOf } from '../sessions/rows.js';
 import { rejoinShared, releaseUnsent } from './membership.js';
@@ -42,7 +43,6 @@ const RECALL_AT_HOME: RequestKind<Recall, never> = { name: 'shared-recall', when
 const RECALL_AT_FRONT: FrontKind<Recall, never> = { name: 'shared-recall-from-front' };
 /** The answer proves that the front has read what was given to it before. */
 const CATCH_UP: FrontKind<null, true> = { name: 'shared-catch-up' };
-const IS_SERVING: RequestKind<null, true> = { name: 'shared-is-serving', whenLeadEnds: 'ask-again' };
 
 /** Opens the queues of each group when its lead begins, drops them when it ends, and answers their requests. Once, before the shard starts. */
 export function leadQueues(context: ShardContext): void {
@@ -71,14 +71,18 @@ export function leadQueues(context: ShardContext): void {
     if (hasEnded) outbox.send(log, durableSiblingOf(recall.group), RECALLED, [recall.ticket, uid]);
     else if (front !== undefined) peers.askFront(RECALL_AT_FRONT, front, recall);
   });
-  peers.serveFront(RECALL_AT_FRONT, ({ session: [key, uid], group, ticket }) => {
-    const session = context.sessions.get(key);
-    if (session?.durable?.uid !== uid) return; // It is on its way elsewhere, or has ended. The queue asks again.
-    releaseUnsent(context, session, group);
-    context.holder.send(session, durableSiblingOf(group), RECALLED, [ticket, uid]);
-  });
+  // In a cluster this front may not have noticed yet that its link to the queue has ended, and may still get an offer over it.
+  peers.serveFront(RECALL_AT_FRONT, (recall) =>
+    afterRoundTrip(peers, peers.isClustered ? [recall.group] : [], () => giveUpOffers(context, recall)),
+  );
   peers.serveFront(CATCH_UP, (_request, answer) => answer(true));
-  peers.serve(IS_SERVING, (_request, call) => call.answer(true));
+}
+
+function giveUpOffers(context: ShardContext, { session: [key, uid], group, ticket }: Recall): void {
+  const session = context.sessions.get(key);
+  if (session?.durable?.uid !== uid) return; // It is on its way elsewhere, or has ended. The queue asks again.
+  releaseUnsent(context, session, group);
+  context.holder.send(session, durableSiblingOf(group), RECALLED, [ticket, uid]);
 }
 
 /** These packet ids have just been opened for QoS 2 messages of one queue. They are the session's with the rows that name them. */
@@ -107,5 +111,5 @@ export function whenFrontsCaughtUp({ peers }: ShardContext, fronts: readonly Fro
 /** `done` when every home has a leader that serves, so that its sessions have joined their queues or soon will. */
 export function whenHomesServe({ peers, journal }: ShardContext, done: () => void): void {
   const homes = journal.allGroups.filter((group) => !journal.isVolatile(group));
-  askAll(homes, (home, settle) => peers.ask(IS_SERVING, home, null, settle), done);
+  afterRoundTrip(peers, homes, done);
 }

@@ -1,10 +1,9 @@
 import { assert } from '../../base/assert.js';
 import type { Clock } from '../../base/clock.js';
-import type { SegmentId, StateTableStore } from '../../storage/ports.js';
+import type { SegmentId, SegmentStore, StateTableStore } from '../../storage/ports.js';
 import { BatchView } from '../batch/batch-view.js';
 import type { BatchWriter } from '../batch/batch-writer.js';
 import { CODEC } from '../batch/layout.js';
-import { INDEX_NUMBERS_TABLE, INDEX_TABLE } from '../index/definitions.js';
 import { SequenceIndexes } from '../index/sequence-indexes.js';
 import type { BlockKeeper, EntryPlace } from '../keeper.js';
 import { partitionKeyOf } from '../partition-key.js';
@@ -27,13 +26,13 @@ import { StateTables } from '../state/state-tables.js';
 import type { BatchRows } from './batch-rows.js';
 import { ENTRY_HEAD_BYTES, forEachBlock } from './entry.js';
 import type { InflatedBatches } from './inflated-batches.js';
+import { HOUSEKEEPING_TABLES, LEAD_TABLE } from './own-tables.js';
 import { Partition, type RowVisitor, WHOLE_TABLE } from './partition.js';
 import type { PendingBatch, PendingBytes, Writers } from './pending-batch.js';
 import { type Footers, readBatches } from './record-footers.js';
 import { BlockFinder, type EntryLocation, Records, type RecordsOwner } from './records.js';
-import { STARTS_TABLE } from './retention.js';
 import type { Segments } from './segments.js';
-import { SEQUENCE_TABLE, SequenceMark } from './sequence-mark.js';
+import { SequenceMark } from './sequence-mark.js';
 import { restoreTransactions } from './transactions.js';
 
 /** What a group needs of the journal of its shard. */
@@ -45,6 +44,7 @@ export interface GroupJournal extends Pick<Journal, 'group' | 'groupOf' | 'trunc
 export interface GroupHost {
   readonly journal: GroupJournal;
   readonly clock: Clock;
+  readonly store: Pick<SegmentStore, 'isReplicated'>;
   readonly segments: Segments;
   readonly writers: Writers;
   readonly inflated: InflatedBatches;
@@ -54,12 +54,6 @@ export interface GroupHost {
 
 /** Footers have room for times up to the year 37,000, and for their differences. */
 const TIME_MS_MAX = 2 ** 50;
-
-/**
- * These tables describe what the journal has already done to its memory and its segments, so they keep their changes when a group is
- * reopened. That is safe: none of them says that a record exists.
- */
-const HOUSEKEEPING_TABLES: ReadonlySet<string> = new Set([SEQUENCE_TABLE, STARTS_TABLE, WHOLE_TABLE, INDEX_TABLE, INDEX_NUMBERS_TABLE]);
 
 /** Of a partition that was found on the disk and not opened yet. */
 const UNKNOWN_SETTINGS: PartitionSettings = {
@@ -79,7 +73,7 @@ export class Group implements GroupLog, RecordsOwner {
   readonly keepers: readonly BlockKeeper[];
   /** Of the entry that the next commit will write. */
   nextIndex = 1;
-  /** Of the entries that are written now. A group that has no copies on other nodes never has a second leader. */
+  /** Of the entries that are written now. Terms of Raft are those of the lane's own log (../replication), so this one never changes. */
   readonly term = 1;
   durableCommit: CommitNumber = 0;
   /** The commit of the last entry that went to the store. */
@@ -151,6 +145,10 @@ export class Group implements GroupLog, RecordsOwner {
 
   table(name: string): StateTable {
     return this.tables.table(name);
+  }
+
+  confirmLead(): void {
+    if (this.#host.store.isReplicated === true && !this.isDirty) this.table(LEAD_TABLE).put('', new Uint8Array(0));
   }
 
   isSaved(table: string, key: string): boolean {

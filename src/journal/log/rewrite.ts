@@ -1,4 +1,12 @@
-import type { SegmentEntry, SegmentId, SegmentStore, StateTableStore, StoreDone, WritableSegment } from '../../storage/ports.js';
+import type {
+  SegmentEntry,
+  SegmentId,
+  SegmentStore,
+  StateTableStore,
+  StoreDone,
+  TableChange,
+  WritableSegment,
+} from '../../storage/ports.js';
 import { BLOCK, type FooterRow, footerPrefix } from '../keeper.js';
 import { isFormerLaneGroup } from '../placement.js';
 import type { GroupId, PartitionKey } from '../ports.js';
@@ -19,6 +27,8 @@ import type { Segments } from './segments.js';
 */
 const NOTE_KEY: Uint8Array = Buffer.from('rewrite');
 const NOTE_BYTES = 16;
+/** The greatest number of a segment that was removed while it was the last, as a 64-bit float. Only a lane with copies has the row. */
+const LAST_SEGMENT_KEY: Uint8Array = Buffer.from('last-segment');
 /** Between two pauses. */
 const PORTION_BYTES = 256 * 1024;
 const PORTION_ENTRIES = 256;
@@ -48,7 +58,10 @@ interface Kept {
  * @returns the greatest number that a segment has or had: the note may stay for a while, and must not speak of new ones.
  */
 export function finishRewrite(store: SegmentStore): SegmentId {
-  const idLast = store.list().reduce((greatest, { id }) => Math.max(greatest, id), 0);
+  const removed = store.table.get(LAST_SEGMENT_KEY);
+  const idLast = store
+    .list()
+    .reduce((greatest, { id }) => Math.max(greatest, id), removed === null ? 0 : Buffer.from(removed).readDoubleBE());
   const note = store.table.get(NOTE_KEY);
   if (note === null) return idLast;
   const { from, to } = decodeNote(note);
@@ -58,6 +71,13 @@ export function finishRewrite(store: SegmentStore): SegmentId {
   // If that is lost, the next start finds nothing to remove.
   if (store.flushRemoved()) store.table.apply([{ key: NOTE_KEY, value: null }], () => {});
   return Math.max(idLast, to);
+}
+
+/** The row that keeps later starts from using the number of a segment again. */
+export function lastSegmentChange(id: SegmentId): TableChange {
+  const value = Buffer.alloc(Float64Array.BYTES_PER_ELEMENT);
+  value.writeDoubleBE(id);
+  return { key: LAST_SEGMENT_KEY, value };
 }
 
 /** Whether a segment that is not sealed is what was left of a rewrite that was given up: the write-ahead log may bring that back when its note is gone. */

@@ -209,6 +209,7 @@ export class Segments {
     const key = `${id}.${group}.${index}`;
     if (this.#reported.has(key)) return;
     this.#reported.add(key);
+    this.#store.onDamage?.(id);
     this.corruptEntries += 1;
     this.#log.error('journal.entry-corrupt', 'an entry of the journal is not what was written: its records cannot be read', {
       code: 'RMQ-1021',

@@ -11,13 +11,16 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Numbers that name something and are typed back in, so they have no thousands separators. */
 const IDENTIFIER = /(?:^|-)(?:id|identifier|partition|offset|start|end|port|shard|order|epoch|revision|seq)$/;
 /** Fields for programs: paging, and the shards that did not answer, which get a warning instead. */
-const NOT_SHOWN: ReadonlySet<string> = new Set(['silent', 'next', 'previous']);
+const NOT_SHOWN: ReadonlySet<string> = new Set(['silent', 'silentNames', 'next', 'previous']);
 
-/** Without a layout the table has every field of the rows. */
+/** Without a layout the table has every field of the rows. With one it also has the node of each row, which rows name in a cluster. */
 export function tableText<Row>(rows: readonly Row[], layout: readonly Column<Row>[] | undefined): string {
   const names = [...new Set(rows.flatMap((row) => Object.keys(fieldsOf(row))))];
   if (layout === undefined && names.length === 0) return 'No entries.\n';
   const shown = (layout ?? names).map((column) => (typeof column === 'string' ? ([headingOf(column, rows), column] as const) : column));
+  const nodeField = names.find((name) => name === 'node' || name === 'nodes');
+  if (nodeField !== undefined && !shown.some(([heading, cell]) => heading === 'NODE' || cell === nodeField))
+    shown.push(['NODE', nodeField]);
   const cells = rows.map((row) => shown.map(([, cell]) => (typeof cell === 'string' ? valueText(cell, fieldsOf(row)[cell]) : cell(row))));
   return columns(
     shown.map(([heading]) => heading),

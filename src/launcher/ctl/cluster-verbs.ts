@@ -1,27 +1,49 @@
 import { Option } from 'commander';
 import { CLUSTER_MEMBERS, CLUSTER_SHOW, CLUSTER_STATUS } from '../../admin/questions/cluster.js';
+import { CLUSTER_LANES } from '../../admin/questions/cluster-lanes.js';
 import { DONE } from '../../admin/questions/question.js';
 import { EXIT } from '../command-line.js';
 import type { ControlQuestion } from '../control-wire.js';
-import { columns, facts, json, numberText } from './columns.js';
+import { askHealth } from './cluster-health.js';
+import { follow, joinProgress, leaveProgress } from './cluster-progress.js';
+import { listGroups, showCluster } from './cluster-status.js';
+import { columns, counted, json, numberText } from './columns.js';
 import { firstLine } from './password-file.js';
 import { confirm } from './terminal.js';
 import { type RunCall, type VerbGroup, verb, type YesFlag, yes } from './verb.js';
 
 /* The cluster, as the node that is asked sees it. */
 
+interface ChangeFlags {
+  readonly discardMessages?: boolean;
+  readonly wait: boolean;
+}
+
+type LeaveFlags = YesFlag & ChangeFlags & { readonly cancel?: boolean };
+
 export const CLUSTER: VerbGroup = {
   topic: 'cluster',
-  summary: 'Nodes of the cluster and their leader',
+  summary: 'Nodes of the cluster, and the copies of its messages',
   verbs: [
     verb({
       verb: 'status',
-      summary: 'Show the leader of the cluster and the state of its metadata',
+      summary: 'Show the state of the cluster: its nodes, its metadata and the copies of its messages',
       args: [],
       options: [],
       examples: ['cluster status', 'cluster status -o json', 'cluster status --data-path ./data'],
       covers: [CLUSTER_SHOW],
       run: showCluster,
+    }),
+    verb({
+      verb: 'groups',
+      summary: 'List the log groups, each with its leader and its copies',
+      description:
+        'List the log groups, each with its lane, its leader and its copies. The lag is that of the slowest copy, in Raft entries',
+      args: [],
+      options: [],
+      examples: ['cluster groups', 'cluster groups -o json', 'cluster groups --data-path ./data'],
+      covers: [CLUSTER_LANES],
+      run: listGroups,
     }),
     verb({
       verb: 'members',
@@ -32,14 +54,18 @@ export const CLUSTER: VerbGroup = {
       examples: ['cluster members', 'cluster members -o json', 'cluster members --data-path ./data'],
       run: listMembers,
     }),
-    verb<{ readonly token?: string; readonly tokenFile?: string }>({
+    verb<ChangeFlags & { readonly token?: string; readonly tokenFile?: string }>({
       verb: 'join',
       summary: 'Join the cluster of another node',
-      description: 'Join the cluster of another node. This node discards its own metadata, so it must not have streams, users or rules',
+      description:
+        'Join the cluster of another node, and wait until the copies on this node are filled. This node gives up its own metadata and messages, ' +
+        'so it must not have streams, users or rules',
       args: ['<address>'],
       options: [
         new Option('--token <token>', 'token of the cluster (metadata.token)').conflicts('tokenFile'),
         new Option('--token-file <file>', 'file with the token in its first line; - reads standard input'),
+        new Option('--discard-messages', 'join although this node has messages or persistent sessions; its journal is set aside'),
+        noWait(),
       ],
       examples: [
         'cluster join 10.0.0.1:1228 --token-file cluster.token',
@@ -50,32 +76,53 @@ export const CLUSTER: VerbGroup = {
         if (token === undefined && tokenFile === undefined) return 'pass the token of the cluster with --token-file or --token';
         return /^\S+:\d{1,5}$/.test(address) ? null : 'the address must be host:port';
       },
-      run: (call, [address], { token = '', tokenFile }) =>
-        change(call, { verb: 'cluster-join', address, token: tokenFile === undefined ? token : firstLine(tokenFile).trim() }),
+      run: (call, [address], { token: given = '', tokenFile, discardMessages, wait }) => {
+        const token = tokenFile === undefined ? given : firstLine(tokenFile).trim();
+        const question = { verb: 'cluster-join', address, token, discardsMessages: discardMessages === true } as const;
+        return change(call, question, wait ? () => follow(call, joinProgress) : null);
+      },
     }),
-    verb<YesFlag & { readonly discardMessages?: boolean }>({
+    verb<LeaveFlags>({
       verb: 'leave',
       summary: 'Remove a node from the cluster permanently',
       description:
-        'Remove a node from the cluster permanently: this node, or one that has failed. With an empty data_path it can join again as a new node',
+        'Remove a node from the cluster permanently: this node, another one, or one that has failed. Its copies are first rebuilt on the ' +
+        'other nodes. With an empty data_path it can join again as a new node',
       args: ['<node>'],
-      options: [new Option('--discard-messages', 'delete the messages, retained messages and sessions that only this node has'), yes()],
-      examples: [
-        'cluster leave node-3 --discard-messages',
-        'cluster leave 3 --yes',
-        'cluster leave node-3 --discard-messages --yes -o json',
+      options: [
+        new Option('--discard-messages', 'for a separate broker: give up the messages, retained messages and sessions that only it has'),
+        new Option('--cancel', 'keep a node that is still leaving').conflicts('discardMessages'),
+        noWait(),
+        yes(),
       ],
+      examples: ['cluster leave node-3', 'cluster leave 3 --yes --no-wait', 'cluster leave node-3 --cancel'],
+      run: (call, [node], flags) => leave(call, node, flags),
+    }),
+    verb<YesFlag & ChangeFlags>({
+      verb: 'unite',
+      summary: 'Make the separate brokers of an older cluster one broker',
+      description:
+        'Make the separate brokers of a cluster from before version 0.4 one broker. The messages and sessions of the named node become those ' +
+        'of the cluster. The other nodes set their journals aside',
+      args: ['<node>'],
+      options: [new Option('--discard-messages', 'go on although other nodes have messages or persistent sessions'), noWait(), yes()],
+      examples: ['cluster unite node-1', 'cluster unite node-1 --discard-messages', 'cluster unite 1 --yes -o json'],
       run: async (call, [node], flags) => {
-        await confirm(call.terminal, flags.yes === true, `Remove ${node} from the cluster permanently?`);
-        return await change(call, { verb: 'cluster-leave', node, discardsMessages: flags.discardMessages === true });
+        await confirm(
+          call.terminal,
+          flags.yes === true,
+          `Make all nodes one broker with the messages of ${node}? All clients have to reconnect.`,
+        );
+        const question = { verb: 'cluster-unite', node, discardsMessages: flags.discardMessages === true } as const;
+        return await change(call, question, flags.wait ? () => follow(call, joinProgress) : null);
       },
     }),
     verb<YesFlag>({
       verb: 'begin-anew',
       summary: 'Continue as a single-node cluster after the other nodes are permanently lost',
       description:
-        'Continue as a single-node cluster, with the metadata of this node, after a majority of the nodes is permanently lost. Messages that only ' +
-        'those nodes had are lost. If one of them comes back, it is refused',
+        'Continue as a single-node cluster, with the metadata and the copies of this node, after a majority of the nodes is permanently lost. ' +
+        'Messages that only those nodes had are lost. If one of them comes back, it is refused',
       args: [],
       options: [yes()],
       examples: ['cluster begin-anew', 'cluster begin-anew --yes', 'cluster begin-anew --data-path ./data'],
@@ -91,24 +138,6 @@ export const CLUSTER: VerbGroup = {
     }),
   ],
 };
-
-async function showCluster({ node, form, terminal }: RunCall): Promise<number> {
-  const status = await node.ask({ verb: 'cluster-status' }, CLUSTER_STATUS);
-  const text = facts([
-    ['Cluster', status.clusterId],
-    ['Node', `${status.nodeName} (${status.nodeId}), ${status.role}`],
-    ['Leader', status.leader === 0 ? 'none; metadata cannot be changed' : `${status.leaderName} (${status.leader}), term ${status.term}`],
-    ['Voters', String(status.voters.length)],
-    ['Learners', String(status.learners.length)],
-    ['Revision', numberText(status.revision)],
-    [
-      'Log',
-      `committed to ${numberText(status.commitIndex)}, applied to ${numberText(status.appliedIndex)}, snapshot at ${numberText(status.snapshotIndex)}`,
-    ],
-  ]);
-  await terminal.out(form === 'json' ? json(status) : text);
-  return EXIT.ok;
-}
 
 async function listMembers({ node, form, terminal }: RunCall): Promise<number> {
   const { members } = await node.ask({ verb: 'cluster-members' }, CLUSTER_MEMBERS);
@@ -143,9 +172,39 @@ async function beginAnew(call: RunCall, isConfirmed: boolean): Promise<number> {
   return await change(call, { verb: 'cluster-begin-anew' });
 }
 
-/** The node says in a sentence what became of it. */
-async function change({ node, form, terminal }: RunCall, question: ControlQuestion): Promise<number> {
+async function leave(call: RunCall, wanted: string, flags: LeaveFlags): Promise<number> {
+  const question = { verb: 'cluster-leave', node: wanted, discardsMessages: flags.discardMessages === true } as const;
+  if (flags.cancel === true) return await change(call, { ...question, cancels: true });
+  const { nodes, nodeId, isOneBroker, replicas } = (await askHealth(call.node)).membership;
+  const node = nodes.find(({ id }) => String(id) === wanted) ?? nodes.find(({ name }) => name === wanted);
+  const hasCopies = isOneBroker && node?.roles.includes('journal') === true;
+  const remaining = nodes.filter((other) => other !== node && other.roles.includes('journal') && other.state !== 'leaving').length;
+  const warning =
+    hasCopies && remaining < replicas ? `Only ${counted(remaining, 'journal node')} would remain for ${replicas} copies. ` : '';
+  // The last journal node is refused by the server, so there is nothing to confirm.
+  if (!hasCopies || remaining > 0)
+    await confirm(call.terminal, flags.yes === true, `${warning}Remove ${wanted} from the cluster permanently?`);
+  if (node === undefined || !hasCopies || !flags.wait) return await change(call, question);
+  const ifStopped =
+    node.id === nodeId ? 'this node has stopped; `robust-ctl cluster members` on another node shows whether it has left' : null;
+  return await change(call, question, () => follow(call, (health) => leaveProgress(health, node.id, node.name), ifStopped));
+}
+
+/** The node says in a sentence what became of it. @param wait resolves with another sentence when the change is complete. */
+async function change(
+  { node, form, terminal }: RunCall,
+  question: ControlQuestion,
+  wait: (() => Promise<string>) | null = null,
+): Promise<number> {
   const answer = await node.ask(question, DONE);
-  await terminal.out(form === 'json' ? json(answer) : `${answer.text}\n`);
+  if (form !== 'json') await terminal.out(`${answer.text}\n`);
+  const outcome = (await wait?.()) ?? '';
+  if (terminal.signal.aborted) terminal.err(outcome === '' ? '' : `${outcome}\n`);
+  else if (form === 'json') await terminal.out(json(outcome === '' ? answer : { ...answer, outcome }));
+  else if (outcome !== '') await terminal.out(`${outcome}\n`);
   return EXIT.ok;
+}
+
+function noWait(): Option {
+  return new Option('--no-wait', 'return at once; the change goes on in the background');
 }

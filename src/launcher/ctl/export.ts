@@ -4,6 +4,7 @@ import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import { EXIT } from '../command-line.js';
 import { STREAM_PAGE } from './answers.js';
 import { counted, numberText } from './columns.js';
+import { silenceText } from './node-client.js';
 import { holeText, jsonLine, readSpans } from './records.js';
 import type { NamedStream } from './stream-verbs.js';
 import type { Terminal } from './terminal.js';
@@ -15,8 +16,9 @@ const PROGRESS_PLAIN_MS = 10_000;
 
 /** Writes what the stream has now; what comes meanwhile is left out. */
 export async function exportStream({ node, terminal }: RunCall, stream: NamedStream, path: string | null): Promise<number> {
-  const { definition, partitions, silent } = await node.ask({ verb: 'stream-describe', ...stream }, STREAM_PAGE);
-  if (silent.length > 0) throw new BrokerError('RMQ-1024', `(shard ${silent.join(', ')})`); // Half of a stream is not the stream.
+  const page = await node.ask({ verb: 'stream-describe', ...stream }, STREAM_PAGE);
+  const { definition, partitions } = page;
+  if (page.silent.length > 0) throw new BrokerError('RMQ-1024', `(${silenceText(page)})`); // Half of a stream is not the stream.
   const spans = partitions.map(({ partition, start, end }) => ({ partition, next: start, end }));
   const progress = new Progress(
     terminal,

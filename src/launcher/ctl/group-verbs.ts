@@ -18,7 +18,7 @@ import { EXIT } from '../command-line.js';
 import { sections, tableText, valueText } from './answer-text.js';
 import { counted, facts, json, numberText } from './columns.js';
 import { transactionsText } from './consumer-verbs.js';
-import { warnOfSilence } from './node-client.js';
+import { joinSilence, warnOfSilence } from './node-client.js';
 import { readList } from './pages.js';
 import { questionVerb } from './question-verb.js';
 import { type TailStart, tailStart } from './tail.js';
@@ -105,13 +105,13 @@ async function showGroup(call: RunCall, [name]: readonly string[], { tenant: of 
   const page = await node.put(GROUP_SHOW, { group: name, tenant: of });
   const partitions = await readList(call, GROUP_PARTITIONS, { ...ask, topic: '' });
   const members = await readList(call, GROUP_MEMBERS, ask);
-  const silent = [...new Set([...partitions.silent, ...members.silent])];
+  const silence = joinSilence(partitions, members);
   if (form === 'json')
     await terminal.out(
-      json({ group: page.group, transactions: page.transactions, partitions: partitions.items, members: members.items, silent }),
+      json({ group: page.group, transactions: page.transactions, partitions: partitions.items, members: members.items, ...silence }),
     );
   else await terminal.out(pageText(page, partitions.items, members.items));
-  return warnOfSilence(terminal, { silent }) ? EXIT.failure : EXIT.ok;
+  return warnOfSilence(terminal, silence) ? EXIT.failure : EXIT.ok;
 }
 
 function pageText({ group, transactions }: GroupPage, partitions: readonly GroupPartitionRow[], members: readonly MemberRow[]): string {

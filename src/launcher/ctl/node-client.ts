@@ -1,6 +1,5 @@
 import type { z } from 'zod';
-import type { Answer } from '../../admin/questions/mqtt-sessions.js';
-import type { Question } from '../../admin/questions/question.js';
+import type { Question, Silence } from '../../admin/questions/question.js';
 import { BrokerError } from '../../base/errors.js';
 import { notRunning } from '../background.js';
 import { askControl, RemoteError } from '../control-client.js';
@@ -58,10 +57,28 @@ export class NodeClient {
   }
 }
 
+/** Joins the silent shards of several answers. */
+export function joinSilence(...answers: readonly Silence[]): Silence {
+  const names = new Map(answers.flatMap(({ silent, silentNames }) => silent.map((shard, at) => [shard, silentNames?.[at]] as const)));
+  const silent = [...names.keys()];
+  if (answers.every(({ silentNames }) => silentNames === undefined)) return { silent };
+  return { silent, silentNames: silent.map((shard) => names.get(shard) ?? `shard ${shard}`) };
+}
+
+/** Returns `shard 0, 1`, or in a cluster `node n2 does not answer`. */
+export function silenceText({ silent, silentNames }: Silence): string {
+  if (silentNames === undefined) return `shard ${silent.join(', ')}`;
+  const names = [...new Set(silentNames)];
+  return `${names.join(', ')} ${names.length === 1 ? 'does' : 'do'} not answer`;
+}
+
 /** Says what is missing. @returns false if nothing is. */
-export function warnOfSilence(terminal: Terminal, { silent }: Answer): boolean {
+export function warnOfSilence(terminal: Terminal, answer: Silence): boolean {
+  const { silent, silentNames } = answer;
   if (silent.length === 0) return false;
-  const shards = silent.length === 1 ? `shard ${silent[0]}; its` : `shards ${silent.join(', ')}; their`;
+  const isOne = new Set<unknown>(silentNames ?? silent).size === 1;
+  const who = isOne || silentNames !== undefined ? silenceText(answer) : `shards ${silent.join(', ')}`;
+  const shards = `${who}; ${isOne ? 'its' : 'their'}`;
   terminal.err(`${new BrokerError('RMQ-1024', `(${shards} rows are missing)`).line}\n`);
   return true;
 }

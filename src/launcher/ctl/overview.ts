@@ -9,9 +9,10 @@ export const OVERVIEW_VERB: Verb = questionVerb('overview', OVERVIEW, {
   text: pageText,
 });
 
-function pageText({ node, totals, rates, alarms, shards, disk, protocols, dropReasons }: OverviewPage): string {
+function pageText({ node, totals, rates, alarms, shards, disk, protocols, dropReasons, nodes }: OverviewPage): string {
   const page = facts([
     ['Node', `${node.name}, version ${node.version}, running since ${secondText(node.startedAtMs)}`],
+    ...(nodes === undefined ? [] : [['Cluster', `${nodes.length} nodes; the figures are sums, except for disk and shards`] as const]),
     ['Connections', numberText(totals.connections)],
     ['Sessions', numberText(totals.sessions)],
     ['Subscriptions', numberText(totals.subscriptions)],
@@ -34,6 +35,14 @@ function pageText({ node, totals, rates, alarms, shards, disk, protocols, dropRe
       ['>OUT/S', (row) => rateText(row.messagesOut)],
     ]),
     dropReasons.length > 0 && tableText(dropReasons, [['DROP REASON', 'reason'], 'total', ['>PER SECOND', 'rate'], 'lastAtMs']),
+    nodes !== undefined &&
+      tableText(nodes, [
+        ['NODE', 'name'],
+        ['STATE', (row) => (row.totals === null ? 'no answer' : 'up')],
+        ['>CONNECTIONS', (row) => (row.totals === null ? '-' : numberText(row.totals.connections))],
+        ['>IN/S', (row) => (row.rates === null ? '-' : rateText(row.rates.messagesIn))],
+        ['DISK', (row) => diskText(row.disk)],
+      ]),
     columns(['>SHARD', 'STATE', '>BUSY', '>CONNECTIONS', '>OUTPUT BUFFERED'], rows),
   );
 }

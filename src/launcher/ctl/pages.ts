@@ -1,14 +1,13 @@
-import { PAGE_MAX, type Page, type PageAsk, type Question } from '../../admin/questions/question.js';
+import { PAGE_MAX, type Page, type PageAsk, type Question, type Silence } from '../../admin/questions/question.js';
 import { EXIT } from '../command-line.js';
 import { json, numberText } from './columns.js';
-import { warnOfSilence } from './node-client.js';
+import { joinSilence, warnOfSilence } from './node-client.js';
 import type { RunCall } from './verb.js';
 
 /** What there is of a list, as far as it was asked for. */
-export interface Rows<Row> {
+export interface Rows<Row> extends Silence {
   readonly items: readonly Row[];
   readonly isCut: boolean;
-  readonly silent: readonly number[];
 }
 
 /** Asks for page after page of a list until so many rows are there. */
@@ -18,18 +17,18 @@ export async function readList<A extends PageAsk, Row>(
   ask: A,
 ): Promise<Rows<Row>> {
   const items: Row[] = [];
-  const silent = new Set<number>();
+  let silence = joinSilence();
   let after: string | null = '';
   let isPartial = false;
   while (after !== null && items.length < ask.limit && !terminal.signal.aborted) {
     const page: Page<Row> = await node.put(question, { ...ask, after, limit: Math.min(PAGE_MAX, ask.limit - items.length) });
     items.push(...page.items);
-    for (const shard of page.silent) silent.add(shard);
+    silence = joinSilence(silence, page);
     after = page.next;
     isPartial ||= ('isPartial' in page && page.isPartial === true) || ('isCut' in page && page.isCut === true);
   }
   if (isPartial) terminal.err('the broker has too many entries to list them all; use a filter to find the others\n');
-  return { items, isCut: after !== null, silent: [...silent] };
+  return { items, isCut: after !== null, ...silence };
 }
 
 /** Shows a list. @returns the exit code. */

@@ -154,7 +154,8 @@ async function showAnswer<A extends object, R extends object>(
   const answer = await node.ask({ verb: 'ask', question: question.name, ask }, question.answers);
   await terminal.out(form === 'json' ? json(layout.json?.(answer) ?? answer) : (layout.text?.(answer, checked) ?? answerText(answer)));
   const silent = 'silent' in answer && Array.isArray(answer.silent) ? answer.silent : [];
-  const isIncomplete = layout.hasFailed === undefined && warnOfSilence(terminal, { silent });
+  const silentNames = 'silentNames' in answer && Array.isArray(answer.silentNames) ? answer.silentNames : undefined;
+  const isIncomplete = layout.hasFailed === undefined && warnOfSilence(terminal, { silent, silentNames });
   return isIncomplete || layout.hasFailed?.(answer) === true ? EXIT.failure : EXIT.ok;
 }
 

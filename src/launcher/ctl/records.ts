@@ -2,7 +2,7 @@ import { BrokerError } from '../../base/errors.js';
 import { PLACES_MAX } from '../control-wire.js';
 import { type Field, type PageRecord, type PartitionPage, RECORDS } from './answers.js';
 import { printable, timeText } from './columns.js';
-import type { NodeClient } from './node-client.js';
+import { type NodeClient, silenceText } from './node-client.js';
 
 /* Records of a stream: page after page from the broker, and as lines. */
 
@@ -46,8 +46,8 @@ export async function* readSpans(
   while (open.length > 0) {
     const asked = open.slice(0, PLACES_MAX);
     const from = asked.map(({ partition, next }) => [partition, next] as const);
-    const { partitions, silent } = await node.ask({ verb: 'stream-read', stream, from, ...wanted }, RECORDS);
-    if (silent.length > 0) throw new BrokerError('RMQ-1024', `(shard ${silent.join(', ')})`);
+    const { partitions, ...silence } = await node.ask({ verb: 'stream-read', stream, from, ...wanted }, RECORDS);
+    if (silence.silent.length > 0) throw new BrokerError('RMQ-1024', `(${silenceText(silence)})`);
     const byPartition = new Map(partitions.map((page) => [page.partition, page]));
     const records: StreamRecord[] = [];
     for (const span of asked) {

@@ -14,7 +14,7 @@ import { sessionKey } from '../../base/tenant-names.js';
 import { formatDuration } from '../../settings/units.js';
 import { EXIT } from '../command-line.js';
 import { bytesText, columns, counted, facts, json, numberText, secondText } from './columns.js';
-import { warnOfSilence } from './node-client.js';
+import { joinSilence, warnOfSilence } from './node-client.js';
 import { questionVerb } from './question-verb.js';
 import { confirm } from './terminal.js';
 import {
@@ -67,24 +67,26 @@ export const SESSIONS: VerbGroup = {
 
 async function listSessions({ node, form, terminal }: RunCall, { limit, match, tenant, sort }: ListFlags): Promise<number> {
   const sessions: SessionRow[] = [];
-  const silent = new Set<number>();
+  let silence = joinSilence();
   let total = 0;
   for (let after: string | null = ''; after !== null && sessions.length < limit && !terminal.signal.aborted; ) {
     const wanted = Math.min(limit - sessions.length, PAGE_MAX);
     const page: CountedPage<SessionRow> = await node.put(SESSION_LIST, { after, limit: wanted, match, tenant, sort });
     sessions.push(...page.items);
     total = page.total;
-    for (const shard of page.silent) silent.add(shard);
+    silence = joinSilence(silence, page);
     after = page.next;
   }
-  if (form === 'json') await terminal.out(json({ sessions, total, silent: [...silent] }));
+  if (form === 'json') await terminal.out(json({ sessions, total, ...silence }));
   else {
     const head = ['CLIENT ID', 'TENANT', 'STATE', 'SINCE', '>SHARD', '>SUBSCRIPTIONS', '>QUEUED', '>IN FLIGHT', 'EXPIRY', '>DROPS', '>LAG'];
-    await terminal.out(columns(head, sessions.map(rowOf)));
+    const hasNodes = sessions.some(({ node: name }) => name !== undefined);
+    const rows = sessions.map((session) => [...rowOf(session), ...(hasNodes ? [session.node ?? '-'] : [])]);
+    await terminal.out(columns([...head, ...(hasNodes ? ['NODE'] : [])], rows));
     if (sessions.length < total)
       terminal.err(`showing ${numberText(sessions.length)} of ${counted(total, 'session')}; use --limit to see more\n`);
   }
-  return warnOfSilence(terminal, { silent: [...silent] }) ? EXIT.failure : EXIT.ok;
+  return warnOfSilence(terminal, silence) ? EXIT.failure : EXIT.ok;
 }
 
 async function deleteSession(

@@ -33,7 +33,7 @@ export function clusterCalls(access: MetadataAccess, gate: CallGate): ClusterSer
     }),
     leave: gate.always(async ({ nodeId, discardMessages }, facts) => {
       const node = access.reader.get('node', { id: nodeId });
-      const loss = node === null || discardMessages ? null : lossByLeaving(node);
+      const loss = node === null || discardMessages ? null : lossByLeaving(access.reader, node);
       if (loss !== null) throw clusterRefuses(`${loss}; set discard_messages to accept this`);
       await change(access, 'leave', nodeId, facts);
       return {};

@@ -1,5 +1,7 @@
 import type { Command, CommandEnvelope, CommandOutcome, RefusalCode } from '../catalogue/commands.js';
 import { REQUEST_ID_BYTES } from '../catalogue/commands.js';
+import type { ResourceKey } from '../catalogue/resources.js';
+import { isReservedSetting } from '../cluster-records.js';
 import { invalidRequest } from './error-status.js';
 import { type Command as CommandMessage, type OffsetCommit, type Outcome, Refusal } from './generated/robustmq/v1/catalogue.js';
 import type { Key, Resource } from './generated/robustmq/v1/resources.js';
@@ -35,6 +37,7 @@ export function putFromWire(resource: Resource | undefined, expectedRevision: nu
     case 'rule':
       return { kind: 'put-rule', value: given.value, expected };
     case 'setting':
+      refuseReserved(given.value);
       return { kind: 'put-setting', value: given.value, expected };
     case 'client-quota':
       return { kind: 'put-client-quota', value: given.value, expected };
@@ -80,6 +83,7 @@ export function deleteFromWire(message: Key | undefined, expectedRevision: numbe
     case 'rule':
       return { kind: 'delete-rule', key: given.key, expected };
     case 'setting':
+      refuseReserved(given.key);
       return { kind: 'delete-setting', key: given.key, expected };
     case 'client-quota':
       return { kind: 'delete-client-quota', key: given.key, expected };
@@ -98,6 +102,11 @@ export function deleteFromWire(message: Key | undefined, expectedRevision: numbe
     default:
       throw invalidRequest(`a resource of the kind ${given.kind} cannot be deleted`);
   }
+}
+
+/** @throws CallFailure */
+function refuseReserved(setting: ResourceKey<'setting'>): void {
+  if (isReservedSetting(setting)) throw invalidRequest(`the setting ${setting.key} is written only by the nodes of the cluster`);
 }
 
 /** @throws CallFailure */

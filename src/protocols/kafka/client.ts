@@ -11,6 +11,8 @@ export interface Client {
   readonly listener: number;
   /** It is gone, or about to be: no answer is wanted. */
   readonly isClosing: boolean;
+  /** False once it has closed its socket. Requests that it sent before may still be served. */
+  readonly isOpen: boolean;
   /** What it may do, by the rules as they are now. */
   rightsBy(book: RightsBook): Rights;
   /** Ends its connection. */

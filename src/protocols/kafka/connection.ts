@@ -7,6 +7,7 @@ import { isTurnSpent } from '../../broker/turn-budget.js';
 import type { CommandSink, ConnectionId } from '../../transport/ports.js';
 import { type Client, KnownRights, tenantOf } from './client.js';
 import { Login } from './login.js';
+import type { RefusedSequences } from './refused-sequences.js';
 
 /** So many requests of a connection may be unanswered; clients have five. Then it is not read on. */
 const UNANSWERED_MAX = 64;
@@ -57,6 +58,8 @@ export class KafkaConnection extends Connection implements Client {
   readonly address: string;
   /** The producer id that the coordinator confirmed for a transactional id. It never passes to another transactional id. */
   transactionalProducer: ConfirmedProducer | null = null;
+  /** Null until a batch is refused for an unknown partition. */
+  refusedSequences: RefusedSequences | null = null;
   /** The longest request that it may send; null while it has the limit of a client that must log in first. */
   requestBytesMax: number | null = null;
   /** The client has closed the socket. Its queued requests are still served: a producer with `acks=0` does not wait before it closes. */

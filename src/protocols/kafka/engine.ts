@@ -109,6 +109,7 @@ export class KafkaEngine implements ProtocolEngine {
     connections[id] = opened;
     counts[COUNT.connections + opened.listener] += 1;
     counts[COUNT.kafkaConnectionsAccepted] += 1;
+    if (broker.unavailable !== null) opened.close();
   }
 
   onTick(): void {

@@ -7,6 +7,9 @@ import { PacedQueue, whenTurnAllows } from '../../broker/turn-budget.js';
 import type { GroupId } from '../../journal/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import { type Client, KnownRights, tenantOf } from './client.js';
+import { ConfirmedResponse } from './deposed-leaders.js';
+import { END_TXN, INIT_PRODUCER_ID } from './messages/transactions.js';
+import type { Placement } from './ports.js';
 import { type Exchange, HERE, type KafkaContext, type Leader, type Places, type Route } from './route.js';
 import { AnswerWriter } from './wire/answer-writer.js';
 import { BudgetExceeded, RESPONSE_BYTES_MAX } from './wire/budget.js';
@@ -32,10 +35,18 @@ interface Part {
   readonly request: Uint8Array;
 }
 
-/** The answer is the response, or null if the connection is to be ended. Then the client tries again, as it does after a leader's death. */
+/**
+ * The answer is the response, or null if the connection is to be ended. Then the client tries again. In a cluster, where leads move all the
+ * time, the front sends the part to the next leader itself. That is safe, because a client would do the same.
+ */
 const PART: RequestKind<Part, Uint8Array | null> = { name: 'kafka-part', whenLeadEnds: 'stay-open' };
 /** Another leader has answered its part, so this one is wanted as it is. */
 const HURRY: RequestKind<Part['id'], never> = { name: 'kafka-hurry', whenLeadEnds: 'unknown' };
+
+/** A request that outlasts so many leaders may be what ends them. */
+const REPEATS_MAX = 3;
+/** These may end a transaction. Its markers would miss the topics that a new leader's catalogue does not have yet. */
+const NEEDS_ALL_TOPICS: readonly number[] = [END_TXN.definition.key, INIT_PRODUCER_ID.definition.key];
 
 type Response = Draft<Fields>;
 type Settle = (response: Response | null) => void;
@@ -45,6 +56,7 @@ class PeerClient implements Client {
   readonly identity: Identity | null;
   readonly address: string;
   readonly listener: number;
+  readonly isOpen = true;
   isClosing = false;
   readonly #rights = new KnownRights();
   readonly #close: () => void;
@@ -84,7 +96,6 @@ export class Peers {
   readonly #responseWriter = new AnswerWriter(true);
   /** One turn may bring many parts and answers, and each may be as much work as a client's request. */
   readonly #arrivals: PacedQueue<() => void>;
-  readonly #allLeaders: readonly Leader[];
 
   /** @param onExcess logs that a response is over its budget, and closes the client. */
   constructor(context: KafkaContext, routes: ReadonlyMap<number, Route>, onExcess: (client: Client, reason: string) => void) {
@@ -93,7 +104,6 @@ export class Peers {
     this.#context = context;
     this.#routes = routes;
     this.#arrivals = new PacedQueue(context.broker, (take) => take());
-    this.#allLeaders = peers.leaders.map((group) => this.#leaderOf(group));
     peers.serve(PART, (part, call) => this.#arrivals.add(() => this.#onPart(part, call)));
     peers.serve(HURRY, (id, { from }) => this.#arrivals.add(() => this.#open.get(`${from} ${id}`)?.exchange.onHurry()));
     peers.onFrontLost((front) => this.#onFrontLost(front));
@@ -148,7 +158,9 @@ export class Peers {
     const { broker } = this.#context;
     const { identity, address, listener } = client;
     const id = broker.takeTicket();
+    const { isClustered } = broker.peers;
     let isAnswered = false;
+    let repeats = 0;
     this.#writer.reset();
     api.writeRequest(this.#writer, version, request as Draft<Fields>);
     const part: Part = {
@@ -157,14 +169,19 @@ export class Peers {
       version,
       clientId,
       client: { identity, address, listener },
-      request: this.#writer.written(),
+      request: isClustered ? this.#writer.written().slice() : this.#writer.written(),
     };
     const read = (bytes: Uint8Array): Response | null =>
       readOrNull(bytes, (reader) => api.readResponse(reader, version)) as Response | null;
-    broker.peers.ask(PART, leader, part, (bytes) => {
+    const onAnswer = (bytes: Uint8Array | null): void => {
       isAnswered = true;
       this.#arrivals.add(() => settle(bytes === null ? null : read(bytes)));
-    });
+    };
+    const mayRepeat = (): boolean => {
+      repeats += 1;
+      return isClustered && client.isOpen && !client.isClosing && repeats <= REPEATS_MAX;
+    };
+    broker.peers.ask<Part, Uint8Array | null>(PART, leader, part, onAnswer, mayRepeat);
     return () => {
       if (!isAnswered) broker.peers.tell(HURRY, leader, id);
     };
@@ -176,10 +193,14 @@ export class Peers {
     assert(route !== undefined, 'both shards offer the same');
     const { from } = call;
     const id = `${from} ${partId}`;
+    const { broker } = this.#context;
+    // After a broken link the same part may be open again, for another call.
+    const close = (): boolean => this.#open.get(id)?.client === client && this.#open.delete(id);
     const refuse = (): void => {
-      if (this.#open.delete(id)) call.answer(null);
+      if (close()) call.answer(null);
     };
-    const client = new PeerClient(said, refuse);
+    const confirmed = broker.peers.isClustered ? new ConfirmedResponse(broker, call.log, key) : null;
+    const client: PeerClient = new PeerClient(said, refuse);
     const exchange: Exchange<Response> = {
       ...{ kafka: this.#context, client, version, clientId, isKept: false, answerNothing: () => {}, onHurry: () => {} },
       answer: (response) => {
@@ -194,19 +215,28 @@ export class Peers {
           this.#onExcess(client, error.message);
           return;
         }
-        if (this.#open.delete(id)) call.answerInPieces(writer.parts());
+        if (!close()) return;
+        if (confirmed === null) call.answerInPieces(writer.parts());
+        else confirmed.send(writer.parts(), writer.hasError, (pieces) => call.answerInPieces(pieces));
       },
     };
     this.#open.set(id, { from, client, exchange });
     const asked = readOrNull(request, (reader) => route.api.readRequest(reader, version));
     if (asked === null) refuse();
+    else if (confirmed !== null && NEEDS_ALL_TOPICS.includes(key))
+      broker.streamChanges.whenActive(() => client.isClosing || route.serve(asked, exchange));
     else route.serve(asked, exchange);
   }
 
-  #placesFor({ tenantName }: Client): Places {
-    const { broker, topics } = this.#context;
+  #placesFor({ tenantName, listener }: Client): Places {
+    const { broker, topics, node } = this.#context;
+    const leadersWhere = (isMeant: (placement: Placement, self: number) => boolean): readonly Leader[] => {
+      const { self, placementOf } = node.clusterFor(listener);
+      return broker.peers.leaders.filter((group) => isMeant(placementOf(group), self)).map((group) => this.#leaderOf(group));
+    };
     return {
-      all: this.#allLeaders,
+      listedHere: () => leadersWhere(({ listedBy }, self) => listedBy === self),
+      withCopyHere: () => leadersWhere(({ replicas }, self) => replicas.includes(self)),
       ofGroup: (groupId) => this.#leaderOf(homeOf(broker.journal, sessionKey(tenantName, groupId))),
       ofPartition: ({ name, topicId }, partition) => {
         const topic = name === null || name === '' ? topics.findById(tenantName, topicId) : topics.find(tenantName, name);

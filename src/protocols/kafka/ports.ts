@@ -1,6 +1,6 @@
 import type { LogTarget } from '../../broker/model.js';
 import type { StreamTopics } from '../../broker/publish/ports.js';
-import type { PartitionSettings } from '../../journal/ports.js';
+import type { GroupId, PartitionSettings } from '../../journal/ports.js';
 import type { CatalogueCommand, CatalogueReader } from '../../metadata/ports.js';
 
 /** Where no topic is named by its id. */
@@ -96,6 +96,37 @@ export interface KafkaAddress {
   readonly port: number;
 }
 
+export interface KafkaBroker extends KafkaAddress {
+  readonly nodeId: number;
+  readonly rack: string | null;
+}
+
+/** Where the partitions and coordinators of one log group are. */
+export interface Placement {
+  /** The broker that clients should ask. Any other would serve them too, by passing their requests on. */
+  readonly leader: number;
+  /** The one broker that lists its consumer groups and transactions. All brokers name the same, which they may not do for `leader`. */
+  readonly listedBy: number;
+  readonly replicas: readonly number[];
+  readonly inSync: readonly number[];
+  readonly offline: readonly number[];
+}
+
+export interface KafkaCluster {
+  readonly self: number;
+  /** The live brokers by rising id, including this one. The first counts as the controller. */
+  readonly brokers: readonly KafkaBroker[];
+  /** All nodes, including those that are down or take no clients. */
+  readonly nodes: readonly number[];
+  /** The number of copies of every partition. */
+  readonly replicationFactor: number;
+  /** So many copies have a record before it is acknowledged, whatever a topic's `min.insync.replicas` says. Null outside a cluster. */
+  readonly inSyncMin: number | null;
+  /** Outside a cluster all groups have this placement, which saves finding the group. */
+  readonly placementOfAll: Placement | null;
+  placementOf(group: GroupId): Placement;
+}
+
 /** The `kafka.*` settings that are not about listeners. */
 export interface KafkaNodeSettings {
   readonly autoCreatesTopics: boolean;
@@ -109,8 +140,8 @@ export interface KafkaNode {
   readonly clusterId: string;
   /** The settings in force. They can change while the node runs, so read them for each request. */
   readonly settings: KafkaNodeSettings;
-  /** @param listener the tag of the one by which the client came: it can reach that. */
-  addressOf(listener: number): KafkaAddress;
-  /** Likewise, as Kafka's `advertised.listeners` has it: `PLAINTEXT://127.0.0.1:9092`. */
-  advertisedOf(listener: number): string;
+  /** The cluster as it is now. @param listener the tag of the one by which the client came: it can reach those of that name. */
+  clusterFor(listener: number): KafkaCluster;
+  /** The security protocol of a listener, as Kafka's `advertised.listeners` has it. */
+  protocolOf(listener: number): 'PLAINTEXT' | 'SSL';
 }

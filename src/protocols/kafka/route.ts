@@ -38,7 +38,10 @@ export const HERE: Leader = -1;
 
 /** Says which leader has what a request is about. */
 export interface Places {
-  readonly all: readonly Leader[];
+  /** Those whose groups and transactions this broker lists. Clients ask every broker, and join the lists. */
+  listedHere(): readonly Leader[];
+  /** Those whose groups have a copy on this node. */
+  withCopyHere(): readonly Leader[];
   ofGroup(groupId: string): Leader;
   /** `HERE` if there is no such partition. */
   ofPartition(topic: { readonly name: string | null; readonly topicId: string }, partition: number): Leader;

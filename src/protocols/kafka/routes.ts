@@ -40,7 +40,7 @@ export class Routes {
   readonly #transactions: TransactionCoordinator;
   readonly #offered: ReadonlyMap<number, Route>;
   readonly #peers: Peers;
-  /** There is one shard. */
+  /** This shard leads all log groups. */
   readonly #isAlone: boolean;
 
   /** @param welcome a step of a login has ended. @param onExcess closes a client whose response is over its budget. */
@@ -93,7 +93,7 @@ export class Routes {
     this.#offered = new Map(routes.map((route) => [route.api.definition.key, route]));
     // Shards ask each other for more than clients are offered.
     this.#peers = new Peers(context, new Map([...routes, this.#fetches.route].map((each) => [each.api.definition.key, each])), onExcess);
-    this.#isAlone = broker.peers.fronts.length === 1;
+    this.#isAlone = broker.peers.leaders.every((group) => broker.peers.isLedHere(group));
   }
 
   /** Null: it is not offered. */
@@ -112,8 +112,9 @@ export class Routes {
 
   /** @param hasClients a Kafka client has connected to this shard. */
   onTick(hasClients: boolean): void {
-    const { clock, nowMs: epochMs } = this.#context.broker;
-    this.#transactions.onTick(epochMs); // Whether anybody is connected or not: what is left open keeps readers of every protocol waiting.
+    const { clock, peers, broker, nowMs: epochMs } = this.#context.broker;
+    // Whether anybody is connected or not: what is left open keeps readers of every protocol waiting. A new leader may lack topics at first.
+    if (!peers.isClustered || broker.filters.versions.hasActive) this.#transactions.onTick(epochMs);
     if (!hasClients && !this.#peers.wereAsked && !this.#coordinator.hasGroups) return;
     this.#fetches.onTick(clock.monotonicMs());
     this.#coordinator.onTick();

@@ -1,11 +1,11 @@
 import type { AuthExchange, ExchangeStep } from '../../auth/ports.js';
-import type { Cause } from '../../broker/cause.js';
+import { CAUSE, type Cause } from '../../broker/cause.js';
 import { Connection } from '../../broker/clients/connection.js';
 import type { PendingRun } from '../../broker/clients/pending-runs.js';
 import type { Stranger } from '../../broker/observe/turned-away.js';
 import type { ConnectionId } from '../../transport/ports.js';
 import { acknowledgeRun, answerRun, refusePending } from './acknowledge.js';
-import { endConnection } from './close.js';
+import { endConnection, refuseConnect } from './close.js';
 import { REASON } from './constants.js';
 import type { MqttContext } from './context.js';
 import { reasonForCause } from './errors.js';
@@ -66,7 +66,9 @@ export class MqttConnection extends Connection {
   }
 
   end(cause: Cause, sentence: string): void {
-    endConnection(this.#context, this, reasonForCause(cause), sentence);
+    if (cause !== CAUSE.unavailable || this.phase === 'connected') endConnection(this.#context, this, reasonForCause(cause), sentence);
+    // A client that has not sent its CONNECT yet is refused when it does.
+    else if (this.phase !== 'waiting') refuseConnect(this.#context, this, REASON.serverUnavailable, sentence);
   }
 
   acceptRun(isUnheard: boolean): void {

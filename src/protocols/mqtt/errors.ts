@@ -16,6 +16,7 @@ const REASON_BY_CAUSE = {
   administrative: REASON.administrativeAction,
   credentialsExpired: REASON.maximumConnectTime,
   storageFull: REASON.quotaExceeded,
+  unavailable: REASON.serverShuttingDown, // DISCONNECT does not allow 0x88, Server unavailable.
 } as const satisfies Record<keyof typeof CAUSE, number>;
 
 const REASONS: readonly number[] = Object.entries(CAUSE)

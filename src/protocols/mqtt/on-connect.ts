@@ -97,6 +97,8 @@ export function onConnect(context: MqttContext, connection: MqttConnection, pack
 
 /** Why nobody is let in now; null: clients are. */
 function excuseOf(context: MqttContext): Refusal | null {
+  const { unavailable } = context.shard;
+  if (unavailable !== null) return { reasonCode: REASON.serverUnavailable, sentence: unavailable };
   if (context.shard.overload.level >= SHED.connections) return { reasonCode: REASON.serverBusy, sentence: 'the server is overloaded' };
   if (context.isDraining) return { reasonCode: REASON.serverShuttingDown, sentence: 'the server is shutting down' };
   return null;

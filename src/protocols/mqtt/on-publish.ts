@@ -91,7 +91,7 @@ function refuseQos2(context: MqttContext, connection: MqttConnection, session: M
     else {
       answerRun(context, connection, reasonCode);
       // An earlier process may have taken it, and the log knows.
-      if (durable !== null && isDuplicate(bytes, position)) releaseReceived(context.shard, durable, packetId, () => {});
+      if (durable !== null && isDuplicate(bytes, position)) releaseReceived(context.shard, session, durable, packetId, () => {});
     }
     position += length;
   }

@@ -72,6 +72,7 @@ const OLDER_CHANGES: ReadonlySet<string> = new Set([
   'cluster-join',
   'cluster-leave',
   'cluster-transfer',
+  'cluster-unite',
 ]);
 
 /** A question of an operator, as far as the audit log looks at it. */

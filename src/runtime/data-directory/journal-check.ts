@@ -22,14 +22,18 @@ export interface LaneCheck {
 }
 
 const LANE = /^lane-(\d+)$/;
-const SHAPE: z.ZodType<{ readonly groupLanes: number }, unknown> = z.object({ groupLanes: z.int().max(2 ** 14) });
+const SHAPE: z.ZodType<{ readonly groupLanes: number; readonly member?: unknown }, unknown> = z.object({
+  groupLanes: z.int().max(2 ** 14),
+  member: z.unknown().optional(),
+});
 
 /** The lanes that a data directory has or should have, in order. @throws BrokerError RMQ-1018. */
 export function lanesOnDisk(dataPath: string): string[] {
   const path = join(dataPath, 'journal');
   try {
     const names = readdirSync(path).filter((name) => LANE.test(name));
-    const expected = names.length === 0 ? 0 : (readJsonFile(join(path, 'shape.json'), SHAPE)?.groupLanes ?? 0);
+    const shape = names.length === 0 ? null : readJsonFile(join(path, 'shape.json'), SHAPE);
+    const expected = shape === null || shape.member !== undefined ? 0 : shape.groupLanes; // A member has copies of some lanes only.
     for (let lane = 0; lane < expected; lane += 1) if (!names.includes(`lane-${lane}`)) names.push(`lane-${lane}`);
     return names.sort((a, b) => Number(LANE.exec(a)?.[1]) - Number(LANE.exec(b)?.[1]));
   } catch (error) {

@@ -21,26 +21,59 @@ const LANE = /^lane-\d+$/;
 
 /** See src/ARCHITECTURE.md. */
 const FORMAT = 9;
+/** Format 9 with the Raft logs of a cluster. Only a member has it, so an older version still opens the directory of a node that is alone. */
+const FORMAT_OF_MEMBER = 10;
 const FORMAT_WITH_LANE_GROUPS = 8;
 /** The first that said its number. */
 const FORMAT_SAID_FIRST = 7;
 
 const COUNT = z.int().min(1);
-const SHAPE = z.strictObject({
-  format: z.int().min(FORMAT_SAID_FIRST).max(FORMAT).optional(),
-  groups: COUNT,
-  groupLanes: COUNT,
-  lanes: COUNT,
-});
+const SHAPE = z
+  .strictObject({
+    format: z.int().min(FORMAT_SAID_FIRST).max(FORMAT_OF_MEMBER).optional(),
+    groups: COUNT,
+    groupLanes: COUNT,
+    lanes: COUNT,
+    member: z.strictObject({ cluster: z.string(), node: z.string() }).optional(),
+  })
+  .refine(({ format, member }) => (format === FORMAT_OF_MEMBER) === (member !== undefined));
+
+/** The id of the cluster whose copies a journal has, and the UUID of the node in it. */
+export interface MemberMark {
+  readonly cluster: string;
+  readonly node: string;
+}
+
+/** @returns null if the directory has no shape yet. @throws BrokerError RMQ-1018. */
+export function readShape(dataPath: string): (JournalShape & { readonly member?: MemberMark | undefined }) | null {
+  return readJsonFile(pathOf(dataPath), SHAPE);
+}
+
+/** The shape of a new journal. */
+export function shapeOfSettings({ journal, runtime }: Settings): JournalShape {
+  return { groups: journal.groups, groupLanes: runtime.shards, lanes: runtime.shards };
+}
+
+/** @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk. */
+export function markMember(dataPath: string, shape: JournalShape, member: MemberMark): void {
+  writeShape(dataPath, FORMAT_OF_MEMBER, { ...shape, member });
+}
+
+/** @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk. */
+export function markAlone(dataPath: string, shape: JournalShape): void {
+  writeShape(dataPath, FORMAT, shape);
+}
 
 /**
  * Reads the shape of the journal in the data directory, or makes it, and brings it up to the settings. A directory of an older format is
- * marked as format 8 until `migrateJournal` has converted it.
+ * marked as format 8 until `migrateJournal` has converted it. The shape of a member is the cluster's, and stays as it is.
  * @param legacy what streams.json says, of a directory that has no shape.json yet. @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk.
  */
-export function openShape({ data_path, journal, runtime }: Settings, legacy: JournalShape | null): JournalShape {
+export function openShape(settings: Settings, legacy: JournalShape | null): JournalShape {
+  const { data_path, runtime } = settings;
   const stored = readJsonFile(pathOf(data_path), SHAPE);
-  const { groups, groupLanes, lanes } = stored ?? legacy ?? { groups: journal.groups, groupLanes: runtime.shards, lanes: runtime.shards };
+  const { groups, groupLanes, lanes } = stored ?? legacy ?? shapeOfSettings(settings);
+  if (stored?.member !== undefined) return { groups, groupLanes, lanes };
   const shape = { groups, groupLanes, lanes: Math.max(lanes, runtime.shards) };
   const isOld = stored === null ? legacy !== null && hasLanes(data_path) : stored.format !== FORMAT;
   const format = isOld ? FORMAT_WITH_LANE_GROUPS : FORMAT;
@@ -50,7 +83,7 @@ export function openShape({ data_path, journal, runtime }: Settings, legacy: Jou
 
 /** Converts a directory of an older format. No shard may have started. @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk. */
 export async function migrateJournal({ data_path, journal }: Settings, shape: JournalShape, log: Logger): Promise<void> {
-  if (readJsonFile(pathOf(data_path), SHAPE)?.format === FORMAT) return;
+  if ((readJsonFile(pathOf(data_path), SHAPE)?.format ?? 0) >= FORMAT) return;
   const { migrateLanes, openLaneStore } = await import('./lane-migration.js');
   await migrateLanes({
     shape,
@@ -65,7 +98,7 @@ function pathOf(dataPath: string): string {
   return join(dataPath, 'journal', FILE);
 }
 
-function writeShape(dataPath: string, format: number, shape: JournalShape): void {
+function writeShape(dataPath: string, format: number, shape: JournalShape & { readonly member?: MemberMark }): void {
   try {
     writeJsonFile(pathOf(dataPath), { format, ...shape });
   } catch (error) {

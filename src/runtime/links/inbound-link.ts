@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.js';
 import type { BufferPool } from '../../base/buffer-pool.js';
-import { type AppendRequest, type ForwardedRun, NO_GROUP, NO_PUBLISHER, NOT_LOGGED } from '../../broker/ports.js';
+import type { AppendRequest, ForwardedRun } from '../../broker/ports.js';
 import type { Appended } from '../../broker/publish/appended.js';
 import { NO_RECORD, RingConsumer } from '../../ring/ring-consumer.js';
 import type { SpaceId } from '../../transport/ports.js';
@@ -8,33 +8,14 @@ import { isLater, kindOf, type SendStamps } from './causal-order.js';
 import {
   ACCEPTED_HEAD_BYTES,
   ACCEPTED_TAG,
-  APPEND_IS_FOR_OWN,
-  APPEND_OWN,
-  APPEND_PARTITION,
-  APPEND_SESSION,
-  APPEND_STREAM,
-  APPEND_TICKET,
   ENVELOPE,
   ENVELOPE_BYTES_MAX,
   HEAD_BYTES,
-  HEAD_COUNT,
-  HEAD_GENERATION,
-  HEAD_ORDER,
-  HEAD_PUBLISHER,
-  HEAD_PUBLISHER_HASH,
-  HEAD_TENANT,
-  HEAD_TOPIC,
-  HEAD_VERSION,
-  longAt,
   PART_HEAD_BYTES,
   PART_TOTAL,
   PART_TYPE,
-  RUN_LOG_GROUP,
-  RUN_SEQUENCE,
-  RUN_SHARED_GROUP,
-  shiftOfHead,
-  versionOfHead,
 } from './envelope.js';
+import { HeadReader } from './heads.js';
 
 /** Makes memory addressable in the transport's commands. */
 export interface Spaces {
@@ -77,8 +58,7 @@ export class InboundLink {
   #assembly: Assembly | null = null;
   /** Spaces of assembled runs, until `release`. */
   readonly #passing: SpaceId[] = [];
-  readonly #run: ForwardedRun = { ...newFrames(), sharedGroup: NO_GROUP, logGroup: NOT_LOGGED, sequence: 0 };
-  readonly #request: AppendRequest = { ...newFrames(), ticket: 0, stream: 0, partition: 0, session: 0, own: 0, isForOwn: false };
+  readonly #heads = new HeadReader();
 
   constructor(peer: number, memory: SharedArrayBuffer, spaces: Spaces, sink: EnvelopeSink) {
     this.peer = peer;
@@ -168,39 +148,8 @@ export class InboundLink {
   }
 
   #dispatchFrames(type: number, words: Int32Array, offset: number, length: number, space: SpaceId, bytes: Uint8Array): void {
-    assert(length >= HEAD_BYTES, 'frames have a head');
-    const word = offset >> 2;
-    const versionWord = words[word + HEAD_VERSION];
-    const head = HEAD_BYTES + shiftOfHead(versionWord);
-    const target = type === ENVELOPE.run ? this.#run : this.#request;
-    target.topic = words[word + HEAD_TOPIC];
-    target.generation = words[word + HEAD_GENERATION];
-    target.count = words[word + HEAD_COUNT];
-    target.version = versionOfHead(versionWord);
-    target.publisher = words[word + HEAD_PUBLISHER];
-    target.publisherHash = words[word + HEAD_PUBLISHER_HASH];
-    target.tenant = words[word + HEAD_TENANT];
-    target.orderUs = longAt(words, word + HEAD_ORDER);
-    target.space = space;
-    target.bytes = bytes;
-    target.offset = offset + head;
-    target.length = length - head;
-    if (type === ENVELOPE.run) {
-      const run = this.#run;
-      run.sharedGroup = words[word + RUN_SHARED_GROUP];
-      run.logGroup = words[word + RUN_LOG_GROUP];
-      run.sequence = longAt(words, word + RUN_SEQUENCE);
-      this.#sink.onRun(this.peer, run);
-      return;
-    }
-    const request = this.#request;
-    request.ticket = words[word + APPEND_TICKET];
-    request.stream = words[word + APPEND_STREAM];
-    request.partition = words[word + APPEND_PARTITION];
-    request.session = longAt(words, word + APPEND_SESSION);
-    request.own = longAt(words, word + APPEND_OWN);
-    request.isForOwn = words[word + APPEND_IS_FOR_OWN] === 1;
-    this.#sink.onAppend(this.peer, request);
+    if (type === ENVELOPE.run) this.#sink.onRun(this.peer, this.#heads.readRun(words, offset, length, space, bytes));
+    else this.#sink.onAppend(this.peer, this.#heads.readAppend(words, offset, length, space, bytes));
   }
 
   /**
@@ -245,21 +194,4 @@ export class InboundLink {
     const { bytes } = assembly;
     this.#dispatchFrames(assembly.type, new Int32Array(bytes.buffer, 0, HEAD_BYTES / 4), 0, bytes.length, space, bytes);
   }
-}
-
-function newFrames(): Pick<ForwardedRun, keyof ForwardedRun & keyof AppendRequest> {
-  return {
-    topic: 0,
-    generation: 0,
-    version: 4,
-    count: 0,
-    publisher: NO_PUBLISHER,
-    publisherHash: 0,
-    tenant: 0,
-    orderUs: 0,
-    space: 0,
-    bytes: new Uint8Array(0),
-    offset: 0,
-    length: 0,
-  };
 }

@@ -2,40 +2,17 @@ import { assert } from '../../base/assert.js';
 import { BufferPool } from '../../base/buffer-pool.js';
 import type { ShardId } from '../../broker/model.js';
 import type { PeerMessage } from '../../broker/peer-messages.js';
-import { type AppendRequest, type ForwardedRun, NOT_LOGGED, type PeerLinks, type RunLinks } from '../../broker/ports.js';
+import { type AppendRequest, type ForwardedRun, NOT_LOGGED } from '../../broker/ports.js';
 import { APPENDED, type Appended } from '../../broker/publish/appended.js';
 import { type CellWaits, ringDoorbell } from '../../ring/doorbell.js';
 import { NO_RECORD } from '../../ring/ring-consumer.js';
 import type { ThreadCells } from '../threads/thread-cells.js';
 import { isLater, SendStamps } from './causal-order.js';
-import {
-  APPEND_IS_FOR_OWN,
-  APPEND_OWN,
-  APPEND_PARTITION,
-  APPEND_SESSION,
-  APPEND_STREAM,
-  APPEND_TICKET,
-  decodeControl,
-  ENVELOPE,
-  encodeControl,
-  HEAD_COUNT,
-  HEAD_GENERATION,
-  HEAD_ORDER,
-  HEAD_PUBLISHER,
-  HEAD_PUBLISHER_HASH,
-  HEAD_TENANT,
-  HEAD_TOPIC,
-  HEAD_VERSION,
-  HEAD_WORDS,
-  headVersionWord,
-  isBulk,
-  RUN_LOG_GROUP,
-  RUN_SEQUENCE,
-  RUN_SHARED_GROUP,
-  setLong,
-} from './envelope.js';
+import { decodeControl, ENVELOPE, encodeControl, HEAD_WORDS, isBulk } from './envelope.js';
+import { writeAppendHead, writeRunHead } from './heads.js';
 import { type EnvelopeSink, InboundLink, type Spaces } from './inbound-link.js';
 import { LINK_LIMITS_DEFAULT, type LinkLimits, OutboundLink } from './outbound-link.js';
+import type { ShardLinks } from './ports.js';
 
 /** `peer` of what main sends. */
 export const FROM_MAIN = -1;
@@ -70,9 +47,10 @@ const RECEIVE_BYTES_MAX = 1024 * 1024;
  * The turn: `receive` hands out what came in, the transport submits, `release` gives the space back, `flush` wakes the peers
  * that have something new, once each.
  */
-export class Links implements PeerLinks, RunLinks {
+export class Links implements ShardLinks {
   readonly self: ShardId;
   readonly shardCount: number;
+  readonly members: readonly ShardId[];
   onMessage: (from: ShardId, message: PeerMessage) => void = unset;
   onPeerReplaced: (peer: ShardId) => void = unset;
   onLinkRelieved: (to: ShardId) => void = unset;
@@ -109,6 +87,7 @@ export class Links implements PeerLinks, RunLinks {
   constructor(options: LinksOptions) {
     this.self = options.self;
     this.shardCount = options.peers.length;
+    this.members = options.peers.map((_, shard) => shard);
     this.#options = options;
     this.#stamps = new SendStamps(options.cells);
     this.#isHeldBack = new Uint8Array(this.shardCount);
@@ -154,10 +133,7 @@ export class Links implements PeerLinks, RunLinks {
   }
 
   forward(to: ShardId, run: ForwardedRun): boolean {
-    const head = this.#fillHead(run);
-    head[RUN_SHARED_GROUP] = run.sharedGroup;
-    head[RUN_LOG_GROUP] = run.logGroup;
-    setLong(head, RUN_SEQUENCE, run.sequence);
+    writeRunHead(this.#head, run);
     const link = this.#outboundTo(to);
     const dropped = link.droppedMessages;
     const isFree = this.#sendFrames(to, ENVELOPE.run, run);
@@ -171,13 +147,7 @@ export class Links implements PeerLinks, RunLinks {
   }
 
   append(to: ShardId, request: AppendRequest): boolean {
-    const head = this.#fillHead(request);
-    head[APPEND_TICKET] = request.ticket;
-    head[APPEND_STREAM] = request.stream;
-    head[APPEND_PARTITION] = request.partition;
-    setLong(head, APPEND_SESSION, request.session);
-    setLong(head, APPEND_OWN, request.own);
-    head[APPEND_IS_FOR_OWN] = request.isForOwn ? 1 : 0;
+    writeAppendHead(this.#head, request);
     const link = this.#outboundTo(to);
     const dropped = link.droppedMessages;
     const isFree = this.#sendFrames(to, ENVELOPE.append, request);
@@ -291,19 +261,6 @@ export class Links implements PeerLinks, RunLinks {
   #wake(peer: ShardId): void {
     const { cells, waits } = this.#options;
     if (ringDoorbell(cells.cells, cells.doorbellOf(peer), waits)) this.traffic.wakeUps += 1;
-  }
-
-  #fillHead(frames: ForwardedRun | AppendRequest): Int32Array {
-    const head = this.#head;
-    head[HEAD_TOPIC] = frames.topic;
-    head[HEAD_GENERATION] = frames.generation;
-    head[HEAD_COUNT] = frames.count;
-    head[HEAD_VERSION] = headVersionWord(frames.version, 0);
-    head[HEAD_PUBLISHER] = frames.publisher;
-    head[HEAD_PUBLISHER_HASH] = frames.publisherHash;
-    head[HEAD_TENANT] = frames.tenant;
-    setLong(head, HEAD_ORDER, frames.orderUs);
-    return head;
   }
 
   #sendFrames(to: ShardId, type: number, frames: ForwardedRun | AppendRequest): boolean {

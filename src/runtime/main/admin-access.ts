@@ -22,6 +22,7 @@ import type { NodeWatch } from '../watch/node-watch.js';
 import { buildInfo, leaderCheck, NONE, one, processSamples, raftSamples } from '../watch/process-samples.js';
 import { alarmSamples, diskSamples } from '../watch/watch-samples.js';
 import type { AuthSupervisor } from './auth-supervisor.js';
+import type { Membership } from './membership.js';
 import type { MetadataLink } from './metadata-link.js';
 import type { SettingsInForce } from './settings-in-force.js';
 import type { Supervisor } from './supervisor.js';
@@ -39,6 +40,7 @@ export interface NodeFacts {
   readonly dealer: Dealer;
   readonly descriptors: DescriptorWatch;
   readonly metadata: MetadataLink;
+  readonly membership: Pick<Membership, 'checks'>;
   readonly auth: AuthSupervisor;
   readonly listeners: Listeners;
   readonly answers: NodeAnswers;
@@ -89,7 +91,9 @@ function sum({ counters: { transports } }: NodeFacts, counter: number): number {
 }
 
 /** What `/health` and `robust-server status` look at. */
-export function checksOf(node: Pick<NodeFacts, 'counters' | 'supervisor' | 'descriptors' | 'settings' | 'metadata'>): HealthCheck[] {
+export function checksOf(
+  node: Pick<NodeFacts, 'counters' | 'supervisor' | 'descriptors' | 'settings' | 'metadata' | 'membership'>,
+): HealthCheck[] {
   const down = node.counters.metrics.flatMap((_, shard) => (node.supervisor.isServing(shard) ? [] : [shard]));
   const full = node.counters.metrics.flatMap(({ counts }, shard) => (counts[COUNT.journalFull] === 1 ? [shard] : []));
   const isShort = node.descriptors.isShort;
@@ -114,6 +118,7 @@ export function checksOf(node: Pick<NodeFacts, 'counters' | 'supervisor' | 'desc
       sentence: isShort ? 'no file descriptors are left; new connections have to wait' : 'file descriptors are available',
     },
     leaderCheck(node.metadata.status),
+    ...node.membership.checks(),
   ];
 }
 
@@ -169,6 +174,7 @@ function samplesOf(node: NodeFacts): NodeSample[] {
     one('robustmq_shard_restarts_total', 'counter', 'Shards that were restarted after a crash or hang', node.supervisor.restarts),
     alarmSamples(node.watch.alarms.active),
     ...diskSamples(node.watch.disk),
+    ...node.watch.clusterSamples(),
     ...raftSamples(node.metadata.status),
     ...authSamples(node.auth.status, node.auth.passwords),
     ...certificateSamples(node.listeners.certificates.expiries),

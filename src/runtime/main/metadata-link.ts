@@ -6,6 +6,7 @@ import { PRODUCT_VERSION } from '../../base/version.js';
 import type { Command, CommandOutcome } from '../../metadata/catalogue/commands.js';
 import type { MqttCall } from '../../metadata/grpc/ports.js';
 import type { NodeStatus } from '../../metadata/node-status.js';
+import type { NodeIdentity } from '../../metadata/store/identity.js';
 import type { WitnessedChange } from '../audit/audited-changes.js';
 import type { ClusterQuestion, MetadataHandOver, MetadataNotice, MetadataOrder, MqttWord, ProposeAnswer } from '../metadata/orders.js';
 import { type SpawnMetadata, spawnMetadata } from '../metadata/spawn.js';
@@ -50,7 +51,10 @@ export class MetadataLink {
   /** The whole catalogue has come once. */
   hasFull = false;
   status: NodeStatus | null = null;
-  nodeId = 0;
+  /** Null until the thread serves. It changes when the node joins a cluster or begins anew. */
+  identity: NodeIdentity | null = null;
+  /** The thread serves, and `identity` may have changed. */
+  onServing: () => void = () => {};
   #grpcPort = 0;
   readonly #handOver: MetadataHandOver;
   readonly #log: Logger;
@@ -90,6 +94,11 @@ export class MetadataLink {
     });
     this.#ready.catch(() => {}); // The start of the node looks at it later.
     this.#thread.start();
+  }
+
+  /** 0 until the thread serves. */
+  get nodeId(): number {
+    return this.identity?.nodeId ?? 0;
   }
 
   /** host:port of the control plane; empty: it is disabled. */
@@ -159,10 +168,11 @@ export class MetadataLink {
         this.onDelta(notice.bytes);
         return;
       case 'serving':
-        this.nodeId = notice.nodeId;
+        this.identity = notice.identity;
         this.#grpcPort = notice.port;
         this.#hasServed = true;
         this.#thread.becomeServing();
+        this.onServing();
         this.#resolveReady();
         return;
       case 'outcome':

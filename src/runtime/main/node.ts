@@ -3,7 +3,7 @@ import type { ShardId } from '../../broker/model.js';
 import type { SettingsThread } from '../../settings/live-settings.js';
 import type { Settings } from '../../settings/schema.js';
 import type { SettingOrigins } from '../../settings/setting-rows.js';
-import { hasLanes, migrateJournal, openShape } from '../data-directory/journal-shape.js';
+import { hasLanes, migrateJournal, openShape, readShape, shapeOfSettings } from '../data-directory/journal-shape.js';
 import { readLegacyStreams, setLegacyStreamsAside } from '../data-directory/legacy-streams.js';
 import { dashboardLink, dashboardUrl } from '../listeners/dashboard-link.js';
 import { withConnectionsThatFit } from '../listeners/descriptor-share.js';
@@ -171,11 +171,12 @@ export class RunningNode {
   }
 
   async #startThreads(): Promise<void> {
-    const { shards, supervisor, metadata, auth } = this.#parts;
+    const { shards, supervisor, metadata, membership, auth } = this.#parts;
     await shards.start();
     await auth.ready();
     supervisor.onFatal = (error) => this.onFatal(error);
     metadata.onFatal = (error) => this.onFatal(error);
+    membership.hub.onFatal = (error) => this.onFatal(error);
   }
 
   get #facts(): NodeFacts {
@@ -187,13 +188,14 @@ export class RunningNode {
   }
 
   #tick(): void {
-    const { listeners, cells, log, shards, auth, watch, settings } = this.#parts;
+    const { listeners, cells, log, shards, auth, watch, settings, membership } = this.#parts;
     this.#ticks += 1;
     if (this.#ticks % LOOK_TICKS === 0) listeners.certificates.look(Date.now());
     this.#memory.onTick(watch.numbers.rates.messagesIn, memoryMaxBytes(settings.inForce));
     cells.logLevel = levelIndexOf(log);
     this.#watchDescriptors();
     shards.tick();
+    membership.tick();
     auth.tick();
     watch.tick();
   }
@@ -216,9 +218,12 @@ async function open(given: Settings, log: Logger): Promise<OpenedParts> {
   cells.logLevel = levelIndexOf(log);
   const hasJournal = hasLanes(settings.data_path);
   const legacy = readLegacyStreams(settings.data_path);
-  const shape = openShape(settings, legacy?.shape ?? null);
-  await migrateJournal(settings, shape, log);
-  const metadata = new MetadataLink({ settings, cells: cells.memory, shape, hasJournal, legacy }, log);
+  const keepsJournal = hasJournal || settings.roles.includes('journal');
+  const shape = keepsJournal ? openShape(settings, legacy?.shape ?? null) : shapeOfSettings(settings);
+  if (keepsJournal) await migrateJournal(settings, shape, log);
+  // The catalogue has the shapes of separate brokers. That of a member is in the record of its cluster.
+  const isSeparate = hasJournal ? readShape(settings.data_path)?.member === undefined : keepsJournal && settings.metadata.peers.length < 2;
+  const metadata = new MetadataLink({ settings, cells: cells.memory, shape: isSeparate ? shape : null, hasJournal, legacy }, log);
   try {
     const listeners = await Listeners.open(settings, transportKind, log);
     const inForce = new SettingsInForce(settings, given.mqtt.connections_max);

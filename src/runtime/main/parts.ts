@@ -9,11 +9,12 @@ import { HTTP_TAG } from '../../settings/listeners.js';
 import type { Settings } from '../../settings/schema.js';
 import { AuditTrail } from '../audit/audit-trail.js';
 import { spawnAuth } from '../auth/spawn.js';
+import { holdingsOfShards } from '../formation/holdings.js';
 import { dashboardLink } from '../listeners/dashboard-link.js';
 import { Dealer } from '../listeners/dealer.js';
 import { DescriptorWatch } from '../listeners/descriptor-watch.js';
 import type { Listeners } from '../listeners/listeners.js';
-import { Enquiries } from '../operators/enquiries.js';
+import { ANSWER_MS_MAX, Enquiries } from '../operators/enquiries.js';
 import { NodeAnswers } from '../operators/node-answers.js';
 import { OperatorAccounts } from '../operators/operator-accounts.js';
 import { SignInLinks } from '../operators/sign-in-links.js';
@@ -25,6 +26,7 @@ import { NodeWatch } from '../watch/node-watch.js';
 import { aboutNode } from './about-node.js';
 import { AuthSupervisor } from './auth-supervisor.js';
 import { FlappingBans } from './flapping-bans.js';
+import { Membership } from './membership.js';
 import type { MetadataLink } from './metadata-link.js';
 import type { SettingsInForce } from './settings-in-force.js';
 import { ShardSet } from './shard-set.js';
@@ -53,6 +55,7 @@ export interface OpenedParts {
 /** What the main thread of a node is made of, built and wired, and not yet running. */
 export interface NodeParts extends OpenedParts {
   readonly shards: ShardSet;
+  readonly membership: Membership;
   readonly counters: ShardCounters;
   readonly supervisor: Supervisor;
   readonly auth: AuthSupervisor;
@@ -74,7 +77,16 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
   const clock = new SystemClock();
   const inForce = (): Settings => settings.inForce;
   const propose: Propose = (commands) => metadata.propose(commands);
-  const shards = new ShardSet({
+  const membership: Membership = new Membership({
+    settings: inForce,
+    metadata,
+    cluster: () => shards.cluster,
+    areShardsServing: () => shards.supervisor.areAllServing,
+    holdings: () => holdingsOfShards(enquiries, shardCount),
+    clock,
+    log,
+  });
+  const shards: ShardSet = new ShardSet({
     settings: inForce,
     transportKind,
     cells,
@@ -83,6 +95,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     listeners: () => listeners.handOver(),
     audit: { onChanged: (changes) => audit.onChanged(changes) },
     spawn: spawnShard,
+    membership,
     clock,
     clockAnchor: anchorClock(),
     random: new SystemRandom(),
@@ -90,7 +103,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     log,
     ...watching,
   });
-  const { topology, counters, supervisor, catalogue } = shards;
+  const { topology, counters, supervisor, catalogue, cluster } = shards;
   const auth = new AuthSupervisor({
     handOver: { settings: inForce(), cells: cells.memory },
     spawn: spawnAuth,
@@ -109,6 +122,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     cells,
     counters,
     shards: supervisor,
+    cluster,
     descriptors,
     certificates: () => listeners.certificates.expiries,
     sources: () => auth.status?.sources ?? {},
@@ -120,20 +134,23 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     log,
     tell: (event, fields) => watch.events.onAudit(event, fields),
   });
-  const enquiries = new Enquiries(supervisor);
+  const enquiries: Enquiries = new Enquiries(supervisor, ANSWER_MS_MAX, cluster);
   const links = new SignInLinks(clock);
   const answers = new NodeAnswers({
     watch,
     dashboardLink: () => dashboardLink(listeners.http, links),
     shardCount,
-    shape,
+    get shape() {
+      return shards.shape;
+    },
     catalogue,
     enquiries,
+    cluster,
     reader: metadata.catalogue.reader,
     clock,
     about: () => aboutNode(parts),
     propose,
-    askCluster: (question) => metadata.ask(question),
+    askCluster: (question) => membership.commands.answer(question),
   });
   const dealer = new Dealer({
     cells,
@@ -145,6 +162,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
   const parts: NodeParts = {
     ...opened,
     shards,
+    membership,
     counters,
     supervisor,
     auth,
@@ -165,13 +183,16 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
 }
 
 /** What the metadata thread and the files of certificates say goes to the other threads. */
-function wireThreads({ metadata, listeners, supervisor, auth, audit, shards, dealer }: NodeParts): void {
+function wireThreads({ metadata, membership, listeners, supervisor, auth, audit, shards, dealer }: NodeParts): void {
   listeners.passTo((tag, descriptors, count) => dealer.deal(tag, descriptors, count));
   listeners.certificates.onChanged = (tag, material) => {
     if (tag === HTTP_TAG) listeners.secureHttp();
     else supervisor.postToAll({ kind: 'tls', tag, material });
   };
-  listeners.certificates.onPeersChanged = (files) => metadata.renew(files);
+  listeners.certificates.onPeersChanged = (files) => {
+    metadata.renew(files);
+    membership.hub.renew(files);
+  };
   metadata.onChanged = (changes) => audit.onChanged(changes);
   metadata.onFull = (chunks) => {
     shards.onFull(chunks);
@@ -200,9 +221,9 @@ function wireShards(parts: NodeParts): void {
     watch.onShardServing(shard);
     if (descriptors.isShort) supervisor.post(shard, { kind: 'pause-accepting' }); // It came after the others were told.
   };
-  shards.onShardDown = (shard) => {
+  shards.onShardDown = (shard, hasDied) => {
     enquiries.onShardDown(shard);
-    watch.onShardDown(shard);
+    if (hasDied) watch.onShardDown(shard);
     auth.onShardDown(shard);
     for (const listener of listeners.onShardDown(shard)) supervisor.postToAll({ kind: 'accept-from', listener });
     dealer.replace(shard, shards.topology.fromMainTo(shard));

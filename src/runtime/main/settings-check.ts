@@ -64,11 +64,12 @@ function faultsOfData(dataPath: string): WorldFault[] {
 }
 
 function faultsOfPorts(settings: Settings, running: number | null): WorldFault[] {
-  const { mqtt, grpc, http } = settings;
+  const { mqtt, grpc, cluster, http } = settings;
   const ports = listenersOf(settings)
     .filter(({ kind, isOptional }) => kind !== 'unix' && !isOptional)
     .map((listener) => ({ path: pathIn(mqtt, listener, 'port'), host: listener.host, port: listener.port }));
   if (grpc.enabled) ports.push({ path: 'grpc.port', host: grpc.host, port: grpc.port });
+  if (grpc.enabled && cluster.port !== 'auto') ports.push({ path: 'cluster.port', host: grpc.host, port: cluster.port });
   if (http.enabled) ports.push({ path: 'http.port', host: http.host, port: http.port });
   return ports.flatMap(({ path, host, port }): WorldFault[] => {
     if (!isOfThisMachine(host)) return [[path, `${path.replace(/port$/, 'host')} = "${host}" is not an address of this machine`]];

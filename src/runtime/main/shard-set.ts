@@ -1,3 +1,4 @@
+import type { MessagePort } from 'node:worker_threads';
 import type { ClockAnchor } from '../../base/arrival-clock.js';
 import type { Clock } from '../../base/clock.js';
 import type { EventLoop } from '../../base/event-loop.js';
@@ -7,11 +8,16 @@ import type { ShardId } from '../../broker/model.js';
 import type { JournalShape } from '../../journal/placement.js';
 import type { Settings } from '../../settings/schema.js';
 import type { AuditTrail } from '../audit/audit-trail.js';
+import { MainView } from '../cluster/main-view.js';
 import { brokerIdOf } from '../data-directory/broker-id.js';
+import type { ClusterPlan, Formation, NodeMode } from '../formation/ports.js';
+import { hubPortOf } from '../hub/message-port.js';
+import { MAIN_THREAD } from '../hub/packet.js';
+import type { Hub, HubPort } from '../hub/ports.js';
 import { Topology } from '../links/topology.js';
 import { type Propose, StreamCatalogue } from '../operators/stream-catalogue.js';
 import { memoryMaxBytes } from '../shard/memory-budgets.js';
-import type { ShardHandOver } from '../shard/orders.js';
+import type { ShardHandOver, ShardOrder } from '../shard/orders.js';
 import type { SpawnShard } from '../shard/spawn.js';
 import { ShardCounters } from '../threads/shard-counters.js';
 import type { ThreadCells } from '../threads/thread-cells.js';
@@ -29,8 +35,20 @@ const DRAIN_MS_MAX = 5000;
 /** A shard that was told to end and does not is ended. */
 const END_MS_MAX = 3000;
 
+/** A member's start waits so long for the leaders of all lanes, so that clients which come right after it are not refused. */
+const LANES_MS_MAX = 8000;
+const LOOK_MS = 10;
+const ALONE: NodeMode = { kind: 'alone' };
+
 /** What the shards need of the metadata thread. */
 export type ShardMetadata = Pick<MetadataLink, 'catalogue' | 'propose' | 'wantFull' | 'ready'>;
+
+export interface ClusterParts {
+  readonly formation: Formation;
+  readonly hub: Hub<MessagePort>;
+  /** The simulator's ports are no message ports. */
+  readonly openHubPort?: (port: MessagePort) => HubPort;
+}
 
 export interface ShardSetOptions {
   readonly settings: () => Settings;
@@ -41,6 +59,8 @@ export interface ShardSetOptions {
   readonly listeners: () => Pick<ShardHandOver, 'listeners' | 'listenerCells' | 'tls'>;
   readonly audit: Pick<AuditTrail, 'onChanged'>;
   readonly spawn: SpawnShard;
+  /** Without it the node is a broker by itself. */
+  readonly membership?: ClusterParts;
   /** Silence after which a serving shard counts as hung. */
   readonly silenceMsMax?: number;
   readonly clock: Clock;
@@ -55,9 +75,12 @@ export interface ShardSetOptions {
  * starts no thread by itself, so the simulator runs the same code.
  */
 export class ShardSet {
-  /** A shard died. Its rings and its shared memory are ready for its successor. */
-  onShardDown: (shard: ShardId) => void = () => {};
+  /** A shard has died, or has ended for a change of the mode. Its rings and its shared memory are ready for its successor. */
+  onShardDown: (shard: ShardId, hasDied: boolean) => void = () => {};
   readonly topology: Topology;
+  readonly cluster: MainView;
+  /** The shape that the shards use. */
+  shape: JournalShape;
   readonly counters: ShardCounters;
   readonly quotas: QuotaMemory;
   readonly supervisor: Supervisor;
@@ -68,18 +91,30 @@ export class ShardSet {
   readonly #options: ShardSetOptions;
   /** All shards of the process agree on it. */
   readonly #hashSeed: number;
+  /** The mode that the shards have been told; null while they have not. */
+  #mode: NodeMode | null = null;
+  /** Changes of the mode, one after another. */
+  #following: Promise<void> = Promise.resolve();
+  #isStopping = false;
 
   constructor(options: ShardSetOptions) {
     const { settings, cells, metadata, audit, random, log } = options;
     const propose: Propose = (commands) => metadata.propose(commands);
     this.#options = options;
     this.#hashSeed = random.nextU32() >>> 1;
+    this.shape = options.shape;
+    this.cluster = new MainView(options.clock, options.loop, random);
     this.topology = new Topology(cells.shardCount, memoryMaxBytes(settings()));
     this.counters = new ShardCounters(cells.shardCount);
     this.quotas = new QuotaMemory(cells.shardCount);
     const supervisor = new Supervisor({
       ...options,
       topology: this.topology,
+      spawn: (handOver, events) => {
+        const thread = options.spawn(handOver, events);
+        this.#tellMode(handOver.shard, (order, ports) => thread.post(order, ports));
+        return thread;
+      },
       handOver: (shard, replacesDead) => this.#handOver(shard, replacesDead),
     });
     this.supervisor = supervisor;
@@ -89,10 +124,10 @@ export class ShardSet {
     const streamChanges = new StreamChangeQueue(this.catalogue, propose, audit);
     supervisor.onChangeStream = (change, done) => streamChanges.add(change, done);
     supervisor.onChangeCatalogue = (changes, done) => void changeForClient(propose, audit, changes).then(done);
-    supervisor.onShardDown = (shard) => {
+    supervisor.onShardDown = (shard, hasDied) => {
       this.quotas.onShardDown(shard);
       this.counters.onShardDown(shard);
-      this.onShardDown(shard);
+      this.onShardDown(shard, hasDied);
     };
   }
 
@@ -106,21 +141,37 @@ export class ShardSet {
     this.catalogueOrders.tell({ kind: 'catalogue-change', delta });
   }
 
-  /** Shards load while the metadata service finds its cluster; they open their logs when they have the catalogue. Resolves when all serve. */
+  /**
+   * Shards load while the metadata service finds its cluster; they open their logs when they have the catalogue. Resolves when all serve, or at
+   * once if the node has to wait for its cluster.
+   */
   async start(): Promise<void> {
     const { supervisor } = this;
-    const { metadata, settings, loop } = this.#options;
+    const { metadata, settings, membership, clock, loop } = this.#options;
     let failure: unknown = null;
     supervisor.onFatal = (error) => {
       failure = error;
-      supervisor.onChange();
     };
     supervisor.start();
     await metadata.ready();
     await this.catalogue.takeSettings(settings().streams);
     void this.tenantStreams.look();
-    this.catalogueOrders.release();
-    await untilShards(supervisor, () => supervisor.areAllServing || failure !== null, Number.POSITIVE_INFINITY, loop);
+    if (membership !== undefined) {
+      membership.formation.onChange = () => this.#follow();
+      membership.hub.onReplaced = (address) => this.#onHubReplaced(membership, address);
+    }
+    this.#follow();
+    await this.#following;
+    const untilMs = clock.monotonicMs() + LANES_MS_MAX;
+    const isForming = (): boolean => this.#mode?.kind === 'waiting' && settings().metadata.peers.length > 1;
+    while (
+      (isForming() || (this.#mode?.kind === 'member' && !this.cluster.hasAllLanes)) &&
+      failure === null &&
+      clock.monotonicMs() < untilMs
+    ) {
+      await new Promise<void>((resolve) => loop.after(LOOK_MS, resolve));
+      await this.#following;
+    }
     if (failure !== null) throw failure;
   }
 
@@ -128,24 +179,107 @@ export class ShardSet {
   tick(): void {
     this.quotas.tick();
     this.supervisor.tick();
+    this.cluster.onTick();
   }
 
-  /** Tells clients, waits until they are gone or 5 s have passed, and ends the shards. */
+  /** Tells clients, waits until they are gone and the leads have moved or 5 s have passed, and ends the shards. */
   async stop(): Promise<void> {
+    this.#isStopping = true;
+    this.supervisor.onChange();
+    await this.#following;
+    await this.#endShards();
+  }
+
+  #follow(): void {
+    this.#following = this.#following.then(() => this.#takeMode()).catch((error: unknown) => this.supervisor.becomeFatal(error));
+  }
+
+  /** A shard is of one mode for life. For another mode all of them end, and clients connect again. */
+  async #takeMode(): Promise<void> {
+    const { membership, log } = this.#options;
+    const mode = membership?.formation.mode ?? ALONE;
+    const before = this.#mode;
+    if (this.#isStopping || this.supervisor.isFatal) return;
+    if (before?.kind === 'member' && mode.kind === 'member' && before.plan.clusterId === mode.plan.clusterId) {
+      this.#mode = mode;
+      this.cluster.plan = mode.plan;
+      membership?.hub.takePlan(mode.plan);
+      this.supervisor.postToAll({ kind: 'plan', plan: mode.plan });
+      return;
+    }
+    if (before?.kind === mode.kind && mode.kind !== 'member') return;
+    if (before !== null)
+      log.info('cluster.mode', 'the place of this node in its cluster has changed', { from: before.kind, to: mode.kind });
+    if (before !== null || mode.kind === 'waiting') await this.#endShards();
+    if (mode.kind === 'waiting') {
+      this.#mode = mode;
+      this.catalogueOrders.release();
+    } else await this.#beginShards(mode, before === null);
+  }
+
+  /** @param areLoaded the threads are there, and wait for the catalogue. */
+  async #beginShards(mode: NodeMode, areLoaded: boolean): Promise<void> {
     const { supervisor } = this;
-    const { loop, log } = this.#options;
+    const { membership, metadata, cells, loop } = this.#options;
+    if (membership !== undefined) this.shape = await membership.formation.prepare(mode);
+    if (membership !== undefined && mode.kind === 'member') {
+      membership.formation.publishLinkAddress(await membership.hub.start(mode.plan));
+      this.#openView(membership, mode.plan);
+    }
+    this.#mode = mode;
+    if (areLoaded) {
+      for (let shard = 0; shard < cells.shardCount; shard += 1)
+        this.#tellMode(shard, (order, ports) => supervisor.post(shard, order, ports));
+      this.catalogueOrders.release();
+    } else {
+      supervisor.startAgain();
+      metadata.wantFull();
+    }
+    await untilShards(supervisor, () => supervisor.areAllServing || supervisor.isFatal || this.#isStopping, Number.POSITIVE_INFINITY, loop);
+  }
+
+  async #endShards(): Promise<void> {
+    const { supervisor } = this;
+    const { loop, log, membership } = this.#options;
     supervisor.drain();
     await untilShards(supervisor, () => supervisor.areAllDrained, DRAIN_MS_MAX, loop);
     supervisor.stop();
-    if (await untilShards(supervisor, () => supervisor.areAllEnded, END_MS_MAX, loop)) return;
-    log.warn('shard.slow-end', 'a shard did not end when told and is ended');
-    supervisor.terminateAll();
-    await untilShards(supervisor, () => supervisor.areAllEnded, END_MS_MAX, loop);
+    if (!(await untilShards(supervisor, () => supervisor.areAllEnded, END_MS_MAX, loop))) {
+      log.warn('shard.slow-end', 'a shard did not end when told and is ended');
+      supervisor.terminateAll();
+      await untilShards(supervisor, () => supervisor.areAllEnded, END_MS_MAX, loop);
+    }
+    if (this.cluster.plan === null) return;
+    this.cluster.close();
+    await membership?.hub.stop();
+  }
+
+  #tellMode(shard: ShardId, post: (order: ShardOrder, ports: readonly MessagePort[]) => void): void {
+    const mode = this.#mode;
+    const hub = this.#options.membership?.hub;
+    if (mode === null || hub === undefined) return;
+    const membership = mode.kind === 'member' ? { plan: mode.plan, port: hub.openPort(shard) } : null;
+    post({ kind: 'mode', shape: this.shape, membership }, membership === null ? [] : [membership.port]);
+  }
+
+  #openView({ hub, openHubPort = hubPortOf }: ClusterParts, plan: ClusterPlan): void {
+    this.cluster.open(plan, openHubPort(hub.openPort(MAIN_THREAD)));
+  }
+
+  #onHubReplaced(membership: ClusterParts, address: string): void {
+    const { plan } = this.cluster;
+    if (plan === null) return;
+    membership.formation.publishLinkAddress(address);
+    this.#openView(membership, plan);
+    for (let shard = 0; shard < this.#options.cells.shardCount; shard += 1) {
+      const port = membership.hub.openPort(shard);
+      this.supervisor.post(shard, { kind: 'hub', port }, [port]);
+    }
   }
 
   /** What a shard starts with, by what is in force now. */
   #handOver(shard: ShardId, replacesDead: boolean): ShardHandOver {
-    const { settings, transportKind, cells, shape, metadata, listeners, clockAnchor } = this.#options;
+    const { settings, transportKind, cells, metadata, listeners, clockAnchor } = this.#options;
     if (replacesDead) metadata.wantFull(); // It waits for the catalogue; the others have it.
     return {
       shard,
@@ -161,7 +295,7 @@ export class ShardSet {
       clockAnchor,
       brokerId: brokerIdOf(settings()),
       quotas: this.quotas.memory,
-      shape,
+      shape: this.shape,
     };
   }
 }

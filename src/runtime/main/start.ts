@@ -7,7 +7,7 @@ import { type RunningNode, startNode } from './node.js';
 /** Starts what the roles of this node ask for. @throws BrokerError, and leaves nothing open. */
 export async function startByRoles(settings: Settings, log: Logger): Promise<RunningNode | MetadataOnlyNode> {
   try {
-    return await (settings.roles.includes('broker') ? startNode(settings, log) : MetadataOnlyNode.start(settings, log));
+    return await (settings.roles.some((role) => role !== 'meta') ? startNode(settings, log) : MetadataOnlyNode.start(settings, log));
   } finally {
     dropEarly();
   }

@@ -56,7 +56,7 @@ export interface SupervisorOptions {
  */
 export class Supervisor {
   /** A shard died; its rings are new and its cells are clear, its successor is still to come. */
-  onShardDown: (shard: ShardId) => void = () => {};
+  onShardDown: (shard: ShardId, hasDied: boolean) => void = () => {};
   onShardServing: (shard: ShardId) => void = () => {};
   /** To a `query`. */
   onAnswer: (ticket: number, answer: ShardAnswer) => void = () => {};
@@ -85,6 +85,19 @@ export class Supervisor {
 
   start(): void {
     for (const { thread } of this.#shards) thread.start();
+  }
+
+  /** Starts all shards afresh, after `stop` has ended them. */
+  startAgain(): void {
+    this.#hasStarted = false;
+    this.#isEnding = false;
+    for (const { number } of this.#shards) this.#clearPlaceOf(number);
+    this.start();
+  }
+
+  /** The node cannot go on. */
+  get isFatal(): boolean {
+    return this.#isFatal;
   }
 
   /** Shards that were replaced. */
@@ -190,7 +203,7 @@ export class Supervisor {
         },
         onNotice: (notice) => this.#onNotice(shard, notice),
         onExit: (exit) => this.#onExit(shard, exit),
-        onUnstoppable: () => this.#becomeFatal(new BrokerError('RMQ-1013', `${number} hangs outside of JavaScript and cannot be replaced`)),
+        onUnstoppable: () => this.becomeFatal(new BrokerError('RMQ-1013', `${number} hangs outside of JavaScript and cannot be replaced`)),
       }),
       heartbeat: 0,
       isDrained: false,
@@ -236,7 +249,7 @@ export class Supervisor {
         return;
       case 'journal-failed':
         // What is on the disk is not known: only a new start can tell.
-        this.#becomeFatal(new BrokerError('RMQ-1020', `(shard ${shard.number})`));
+        this.becomeFatal(new BrokerError('RMQ-1020', `(shard ${shard.number})`));
     }
   }
 
@@ -256,9 +269,9 @@ export class Supervisor {
     const error = new BrokerError('RMQ-1013', `${number} after ${livedMs} ms with exit code ${exitCode}`, { cause: lastWords });
     const isReplaced = this.#hasStarted && !this.#isEnding;
     if (isReplaced) this.#clearPlaceOf(number);
-    else if (!this.#isEnding) this.#becomeFatal(error);
+    else if (!this.#isEnding) this.becomeFatal(error);
     else if (!isExpected) log.error('shard.died', 'a shard crashed during shutdown', { shard: number, error });
-    if (isReplaced && failedStarts >= FAILED_STARTS_MAX) this.#becomeFatal(error);
+    if (isReplaced && failedStarts >= FAILED_STARTS_MAX) this.becomeFatal(error);
     this.onChange();
     return isReplaced ? error : null;
   }
@@ -270,12 +283,14 @@ export class Supervisor {
     cells.clearShard(dead);
     for (const { number, thread } of this.#shards)
       if (number !== dead) thread.post({ kind: 'replace-peer', peer: dead, rings: topology.ringsBetween(number, dead) });
-    this.onShardDown(dead);
+    this.onShardDown(dead, this.#hasStarted);
   }
 
-  #becomeFatal(error: unknown): void {
+  /** Only the first error counts. */
+  becomeFatal(error: unknown): void {
     if (this.#isFatal) return;
     this.#isFatal = true;
     this.onFatal(error);
+    this.onChange();
   }
 }

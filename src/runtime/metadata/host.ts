@@ -6,8 +6,10 @@ import type { Delta } from '../../metadata/catalogue/delta.js';
 import { encodeDelta } from '../../metadata/catalogue/delta-codec.js';
 import { RESOURCE_KINDS } from '../../metadata/catalogue/record-forms.js';
 import { type ResourceKind, TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
+import { faultOfVersion } from '../../metadata/feature-level.js';
 import type { MetadataNode } from '../../metadata/metadata-node.js';
 import { hashOfToken, NodeAccess } from '../../metadata/node-access.js';
+import { keepJoinToken } from '../data-directory/join-token.js';
 import { faultOf } from '../threads/fault.js';
 import { answerCluster } from './cluster-answers.js';
 import { firstCommands } from './first-commands.js';
@@ -41,6 +43,8 @@ export class MetadataHost {
   readonly #access: NodeAccess;
   #node: MetadataNode;
   #isStopping = false;
+  /** The shape of the hand-over is then that of a journal which is set aside. */
+  #hasJoined = false;
 
   /** Opens files and port. Main hears `serving` when the catalogue is there. */
   static async open(handOver: MetadataHandOver, post: (notice: MetadataNotice) => void): Promise<MetadataHost> {
@@ -48,7 +52,7 @@ export class MetadataHost {
       const parts = await openMetadata(handOver, post);
       const access = new NodeAccess(buildNode(parts, handOver, firstPeersOf(handOver.settings.metadata)));
       const calls = new OutsideCalls(post);
-      const isAudited = handOver.settings.roles.includes('broker'); // Others have no audit log. Whether it is written now main knows.
+      const isAudited = handOver.settings.roles.some((role) => role !== 'meta'); // Others have no audit log. Whether it is written now main knows.
       const witnessed = new WitnessedAccess(access, parts.clock, isAudited ? (changes) => post({ kind: 'changed', changes }) : null);
       const grpc = await openGrpcPort(handOver, parts.tls, { access: witnessed, peerExchange: access.peerExchange, mqtt: calls }, parts);
       const host = new MetadataHost(handOver, post, parts, access, grpc, calls);
@@ -124,6 +128,7 @@ export class MetadataHost {
       if (this.#isStopping || node !== this.#node) return;
       const waitedMs = clock.monotonicMs() - startedMs;
       if (this.#isComplete && (node.leader !== 0 || waitedMs > STALE_MS_MAX)) {
+        this.#adoptToken();
         this.#serve();
         return;
       }
@@ -166,6 +171,19 @@ export class MetadataHost {
     return !this.#node.isLeader || this.#node.hasCommittedOwnTerm;
   }
 
+  /** A node that began without `metadata.token`, or with another, can be joined with the present one. A larger cluster keeps its token. */
+  #adoptToken(): void {
+    const { reader, isLeader } = this.#node;
+    const cluster = reader.get('cluster', {});
+    const tokenHash = hashOfToken(this.#handOver.settings.metadata.token);
+    if (!isLeader || cluster === null || tokenHash === '' || tokenHash === cluster.tokenHash) return;
+    const { voters, learners } = this.#node.status();
+    if (voters.length + learners.length > 1) return;
+    const command: Command = { kind: 'change-cluster', name: cluster.name, tokenHash, expected: cluster.revision };
+    // If the disk is full, the next start tries again.
+    this.#node.propose([plainEnvelope(command)], FIRST_COMMANDS_MS_MAX, () => {});
+  }
+
   /** What it knows is of a cluster that it has left behind. */
   #beginningAnew(): Command {
     const { clusterId: id, nodeId: node } = this.#node.identity;
@@ -200,19 +218,29 @@ export class MetadataHost {
 
   #serve(): void {
     const { reader } = this.#node;
+    if (this.#refusesLevel()) return;
     this.#node.catalogue.isReporting = true;
     // Watchers of the node that this one was before begin again.
     this.#access.onDelta({ type: 'reset', revision: reader.revision, index: reader.index });
     this.#tellShape();
     this.#postFull();
     this.#grpc.beginServing();
-    this.#post({ kind: 'serving', nodeId: this.#node.identity.nodeId, port: this.#grpc.port });
+    this.#post({ kind: 'serving', identity: this.#node.identity, port: this.#grpc.port });
+  }
+
+  /** A build that cannot do the feature level of its cluster ends, before it writes or sends what the others would misread. */
+  #refusesLevel(): boolean {
+    const fault = faultOfVersion(this.#node.reader, this.#handOver.version);
+    if (fault === null) return false;
+    const error = new BrokerError('RMQ-1028', `(${fault})`, { cure: 'Start this node with the version that the other nodes run' });
+    this.#post({ kind: 'fatal', fault: faultOf(error, 'RMQ-1028') });
+    return true;
   }
 
   /** Others see what groups of the journal are here. If it does not arrive, the next start tells it. */
   #tellShape(): void {
     const { shape } = this.#handOver;
-    if (shape === null) return;
+    if (shape === null || this.#hasJoined) return;
     const node = this.#node.identity.nodeId;
     const known = this.#node.reader.get('shape', { node });
     if (known?.groups === shape.groups && known.groupLanes === shape.groupLanes && known.lanes === shape.lanes) return;
@@ -224,6 +252,7 @@ export class MetadataHost {
   }
 
   #onDelta(delta: Delta): void {
+    if (this.#refusesLevel()) return;
     this.#access.onDelta(delta);
     if (delta.type === 'reset') this.#postFull();
     else this.#post({ kind: 'delta', bytes: encodeDelta(delta, KINDS_OF_THREADS) });
@@ -246,14 +275,14 @@ export class MetadataHost {
   }
 
   async #answerTo(question: ClusterQuestion): Promise<object> {
-    if (question.verb === 'cluster-join') return await this.#join(question.address, question.token);
-    if (question.verb === 'cluster-begin-anew') return await this.#goOnAlone();
+    if (question.verb === 'cluster-join') return await this.#join(question);
+    if (question.verb === 'cluster-begin-anew') return await this.#goOnAlone(question.hasLostLanes === true);
     return await answerCluster(this.#access, question);
   }
 
   /** The other nodes are lost: this node takes what it knows into a cluster of its own. If one of them comes back, it is refused. */
-  async #goOnAlone(): Promise<object> {
-    const fault = faultOfGoingOnAlone(this.#node);
+  async #goOnAlone(hasLostLanes: boolean): Promise<object> {
+    const fault = faultOfGoingOnAlone(this.#node, hasLostLanes);
     if (fault !== null) throw new BrokerError('RMQ-1034', `(${fault})`);
     const { nodeId, uuid } = this.#node.identity;
     const identity = { clusterId: randomUUID(), nodeId, uuid };
@@ -265,13 +294,21 @@ export class MetadataHost {
   }
 
   /** This node's own metadata go; it gets those of the cluster. */
-  async #join(address: string, token: string): Promise<object> {
+  async #join(question: Extract<ClusterQuestion, { readonly verb: 'cluster-join' }>): Promise<object> {
+    const { address, token, holdings = '', discardsMessages } = question;
     const { settings, version } = this.#handOver;
-    const fault = faultOfJoining(this.#node);
+    const fault = faultOfJoining(this.#node, holdings !== '');
     if (fault !== null) throw new BrokerError('RMQ-1034', `(${fault})`);
+    if (holdings !== '' && discardsMessages !== true)
+      throw new BrokerError('RMQ-1034', `(this node has ${holdings}, which it cannot bring into the cluster)`, {
+        cure: 'Let the other nodes join this one instead, or pass --discard-messages to set its journal aside',
+      });
     const self = { name: settings.node.id, address: this.#node.address, roles: settings.roles, version };
+    const ownToken = settings.metadata.token;
     const ownClusterId = this.#node.identity.clusterId;
-    const joined = await askToJoin({ address, token, self, ownClusterId, tls: this.#parts.tls, clock: this.#parts.clock });
+    const joined = await askToJoin({ address, token, ownToken, self, ownClusterId, tls: this.#parts.tls, clock: this.#parts.clock });
+    this.#hasJoined = true;
+    if (ownToken === '' && settings.roles.some((role) => role !== 'meta')) keepJoinToken(settings.data_path, token);
     await this.#node.stop();
     await this.#parts.store.foundAnew({ kind: 'joins', identity: joined.identity });
     this.#take(buildNode(this.#parts, this.#handOver, joined.peers));

@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { ResourceKind } from '../../metadata/catalogue/resources.js';
 import { MetadataClient } from '../../metadata/client/metadata-client.js';
+import { liveNodes } from '../../metadata/cluster-records.js';
 import { ClusterService, type JoinRequest as JoinCall } from '../../metadata/grpc/generated/robustmq/v1/cluster.js';
 import { NODE_ROLE } from '../../metadata/grpc/wire-words.js';
 import type { MetadataNode } from '../../metadata/metadata-node.js';
@@ -32,6 +33,8 @@ const STREAMS_MAX = 1_000_000;
 export interface JoinRequest {
   readonly address: string;
   readonly token: string;
+  /** `metadata.token` of this node. */
+  readonly ownToken: string;
   readonly self: SelfDescription;
   /** The cluster that the node is in: it gives that up, and could not come back to it. */
   readonly ownClusterId: string;
@@ -45,11 +48,13 @@ export interface Joined {
 }
 
 /** Why this node may not give up its own metadata, in words; null if there is nothing to lose. */
-export function faultOfJoining(node: MetadataNode): string | null {
-  if (!node.isAlone) return 'this node is already in a cluster with other nodes; it must leave first';
+export function faultOfJoining(node: MetadataNode, hasMessages: boolean): string | null {
+  if (!node.isAlone || liveNodes(node.reader).length > 1) return 'this node is already in a cluster with other nodes; it must leave first';
   if (node.address === '') return 'cluster nodes need grpc.enabled = true';
   const { reader } = node;
-  const [stream] = reader.list('stream', { limit: STREAMS_MAX }).filter(({ origin }) => origin !== 'system');
+  const [stream] = reader
+    .list('stream', { limit: STREAMS_MAX })
+    .filter(({ origin }) => origin === 'command' || (origin === 'settings' && hasMessages));
   if (stream !== undefined)
     return `this node has the stream "${stream.name}", whose records would be mistaken for those of another stream; start it with an empty data_path`;
   if (reader.count('tenant') > 1) return 'this node has its own tenants; start it with an empty data_path';
@@ -58,7 +63,8 @@ export function faultOfJoining(node: MetadataNode): string | null {
 }
 
 /** Why this node may not go on without the others, in words; null if they are lost as far as it can see. */
-export function faultOfGoingOnAlone(node: MetadataNode): string | null {
+export function faultOfGoingOnAlone(node: MetadataNode, hasLostLanes: boolean): string | null {
+  if (hasLostLanes) return null;
   if (node.isAlone) return 'this node is already a single-node cluster';
   if (node.leader !== 0)
     return 'the cluster has a leader, so a majority of its voters is available; remove lost nodes with `cluster leave`';
@@ -66,7 +72,7 @@ export function faultOfGoingOnAlone(node: MetadataNode): string | null {
 }
 
 /** Asks any node of the cluster; its leader allocates the number. @throws BrokerError RMQ-1029, RMQ-1032, RMQ-1034. */
-export async function askToJoin({ address, token, self, ownClusterId, tls, clock }: JoinRequest): Promise<Joined> {
+export async function askToJoin({ address, token, ownToken, self, ownClusterId, tls, clock }: JoinRequest): Promise<Joined> {
   const client = new MetadataClient({
     addresses: [address],
     token,
@@ -80,6 +86,14 @@ export async function askToJoin({ address, token, self, ownClusterId, tls, clock
       throw new BrokerError('RMQ-1034', `(${address} is this node itself, or a member of its cluster)`, {
         cure: 'Pass the address of a node in the cluster to join',
       });
+    if (ownToken !== '' && ownToken !== token && self.roles.some((role) => role !== 'meta'))
+      throw new BrokerError(
+        'RMQ-1034',
+        '(metadata.token of this node is not the token of the cluster, so other nodes would refuse its links)',
+        {
+          cure: 'Set metadata.token to the token of the cluster, and restart this node',
+        },
+      );
     const uuid = randomUUID();
     const call: JoinCall = {
       uuid,

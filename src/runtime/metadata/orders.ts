@@ -3,6 +3,7 @@ import type { Command, CommandOutcome } from '../../metadata/catalogue/commands.
 import type { MqttCall, StreamDefaults } from '../../metadata/grpc/ports.js';
 import type { NodeStatus } from '../../metadata/node-status.js';
 import type { RequestFailure } from '../../metadata/requests.js';
+import type { NodeIdentity } from '../../metadata/store/identity.js';
 import type { Settings } from '../../settings/schema.js';
 import type { WitnessedChange } from '../audit/audited-changes.js';
 import type { LegacyStreams } from '../data-directory/legacy-streams.js';
@@ -38,13 +39,23 @@ export interface MetadataHandOver {
 }
 
 export type ClusterQuestion =
-  | { readonly verb: 'cluster-status' | 'cluster-members' }
-  | { readonly verb: 'cluster-begin-anew' }
-  | { readonly verb: 'cluster-join'; readonly address: string; readonly token: string }
+  | { readonly verb: 'cluster-status' | 'cluster-members' | 'cluster-health' }
+  /** `hasLostLanes`: main has seen lanes without a leader for a long time. */
+  | { readonly verb: 'cluster-begin-anew'; readonly hasLostLanes?: boolean }
+  /** `holdings`: what the journal of this node has, in words, as main found it. */
+  | {
+      readonly verb: 'cluster-join';
+      readonly address: string;
+      readonly token: string;
+      readonly discardsMessages?: boolean | undefined;
+      readonly holdings?: string;
+    }
   /** `node` is a name or a number. */
   | { readonly verb: 'cluster-transfer'; readonly node: string }
-  /** `discardsMessages`: what only that node has is given up. */
-  | { readonly verb: 'cluster-leave'; readonly node: string; readonly discardsMessages: boolean };
+  /** `discardsMessages`: what only that node has is given up. `cancels`: a node that is leaving stays. */
+  | { readonly verb: 'cluster-leave'; readonly node: string; readonly discardsMessages: boolean; readonly cancels?: boolean | undefined }
+  /** `discardsMessages`: what the other nodes have is given up. */
+  | { readonly verb: 'cluster-unite'; readonly node: string; readonly discardsMessages: boolean };
 
 export type MetadataOrder =
   | { readonly kind: 'propose'; readonly ticket: number; readonly commands: readonly Command[]; readonly deadlineMs: number }
@@ -70,7 +81,7 @@ export type MetadataNotice =
   | { readonly kind: 'full'; readonly chunks: readonly Uint8Array[] }
   | { readonly kind: 'delta'; readonly bytes: Uint8Array }
   /** The gRPC port is open; 0: it is disabled. */
-  | { readonly kind: 'serving'; readonly nodeId: number; readonly port: number }
+  | { readonly kind: 'serving'; readonly identity: NodeIdentity; readonly port: number }
   | { readonly kind: 'outcome'; readonly ticket: number; readonly answer: ProposeAnswer }
   | { readonly kind: 'answer'; readonly ticket: number; readonly body: object }
   | { readonly kind: 'refusal'; readonly ticket: number; readonly fault: Fault }

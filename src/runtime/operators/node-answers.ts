@@ -4,17 +4,20 @@ import { BrokerError } from '../../base/errors.js';
 import type { ShardId } from '../../broker/model.js';
 import type { SessionPosition, SessionSummary, SessionsAsk } from '../../broker/operator/inspection.js';
 import type { StreamDefinition } from '../../broker/streams/definition.js';
-import { groupOf, type JournalShape, shardOf } from '../../journal/placement.js';
+import type { JournalShape } from '../../journal/placement.js';
 import type { StreamId } from '../../journal/ports.js';
 import type { Command, CommandOutcome } from '../../metadata/catalogue/commands.js';
 import { TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
+import type { ClusterView } from '../cluster/ports.js';
 import type { ClusterQuestion } from '../metadata/orders.js';
 import type { PartitionExtent, PartitionPage, PartitionPlace, RecordLook } from '../shard/questions.js';
 import type { AboutNode } from './about-node.js';
 import type { SampleSource } from './answers/all-samples.js';
 import type { AskedNode } from './answers/answerer.js';
+import { BrokerShards } from './broker-shards.js';
 import type { Enquiries } from './enquiries.js';
+import { OtherNodes } from './other-nodes.js';
 import type {
   NodeQuestion,
   PartitionRow,
@@ -26,7 +29,7 @@ import type {
   StreamRow,
   Waiting,
 } from './questions.js';
-import { ShardPoll } from './shard-poll.js';
+import { noShards, ShardPoll } from './shard-poll.js';
 import type { StreamCatalogue } from './stream-catalogue.js';
 
 /** Bytes of records in one answer, over all shards. */
@@ -41,6 +44,8 @@ export interface AnsweringNode {
   readonly catalogue: StreamCatalogue;
   readonly shape: JournalShape;
   readonly enquiries: Enquiries;
+  /** Absent on a node that has only the role meta. */
+  readonly cluster?: ClusterView;
   readonly reader: CatalogueReader;
   readonly clock: Clock;
   readonly watch: AskedNode['watch'];
@@ -53,22 +58,28 @@ export interface AnsweringNode {
 /** Puts together what the catalogue and the shards know. On the main thread; the answers are plain data. */
 export class NodeAnswers {
   readonly #node: AnsweringNode;
+  readonly #shards: BrokerShards;
   readonly #poll: ShardPoll;
   readonly #asked: AskedNode;
 
   constructor(node: AnsweringNode) {
-    const poll = new ShardPoll(node.shardCount, node.enquiries);
+    const cluster = node.cluster ?? null;
+    const shards = new BrokerShards(node.shardCount, () => node.shape, cluster);
+    const poll = new ShardPoll(shards, node.enquiries);
     this.#node = node;
+    this.#shards = shards;
     this.#poll = poll;
     this.#asked = {
-      shardCount: node.shardCount,
+      shards,
+      cluster,
+      others: new OtherNodes(cluster, shards),
       clock: node.clock,
       catalogue: node.reader,
-      shardOfGroup: (group) => shardOf(group, node.shape, node.shardCount),
-      shardOfPartition: (stream, partition) => shardOf(groupOf(stream, partition, node.shape), node.shape, node.shardCount),
+      shardOfGroup: (group) => shards.ownerOf(group),
+      shardOfPartition: (stream, partition) => shards.ownerOf(shards.groupOf(stream, partition)),
       askAll: (name, ask) => poll.mqtt(name, ask),
       askOne: (shard, name, ask) => poll.mqttOf(shard, name, ask),
-      askSpans: (shards, questionFor) => poll.some<'spans'>(shards, questionFor),
+      askSpans: (owners, questionFor) => poll.some<'spans'>(owners, questionFor),
       watch: node.watch,
       dashboardLink: node.dashboardLink,
       askShards: (question) => poll.all(question),
@@ -82,12 +93,22 @@ export class NodeAnswers {
       },
       about: () => node.about(),
       ordersDone: async () => {
-        await poll.all({ kind: 'orders-done' });
+        const member = shards.plan === null ? undefined : await node.watch.asMember?.();
+        await Promise.all([this.#threadsDone(), member?.feeds.pullNow()]);
       },
       askAny: (name, ask) => poll.mqttOfAny(name, ask),
       answer: (question) => this.answer(question),
-      propose: (commands) => node.propose(commands),
+      propose: async (commands) => {
+        const outcomes = await node.propose(commands);
+        // A client may connect to another node as soon as the operator has the answer.
+        if (shards.plan !== null && outcomes.some(({ isOk }) => isOk)) await this.#asked.others.catchUp(node.reader.revision);
+        return outcomes;
+      },
     };
+    cluster?.serveNodes(async (request) => {
+      const { answerPeer } = await import('./answers/peer-requests.js');
+      return await answerPeer(this.#asked, () => this.#threadsDone(), request);
+    });
   }
 
   /** When every shard has done what it was ordered before. */
@@ -97,12 +118,21 @@ export class NodeAnswers {
 
   /** Asks the shards for one part of `/metrics`. */
   async samples(source: SampleSource): Promise<readonly NodeSample[]> {
+    // These samples describe the whole cluster. One node exports them, so that sums over all nodes are right and alerts fire once.
+    const { plan } = this.#shards;
+    if (plan !== null && this.#node.cluster?.reportOf(0)?.leader !== plan.self) return [];
     const { SAMPLE_SOURCES } = await import('./answers/all-samples.js');
     return await SAMPLE_SOURCES[source](this.#asked);
   }
 
   /** @throws BrokerError RMQ-1018, RMQ-1022, RMQ-1023, RMQ-1024, and what answers of questions throw. */
   async answer(question: NodeQuestion): Promise<object> {
+    const answer = await this.#answer(question);
+    if (this.#shards.plan === null || !('silent' in answer) || !Array.isArray(answer.silent) || answer.silent.length === 0) return answer;
+    return { ...answer, silentNames: this.#shards.namesOf(answer.silent) };
+  }
+
+  async #answer(question: NodeQuestion): Promise<object> {
     switch (question.verb) {
       case 'stream-list':
         return this.#listStreams(question.tenant);
@@ -130,6 +160,8 @@ export class NodeAnswers {
       case 'cluster-join':
       case 'cluster-leave':
       case 'cluster-transfer':
+      case 'cluster-unite':
+      case 'cluster-health':
         return this.#node.askCluster(question);
       case 'ask': {
         const { answerQuestion } = await import('./answers/all-answers.js');
@@ -137,7 +169,7 @@ export class NodeAnswers {
       }
       case 'journal-status': {
         const { bodies, silent } = await this.#poll.all({ kind: 'journal' });
-        return { shards: bodies.map(([shard, report]) => ({ shard, ...report })), silent };
+        return { shards: bodies.map(([shard, report]) => ({ shard, ...this.#shards.nodeField(shard), ...report })), silent };
       }
     }
   }
@@ -165,22 +197,29 @@ export class NodeAnswers {
     const { bodies, silent } = await this.#poll.all({ kind: 'partitions', stream: definition.id });
     const known = new Map<number, PartitionExtent>();
     for (const [, extents] of bodies) for (const extent of extents) known.set(extent.partition, extent);
-    const { shape } = this.#node;
     const partitions: PartitionRow[] = [];
     for (let partition = 0; partition < definition.partitions; partition += 1) {
-      const group = groupOf(definition.id, partition, shape);
-      const shard = shardOf(group, shape, this.#node.shardCount);
+      const group = this.#shards.groupOf(definition.id, partition);
+      const shard = this.#shards.ownerOf(group);
       if (silent.includes(shard)) continue;
       const extent = known.get(partition) ?? { partition, start: 0, end: 0, records: 0, bytes: 0 };
-      partitions.push({ ...extent, shard, group });
+      partitions.push({ ...extent, shard, ...this.#shards.nodeField(shard), group });
     }
     return { definition, partitions, silent };
   }
 
   /** Every shard that runs knows it when this is answered. */
   async #changed(definition: StreamDefinition): Promise<Silent & { readonly definition: StreamDefinition }> {
-    const { silent } = await this.#poll.all({ kind: 'orders-done' });
-    return { definition, silent };
+    const silent = await Promise.all([this.#threadsDone(), this.#asked.others.catchUp(this.#node.reader.revision)]);
+    return { definition, silent: silent.flat() };
+  }
+
+  /** Waits until the shard threads of this node have carried out their orders. @returns the shards that did not answer. */
+  async #threadsDone(): Promise<readonly ShardId[]> {
+    const { threads, own } = this.#shards;
+    if (threads.length === 0) throw noShards();
+    const areDone = await Promise.all(threads.map((thread) => this.#node.enquiries.ordersDone(thread)));
+    return own.filter((_, thread) => !areDone[thread]);
   }
 
   async #read(
@@ -189,12 +228,11 @@ export class NodeAnswers {
     look: RecordLook | null,
   ): Promise<Silent & { readonly partitions: readonly PartitionPage[] }> {
     const definition = this.#streamOf(stream);
-    const { shape } = this.#node;
     const byShard = new Map<ShardId, PartitionPlace[]>();
     for (const place of from) {
       if (place[0] >= definition.partitions)
         throw new BrokerError('RMQ-1023', `(partition ${place[0]} of stream "${definition.name}", which has ${definition.partitions})`);
-      const shard = shardOf(groupOf(stream, place[0], shape), shape, this.#node.shardCount);
+      const shard = this.#asked.shardOfPartition(stream, place[0]);
       const places = byShard.get(shard);
       if (places === undefined) byShard.set(shard, [place]);
       else places.push(place);
@@ -224,6 +262,7 @@ export class NodeAnswers {
     );
     const sessions = first.map(({ shard, session: { position: _, ...session } }, index) => ({
       shard,
+      ...this.#shards.nodeField(shard),
       ...session,
       ...waiting.counts[index],
     }));
@@ -237,7 +276,7 @@ export class NodeAnswers {
       const waiting = await this.#waitingOf([session], BACKLOG_MAX);
       const { position: _, ...shown } = session;
       const cursors = shown.cursors.map(({ group, ...rest }) => ({ group, owner: this.#asked.shardOfGroup(group), ...rest }));
-      return { session: { shard, ...shown, cursors, ...waiting.counts[0] }, silent: waiting.silent };
+      return { session: { shard, ...this.#shards.nodeField(shard), ...shown, cursors, ...waiting.counts[0] }, silent: waiting.silent };
     }
     throw this.#noSession(clientId, silent);
   }
@@ -248,7 +287,7 @@ export class NodeAnswers {
     if (holder === undefined) throw this.#noSession(clientId, silent);
     const ended = await this.#node.enquiries.ask(holder, { kind: 'end-session', clientId });
     if (ended === null)
-      throw new BrokerError('RMQ-1024', `(shard ${holder} has the session "${clientId}"; the deletion may still complete)`);
+      throw new BrokerError('RMQ-1024', `(${this.#shards.text([holder])} has the session "${clientId}"; the deletion may still complete)`);
     if (!ended.body) throw this.#noSession(clientId, []);
     return { clientId };
   }
@@ -276,7 +315,8 @@ export class NodeAnswers {
   }
 
   #noSession(clientId: string, silent: readonly ShardId[]): BrokerError {
-    if (silent.length > 0) return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other shard has the session "${clientId}")`);
+    if (silent.length > 0)
+      return new BrokerError('RMQ-1024', `(${this.#shards.silenceText(silent)}; no other shard has the session "${clientId}")`);
     return new BrokerError('RMQ-1023', `(session "${clientId}")`);
   }
 }

@@ -2,6 +2,7 @@ import { BrokerError } from '../../base/errors.js';
 import type { ShardId } from '../../broker/model.js';
 import type { OperatorAnswer, OperatorAsk, OperatorQuestionName } from '../../broker/operator/questions.js';
 import type { ShardAnswers, ShardQuestion } from '../shard/questions.js';
+import type { BrokerShards } from './broker-shards.js';
 import type { Enquiries } from './enquiries.js';
 import type { Silent } from './questions.js';
 
@@ -10,20 +11,43 @@ export interface Heard<T> extends Silent {
   readonly bodies: readonly (readonly [shard: ShardId, body: T])[];
 }
 
+/** Questions about what log groups hold. In a cluster only lanes are asked, so their answers are complete while a node is down. */
+const ABOUT_LOGS: ReadonlySet<ShardQuestion['kind'] | OperatorQuestionName> = new Set([
+  'totals',
+  'partitions',
+  'seek',
+  'journal',
+  'record-times',
+  'transactions',
+  'retained',
+  'retained-of',
+  'delete-retained',
+  'delayed',
+  'cancel-delayed',
+  'clear-delayed',
+  'consumer-groups',
+  'count-groups',
+  'group-members',
+  'group-partitions',
+  'set-group-offsets',
+  'delete-consumer-group',
+]);
+
 /** Asks several shards at once. On the main thread. */
 export class ShardPoll {
-  readonly shards: readonly ShardId[];
+  readonly #shards: BrokerShards;
   readonly #enquiries: Enquiries;
 
-  constructor(shardCount: number, enquiries: Enquiries) {
-    this.shards = Array.from({ length: shardCount }, (_, shard) => shard);
+  constructor(shards: BrokerShards, enquiries: Enquiries) {
+    this.#shards = shards;
     this.#enquiries = enquiries;
   }
 
-  /** @throws BrokerError RMQ-1024 if the node has none. */
+  /** Asks all shards that can know the answer. @throws BrokerError RMQ-1024 if the node has none. */
   async all<K extends ShardQuestion['kind']>(question: Extract<ShardQuestion, { kind: K }>): Promise<Heard<ShardAnswers[K]>> {
-    if (this.shards.length === 0) throw noShards();
-    return await this.some(this.shards, () => question);
+    const shards = isAboutLogs(question) ? this.#shards.withLogs : this.#shards.all;
+    if (shards.length === 0) throw noShards();
+    return await this.some(shards, () => question);
   }
 
   async some<K extends ShardQuestion['kind']>(
@@ -46,18 +70,27 @@ export class ShardPoll {
     return { bodies: bodies.map(([shard, body]) => [shard, body as OperatorAnswer<N>]), silent };
   }
 
-  /** The broker engine of a shard that serves. @throws BrokerError RMQ-1024 if none does, or it goes down meanwhile. */
+  /** Asks the broker engine of a shard of this node that serves. @throws BrokerError RMQ-1024 if none does, or it goes down meanwhile. */
   mqttOfAny<N extends OperatorQuestionName>(name: N, ask: OperatorAsk<N>): Promise<OperatorAnswer<N>> {
-    if (this.shards.length === 0) return Promise.reject(noShards());
-    return this.mqttOf(this.shards.find((shard) => this.#enquiries.isServing(shard)) ?? this.shards[0], name, ask);
+    const { own, all } = this.#shards;
+    if (own.length === 0) return Promise.reject(noShards());
+    // A node without the role broker may have no front that serves.
+    return this.mqttOf([...own, ...all].find((shard) => this.#enquiries.isServing(shard)) ?? own[0], name, ask);
   }
 
   /** @throws BrokerError RMQ-1024. */
   async mqttOf<N extends OperatorQuestionName>(shard: ShardId, name: N, ask: OperatorAsk<N>): Promise<OperatorAnswer<N>> {
     const answer = await this.#enquiries.ask<'mqtt'>(shard, { kind: 'mqtt', name, ask });
-    if (answer === null) throw new BrokerError('RMQ-1024', `(shard ${shard})`);
+    if (answer === null) throw new BrokerError('RMQ-1024', `(${this.#shards.silenceText([shard])})`);
     return answer.body as OperatorAnswer<N>;
   }
+}
+
+function isAboutLogs(question: ShardQuestion): boolean {
+  if (question.kind !== 'mqtt') return ABOUT_LOGS.has(question.kind);
+  const { name, ask } = question;
+  if (name === 'consumers') return typeof ask === 'object' && ask !== null && 'kind' in ask && ask.kind === 'consumer-group';
+  return ABOUT_LOGS.has(name);
 }
 
 export function noShards(): BrokerError {

@@ -9,6 +9,8 @@ const RECORDS_MAX = 1_000_000;
 export class AccessBooks {
   readonly rules: RulesBook = new RulesBook();
   readonly bans: BanTable = new BanTable();
+  /** Stops following the catalogue. */
+  readonly close: () => void;
 
   constructor(catalogue: ThreadCatalogue) {
     const takeRules = (): void => {
@@ -19,16 +21,20 @@ export class AccessBooks {
       this.bans.clear();
       for (const ban of catalogue.reader.list('ban', { limit: RECORDS_MAX })) this.bans.put(ban);
     };
-    catalogue.follow('acl-rule', (change) => {
+    const stopRules = catalogue.follow('acl-rule', (change) => {
       if (change === 'reset') takeRules();
       else if (change.record === null) this.rules.delete(change.key.tenant, change.key.name);
       else this.rules.put(change.key.tenant, change.key.name, change.record);
     });
-    catalogue.follow('ban', (change) => {
+    const stopBans = catalogue.follow('ban', (change) => {
       if (change === 'reset') takeBans();
       else if (change.record === null) this.bans.delete(change.key);
       else this.bans.put(change.record);
     });
+    this.close = () => {
+      stopRules();
+      stopBans();
+    };
     takeRules();
     takeBans();
     this.commit();

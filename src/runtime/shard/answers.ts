@@ -1,4 +1,5 @@
 import type { BrokerEngine } from '../../broker/engine.js';
+import { isOperatorQuestion } from '../../broker/operator/questions.js';
 import { isOfCopies } from '../../broker/publish/copies.js';
 import type { Lane } from '../../journal/log/lane.js';
 import { partitionKeyOf, partitionOf, streamOf } from '../../journal/partition-key.js';
@@ -29,6 +30,11 @@ export interface AskedShard {
   readonly engine: BrokerEngine;
   /** Runs what changes sessions as a turn of its own. */
   readonly inTurn: (run: () => void) => void;
+}
+
+/** The question came from a node of another version. */
+class UnknownQuestion extends Error {
+  override readonly message: string = 'its node runs a version that does not know this request';
 }
 
 /** On the shard's thread. The answer is plain data of the question's kind. */
@@ -64,17 +70,21 @@ export async function answerOf(asked: AskedShard, question: ShardQuestion): Prom
     case 'transactions':
       return openTransactions(journal, engine.context.openTransactions?.() ?? []);
     case 'mqtt':
+      if (!isOperatorQuestion(question.name)) throw new UnknownQuestion();
       return await new Promise<unknown>((resolve) => {
         asked.inTurn(() => resolve(engine.answerOperator(question.name, question.ask)));
       });
     case 'spans':
       return question.partitions.map((partition) => spanOf(journal, partition, question.timestampMs));
+    default:
+      question satisfies never;
+      throw new UnknownQuestion();
   }
 }
 
-/** In words, where the disk is to blame. Throws what is our bug. */
+/** Describes an error of the disk, or an unknown question. Any other error is a bug and is thrown again. */
 export function faultOf(error: unknown): string {
-  if (isOfTheDisk(error)) return error.message;
+  if (error instanceof UnknownQuestion || isOfTheDisk(error)) return error.message;
   throw error;
 }
 

@@ -2,18 +2,27 @@ import type { Identity } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
 import { hashOfText } from '../../base/fnv.js';
 import { SystemRandom } from '../../base/random.js';
+import { threadOfFront } from '../../base/shard-numbers.js';
+import { homeOf } from '../../broker/leadership/ports.js';
 import { Bridge, type BridgeReport } from '../../connectors/mqtt/bridge.js';
 import type { TopicRule } from '../../connectors/mqtt/topic-rules.js';
 import type { BridgeSettings, BridgeTopicSettings } from '../../settings/bridge-schema.js';
 import type { Settings } from '../../settings/schema.js';
 import { LocalCarrier, openSocket } from './bridge-carriers.js';
+import { bridgeHostOf } from './bridge-host.js';
 import type { ShardHandOver } from './orders.js';
 import { ENGINES, type ShardParts } from './parts.js';
 
 /** Tags of bridges' connections begin here: behind those of any listener. */
 const TAG_FIRST = 0x8000;
 
-/** The bridges of this shard: each is on the shard that its name hashes to, which its successor does too. */
+/** So many characters of the cluster's id are in the default client identifier of a bridge. */
+const CLUSTER_ID_LENGTH = 8;
+
+/**
+ * The bridges of this shard: each is on the shard that its name hashes to, which its successor does too. In a cluster it runs on one node
+ * only, and moves with the lead of a lane. Its sessions on both brokers keep what waits meanwhile.
+ */
 export class ShardBridges {
   readonly #parts: ShardParts;
   readonly #handOver: ShardHandOver;
@@ -38,7 +47,13 @@ export class ShardBridges {
   }
 
   isHere(name: string): boolean {
-    return (hashOfText(name) >>> 0) % this.#handOver.peers.length === this.#handOver.shard;
+    const { directory, engine, cells } = this.#parts;
+    const hash = hashOfText(name) >>> 0;
+    if (directory === null) return hash % this.#handOver.peers.length === this.#handOver.shard;
+    const { peers, journal, unavailable } = engine.context;
+    if (unavailable !== null || hash % cells.shardCount !== threadOfFront(peers.self)) return false;
+    const host = bridgeHostOf(directory, homeOf(journal, name));
+    return host === null ? this.#bridges.has(name) : host === directory.plan.self;
   }
 
   /** It connects with the next tick. One of that name was stopped before. */
@@ -69,11 +84,19 @@ export class ShardBridges {
   }
 
   onTick(): void {
+    if (this.#parts.directory !== null) this.#followCluster();
     for (const bridge of this.#bridges.values()) bridge.onTick();
   }
 
   close(): void {
     for (const bridge of this.#bridges.values()) bridge.close();
+  }
+
+  #followCluster(): void {
+    for (const bridge of this.#handOver.settings.mqtt.bridges) {
+      if (!this.isHere(bridge.name)) this.stop(bridge.name);
+      else if (!this.#bridges.has(bridge.name)) this.start(bridge);
+    }
   }
 
   #crossed(): number {
@@ -95,11 +118,13 @@ function identityOf({ name, tenant, local_user: user, queue_messages_max, queue_
 
 function bridgeOf(parts: ShardParts, { settings, brokerId }: ShardHandOver, bridge: BridgeSettings, tag: number): Bridge {
   const { transport, mqtt, origins, connections, clock, log } = parts;
+  const clusterId = parts.directory?.plan.clusterId;
+  const owner = clusterId?.slice(0, CLUSTER_ID_LENGTH) ?? settings.node.id;
   return new Bridge({
     name: bridge.name,
-    brokerId,
+    brokerId: clusterId ?? brokerId,
     version: bridge.version === 4 ? 4 : 5,
-    clientId: bridge.client_id === '' ? `robustmq-${settings.node.id}-${bridge.name}` : bridge.client_id,
+    clientId: bridge.client_id === '' ? `robustmq-${owner}-${bridge.name}` : bridge.client_id,
     user: bridge.user,
     password: bridge.password,
     keepAliveSeconds: Math.ceil(bridge.keep_alive / 1000),

@@ -7,8 +7,8 @@ import { applySettings } from './journal-parts.js';
 import type { ShardParts } from './parts.js';
 import type { Turns } from './turns.js';
 
-/** Has the parts of a shard do as the catalogue says: now, and with each change of it. */
-export function followCatalogue(parts: ShardParts, catalogue: ThreadCatalogue, turns: Turns): void {
+/** Has the parts of a shard do as the catalogue says: now, and with each change of it. @returns a function that ends that. */
+export function followCatalogue(parts: ShardParts, catalogue: ThreadCatalogue, turns: Turns): () => void {
   const { broker, journal, engine, mqtt, resolver, access } = parts;
   const takeTenants = (): void => engine.onTenantsChanged(tenantFacts(catalogue));
   const takeTopicRules = (): void => {
@@ -20,20 +20,22 @@ export function followCatalogue(parts: ShardParts, catalogue: ThreadCatalogue, t
   takeTenants();
   takeTopicRules();
   takeClientQuotas();
-  catalogue.onTenants = takeTenants;
-  catalogue.onMqttRules = takeTopicRules;
-  catalogue.onClientQuotas = () => turns.run(takeClientQuotas);
-  catalogue.onAccess = () => turns.run(() => access.commit());
-  catalogue.onStreams = (streams, wereSomeDeleted) =>
-    turns.run(() => {
-      resolver.update(streams);
-      access.rules.takeStreams(new ResolvedStreams(resolver));
-      applySettings(journal, streams);
-      broker.onStreamsChanged(catalogue.streamsRevision);
-      takeTenants();
-      engine.onStreamsChanged();
-      if (wereSomeDeleted) journal.onStreamsDeleted();
-    });
+  return catalogue.addFollower({
+    onTenants: takeTenants,
+    onMqttRules: takeTopicRules,
+    onClientQuotas: () => turns.run(takeClientQuotas),
+    onAccess: () => turns.run(() => access.commit()),
+    onStreams: (streams, wereSomeDeleted) =>
+      turns.run(() => {
+        resolver.update(streams);
+        access.rules.takeStreams(new ResolvedStreams(resolver));
+        applySettings(journal, streams);
+        broker.onStreamsChanged(catalogue.streamsRevision);
+        takeTenants();
+        engine.onStreamsChanged();
+        if (wereSomeDeleted) journal.onStreamsDeleted();
+      }),
+  });
 }
 
 /** The tenants whose clients are let in: those that have a catch-all stream. */

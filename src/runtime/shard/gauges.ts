@@ -1,17 +1,20 @@
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ShardParts } from './parts.js';
+import { shardStatus } from './status.js';
 
 /** What `/metrics` and `$SYS` say of a shard's present; main sets it to nothing when the shard is gone. */
-export function setGauges({ engine, broker, links, journal, metrics }: ShardParts): void {
+export function setGauges({ rings, links, metrics }: ShardParts, all: readonly ShardParts[]): void {
   const { counts } = metrics;
-  counts[COUNT.sessions] = engine.sessionCount;
-  counts[COUNT.subscriptions] = broker.subscriptionCount;
-  counts[COUNT.retained] = broker.retainedCount;
+  const { sessions, subscriptions, retained, isJournalFull } = shardStatus(all, []);
+  counts[COUNT.sessions] = sessions;
+  counts[COUNT.subscriptions] = subscriptions;
+  counts[COUNT.retained] = retained;
   counts[COUNT.linkBytesWaiting] = links.bytesWaiting;
-  counts[COUNT.linkRecords] += links.traffic.records;
-  counts[COUNT.linkWakeUps] += links.traffic.wakeUps;
-  links.traffic.records = 0;
-  links.traffic.wakeUps = 0;
-  counts[COUNT.journalPendingBytes] = journal.pendingBytes;
-  counts[COUNT.journalFull] = journal.state === 'full' ? 1 : 0;
+  counts[COUNT.journalPendingBytes] = all.reduce((sum, { journal }) => sum + journal.pendingBytes, 0);
+  counts[COUNT.journalFull] = isJournalFull ? 1 : 0;
+  if (rings === null) return;
+  counts[COUNT.linkRecords] += rings.traffic.records;
+  counts[COUNT.linkWakeUps] += rings.traffic.wakeUps;
+  rings.traffic.records = 0;
+  rings.traffic.wakeUps = 0;
 }

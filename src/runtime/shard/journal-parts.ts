@@ -6,12 +6,17 @@ import { isOfCopies, settingsOfCopies } from '../../broker/publish/copies.js';
 import { RETAINED, type StreamDefinition } from '../../broker/streams/definition.js';
 import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
 import { checkEntry } from '../../journal/log/entry.js';
+import type { LaneLimits } from '../../journal/log/lane.js';
 import { partitionOf, streamOf } from '../../journal/partition-key.js';
 import { groupsOfLane, lanesOf, memoryGroupsOf } from '../../journal/placement.js';
-import type { StreamId } from '../../journal/ports.js';
+import type { GroupId, StreamId } from '../../journal/ports.js';
+import type { JournalLimits } from '../../journal/shard-journal.js';
 import { type LaneParts, ShardJournal } from '../../journal/shard-journal.js';
+import type { JournalSettings } from '../../settings/journal-schema.js';
+import type { Settings } from '../../settings/schema.js';
 import { MemoryDisk } from '../../storage/memory-disk.js';
 import { openMemoryStore } from '../../storage/memory-store.js';
+import type { SegmentStore } from '../../storage/ports.js';
 import { StoreError } from '../../storage/ports.js';
 import type { SpareTime } from '../../storage/wal/spare-time.js';
 import { journalBudgets } from './memory-budgets.js';
@@ -30,17 +35,10 @@ export function openJournal(
   spareTime: SpareTime,
 ): ShardJournal {
   const { journal } = settings;
-  const { clock, loop } = platform;
   const shardCount = peers.length;
-  const { tailBytes, cacheBytes } = journalBudgets(settings, shardCount);
   // A data directory that was made with more shards gives each of them several lanes, which share its memory.
   const ownLanes = lanesOf(shard, shape, shardCount);
-  const limits = {
-    segmentBytes: journal.segment_bytes,
-    segmentAgeMs: journal.segment_age,
-    tailBytes: Math.ceil(tailBytes / Math.max(1, ownLanes.length)),
-    cacheBytes: Math.ceil(cacheBytes / Math.max(1, ownLanes.length)),
-  };
+  const limits = laneLimits(settings, shardCount, ownLanes.length);
   try {
     const lanes = ownLanes.map((lane): LaneParts => {
       const store = platform.openStore({
@@ -52,17 +50,75 @@ export function openJournal(
       });
       return { store, groups: groupsOfLane(lane, shape), limits };
     });
-    const memoryGroups = memoryGroupsOf(shard, shape, shardCount);
-    if (memoryGroups.length > 0) {
-      const store = openMemoryStore(new MemoryDisk(), loop);
-      lanes.push({ store, groups: memoryGroups, limits: { ...limits, segmentBytes: MEMORY_SEGMENT_BYTES } });
-    }
-    const { interval_flush: intervalFlushMs, free_space_min: freeSpaceMin } = journal;
-    return new ShardJournal({ lanes, shape, shardCount, intervalFlushMs, freeSpaceMin, isDeleted, clock, loop, log });
+    lanes.push(...memoryLanes(memoryGroupsOf(shard, shape, shardCount), limits, platform));
+    return new ShardJournal({
+      ...journalLimits(journal),
+      lanes,
+      shape,
+      shardCount,
+      isDeleted,
+      clock: platform.clock,
+      loop: platform.loop,
+      log,
+    });
   } catch (error) {
     if (error instanceof StoreError) throw new BrokerError('RMQ-1018', `(${error.message})`, { cause: error });
     throw error;
   }
+}
+
+/** The journal of a shard of a cluster, where each lane is a shard. @param led null for a front, which has no groups. @throws StoreError. */
+export function openLaneJournal(
+  { settings, peers, shape }: ShardHandOver,
+  isDeleted: (stream: StreamId) => boolean,
+  platform: ShardPlatform,
+  log: Logger,
+  led: { readonly lane: number; readonly store: SegmentStore } | null,
+): ShardJournal {
+  const shardCount = shape.groupLanes;
+  const limits = laneLimits(settings, peers.length, Math.ceil(shardCount / peers.length));
+  const lanes =
+    led === null
+      ? []
+      : [
+          { store: led.store, groups: groupsOfLane(led.lane, shape), limits },
+          ...memoryLanes(memoryGroupsOf(led.lane, shape, shardCount), limits, platform),
+        ];
+  return new ShardJournal({
+    ...journalLimits(settings.journal),
+    lanes,
+    shape,
+    shardCount,
+    isDeleted,
+    clock: platform.clock,
+    loop: platform.loop,
+    log,
+  });
+}
+
+export function journalLimits(journal: JournalSettings): JournalLimits {
+  return {
+    intervalFlushMs: journal.interval_flush,
+    freeSpaceMin: journal.free_space_min,
+    segmentBytes: journal.segment_bytes,
+    segmentAgeMs: journal.segment_age,
+  };
+}
+
+/** @param lanes the number of lanes that share the memory of one thread. */
+function laneLimits(settings: Settings, threads: number, lanes: number): LaneLimits {
+  const { tailBytes, cacheBytes } = journalBudgets(settings, threads);
+  return {
+    segmentBytes: settings.journal.segment_bytes,
+    segmentAgeMs: settings.journal.segment_age,
+    tailBytes: Math.ceil(tailBytes / Math.max(1, lanes)),
+    cacheBytes: Math.ceil(cacheBytes / Math.max(1, lanes)),
+  };
+}
+
+function memoryLanes(groups: readonly GroupId[], limits: LaneLimits, { loop }: ShardPlatform): LaneParts[] {
+  if (groups.length === 0) return [];
+  return [{ store: openMemoryStore(new MemoryDisk(), loop), groups, limits: { ...limits, segmentBytes: MEMORY_SEGMENT_BYTES } }];
 }
 
 export function laneDirectory(dataPath: string, lane: number): string {

@@ -1,22 +1,28 @@
 import { hostname, networkInterfaces } from 'node:os';
 import type { CatalogueReader } from '../../metadata/ports.js';
-import type { KafkaAddress, KafkaNode, KafkaNodeSettings } from '../../protocols/kafka/ports.js';
+import type { KafkaAddress, KafkaCluster, KafkaNode, KafkaNodeSettings } from '../../protocols/kafka/ports.js';
 import type { KafkaSettings } from '../../settings/kafka-schema.js';
+import type { ClusterDirectory, ListenerAddress } from '../cluster/directory-port.js';
 import { defaultPartitionsOf } from '../metadata/default-partitions.js';
+import { clusterOfNodes, clusterOfOne } from './kafka-cluster.js';
 import type { ListenerHandOver } from './orders.js';
 
 const ANY = ['0.0.0.0', '::'];
 
-/** What Kafka's clients hear of this node: by which address they reach it, for each listener. */
+/** What Kafka's clients hear of this node and its cluster: by which addresses they reach the brokers, for each listener. */
 export class AdvertisedNode implements KafkaNode {
+  readonly #directory: ClusterDirectory | null;
   readonly #catalogue: { readonly reader: CatalogueReader };
   readonly #settings: () => KafkaSettings;
   #converted: { readonly from: KafkaSettings; readonly settings: KafkaNodeSettings } | null = null;
   /** By the listener's tag. */
   readonly #addresses = new Map<number, KafkaAddress>();
   readonly #encrypted = new Set<number>();
+  /** The names of the Kafka listeners by tag. */
+  readonly #names = new Map<number, string>();
 
-  constructor(catalogue: { readonly reader: CatalogueReader }, settings: () => KafkaSettings) {
+  constructor(catalogue: { readonly reader: CatalogueReader }, settings: () => KafkaSettings, directory: ClusterDirectory | null = null) {
+    this.#directory = directory;
     this.#catalogue = catalogue;
     this.#settings = settings;
   }
@@ -44,15 +50,25 @@ export class AdvertisedNode implements KafkaNode {
     const ownHost = ANY.includes(host) ? addressOfMachine() : host;
     this.#addresses.set(tag, { host: advertised_host || ownHost, port: advertised_port || port });
     if (kind === 'tls') this.#encrypted.add(tag);
+    if (definition.protocol === 'kafka') this.#names.set(tag, definition.name);
   }
 
-  addressOf(listener: number): KafkaAddress {
+  /** The Kafka listeners of this node, for the other nodes to advertise. */
+  addresses(): readonly ListenerAddress[] {
+    return Array.from(this.#names, ([tag, name]) => [name, this.#addressOf(tag).host, this.#addressOf(tag).port]);
+  }
+
+  clusterFor(listener: number): KafkaCluster {
+    const own = this.#addressOf(listener);
+    return this.#directory === null ? clusterOfOne(own) : clusterOfNodes(this.#directory, this.#names.get(listener) ?? '', own);
+  }
+
+  protocolOf(listener: number): 'PLAINTEXT' | 'SSL' {
+    return this.#encrypted.has(listener) ? 'SSL' : 'PLAINTEXT';
+  }
+
+  #addressOf(listener: number): KafkaAddress {
     return this.#addresses.get(listener) ?? { host: hostname(), port: 0 };
-  }
-
-  advertisedOf(listener: number): string {
-    const { host, port } = this.addressOf(listener);
-    return `${this.#encrypted.has(listener) ? 'SSL' : 'PLAINTEXT'}://${host}:${port}`;
   }
 }
 

@@ -10,6 +10,7 @@ import type { TracePart, TraceSpec } from '../../protocols/mqtt/trace/trace.js';
 import type { ListenerDefinition } from '../../settings/listeners.js';
 import type { Settings } from '../../settings/schema.js';
 import type { TlsMaterial } from '../../transport/tls/material.js';
+import type { ClusterPlan } from '../formation/ports.js';
 import type { PeerRings } from '../links/links.js';
 import type { ThreadNotice } from '../threads/worker.js';
 import type { ClientChanges } from './kafka-catalogue.js';
@@ -63,12 +64,26 @@ export interface ShardHandOver {
   readonly brokerId: string;
   /** Memory of the quotas that are counted over all shards. */
   readonly quotas: SharedArrayBuffer;
-  readonly shape: JournalShape;
+  /** The order `mode` may put another in its place before the shard opens. */
+  shape: JournalShape;
+}
+
+/** What the shard of a member of a cluster starts from. */
+export interface Membership {
+  readonly plan: ClusterPlan;
+  /** The thread's port of the hub. */
+  readonly port: MessagePort;
 }
 
 export type ShardFailure = 'throw' | 'hang';
 
 export type ShardOrder =
+  /** Comes before the first catalogue. Without it, or with null, the node is a broker by itself. */
+  | { readonly kind: 'mode'; readonly shape: JournalShape; readonly membership: Membership | null }
+  /** The plan of the cluster has changed. */
+  | { readonly kind: 'plan'; readonly plan: ClusterPlan }
+  /** The hub was replaced. */
+  | { readonly kind: 'hub'; readonly port: MessagePort }
   /** A peer died; these are the rings to its successor. */
   | { readonly kind: 'replace-peer'; readonly peer: ShardId; readonly rings: PeerRings }
   /** The descriptor of a listener was opened anew (node transport). */

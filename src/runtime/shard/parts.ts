@@ -1,5 +1,6 @@
 import { AccessEventLog } from '../../auth/audit/access-events.js';
 import { UserBook } from '../../auth/user-book.js';
+import type { ArrivalClock } from '../../base/arrival-clock.js';
 import type { Clock } from '../../base/clock.js';
 import { FRAME_BYTES_ROOM } from '../../base/packet-room.js';
 import type { Session } from '../../broker/clients/session.js';
@@ -15,12 +16,15 @@ import type { MqttRules } from '../../protocols/mqtt/rules.js';
 import type { ProtocolEngine } from '../../protocols/ports.js';
 import type { ListenerDefinition } from '../../settings/listeners.js';
 import { CONNECTIONS_ROOM } from '../../settings/live-settings.js';
+import type { SegmentStore } from '../../storage/ports.js';
 import { SpareTime } from '../../storage/wal/spare-time.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { HISTOGRAM } from '../../telemetry/metrics/histogram.js';
 import { ShardMetrics } from '../../telemetry/metrics/shard-metrics.js';
 import type { ConnectionId, Transport } from '../../transport/ports.js';
+import type { ClusterDirectory } from '../cluster/directory-port.js';
 import { Links } from '../links/links.js';
+import type { ShardLinks } from '../links/ports.js';
 import { ListenerCells } from '../threads/listener-cells.js';
 import { PortLogger } from '../threads/port-logger.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
@@ -28,7 +32,7 @@ import { ThreadCells } from '../threads/thread-cells.js';
 import { AccessBooks } from './access-books.js';
 import { AuthLink } from './auth-link.js';
 import { Connections } from './connections.js';
-import { applySettings, openJournal, storageUse } from './journal-parts.js';
+import { applySettings, openJournal, openLaneJournal, storageUse } from './journal-parts.js';
 import { type CatalogueRequests, ShardCatalogue } from './kafka-catalogue.js';
 import { AdvertisedNode } from './kafka-node.js';
 import { StreamTopics } from './kafka-topics.js';
@@ -54,7 +58,11 @@ export interface ShardParts {
   readonly clock: Clock;
   readonly metrics: ShardMetrics;
   readonly transport: Transport;
-  readonly links: Links;
+  /** The rings to the other threads of the node; in a cluster only that from main. Null for the shard of a lane. */
+  readonly rings: Links | null;
+  readonly links: ShardLinks;
+  /** Null unless the node is a member of a cluster. */
+  readonly directory: ClusterDirectory | null;
   readonly broker: ShardBroker<Session>;
   readonly journal: ShardJournal;
   readonly resolver: StreamResolver;
@@ -76,6 +84,14 @@ export interface ShardParts {
 /** What the broker and the protocols stand on. */
 type BaseParts = Omit<ShardParts, 'broker' | 'engine' | 'mqtt' | 'kafka' | 'connections'>;
 
+/** The place of a shard in a cluster. */
+export interface ClusterSite {
+  readonly links: ShardLinks;
+  readonly directory: ClusterDirectory | null;
+  /** Null for a front. The shard of a lane shares with its thread's front what belongs to the thread. */
+  readonly lane: { readonly store: SegmentStore; readonly front: ShardParts } | null;
+}
+
 /** Opens a protocol on a shard. `take` gives it one of its connections, within a turn. */
 export type OpenProtocol = (broker: BrokerEngine, take: (connection: ConnectionId) => void) => ProtocolEngine;
 
@@ -90,26 +106,37 @@ export function buildShard(
   post: (notice: ShardNotice) => void,
   platform: ShardPlatform,
   protocols: readonly OpenProtocol[],
+  site: ClusterSite | null = null,
 ): ShardParts {
-  const { settings, shard, peers } = handOver;
+  const { settings, peers } = handOver;
+  const front = site?.lane?.front;
   const cells = new ThreadCells(handOver.cells);
   const log = new PortLogger(post, cells);
-  const { clock, waits, linkLimits: limits } = platform;
-  const transport = openTransport(handOver, platform);
+  const { clock } = platform;
+  const transport = openTransport(handOver, platform, front === undefined);
   const spareTime = new SpareTime();
-  const journal = openJournal(handOver, (stream) => catalogue.isDeleted(stream), platform, log, spareTime);
+  const isDeleted = (stream: number): boolean => catalogue.isDeleted(stream);
+  const journal =
+    site === null
+      ? openJournal(handOver, isDeleted, platform, log, spareTime)
+      : openLaneJournal(handOver, isDeleted, platform, log, site.lane === null ? null : { lane: site.links.self, store: site.lane.store });
   const resolver = new StreamResolver(journal, catalogue.streams);
   applySettings(journal, catalogue.streams);
+  const rings = front === undefined ? openRings(handOver, platform, cells, transport, site === null) : null;
+  const links = site?.links ?? (rings as Links);
+  const directory = site?.directory ?? null;
   const base: BaseParts = {
     cells,
     listenerCells: new ListenerCells(handOver.listenerCells, peers.length),
     log,
     platform,
     clock,
-    metrics: new ShardMetrics(handOver.metrics),
+    metrics: front?.metrics ?? new ShardMetrics(handOver.metrics),
     transport,
     spareTime,
-    links: new Links({ self: shard, peers, fromMain: handOver.fromMain, cells, spaces: transport, arena: transport.arena, waits, limits }),
+    rings,
+    links,
+    directory,
     journal,
     resolver,
     auth: new AuthLink({
@@ -121,14 +148,15 @@ export function buildShard(
     origins: new Origins(),
     access: new AccessBooks(catalogue),
     accessEvents: new AccessEventLog(settings.mqtt.flapping.enabled),
-    delayed: new DelayedMessages(journal, delayedMax(settings, peers.length)),
-    streamRequests: new MainRequests((ticket, change) => post({ kind: 'change-stream', ticket, change })),
-    catalogueRequests: new MainRequests((ticket, changes) => post({ kind: 'change-catalogue', ticket, changes })),
-    kafkaNode: new AdvertisedNode(catalogue, () => handOver.settings.kafka),
+    delayed: new DelayedMessages(journal, delayedMax(settings, links.shardCount)),
+    streamRequests: front?.streamRequests ?? new MainRequests((ticket, change) => post({ kind: 'change-stream', ticket, change })),
+    catalogueRequests:
+      front?.catalogueRequests ?? new MainRequests((ticket, changes) => post({ kind: 'change-catalogue', ticket, changes })),
+    kafkaNode: front?.kafkaNode ?? new AdvertisedNode(catalogue, () => handOver.settings.kafka, directory),
   };
   const broker = openBroker(base, handOver, catalogue);
   const rules = mqttRules(handOver);
-  const engine = openEngine(base, broker, rules, handOver);
+  const engine = openEngine(base, broker, rules, front?.engine.context.arrivals ?? platform.openArrivals(handOver.clockAnchor));
   const mqtt = new MqttEngine(engine, { ...rules, connectionsOfNode: () => base.listenerCells.total });
   const kafka = new KafkaEngine(
     engine,
@@ -153,14 +181,15 @@ function openBroker(parts: BaseParts, handOver: ShardHandOver, catalogue: Thread
     hashSeed: handOver.hashSeed,
     awaitsHolds: true,
     resolveLog: (topic) => resolver.resolve(topic),
-    replacesDead: handOver.replacesDead,
+    // In a cluster the other shards may always be older than this one.
+    replacesDead: handOver.replacesDead || parts.directory !== null,
     durableLogs: { journal, resolver, revision: catalogue.streamsRevision },
     sharedPolicies: sharedPolicies(() => handOver.settings.mqtt),
     retainedLimitsOf: retainedLimits(catalogue),
   });
 }
 
-function openEngine(parts: BaseParts, broker: ShardBroker<Session>, rules: MqttRules, handOver: ShardHandOver): BrokerEngine {
+function openEngine(parts: BaseParts, broker: ShardBroker<Session>, rules: MqttRules, arrivals: ArrivalClock): BrokerEngine {
   const { transport, journal, resolver, links, clock, log, metrics, auth, access, accessEvents, origins, delayed, platform } = parts;
   return new BrokerEngine({
     ...rules,
@@ -170,11 +199,11 @@ function openEngine(parts: BaseParts, broker: ShardBroker<Session>, rules: MqttR
     runLinks: links,
     buffers: links.buffers,
     clock,
-    arrivals: platform.openArrivals(handOver.clockAnchor),
+    arrivals,
     random: platform.random,
     log,
     metrics,
-    shardCount: handOver.peers.length,
+    shardCount: links.shardCount,
     authenticator: auth,
     rights: access.rules,
     bans: access.bans,
@@ -189,11 +218,11 @@ function openEngine(parts: BaseParts, broker: ShardBroker<Session>, rules: MqttR
 }
 
 /** What other shards and the journal say goes to the broker, the protocol and the metrics. */
-function wire({ links, journal, engine, metrics, log }: ShardParts, post: (notice: ShardNotice) => void): void {
+function wire({ rings, links, directory, journal, engine, metrics, log }: ShardParts, post: (notice: ShardNotice) => void): void {
   const tellBroker = links.onPeerReplaced;
-  links.onPeerReplaced = (peer) => {
-    log.info('shard.peer-replaced', 'another shard was replaced', { peer });
-    engine.onPeerReplaced(peer);
+  links.onPeerReplaced = (peer, hasKeptMemory) => {
+    if (directory === null) log.info('shard.peer-replaced', 'another shard was replaced', { peer });
+    engine.onPeerReplaced(peer, hasKeptMemory);
     tellBroker(peer);
     engine.onSessionsReturned(peer);
   };
@@ -202,16 +231,26 @@ function wire({ links, journal, engine, metrics, log }: ShardParts, post: (notic
   links.onRunDropped = (count) => {
     metrics.counts[DROP.linkFull] += count;
   };
-  links.onPeerStuck = (peer) => post({ kind: 'peer-stuck', peer });
+  if (rings !== null) rings.onPeerStuck = (peer) => post({ kind: 'peer-stuck', peer });
   journal.onFlushed = (milliseconds) => metrics.observe(HISTOGRAM.walFsync, milliseconds);
 }
 
-function openTransport(handOver: ShardHandOver, platform: ShardPlatform): Transport {
+/** @param hasPeers false in a cluster, where shards reach each other through the hub. */
+function openRings(handOver: ShardHandOver, platform: ShardPlatform, cells: ThreadCells, transport: Transport, hasPeers: boolean): Links {
+  const { shard, peers, fromMain } = handOver;
+  const { waits, linkLimits: limits } = platform;
+  const place = hasPeers ? { self: shard, peers } : { self: 0, peers: [null] };
+  return new Links({ ...place, fromMain, cells, spaces: transport, arena: transport.arena, waits, limits });
+}
+
+/** The shard of a lane has no connections, but uses a transport's topics and memory. */
+function openTransport(handOver: ShardHandOver, platform: ShardPlatform, hasConnections: boolean): Transport {
   const { mqtt } = handOver.settings;
+  const sizes = { topicsMax: mqtt.topics_max, frameBytesMax: Math.max(mqtt.packet_bytes_max, FRAME_BYTES_ROOM, CONNECT_BYTES_MAX) };
+  if (!hasConnections) return platform.openBareTransport({ ...sizes, connectionsMax: 1 });
   return platform.openTransport({
+    ...sizes,
     connectionsMax: Math.max(mqtt.connections_max, CONNECTIONS_ROOM) + CONNECTIONS_SPARE,
-    topicsMax: mqtt.topics_max,
-    frameBytesMax: Math.max(mqtt.packet_bytes_max, FRAME_BYTES_ROOM, CONNECT_BYTES_MAX),
     counters: new Float64Array(handOver.counters),
   });
 }

@@ -1,13 +1,20 @@
+import type { MessagePort } from 'node:worker_threads';
 import { ArrivalClock, type ClockAnchor } from '../../base/arrival-clock.js';
 import { type Clock, SystemClock } from '../../base/clock.js';
 import { type EventLoop, SYSTEM_LOOP } from '../../base/event-loop.js';
+import type { Logger } from '../../base/logger.js';
 import { type Random, SystemRandom } from '../../base/random.js';
+import { REPLICA_LIMITS, type ReplicaLimits } from '../../journal/replication/limits.js';
 import { type CellWaits, SYSTEM_WAITS } from '../../ring/doorbell.js';
+import type { Settings } from '../../settings/schema.js';
 import { type LmdbStoreOptions, openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
 import type { SegmentStore } from '../../storage/ports.js';
 import { NativeTransport } from '../../transport/native/native-transport.js';
 import { NodeTransport, type NodeTransportOptions } from '../../transport/node/node-transport.js';
 import type { Transport } from '../../transport/ports.js';
+import { type LaneDisks, openLaneDisks } from '../cluster/lane-disks.js';
+import { hubPortOf } from '../hub/message-port.js';
+import type { HubPort } from '../hub/ports.js';
 import { LINK_LIMITS_DEFAULT, type LinkLimits } from '../links/outbound-link.js';
 import { GarbageWatch } from './garbage-watch.js';
 import type { ShardHandOver } from './orders.js';
@@ -24,6 +31,12 @@ export interface ShardPlatform {
   /** Opens the store of one lane of the journal. @throws StoreError. */
   openStore(options: LmdbStoreOptions): SegmentStore;
   openTransport(options: NodeTransportOptions): Transport;
+  /** A transport that never gets a connection. */
+  openBareTransport(options: NodeTransportOptions): Transport;
+  /** The next three are used only by a member of a cluster. */
+  readonly replicaLimits: ReplicaLimits;
+  openLaneDisks(settings: Settings, log: Logger): LaneDisks;
+  openHubPort(port: MessagePort): HubPort;
   /** Ends the thread without an error. */
   exit(): void;
 }
@@ -40,6 +53,10 @@ export function systemPlatform({ transportKind, peers }: ShardHandOver): ShardPl
     openArrivals: (anchor) => new ArrivalClock(anchor),
     openStore: openLmdbStore,
     openTransport: (options) => (transportKind === 'native' ? NativeTransport.open(options) : NodeTransport.open(options)),
+    openBareTransport: (options) => NodeTransport.open(options),
+    replicaLimits: REPLICA_LIMITS,
+    openLaneDisks,
+    openHubPort: hubPortOf,
     exit: () => process.exit(0),
   };
 }

@@ -1,10 +1,9 @@
 import type { SlowSettings } from '../../broker/observe/slow-subscriptions.js';
 import type { BrokerLimits } from '../../broker/shard-broker-options.js';
-import type { JournalLimits } from '../../journal/shard-journal.js';
 import type { MqttLimits } from '../../protocols/mqtt/limits.js';
 import type { MqttRules } from '../../protocols/mqtt/rules.js';
-import type { JournalSettings } from '../../settings/journal-schema.js';
 import type { Settings } from '../../settings/schema.js';
+import { journalLimits } from './journal-parts.js';
 import { journalBudgets, shardBudgets } from './memory-budgets.js';
 import { nodeQuotas, overloadLimits } from './node-quotas.js';
 import type { ShardHandOver } from './orders.js';
@@ -22,8 +21,8 @@ const MS_PER_SECOND = 1000;
  * @param before those that were in force.
  */
 export function takeSettings(parts: ShardParts, handOver: ShardHandOver, before: Settings): void {
-  const { settings, peers } = handOver;
-  const { engine, mqtt, broker, journal, delayed, accessEvents, auth } = parts;
+  const { settings } = handOver;
+  const { engine, mqtt, broker, links, journal, delayed, accessEvents, auth } = parts;
   const isEntrySame = isSame(before.auth, settings.auth) && isSame(before.security, settings.security);
   if (!isEntrySame) auth.takeSettings(settings);
   const rules = mqttRules(handOver);
@@ -31,7 +30,7 @@ export function takeSettings(parts: ShardParts, handOver: ShardHandOver, before:
   mqtt.takeRules(rules);
   broker.takeRules(brokerLimits(settings));
   journal.takeLimits(journalLimits(settings.journal));
-  delayed.messagesMax = delayedMax(settings, peers.length);
+  delayed.messagesMax = delayedMax(settings, links.shardCount);
   accessEvents.countsConnects = settings.mqtt.flapping.enabled;
   setBudgets(parts, handOver);
 }
@@ -75,15 +74,6 @@ export function brokerLimits({ mqtt }: Settings): BrokerLimits {
       payloadBytesMax: mqtt.retained_payload_bytes_max,
       expiryMs: mqtt.retained_expiry,
     },
-  };
-}
-
-export function journalLimits(journal: JournalSettings): JournalLimits {
-  return {
-    intervalFlushMs: journal.interval_flush,
-    freeSpaceMin: journal.free_space_min,
-    segmentBytes: journal.segment_bytes,
-    segmentAgeMs: journal.segment_age,
   };
 }
 

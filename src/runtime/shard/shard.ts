@@ -1,16 +1,20 @@
+import { assert } from '../../base/assert.js';
 import type { Timer } from '../../base/event-loop.js';
 import type { GroupId } from '../../journal/ports.js';
 import type { Settings } from '../../settings/schema.js';
 import { COUNTER, type ConnectionId } from '../../transport/ports.js';
+import { PortLogger } from '../threads/port-logger.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
-import { answerOf, faultOf } from './answers.js';
+import { ThreadCells } from '../threads/thread-cells.js';
+import { answerAsShard } from './asked-shard.js';
 import { ShardBridges } from './bridges.js';
 import { followCatalogue } from './catalogue-changes.js';
 import { setGauges } from './gauges.js';
 import { ShardListeners } from './listeners.js';
+import { Member } from './member.js';
 import { memoryMaxBytes } from './memory-budgets.js';
 import { MemoryWatch } from './memory-watch.js';
-import type { ShardHandOver, ShardNotice, ShardOrder } from './orders.js';
+import type { Membership, ShardHandOver, ShardNotice, ShardOrder } from './orders.js';
 import { buildShard, ENGINES, type OpenProtocol, type ShardParts } from './parts.js';
 import type { ShardPlatform } from './platform.js';
 import type { ShardQuestion } from './questions.js';
@@ -40,6 +44,8 @@ export class Shard {
   readonly #listeners: ShardListeners;
   readonly #bridges: ShardBridges;
   readonly #memoryWatch: MemoryWatch;
+  /** Null unless the node is a member of a cluster. Then this shard is only a front. */
+  readonly #member: Member | null;
   #timer: Timer | null = null;
   #ticks = 0;
   /** A WebSocket listener could not listen again after a pause, and goes on trying. */
@@ -52,9 +58,10 @@ export class Shard {
     port: ShardPort,
     platform: ShardPlatform,
     protocols: readonly OpenProtocol[],
+    membership: Membership | null = null,
   ): Promise<Shard> {
-    const shard = new Shard(handOver, catalogue, (notice) => port.post(notice), platform, protocols);
-    await shard.#start(port);
+    const shard = new Shard(handOver, catalogue, (notice) => port.post(notice), platform, protocols, membership);
+    await shard.#start(port, membership);
     port.post({ kind: 'serving' });
     return shard;
   }
@@ -65,22 +72,29 @@ export class Shard {
     post: (notice: ShardNotice) => void,
     platform: ShardPlatform,
     protocols: readonly OpenProtocol[],
+    membership: Membership | null,
   ) {
     this.#handOver = handOver;
     this.#catalogue = catalogue;
     this.#post = post;
-    const parts = buildShard(handOver, catalogue, post, platform, protocols);
+    const log = new PortLogger(post, new ThreadCells(handOver.cells));
+    const member = membership && new Member({ handOver, catalogue, platform, post, protocols, log }, membership.plan);
+    const parts = buildShard(
+      handOver,
+      catalogue,
+      post,
+      platform,
+      protocols,
+      member && { links: member.frontLinks, directory: member, lane: null },
+    );
+    this.#member = member;
     const turns = new Turns(parts, handOver.shard, () => this.#publishCount());
     this.#parts = parts;
     this.#turns = turns;
     setBudgets(parts, handOver);
     followCatalogue(parts, catalogue, turns);
-    const { journal, engine, auth } = parts;
-    auth.inTurn = (run) => turns.run(run);
-    journal.onCommitted = (commit) => turns.run(() => engine.onCommitted(commit));
-    journal.onFailed = (commit) => turns.run(() => engine.onCommitFailed(commit));
-    journal.onReopened = (groups, why) => turns.run(() => engine.onReopened(groups, why));
-    journal.onStateChanged = (state) => {
+    turns.followJournal();
+    parts.journal.onStateChanged = (state) => {
       if (state === 'failed') post({ kind: 'journal-failed' });
     };
     this.#memoryWatch = new MemoryWatch(parts, handOver.shard);
@@ -107,7 +121,7 @@ export class Shard {
     return this.#phase === 'serving' && group !== undefined && journal.endLead(group);
   }
 
-  async #start(port: ShardPort): Promise<void> {
+  async #start(port: ShardPort, membership: Membership | null): Promise<void> {
     const { engine, platform } = this.#parts;
     this.#beat();
     this.#turns.start();
@@ -115,6 +129,7 @@ export class Shard {
     await this.#listeners.start();
     // What is stored comes first: the rings may have what is newer, or is for sessions of this shard.
     this.#turns.run(() => engine.start());
+    if (membership !== null) this.#member?.start(this.#parts, this.#turns, membership.port);
     this.#turns.workRings();
     port.onOrder((order) => this.#onOrder(order));
     const { streamChanges, delayed } = engine.context;
@@ -128,11 +143,12 @@ export class Shard {
 
   #openListeners(): ShardListeners {
     const { shard } = this.#handOver;
-    const { cells, links, mqtt, kafka, connections } = this.#parts;
+    const { cells, rings, mqtt, kafka, connections } = this.#parts;
     const listeners = new ShardListeners(this.#parts, this.#handOver, (connection, { protocol, tag }) => {
       if (this.#isOpenFor(connection)) connections.open(connection, ENGINES[protocol], tag);
     });
-    links.onAccepted = (tag, descriptors) => {
+    assert(rings !== null, 'a shard with connections has a ring from main');
+    rings.onAccepted = (tag, descriptors) => {
       cells.addAdopted(shard, descriptors.length);
       listeners.adopt(tag, descriptors, descriptors.length);
       this.#publishCount();
@@ -151,6 +167,7 @@ export class Shard {
   #onTick(): void {
     this.#beat();
     this.#turns.onTick();
+    this.#member?.onTick();
     const { transport, metrics, platform } = this.#parts;
     transport.onTick();
     platform.garbage.look(memoryMaxBytes(this.#handOver.settings));
@@ -164,7 +181,7 @@ export class Shard {
     this.#ticks += 1;
     if (this.#ticks % STATUS_TICKS === 0) this.#report();
     else if (this.#bridges.hasNews) this.#tellStatus(); // Who publishes one message to try a bridge looks at once.
-    if (this.#phase === 'draining' && this.#parts.connections.count === 0) {
+    if (this.#phase === 'draining' && this.#parts.connections.count === 0 && this.#member?.hasHandedOver !== false) {
       this.#phase = 'drained';
       this.#post({ kind: 'drained' });
     }
@@ -176,12 +193,12 @@ export class Shard {
     this.#tellStatus();
     const report = this.#parts.accessEvents.take();
     if (report !== null) this.#post({ kind: 'access', report });
-    setGauges(this.#parts);
+    setGauges(this.#parts, this.#allParts());
     if (this.#isResuming) this.#resumeAccepting();
   }
 
   #tellStatus(): void {
-    this.#post({ kind: 'status', status: shardStatus(this.#parts, this.#bridges.reports()) });
+    this.#post({ kind: 'status', status: shardStatus(this.#allParts(), this.#bridges.reports()) });
   }
 
   #beat(): void {
@@ -193,10 +210,19 @@ export class Shard {
   }
 
   #onOrder(order: ShardOrder): void {
-    const { links, transport, engine, mqtt } = this.#parts;
+    const { rings, links, transport, engine, mqtt } = this.#parts;
     switch (order.kind) {
+      case 'mode':
+        return;
+      case 'plan':
+        if (this.#member !== null) this.#member.plan = order.plan;
+        return;
+      case 'hub':
+        this.#member?.attach(order.port);
+        return;
       case 'replace-peer':
-        links.replacePeer(order.peer, order.rings, () => transport.submit());
+        if (this.#member !== null) return; // The successor announces itself.
+        rings?.replacePeer(order.peer, order.rings, () => transport.submit());
         transport.submit();
         this.#turns.workRings(); // The successor may have spoken before we had its rings.
         return;
@@ -244,6 +270,7 @@ export class Shard {
       case 'listen':
         this.#tellEvents();
         this.#turns.run(() => engine.listen(order.wants));
+        this.#member?.listen(order.wants);
         return;
       case 'server-messages':
         if (order.areCurrent) engine.setCurrentValues(order.messages);
@@ -253,6 +280,7 @@ export class Shard {
         if (this.#phase !== 'serving') return;
         this.#phase = 'draining';
         this.#bridges.close();
+        this.#member?.beginStop();
         this.#parts.connections.beginDrain();
         transport.submit();
         links.flush();
@@ -270,6 +298,7 @@ export class Shard {
     const before = this.#handOver.settings;
     this.#handOver.settings = settings;
     this.#turns.run(() => takeSettings(this.#parts, this.#handOver, before));
+    for (const { parts, turns } of this.#member?.laneShards ?? []) turns.run(() => takeSettings(parts, this.#handOver, before));
     if (this.#phase === 'serving') this.#bridges.onSettings(before, settings);
   }
 
@@ -277,20 +306,19 @@ export class Shard {
   async #end(): Promise<void> {
     const { journal, platform } = this.#parts;
     this.close();
+    await this.#member?.close();
     await journal.close();
     platform.exit();
   }
 
   /** What goes wrong by a bug ends the shard, as in any other turn. */
   async #answer(ticket: number, question: ShardQuestion): Promise<void> {
-    const { shard, peers } = this.#handOver;
-    const { journal, engine, kafka } = this.#parts;
-    const asked = { shard, shardCount: peers.length, journal, engine, kafka, inTurn: (run: () => void) => this.#turns.run(run) };
-    try {
-      this.#post({ kind: 'answer', ticket, answer: { fault: null, body: await answerOf(asked, question) } });
-    } catch (error) {
-      this.#post({ kind: 'answer', ticket, answer: { fault: faultOf(error) } });
-    }
+    this.#post({ kind: 'answer', ticket, answer: await answerAsShard(this.#parts, this.#turns, question) });
+  }
+
+  /** The parts of this shard, and then those of the lanes that its thread serves. */
+  #allParts(): ShardParts[] {
+    return [this.#parts, ...(this.#member?.laneShards ?? []).map(({ parts }) => parts)];
   }
 
   #tellTraced(): void {
@@ -299,8 +327,10 @@ export class Shard {
   }
 
   #tellEvents(): void {
-    const part = this.#parts.engine.takeEvents();
-    if (part !== null) this.#post({ kind: 'events', part });
+    for (const { engine } of this.#allParts()) {
+      const part = engine.takeEvents();
+      if (part !== null) this.#post({ kind: 'events', part });
+    }
   }
 
   /** Another process may have taken the port meanwhile, and may let it go again. */

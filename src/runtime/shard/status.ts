@@ -2,17 +2,19 @@ import type { BridgeReport } from '../../connectors/mqtt/bridge.js';
 import type { ShardStatus } from './orders.js';
 import type { ShardParts } from './parts.js';
 
-/** What a shard reports to main each second, and soon after a message crossed a bridge. */
-export function shardStatus({ connections, engine, broker, links, journal }: ShardParts, bridges: readonly BridgeReport[]): ShardStatus {
+/** What a shard reports to main each second, and soon after a message crossed a bridge. @param all its parts, and those of its thread's lanes. */
+export function shardStatus(all: readonly ShardParts[], bridges: readonly BridgeReport[]): ShardStatus {
+  const [{ connections, engine, links }] = all;
+  const sumOf = (count: (parts: ShardParts) => number): number => all.reduce((sum, parts) => sum + count(parts), 0);
   return {
     connections: connections.count,
-    sessions: engine.sessionCount,
-    subscriptions: broker.subscriptionCount,
-    retained: broker.retainedCount,
+    sessions: sumOf((parts) => parts.engine.sessionCount),
+    subscriptions: sumOf(({ broker }) => broker.subscriptionCount),
+    retained: sumOf(({ broker }) => broker.retainedCount),
     linkBytesWaiting: links.bytesWaiting,
-    linkDroppedMessages: links.droppedMessages,
+    linkDroppedMessages: sumOf((parts) => parts.links.droppedMessages),
     shedLevel: engine.shedLevel,
-    isJournalFull: journal.state === 'full',
+    isJournalFull: all.some(({ journal }) => journal.state === 'full'),
     bridges,
   };
 }

@@ -2,7 +2,7 @@ import type { MessagePort } from 'node:worker_threads';
 import { CLOSE_EVENT } from '../threads/hung-thread.js';
 import { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import { ThreadCells } from '../threads/thread-cells.js';
-import type { ShardHandOver, ShardOrder } from './orders.js';
+import type { Membership, ShardHandOver, ShardOrder } from './orders.js';
 import type { OpenProtocol } from './parts.js';
 import { type ShardPlatform, systemPlatform } from './platform.js';
 import { Shard, type ShardPort } from './shard.js';
@@ -40,8 +40,8 @@ export async function startShard(
   protocols: readonly OpenProtocol[] = [],
 ): Promise<Shard> {
   const orders = new EarlyOrders(port);
-  const catalogue = await firstCatalogue(handOver, orders, port, platform);
-  return await Shard.open(handOver, catalogue, { ...port, onOrder: (take) => orders.deliverTo(take) }, platform, protocols);
+  const { catalogue, membership } = await firstCatalogue(handOver, orders, port, platform);
+  return await Shard.open(handOver, catalogue, { ...port, onOrder: (take) => orders.deliverTo(take) }, platform, protocols, membership);
 }
 
 /** Orders until the shard can take them. The port never stands without a listener: what came then would be lost. */
@@ -70,14 +70,20 @@ async function firstCatalogue(
   orders: EarlyOrders,
   port: ShardPort,
   platform: ShardPlatform,
-): Promise<ThreadCatalogue> {
+): Promise<{ readonly catalogue: ThreadCatalogue; readonly membership: Membership | null }> {
   const cells = new ThreadCells(handOver.cells);
   const timer = platform.loop.every(BEAT_MS, () => cells.beat(handOver.shard));
   const catalogue = new ThreadCatalogue();
+  let membership: Membership | null = null;
   await new Promise<void>((resolve) => {
     orders.watch = (order) => {
       if (order.kind === 'stop') platform.exit();
       if (order.kind === 'drain') port.post({ kind: 'drained' });
+      if (order.kind === 'mode') {
+        handOver.shape = order.shape;
+        membership = order.membership;
+        return true;
+      }
       if (order.kind !== 'catalogue') return order.kind === 'catalogue-change'; // It is in the whole that is still to come.
       catalogue.load(order.chunks);
       resolve();
@@ -86,7 +92,7 @@ async function firstCatalogue(
     };
   });
   timer.cancel();
-  return catalogue;
+  return { catalogue, membership };
 }
 
 /** What main hands over. */

@@ -16,7 +16,8 @@ import type { ShardParts } from './parts.js';
 */
 export class Turns {
   readonly #parts: ShardParts;
-  readonly #doorbell: Doorbell;
+  /** Null for the shard of a lane, which has no rings. */
+  readonly #doorbell: Doorbell | null;
   /** Called at the end of a turn of the transport: connections may have come and gone. */
   readonly #onRowsDone: () => void;
   #isScheduled = false;
@@ -26,15 +27,26 @@ export class Turns {
   constructor(parts: ShardParts, shard: ShardId, onRowsDone: () => void) {
     this.#parts = parts;
     this.#onRowsDone = onRowsDone;
-    const { cells, links, engine, platform } = parts;
-    this.#doorbell = new Doorbell(
-      cells.cells,
-      cells.doorbellOf(shard),
-      () => links.hasWork,
-      () => this.workRings(),
-      platform.waits,
-    );
+    const { cells, rings, engine, platform } = parts;
+    this.#doorbell =
+      rings &&
+      new Doorbell(
+        cells.cells,
+        cells.doorbellOf(shard),
+        () => rings.hasWork,
+        () => this.workRings(),
+        platform.waits,
+      );
     engine.onSpareWork = () => this.#scheduleSpareTurn();
+  }
+
+  /** What the journal and the thread of authentication say becomes a turn. */
+  followJournal(): void {
+    const { journal, engine, auth } = this.#parts;
+    auth.inTurn = (run) => this.run(run);
+    journal.onCommitted = (commit) => this.run(() => engine.onCommitted(commit));
+    journal.onFailed = (commit) => this.run(() => engine.onCommitFailed(commit));
+    journal.onReopened = (groups, why) => this.run(() => engine.onReopened(groups, why));
   }
 
   /** The transport hands out rows from now on. */
@@ -45,7 +57,7 @@ export class Turns {
   /** No turn begins after this, but for what the transport still has. */
   close(): void {
     this.#isClosed = true;
-    this.#doorbell.close();
+    this.#doorbell?.close();
   }
 
   /** Runs `work` as a turn of its own: what it changes is delivered and acknowledged, and may append more. */
@@ -65,17 +77,17 @@ export class Turns {
   /** Takes what other threads sent, then sleeps until the doorbell rings. */
   workRings(): void {
     if (this.#isScheduled || this.#isClosed) return;
-    const { transport, links, engine, journal, spareTime } = this.#parts;
+    const { transport, rings, links, engine, journal, spareTime } = this.#parts;
     spareTime.noteSteps(1);
     engine.beginTurn();
-    links.receive();
+    rings?.receive();
     transport.submit();
-    links.release();
+    rings?.release();
     engine.endTurn();
     links.flush();
     journal.flush();
     transport.submit();
-    if (links.hasWork || engine.wantsTurn || !this.#doorbell.sleep()) this.#workSoon();
+    if (rings?.hasWork || engine.wantsTurn || this.#doorbell?.sleep() === false) this.#workSoon();
   }
 
   /** Every 100 ms. */

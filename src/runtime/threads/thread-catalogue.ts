@@ -11,18 +11,24 @@ const STREAMS_MAX = 1_000_000;
 const TENANTS_MAX = 1_000_000;
 const RULES_MAX = 1_000_000;
 
+/** What a shard hears of the catalogue after each batch of changes. */
+export interface CatalogueFollower {
+  /** Streams changed: all there are, and whether some were deleted since the last time. */
+  onStreams(streams: readonly StreamDefinition[], wereSomeDeleted: boolean): void;
+  onTenants(): void;
+  /** Rules of access or bans changed, after each of them was told to those that follow. */
+  onAccess(): void;
+  /** Rules of topic rewrite changed, or auto-subscriptions. */
+  onMqttRules(): void;
+  /** Quotas of users and clients changed. */
+  onClientQuotas(): void;
+}
+
 /** The catalogue on a thread of its own: a copy that follows by deltas, and what the broker makes of it. */
 export class ThreadCatalogue {
-  /** Streams changed: all there are, and whether some were deleted since the last time. */
-  onStreams: (streams: readonly StreamDefinition[], wereSomeDeleted: boolean) => void = () => {};
   /** A tenant came, changed or went. */
   onTenants: () => void = () => {};
-  /** Rules of access or bans changed, after each of them was told to those that follow. */
-  onAccess: () => void = () => {};
-  /** Rules of topic rewrite changed, or auto-subscriptions. */
-  onMqttRules: () => void = () => {};
-  /** Quotas of users and clients changed. */
-  onClientQuotas: () => void = () => {};
+  readonly #followers = new Set<CatalogueFollower>();
   readonly #view = new CatalogueView();
   /** A stream that did not change keeps its definition, and with it everything that was derived from that object. */
   readonly #definitions = new WeakMap<ResourceRecord<'stream'>, StreamDefinition>();
@@ -108,9 +114,15 @@ export class ThreadCatalogue {
     return this.#streams.find((stream) => stream.name === name && stream.tenant === TENANT_DEFAULT);
   }
 
-  /** Hears of each change of the kind. */
-  follow<K extends ResourceKind>(kind: K, listener: ViewListener<K>): void {
-    this.#view.onChange(kind, listener);
+  /** Hears of each change of the kind. @returns a function that ends that. */
+  follow<K extends ResourceKind>(kind: K, listener: ViewListener<K>): () => void {
+    return this.#view.onChange(kind, listener);
+  }
+
+  /** @returns a function that removes the follower. */
+  addFollower(follower: CatalogueFollower): () => void {
+    this.#followers.add(follower);
+    return () => this.#followers.delete(follower);
   }
 
   /** All of it. */
@@ -130,18 +142,19 @@ export class ThreadCatalogue {
     if (this.#hasNewTenants) {
       this.#hasNewTenants = false;
       this.onTenants();
+      for (const follower of this.#followers) follower.onTenants();
     }
     if (this.#hasNewMqttRules) {
       this.#hasNewMqttRules = false;
-      this.onMqttRules();
+      for (const follower of this.#followers) follower.onMqttRules();
     }
     if (this.#hasNewClientQuotas) {
       this.#hasNewClientQuotas = false;
-      this.onClientQuotas();
+      for (const follower of this.#followers) follower.onClientQuotas();
     }
     if (!this.#hasNewAccess) return;
     this.#hasNewAccess = false;
-    this.onAccess();
+    for (const follower of this.#followers) follower.onAccess();
   }
 
   #tellStreams(): void {
@@ -151,7 +164,7 @@ export class ThreadCatalogue {
     const records = this.reader.list('stream', { limit: STREAMS_MAX });
     this.#streams = records.map((record) => this.#definitionOf(record));
     this.#streamsRevision = records.reduce(laterRevision, this.#deletionsRevision);
-    this.onStreams(this.#streams, wereSomeDeleted);
+    for (const follower of this.#followers) follower.onStreams(this.#streams, wereSomeDeleted);
   }
 
   #definitionOf(record: ResourceRecord<'stream'>): StreamDefinition {

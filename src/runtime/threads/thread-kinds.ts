@@ -6,6 +6,8 @@ export const METADATA_THREAD: ThreadKind = { entry: new URL('../../../workers/ra
 
 export const AUTH_THREAD: ThreadKind = { entry: new URL('../../../workers/auth.js', import.meta.url), name: 'auth' };
 
+export const HUB_THREAD: ThreadKind = { entry: new URL('../../../workers/hub.js', import.meta.url), name: 'hub' };
+
 /**
  * Three semi-spaces of 4 MiB: a shard makes little garbage, and with V8's own 16 MiB a storm of connections leaves memory behind that counts as
  * a kilobyte for each of 10,000 of them. This bounds no heap, so it cannot end a thread.

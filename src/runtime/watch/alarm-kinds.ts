@@ -13,7 +13,10 @@ export type AlarmName =
   | 'descriptors-short'
   | 'certificate-expiring'
   | 'authentication-source-down'
-  | 'shard-restarted';
+  | 'shard-restarted'
+  | 'lane-no-leader'
+  | 'lane-under-replicated'
+  | 'node-unreachable';
 
 export interface AlarmKind {
   /** What the alarm means, in one sentence. */
@@ -81,4 +84,25 @@ export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
     summary: 'A shard thread crashed or hung and was replaced. Its clients had to reconnect.',
     advice: 'The log has the cause. Unless it is lack of memory, this is a bug: please report it with those log lines.',
   },
+  'lane-no-leader': {
+    summary: 'A lane of the cluster has no leader that this node can reach. Its data is unavailable, and the node refuses clients.',
+    advice:
+      'Run `robust-ctl cluster status` on several nodes. A lane needs a majority of its copies: ' +
+      'start the nodes that are down, or repair the network between them.',
+  },
+  'lane-under-replicated': {
+    summary: 'A lane has fewer copies in sync than it should have, so the loss of another node may make it unavailable.',
+    advice:
+      'Run `robust-ctl cluster groups`. Start a node that is down, and check the disk and network of one that stays behind. ' +
+      'A copy that is being filled needs only time. Stop no other node until the alarm is resolved.',
+  },
+  'node-unreachable': {
+    summary: 'This node has no link to another node of the cluster.',
+    advice:
+      'Start that node, or check the network path to it and its log. ' +
+      'If it is lost for good, remove it with `robust-ctl cluster leave`, so that its copies are made again on the other nodes.',
+  },
 };
+
+/** The alarms that describe the cluster. Each node raises them by what it sees. */
+export const CLUSTER_ALARMS: ReadonlySet<string> = new Set<AlarmName>(['lane-no-leader', 'lane-under-replicated', 'node-unreachable']);

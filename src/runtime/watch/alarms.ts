@@ -82,8 +82,11 @@ export class Alarms {
     return [...this.#past].reverse();
   }
 
-  /** Takes the result of checking a state. `message` is called when the alarm is raised, and again while its state stays bad. */
-  look(name: AlarmName, subject: string, state: AlarmState, message: () => string, nowMs: number): void {
+  /**
+   * Takes the result of checking a state. `message` is called when the alarm is raised, and again while its state stays bad.
+   * @param sinceMs when the state began, if the caller has watched it for a while before it reports it.
+   */
+  look(name: AlarmName, subject: string, state: AlarmState, message: () => string, nowMs: number, sinceMs: number = nowMs): void {
     const watched = this.#watch(name, subject);
     if (watched === null) return;
     if (watched.active !== null && state === 'bad') watched.active = { ...watched.active, message: message() };
@@ -92,7 +95,7 @@ export class Alarms {
       watched.differsSinceMs = -1;
       return;
     }
-    if (watched.differsSinceMs < 0) watched.differsSinceMs = nowMs;
+    if (watched.differsSinceMs < 0) watched.differsSinceMs = sinceMs;
     if (nowMs - watched.differsSinceMs < this.#options.holdMs) return;
     if (isActive) this.#end(watched, nowMs);
     else this.#raise(watched, message(), nowMs);

@@ -17,12 +17,17 @@ import { messageData } from './message-data.js';
     shards: clients, messages of a filter ----'        '--> its last events, for listeners that come back
 
   A channel is opened by its first listener and closed some time after the last one: what nobody wants is neither counted nor kept, and shards send nothing.
+
+  In a cluster, the channels also get the events of the other nodes (peer-feeds.ts). Those nodes read from a second instance, which has only the
+  events of this node, so that no event is passed on twice.
 */
 
 /** So long a channel waits for listeners to come back. */
 const WAIT_MS = 30_000;
 const SECOND_MS = 1000;
 const FILTERS_MAX = 16;
+/** Taps for other nodes are numbered from here, apart from those of this node's listeners. */
+const TAPS_OF_OTHERS_FROM = 2 ** 30;
 
 export interface EventsHost {
   readonly clock: Clock;
@@ -30,6 +35,8 @@ export interface EventsHost {
   numbers(): object;
   /** To all shards: what they send from now on. */
   tellShards(wants: EventWants): void;
+  /** The name that events get as their field `node`; null outside a cluster. */
+  nodeName?(): string | null;
 }
 
 export class Events {
@@ -41,6 +48,7 @@ export class Events {
   #number = 0;
   #tapLast = 0;
   #secondDueMs = 0;
+  #forOthers: Events | null = null;
 
   constructor(host: EventsHost) {
     this.#host = host;
@@ -55,7 +63,27 @@ export class Events {
   /** What shards send now. */
   get wants(): EventWants {
     const taps = [...this.#channels.values()].flatMap(({ tap }) => (tap === null ? [] : [tap]));
-    return { clients: this.#channels.has('clients'), taps };
+    const others = this.#forOthers?.wants;
+    return { clients: this.#channels.has('clients') || others?.clients === true, taps: [...taps, ...(others?.taps ?? [])] };
+  }
+
+  get channels(): readonly EventChannel[] {
+    return [...this.#channels.values()];
+  }
+
+  /** Returns the instance that other nodes read this node's events from. */
+  forOtherNodes(): Events {
+    if (this.#forOthers === null) {
+      this.#forOthers = new Events({ ...this.#host, tellShards: () => this.#host.tellShards(this.wants) });
+      this.#forOthers.#tapLast = TAPS_OF_OTHERS_FROM;
+    }
+    return this.#forOthers;
+  }
+
+  /** Takes the events that another node has sent for a channel. */
+  onOtherNode(channel: EventChannel, events: readonly Omit<NodeEvent, 'id'>[]): void {
+    for (const { name, tenant, data } of events)
+      if (name !== 'message' || channel.budget.take(data.length)) this.#append(channel, name, tenant, data);
   }
 
   /** From now on nothing is missed. @throws BrokerError RMQ-1033, RMQ-1036. */
@@ -109,7 +137,13 @@ export class Events {
   onShard({ clients, messages, skippedClients, skippedMessages }: EventPart): void {
     for (const client of clients) this.#tell('clients', 'client', client.tenant, () => client);
     for (const [tenant, count] of skippedClients) this.#tell('clients', 'skipped', tenant, () => ({ count, of: 'clients' }));
+    this.#onMessages(messages, skippedMessages);
+    if (this.#forOthers !== null) this.#forOthers.#onMessages(messages, skippedMessages);
+  }
+
+  #onMessages(messages: EventPart['messages'], skippedMessages: EventPart['skippedMessages']): void {
     for (const message of messages) {
+      if (!message.taps.some((tap) => this.#channels.has(tap))) continue;
       const data = messageData(message);
       for (const tap of message.taps) {
         const channel = this.#channels.get(tap);
@@ -121,6 +155,7 @@ export class Events {
 
   /** Every 100 ms or so. */
   tick(): void {
+    this.#forOthers?.tick();
     const nowMs = this.#host.clock.monotonicMs();
     for (const [key, { listeners, usedAtMs }] of this.#channels) if (listeners.size === 0 && nowMs - usedAtMs >= WAIT_MS) this.#close(key);
     if (nowMs < this.#secondDueMs) return;
@@ -180,9 +215,16 @@ export class Events {
   #tell(topic: EventTopic, name: NodeEvent['name'], tenant: string | null, dataOf: () => object): void {
     const channel = this.#channels.get(topic);
     if (channel !== undefined) this.#add(channel, name, tenant, JSON.stringify(dataOf()));
+    if (this.#forOthers !== null && topic !== 'numbers') this.#forOthers.#tell(topic, name, tenant, dataOf);
   }
 
+  /** Adds an event of this node. `data` is a JSON object with at least one field; a field `node` of its own comes later and wins. */
   #add(channel: EventChannel, name: NodeEvent['name'], tenant: string | null, data: string): void {
+    const node = this.#host.nodeName?.() ?? null;
+    this.#append(channel, name, tenant, node === null ? data : `{"node":${JSON.stringify(node)},${data.slice(1)}`);
+  }
+
+  #append(channel: EventChannel, name: NodeEvent['name'], tenant: string | null, data: string): void {
     this.#number += 1;
     channel.add({ number: this.#number, id: this.#idOf(this.#number), name, tenant, data });
   }

@@ -1,13 +1,16 @@
+import type { NodeSample } from '../../admin/ports.js';
 import type { OverviewAnswer } from '../../admin/questions/overview.js';
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import { PRODUCT_VERSION } from '../../base/version.js';
 import type { ShardId } from '../../broker/model.js';
-import type { TracePart } from '../../protocols/mqtt/trace/trace.js';
+import { namesNoNode } from '../../broker/observe/system-topics.js';
+import type { TracePart, TraceSpec } from '../../protocols/mqtt/trace/trace.js';
 import type { Settings } from '../../settings/schema.js';
 import type { AlarmSettings } from '../../settings/watch-schema.js';
 import { COUNTS_COUNT } from '../../telemetry/metrics/slots.js';
 import { COUNTER, COUNTERS_COUNT } from '../../transport/ports.js';
+import type { ClusterView } from '../cluster/ports.js';
 import { diskOf } from '../data-directory/free-space.js';
 import type { DescriptorWatch } from '../listeners/descriptor-watch.js';
 import type { ShardOrder, ShardStatus } from '../shard/orders.js';
@@ -19,6 +22,8 @@ import { AlarmWatch, processFacts, type WatchedNode } from './alarm-watch.js';
 import { type Alarm, type AlarmRules, Alarms, type PastAlarm } from './alarms.js';
 import { DiskForecast, type DiskOutlook } from './disk-forecast.js';
 import { Events } from './events.js';
+import type { MemberWatch } from './member-watch.js';
+import { nameOfNode } from './node-calls.js';
 import { NodeNumbers } from './node-numbers.js';
 import { publishCounts } from './publish-counts.js';
 import { SystemTree } from './system-tree.js';
@@ -45,6 +50,7 @@ export interface WatchHost {
   readonly counters: ShardCounters;
   readonly cells: ThreadCells;
   readonly shards: WatchedShards;
+  readonly cluster: ClusterView;
   readonly descriptors: DescriptorWatch;
   /** Authentication sources, by their names in the settings. */
   sources(): Readonly<Record<string, { readonly isDown: boolean }>>;
@@ -62,6 +68,9 @@ export class NodeWatch {
   disk: DiskOutlook | null = null;
   readonly #forecast = new DiskForecast();
   #diskMeasuredMs = 0;
+  /** Null until the node has become a member of a cluster and that code is loaded. */
+  #member: MemberWatch | null = null;
+  #memberLoading: Promise<MemberWatch> | null = null;
   readonly #host: WatchHost;
   readonly #tree: SystemTree;
   readonly #alarmWatch: AlarmWatch;
@@ -76,10 +85,11 @@ export class NodeWatch {
     this.#startedMs = host.clock.monotonicMs();
     this.numbers = new NodeNumbers(host.counters, host.clock, (shard) => host.shards.loopTimeOf(shard));
     this.#tree = new SystemTree({ figures: () => this.#figures(), tell: (values) => this.#tell(values, true) }, settings.mqtt.sys_interval);
-    this.traces = new Traces(settings.data_path, log, (specs) => this.#order({ kind: 'traces', specs }));
+    this.traces = new Traces(settings.data_path, log, () => this.#tellTraces());
     this.alarms = new Alarms({ ...alarmRules(settings.alarms), log, tell: (change, alarm) => this.#tellAlarm(change, alarm) });
     const numbers = (): object => ({ atMs: host.clock.nowMs(), totals: this.numbers.totals, rates: this.numbers.rates });
-    this.events = new Events({ clock: host.clock, numbers, tellShards: (wants) => this.#order({ kind: 'listen', wants }) });
+    const nodeName = (): string | null => (host.cluster.plan === null ? null : nameOfNode(host.cluster.plan, host.cluster.plan.self));
+    this.events = new Events({ clock: host.clock, numbers, nodeName, tellShards: (wants) => this.#order({ kind: 'listen', wants }) });
     const alarmSettings = (): AlarmSettings => this.#host.settings().alarms;
     const facts = processFacts(settings.data_path, () => this.disk);
     this.#alarmWatch = new AlarmWatch(this.alarms, alarmSettings, facts, () => this.#watched());
@@ -105,13 +115,35 @@ export class NodeWatch {
     this.#alarmWatch.tick(clock.nowMs(), monotonicMs);
     this.traces.tick(clock.nowMs());
     this.events.tick();
+    this.#member?.tick();
+    if (this.#memberLoading === null && this.#host.cluster.plan !== null)
+      this.asMember().catch((error: unknown) =>
+        this.#host.log.error('cluster.watch-failed', 'cannot load the alarms and metrics of the cluster', { error }),
+      );
+  }
+
+  /** Loads the part that watches the cluster, at the first call. */
+  asMember(): Promise<MemberWatch> {
+    this.#memberLoading ??= import('./member-watch.js').then(({ MemberWatch }) => {
+      const { cluster, clock, settings } = this.#host;
+      const { alarms, traces, events } = this;
+      const areAlarmsEnabled = (): boolean => settings().alarms.enabled;
+      this.#member = new MemberWatch({ cluster, clock, alarms, traces, events, areAlarmsEnabled, onSpecs: () => this.#tellTraces() });
+      return this.#member;
+    });
+    return this.#memberLoading;
+  }
+
+  /** Returns the metrics of lanes and links; none outside a cluster. */
+  clusterSamples(): NodeSample[] {
+    return this.#member?.metrics.samples() ?? [];
   }
 
   /** A shard that came new knows nothing yet, and its first client may ask. */
   onShardServing(shard: ShardId): void {
     this.#tree.tellSoon();
     this.#tree.tick(this.#host.clock.monotonicMs());
-    const { specs } = this.traces;
+    const specs = this.#traceSpecs();
     if (specs.length > 0) this.#host.shards.post(shard, { kind: 'traces', specs });
     const { wants } = this.events;
     if (wants.clients || wants.taps.length > 0) this.#host.shards.post(shard, { kind: 'listen', wants });
@@ -119,6 +151,7 @@ export class NodeWatch {
 
   onTraced(parts: readonly TracePart[]): void {
     this.traces.take(parts, this.#host.clock.nowMs());
+    this.#member?.watchers.onTraced(parts);
   }
 
   close(): void {
@@ -151,6 +184,15 @@ export class NodeWatch {
     const { settings, clock } = this.#host;
     if (settings().alarms.enabled)
       this.alarms.happened('shard-restarted', `shard ${shard}`, `shard ${shard} was restarted; the log has the cause`, clock.nowMs());
+  }
+
+  /** The traces of this node, and those that other nodes have asked it for. */
+  #traceSpecs(): readonly TraceSpec[] {
+    return [...this.traces.specs, ...(this.#member?.watchers.specs ?? [])];
+  }
+
+  #tellTraces(): void {
+    this.#order({ kind: 'traces', specs: this.#traceSpecs() });
   }
 
   #measureDisk(monotonicMs: number): void {
@@ -215,10 +257,13 @@ export class NodeWatch {
 
   /** One shard publishes: the others get it from there if they have subscribers. */
   #tell(messages: readonly { readonly topic: string; readonly text: string }[], areCurrent: boolean): void {
+    const forEachFront = this.#host.cluster.plan === null ? [] : messages.filter(({ topic }) => namesNoNode(topic));
     let arePublished = true;
     for (const shard of this.#host.counters.metrics.keys()) {
       if (!this.#host.shards.isServing(shard)) continue;
       if (areCurrent || arePublished) this.#host.shards.post(shard, { kind: 'server-messages', messages, areCurrent, arePublished });
+      if (!arePublished && forEachFront.length > 0)
+        this.#host.shards.post(shard, { kind: 'server-messages', messages: forEachFront, areCurrent: false, arePublished: true });
       arePublished = false;
     }
   }

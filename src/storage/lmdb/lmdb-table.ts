@@ -25,9 +25,9 @@ export class LmdbTable implements StateTableStore {
     return stored === undefined ? null : checked(key, stored);
   }
 
-  scan(prefix: Uint8Array, visit: (key: Uint8Array, value: Uint8Array) => boolean): void {
+  scan(prefix: Uint8Array, visit: (key: Uint8Array, value: Uint8Array) => boolean, from: Uint8Array = prefix): void {
     this.#file.mustBeWhole();
-    for (const { key, value } of this.#environment.getRange({ start: bufferOf(prefix) }))
+    for (const { key, value } of this.#environment.getRange({ start: bufferOf(from) }))
       if (key[0] === OWN_ROW || !beginsWith(key, prefix) || !visit(key, checked(key, value))) return;
   }
 

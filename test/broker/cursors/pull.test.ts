@@ -30,7 +30,13 @@ function openFront(shards: number) {
     else if (message.kind === 'request') sent.push([to, (message.body as PullRequest).from.map(([group]) => group)]);
   };
   let ticket = 0;
-  const peers: Peers = new Peers({ self: 0, shardCount: shards, journal, send, takeTicket: () => ++ticket });
+  const peers: Peers = new Peers({
+    self: 0,
+    members: () => Array.from({ length: shards }, (_, shard) => shard),
+    journal,
+    send,
+    takeTicket: () => ++ticket,
+  });
   const parts = { peers, journal, later: (run: () => void) => spare.push(run) } as unknown as ShardContext;
   return { context: { ...parts, pulls: new Pulls(parts) } as ShardContext, session, durable, spare, sent };
 }

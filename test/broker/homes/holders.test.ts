@@ -165,7 +165,7 @@ test('holders: a new leader waits only for the front that a row names, and resto
   const restored = (): string[] => rig.restored.map(({ key }) => key);
   assert.deepEqual(restored(), ['of the dead', 'old']);
   assert.ok(rig.isCurrent(rig.claim(2)), 'a new session waits for no report');
-  rig.holders.onReport(1, [{ key: 'held', epoch: 5 }]);
+  rig.holders.onReport(1, [{ key: 'held', epoch: 5, wasStored: true }]);
   rig.holders.onReport(1, []);
   assert.deepEqual([restored(), rig.holders.frontOf('held'), rig.revoked], [['of the dead', 'old', 'given up'], 1, []]);
 });
@@ -175,13 +175,35 @@ test('holders: a report is believed for a session without rows, unless a later C
   rig.rows.set('moved', [1, 5, 0]);
   rig.holders.start(['moved'], () => true);
   const later = rig.claim(1);
-  const reported = ['clean', KEY, 'moved'].map((key, at) => ({ key, epoch: 10 + at }));
+  const reported = ['clean', KEY, 'moved'].map((key, at) => ({ key, epoch: 10 + at, wasStored: false }));
   rig.holders.onReport(2, reported);
   assert.deepEqual(rig.revoked, [
     [2, 11],
     [2, 12],
   ]);
   assert.deepEqual([rig.holders.isCurrent(2, reported[0]), rig.isCurrent(later)], [true, true]);
+});
+
+test('holders: after a broken link a front keeps only the sessions that had no rows, so no will is sent twice', () => {
+  const rig = new HomeRig();
+  rig.rows.set('persistent', [10_000, 5, 0]).set('with a will', [10_000, 6, 0]);
+  rig.holders.start([...rig.rows.keys()], () => true);
+  rig.holders.onFrontLost(10_000);
+  const ended = rig.restored[1];
+  rig.rows.delete(ended.key);
+  rig.holders.release(0, ended);
+  const clean = { key: 'clean', epoch: 7, wasStored: false };
+  rig.holders.onReport(10_000, [
+    { key: 'persistent', epoch: 5, wasStored: true },
+    { key: 'with a will', epoch: 6, wasStored: true },
+    clean,
+  ]);
+  assert.deepEqual(rig.revoked, [
+    [10_000, 5],
+    [10_000, 6],
+  ]);
+  assert.deepEqual([rig.holders.frontOf('persistent'), rig.holders.frontOf('with a will')], [0, undefined]);
+  assert.ok(rig.holders.isCurrent(10_000, clean));
 });
 
 test('holders: epochs rise above the stored ones when the clock was set back', () => {

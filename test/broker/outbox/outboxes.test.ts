@@ -42,7 +42,7 @@ class Shard {
     const places = { group: (id: number) => journal.group(id), ownerOf: (id: number) => id };
     this.peers = new Peers({
       self: 0,
-      shardCount: 2,
+      members: () => [0, 1],
       journal: { ...places, allGroups: [] },
       send: (_to, message) => send(message),
       takeTicket: () => ++ticket,

@@ -22,6 +22,8 @@ interface Wish {
   readonly qos?: 0 | 2;
   readonly noLocal?: boolean;
   readonly publishes?: boolean;
+  /** The session is persistent, and adds a second filter at that time. */
+  readonly adds?: { readonly filter: string; readonly atMs: number };
 }
 
 interface Heard {
@@ -30,7 +32,8 @@ interface Heard {
   reasonCode: number | null;
 }
 
-function listen(world: World, name: string, { filter = 't/#', atMs = 500, qos = 2, noLocal = false, publishes = false }: Wish): Heard {
+function listen(world: World, name: string, wish: Wish): Heard {
+  const { filter = 't/#', atMs = 500, qos = 2, noLocal = false, publishes = false, adds } = wish;
   const client = new Actor(world.scheduler, name);
   const heard: Heard = { payloads: [], isClosed: false, reasonCode: null };
   client.after(atMs, () => {
@@ -53,7 +56,10 @@ function listen(world: World, name: string, { filter = 't/#', atMs = 500, qos = 
         heard.isClosed = true;
       },
     });
-    link.send({ cmd: 'connect', protocolVersion: 5, clientId: name, clean: true, keepalive: 0 });
+    const properties = { sessionExpiryInterval: adds === undefined ? 0 : 3600 };
+    link.send({ cmd: 'connect', protocolVersion: 5, clientId: name, clean: true, keepalive: 0, properties });
+    if (adds !== undefined)
+      client.after(adds.atMs - atMs, () => link.send({ cmd: 'subscribe', messageId: 2, subscriptions: [{ topic: adds.filter, qos }] }));
   });
   return heard;
 }
@@ -192,4 +198,14 @@ test('live pushes: a shard that cannot catch up disconnects its QoS 2 subscriber
   for (const { reasonCode } of heard[0]) assert.equal(reasonCode, QUOTA_EXCEEDED);
   for (const { isClosed, payloads } of heard[1]) assert.ok(!isClosed && payloads.length >= WRITERS.length * TOPICS.length);
   assert.ok(events.includes('delivery.behind'));
+});
+
+test('live pushes: a pull that waits behind a full link does not skip the messages of a later subscription', async () => {
+  const steps: Step[] = [...publishAt(1000), { kind: 'full-link', shard: 0, forMs: 600, atMs: 1002 }, ...publishAt(1300)];
+  // A wildcard gives the session a cursor in every group.
+  const wishes = TOPICS.map((topic) => ({ filter: topic.replace('t', '+'), adds: { filter: 't/#', atMs: 1100 } }));
+  const { heard, sent, refused } = await playWith(steps, ...wishes);
+  const later = sent.filter((name) => Number(name.split('.')[1]) > TOPICS.length && !refused.includes(name));
+  assert.ok(later.length > 0);
+  for (const { payloads } of heard.flat()) assert.deepEqual(payloads.filter((name) => later.includes(name)).sort(), later);
 });

@@ -3,19 +3,19 @@ import { test } from 'node:test';
 import { Interest } from '../../../src/broker/routes/interest.js';
 
 test('interest: shards of all matching filters come ascending and once', () => {
-  const interest = new Interest(40, 5);
-  assert.ok(interest.add(39, 'a/#'));
+  const interest = new Interest(5);
+  assert.ok(interest.add(30_001, 'a/#'));
   assert.ok(interest.add(2, 'a/b'));
-  assert.ok(interest.add(39, 'a/b'));
+  assert.ok(interest.add(30_001, 'a/b'));
   assert.ok(interest.add(1, '+/b'));
   assert.ok(!interest.add(2, 'a/b'));
-  assert.deepEqual(interest.shardsOf('a/b'), [1, 2, 39]);
-  assert.deepEqual(interest.shardsOf('a/c'), [39]);
+  assert.deepEqual(interest.shardsOf('a/b'), [1, 2, 30_001]);
+  assert.deepEqual(interest.shardsOf('a/c'), [30_001]);
   assert.deepEqual(interest.shardsOf('b/c'), []);
 });
 
 test('interest: what a shard takes back or leaves behind is gone, and only that', () => {
-  const interest = new Interest(4, 5);
+  const interest = new Interest(5);
   for (const shard of [1, 2, 3]) interest.add(shard, 'a');
   interest.add(2, 'b');
   assert.ok(interest.remove(1, 'a'));
@@ -29,7 +29,7 @@ test('interest: what a shard takes back or leaves behind is gone, and only that'
 });
 
 test('interest: is complete when every shard has told what it has from before, and again after one was replaced', () => {
-  const interest = new Interest(3, 5, true);
+  const interest = new Interest(5, [0, 1, 2]);
   assert.deepEqual(
     [0, 2, 2, 1].map((shard) => interest.onAllTold(shard)),
     [false, false, false, true],
@@ -38,5 +38,5 @@ test('interest: is complete when every shard has told what it has from before, a
   interest.forget(2);
   assert.ok(!interest.isComplete);
   assert.ok(interest.onAllTold(2));
-  assert.ok(new Interest(3, 5).isComplete, 'where nobody has anything from before');
+  assert.ok(new Interest(5).isComplete, 'where nobody has anything from before');
 });

@@ -137,6 +137,8 @@ export class FakeGroupLog implements GroupLog {
     return key === this.#index.key && this.#index.sequences.length > 0 ? this.#index : undefined;
   }
 
+  confirmLead(): void {}
+
   isSaved(): boolean {
     throw new Error('queues do not ask');
   }

@@ -1,21 +1,51 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
 import { NodeProcess } from '../../../bench/macro/journal/node-process.js';
+import { ctlAt, TOKEN } from '../../cluster/local-node.js';
+import { freePort } from '../../resilience/free-port.js';
 import { packData } from './archive.js';
 import { fill, fillAccounts } from './content.js';
 
 /*
   Makes the archive of a format: what a version has on the disk when it is killed.
 
-    node dist/test/durability/formats/make.js OTHER/dist/src/main.js test/durability/formats/format-N.gz
+    node dist/test/durability/formats/make.js [--member] OTHER/dist/src/main.js test/durability/formats/format-N.gz
+
+  With --member the node is a member of a cluster. It is the last member, so that the archive opens without other nodes.
 */
-const [main, file] = process.argv.slice(2).map((path) => resolve(path));
-const dataPath = mkdtempSync(join(tmpdir(), 'robustmq-format-'));
+const { values, positionals } = parseArgs({ allowPositionals: true, options: { member: { type: 'boolean', default: false } } });
+const [main, file] = positionals.map((path) => resolve(path));
+const newDataPath = (): string => mkdtempSync(join(tmpdir(), 'robustmq-format-'));
+const clusterSettings = async (): Promise<[grpcPort: number, settings: string[]]> => {
+  const port = await freePort();
+  return [port, [`grpc.port=${port}`, `metadata.token=${TOKEN}`, 'cluster.port=0', 'kafka.tcp.port=0']];
+};
+
+/** Lets a second node join and leave. */
+async function becomeMember(dataPath: string, grpcPort: number): Promise<void> {
+  const guestPath = newDataPath();
+  const guest = await NodeProcess.startFrom(main, guestPath, 'runtime.shards=1', 'node.id=guest', ...(await clusterSettings())[1]);
+  try {
+    await ctlAt(guestPath, 'cluster', 'join', `127.0.0.1:${grpcPort}`, '--token', TOKEN);
+    await ctlAt(dataPath, 'cluster', 'leave', 'guest', '--yes');
+  } finally {
+    await guest.end('SIGKILL');
+    rmSync(guestPath, { recursive: true });
+  }
+}
+
+const dataPath = newDataPath();
+const [grpcPort, settings] = values.member ? await clusterSettings() : [0, []];
 // One shard: the archive stays small.
-const node = await NodeProcess.startFrom(main, dataPath, 'runtime.shards=1');
-await fill(`mqtt://127.0.0.1:${node.port}`);
-await fillAccounts(dataPath);
-await node.end('SIGKILL');
+const node = await NodeProcess.startFrom(main, dataPath, 'runtime.shards=1', ...settings);
+try {
+  if (values.member) await becomeMember(dataPath, grpcPort);
+  await fill(`mqtt://127.0.0.1:${node.port}`);
+  await fillAccounts(dataPath);
+} finally {
+  await node.end('SIGKILL');
+}
 writeFileSync(file, packData(dataPath));
 rmSync(dataPath, { recursive: true });

@@ -31,7 +31,7 @@ class Scene {
     let ticket = 0;
     const peers: Peers = new Peers({
       self: 0,
-      shardCount: 1,
+      members: () => [0],
       journal,
       send: (_to, message) => peers.onMessage(0, message),
       takeTicket: () => ++ticket,

@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { RecordingLogger } from '../../../src/base/logger.js';
+import { LEVEL_KEY } from '../../../src/metadata/cluster-records.js';
+import { LEVEL_MAX } from '../../../src/metadata/feature-level.js';
 import { MetadataLink } from '../../../src/runtime/main/metadata-link.js';
 import { type SpawnMetadata, spawnMetadata } from '../../../src/runtime/metadata/spawn.js';
 import { ThreadCells } from '../../../src/runtime/threads/thread-cells.js';
@@ -51,4 +53,25 @@ test('metadata link: a thread that falls silent is ended, and the next one has w
   );
   assert.equal(threads, 2);
   assert.equal(link.nodeId, nodeId);
+});
+
+test('metadata link: a build below the feature level of its cluster ends, and refuses to start again', async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), 'robustmq-metadata-link-'));
+  context.after(() => rmSync(directory, { recursive: true, force: true }));
+  const settings = SETTINGS_SCHEMA.parse({ data_path: directory, roles: ['meta'], grpc: { enabled: false } });
+  const handOver = { settings, cells: ThreadCells.create(1).memory, shape: null, hasJournal: false, legacy: null };
+  const refusal = new RegExp(`RMQ-1028 .*feature level ${LEVEL_MAX + 1}, and version .* supports only level ${LEVEL_MAX}`);
+  const running = new MetadataLink(handOver, new RecordingLogger());
+  context.after(() => running.stop());
+  await running.ready();
+  const ended = new Promise((resolve) => {
+    running.onFatal = resolve;
+  });
+  await running.propose([{ kind: 'put-setting', value: { ...LEVEL_KEY, value: String(LEVEL_MAX + 1) }, expected: null }]);
+  assert.match(String(await ended), refusal);
+  await running.stop();
+
+  const starting = new MetadataLink(handOver, new RecordingLogger());
+  context.after(() => starting.stop());
+  await assert.rejects(starting.ready(), refusal);
 });

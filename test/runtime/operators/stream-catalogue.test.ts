@@ -19,7 +19,14 @@ function stream(given: Readonly<Record<string, unknown>>): StreamSettings {
 test('streams: one that a command made is in every copy, and its number is not used again', async () => {
   const { streams, copy } = new OneCatalogue();
   const told: unknown[] = [];
-  copy.onStreams = (all, deleted) => told.push([all.map(({ name }) => name), deleted]);
+  const ignore = (): void => {};
+  copy.addFollower({
+    onStreams: (all, deleted) => told.push([all.map(({ name }) => name), deleted]),
+    onTenants: ignore,
+    onAccess: ignore,
+    onMqttRules: ignore,
+    onClientQuotas: ignore,
+  });
   const made = await streams.create(stream({ name: 'orders', partitions: 3, filters: ['a/#'] }));
   assert.deepEqual([made.id, made.origin, made.partitions], [3, 'command', 3]);
   assert.equal((await streams.delete('orders')).id, 3);

@@ -1,6 +1,17 @@
 import { SeededRandom } from '../../../src/base/random.js';
 import { ORDERS } from './machine/settings.js';
-import { type Action, FAULTS, type Fault, GROUPS, type Manner, type MqttProfile, type Plan, type Qos, type Step } from './plan.js';
+import {
+  type Action,
+  FAULTS,
+  type Fault,
+  GROUPS,
+  type Manner,
+  type MqttProfile,
+  type Plan,
+  type Qos,
+  type Setup,
+  type Step,
+} from './plan.js';
 
 /** The broker has started by then, and clients begin. */
 export const BEGIN_MS = 500;
@@ -19,6 +30,8 @@ export interface Choices {
   readonly faults: readonly Fault[];
   /** At the first start. */
   readonly shards: number | null;
+  /** The nodes of a cluster at the start; absent for a broker by itself. */
+  readonly nodes?: number;
 }
 
 export const ANY: Choices = { faults: FAULTS, shards: null };
@@ -46,7 +59,7 @@ class Planner {
   plan(): Plan {
     const drawnShards = this.#pick([1, 2, 3, 3, 3, 4]);
     const shards = this.#choices.shards ?? drawnShards;
-    const setup = {
+    const alone = {
       shards,
       lanes: Math.max(shards, this.#pick([1, 1, 5, GROUPS])),
       flushMs: this.#pick([1, 2, 5, 12]),
@@ -54,12 +67,15 @@ class Planner {
       cacheBytes: this.#pick([2 ** 14, 2 ** 20]),
     };
     const allowed = this.#choices.faults;
+    const setup: Setup = this.#choices.nodes === undefined ? alone : this.#clusterSetup(alone, this.#choices.nodes);
+    // An election takes a good part of a second, so a cluster gets more time between its episodes.
+    const stretch = setup.nodes === undefined ? 1 : 2;
     const some = allowed.filter(() => this.#chance(0.4));
     const faults = some.length === 0 || allowed.length <= 2 || this.#chance(0.1) ? allowed : some;
     // Some seeds have few faults, since a later kill would mend what an earlier fault has left stuck.
     const faultyShare = this.#pick([0.2, 0.5, 1]);
     this.#addClients();
-    for (let atMs = FAULTS_FROM_MS; atMs < END_MS; atMs += this.#between(30, 600)) {
+    for (let atMs = FAULTS_FROM_MS; atMs < stretch * END_MS; atMs += stretch * this.#between(30, 600)) {
       const spanMs = setup.flushMs * this.#between(2, 8);
       for (let count = this.#between(4, 16); count > 0; count -= 1) this.#add(atMs, spanMs, this.#work());
       if (this.#chance(0.2)) this.#addReader(atMs);
@@ -67,10 +83,19 @@ class Planner {
       for (let count = this.#pick([1, 1, 1, 2, 3]); count > 0; count -= 1)
         for (const action of this.#fault(this.#pick(faults))) {
           const faultMs = this.#add(atMs, spanMs * 1.5, action);
+          if (action.kind === 'cut' && this.#hasKafka) this.#raceWithCut(faultMs);
           if (action.kind === 'change-stream') this.#raceWithChange(faultMs, allowed.includes('pause-shard'));
         }
     }
     return { seed: this.#random.seed, setup, profiles: this.#profiles, steps: this.#steps.sort((a, b) => a.atMs - b.atMs) };
+  }
+
+  #clusterSetup(alone: Setup, nodes: number): Setup {
+    const shards = this.#choices.shards ?? this.#pick([1, 1, 2]);
+    const beginsAlone = this.#choices.faults.includes('resize') && this.#chance(0.15);
+    if (beginsAlone)
+      for (let joined = 1; joined < nodes; joined += 1) this.#add(FAULTS_FROM_MS, 3000, { kind: 'resize', node: 0, how: 'join' });
+    return { ...alone, shards, lanes: Math.max(shards, this.#pick([1, 2, 3, 3, 4])), nodes, beginsAlone, hasMixedRoles: this.#chance(0.3) };
   }
 
   /** A change of streams takes a few milliseconds. Topics that may move get messages then, often while one shard is late to hear of it. */
@@ -78,6 +103,13 @@ class Planner {
     if (mayPause && this.#chance(0.5)) this.#add(atMs, 1, { kind: 'pause-shard', shard: this.#random.below(12), forMs: 40 });
     for (const topic of TOPICS)
       this.#add(atMs, 30, { kind: 'publish', client: this.#pick(this.#writers), topic, qos: 2, count: 1, manner: 'plain' });
+  }
+
+  /** For a second or so two nodes may take themselves for the leader. The new one commits offsets, and the old one is asked for them. */
+  #raceWithCut(atMs: number): void {
+    for (let partition = 0; partition < ORDERS.partitions; partition += 1)
+      this.#add(atMs + 300, 200, { kind: 'produce', client: 'producer-0', partition, topic: ORDER_TOPICS[0], qos: 1 });
+    for (let count = 0; count < 4; count += 1) this.#add(atMs + 700, 700, { kind: 'read-offsets' });
   }
 
   #addClients(): void {
@@ -160,6 +192,30 @@ class Planner {
         return [{ kind, space: this.#pick(['full', 'full', 'quota', 'low'] as const), forMs: this.#pick([3, 20, 150, 600]) }];
       case 'end-lead':
         return some(() => ({ kind, groups: Array.from({ length: this.#pick([1, 3, 6]) }, () => this.#random.below(GROUPS)) }));
+      case 'kill-node': {
+        const shards = this.#chance(0.2) ? this.#between(1, 2) : null;
+        return [
+          { kind, node: shard, how: this.#pick(['process', 'process', 'power'] as const), shards, forMs: this.#pick([0, 100, 700, 3000]) },
+        ];
+      }
+      case 'restart-node':
+        return [{ kind, node: shard, forMs: this.#pick([0, 300, 2000]) }];
+      case 'pause-node':
+        return [{ kind, node: shard, forMs: this.#pick([30, 600, 1700, 2500, 4000]) }];
+      case 'cut': {
+        const how = this.#pick(['cut', 'cut', 'reset', 'reset', 'slow'] as const);
+        return [
+          { kind, node: shard, from: this.#pick(['all', 'all', 'one'] as const), how, forMs: this.#pick([50, 800, 1700, 2500, 4000]) },
+        ];
+      }
+      case 'break-link':
+        return [{ kind, node: shard, other: this.#random.below(12) }];
+      case 'move-leads':
+        return [{ kind }];
+      case 'resize':
+        return [{ kind, node: shard, how: this.#pick(['join', 'leave'] as const) }];
+      case 'lose-copy':
+        return [{ kind, node: shard, how: this.#pick(['machine', 'journal', 'bit'] as const) }];
       case 'change-stream': {
         const stream = this.#pick(['mqtt', ORDERS.name, 's0', 's1', 's2']);
         const filters = stream.startsWith('s') ? this.#pick([[], [this.#pick(PLAIN_TOPICS)], [this.#pick(PLAIN_TOPICS)], ['t/+']]) : null;

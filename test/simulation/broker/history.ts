@@ -103,6 +103,8 @@ export class History {
   readonly faults: (Span & { readonly kind: Fault })[] = [];
   /** The most shards that a process of the run had. */
   shardsMax = 0;
+  /** The number of nodes at the start; 1 for a broker by itself. */
+  nodes = 1;
   /** Warnings and errors in the broker's log. */
   readonly complaints: { readonly event: string; readonly text: string; readonly atMs: number }[] = [];
   /** Those that were sent, in that order. */
@@ -124,6 +126,8 @@ export class History {
   finalLog: readonly Fetched[] | null = null;
   /** What was still not done long after the last fault. */
   readonly unfinished: string[] = [];
+  /** The lanes whose copies did not become equal. */
+  readonly unequalCopies: string[] = [];
   /** When a subscriber last got a message. */
   lastDeliveryMs = 0;
 }

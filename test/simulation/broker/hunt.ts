@@ -1,14 +1,16 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { CLUSTER_MUTANTS } from './cluster/mutants.js';
 import { flagsFor } from './mutant-hooks.js';
 import { type BrokerMutant, MUTANTS } from './mutants.js';
 
 /*
-  node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults] [WORD...]
+  node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults] [--cluster] [WORD...]
 
   Plants each bug in turn (or those with a WORD in their names), and plays seeds until one fails: first the known one, then N from 1 on.
   Fails if a bug survives. --all-faults draws from all faults, as a normal run does, and not only from those that the bug needs.
+  --cluster hunts the bugs of a cluster, in three nodes.
 */
 
 const RUNNER = fileURLToPath(new URL('./run.js', import.meta.url));
@@ -48,17 +50,23 @@ function search(mutant: BrokerMutant, flags: readonly string[], first: number, l
 
 const { values, positionals: words } = parseArgs({
   allowPositionals: true,
-  options: { seeds: { type: 'string', default: '200' }, 'all-faults': { type: 'boolean', default: false } },
+  options: {
+    seeds: { type: 'string', default: '200' },
+    'all-faults': { type: 'boolean', default: false },
+    cluster: { type: 'boolean', default: false },
+  },
 });
-const chosen = MUTANTS.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)));
+const chosen = (values.cluster ? CLUSTER_MUTANTS : MUTANTS).filter(
+  ({ name }) => words.length === 0 || words.some((word) => name.includes(word)),
+);
 let survivors = 0;
 for (const mutant of chosen) {
-  const flags = values['all-faults'] ? [] : ['--faults', mutant.faults.join(',')];
+  const flags = [...(values.cluster ? ['--nodes', '3'] : []), ...(values['all-faults'] ? [] : ['--faults', mutant.faults.join(',')])];
   const known = values['all-faults'] ? null : search(mutant, flags, mutant.seed, mutant.seed);
   const found = known ?? search(mutant, flags, 1, Number(values.seeds));
   if (found === null) survivors += 1;
   const fate = found === null ? 'SURVIVED' : `seed ${found.seed}`;
-  process.stdout.write(`rule ${mutant.rule}  ${mutant.name.padEnd(44)} ${fate.padEnd(10)} ${found?.kind ?? mutant.breaks}\n`);
+  process.stdout.write(`rule ${mutant.rule}  ${mutant.name.padEnd(50)} ${fate.padEnd(10)} ${found?.kind ?? mutant.breaks}\n`);
 }
 process.stdout.write(`${chosen.length - survivors} of ${chosen.length} found\n`);
 process.exitCode = survivors === 0 && chosen.length > 0 ? 0 : 1;

@@ -19,7 +19,14 @@ export const FAULTS = [
   'change-stream',
   'full-link',
 ] as const;
-export type Fault = (typeof FAULTS)[number];
+/** Those that only a cluster has. */
+export const NODE_FAULTS = ['kill-node', 'restart-node', 'pause-node', 'cut', 'break-link', 'move-leads', 'resize', 'lose-copy'] as const;
+export type Fault = (typeof FAULTS)[number] | (typeof NODE_FAULTS)[number];
+/** In a cluster, `kill-process` cuts the power of all nodes, and `full-disk` strikes one. */
+export const CLUSTER_FAULTS: readonly Fault[] = [
+  ...FAULTS.filter((fault) => !['restart', 'reshard', 'end-lead'].includes(fault)),
+  ...NODE_FAULTS,
+];
 
 export type Qos = 1 | 2;
 
@@ -31,6 +38,12 @@ export interface Setup {
   readonly segmentBytes: number;
   /** Memory for entries that were written or read lately. */
   readonly cacheBytes: number;
+  /** Absent for a broker by itself. `shards` is then of each node. */
+  readonly nodes?: number;
+  /** The first node is a broker by itself until others join. */
+  readonly beginsAlone?: boolean;
+  /** Some nodes have only the role broker, or only the role journal. */
+  readonly hasMixedRoles?: boolean;
 }
 
 export interface MqttProfile {
@@ -75,6 +88,8 @@ export type Action =
       readonly end: 'commit' | 'abort' | 'abandon';
     }
   | { readonly kind: 'consume'; readonly client: string }
+  /** A new connection asks for the offsets that the consumer has committed, and reads from there. */
+  | { readonly kind: 'read-offsets' }
   | { readonly kind: 'pause-shard'; readonly shard: number; readonly forMs: number }
   /** The links from the shard to all others drop runs, as they do at their limit. */
   | { readonly kind: 'full-link'; readonly shard: number; readonly forMs: number }
@@ -84,6 +99,29 @@ export type Action =
   | { readonly kind: 'reshard'; readonly shards: number; readonly how: 'kill' | 'orderly' }
   | { readonly kind: 'full-disk'; readonly space: Exclude<DiskState['space'], 'free'>; readonly forMs: number }
   | { readonly kind: 'end-lead'; readonly groups: readonly number[] }
+  /** `power`: its sockets are not closed. It is away for a while, and comes back with other shards unless they are null. */
+  | {
+      readonly kind: 'kill-node';
+      readonly node: number;
+      readonly how: 'process' | 'power';
+      readonly shards: number | null;
+      readonly forMs: number;
+    }
+  | { readonly kind: 'restart-node' | 'pause-node'; readonly node: number; readonly forMs: number }
+  /** `slow`: packets pass in bursts, ten times a second. `reset`: the others notice at once, so that the node is deposed before it knows. */
+  | {
+      readonly kind: 'cut';
+      readonly node: number;
+      readonly from: 'all' | 'one';
+      readonly how: 'cut' | 'slow' | 'reset';
+      readonly forMs: number;
+    }
+  /** The connection between two nodes ends, and they open another. */
+  | { readonly kind: 'break-link'; readonly node: number; readonly other: number }
+  | { readonly kind: 'move-leads' }
+  | { readonly kind: 'resize'; readonly node: number; readonly how: 'join' | 'leave' }
+  /** `machine`: an empty node replaces it. `journal`: it comes back without its lanes. `bit`: stored entries are damaged. */
+  | { readonly kind: 'lose-copy'; readonly node: number; readonly how: 'machine' | 'journal' | 'bit' }
   /** Creates the stream, or gives it these filters and more partitions. Null keeps its filters. */
   | {
       readonly kind: 'change-stream';
@@ -104,7 +142,11 @@ export interface Plan {
 }
 
 export function isFault(kind: string): kind is Fault {
-  return FAULTS.some((fault) => fault === kind);
+  return FAULTS.some((fault) => fault === kind) || isNodeFault(kind);
+}
+
+export function isNodeFault(kind: string): boolean {
+  return NODE_FAULTS.some((fault) => fault === kind);
 }
 
 export function describeStep({ atMs: _atMs, kind, ...fields }: Step): string {

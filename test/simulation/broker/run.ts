@@ -2,7 +2,7 @@ import { parseArgs } from 'node:util';
 import type { Finding } from './checkers/finding.js';
 import { type Choices, drawPlan } from './draw-plan.js';
 import type { History } from './history.js';
-import { describePlan, FAULTS, isFault, type Plan } from './plan.js';
+import { CLUSTER_FAULTS, describePlan, FAULTS, isFault, NODE_FAULTS, type Plan } from './plan.js';
 import { type Outcome, play } from './play.js';
 import { shrink } from './shrink.js';
 
@@ -15,6 +15,7 @@ const HELP = `${PROGRAM} [options]
   --first N        the first of them (1)
   --seed N         this seed alone
   --faults A,B     only these faults, or "none": ${FAULTS.join(', ')}
+  --nodes N        a cluster of so many nodes, which also has the faults ${NODE_FAULTS.join(', ')}
   --shards N       shards at the first start; otherwise the seed decides
   --shrink N       plays that may go into shrinking the first failure (80); 0 turns it off
   --only TEXT      only findings whose kind has this text are failures
@@ -29,6 +30,7 @@ const { values } = parseArgs({
     first: { type: 'string', default: '1' },
     seed: { type: 'string' },
     faults: { type: 'string' },
+    nodes: { type: 'string' },
     shards: { type: 'string' },
     shrink: { type: 'string', default: '80' },
     only: { type: 'string' },
@@ -49,10 +51,12 @@ function wholeNumber(flag: string, text: string, least: number): number {
 }
 
 function readChoices(): Choices {
-  const words = values.faults?.split(',').filter((word) => word !== 'none') ?? FAULTS;
-  const unknown = words.find((word) => !isFault(word));
-  if (unknown !== undefined) throw new Error(`there is no fault "${unknown}"; there are ${FAULTS.join(', ')}`);
-  return { faults: words.filter(isFault), shards: values.shards === undefined ? null : wholeNumber('shards', values.shards, 1) };
+  const known: readonly string[] = values.nodes === undefined ? FAULTS : CLUSTER_FAULTS;
+  const words = values.faults?.split(',').filter((word) => word !== 'none') ?? known;
+  const unknown = words.find((word) => !known.includes(word));
+  if (unknown !== undefined) throw new Error(`there is no fault "${unknown}"; there are ${known.join(', ')}`);
+  const choices = { faults: words.filter(isFault), shards: values.shards === undefined ? null : wholeNumber('shards', values.shards, 1) };
+  return values.nodes === undefined ? choices : { ...choices, nodes: wholeNumber('nodes', values.nodes, 2) };
 }
 
 function failuresOf({ failures }: Outcome): readonly Finding[] {
@@ -61,7 +65,7 @@ function failuresOf({ failures }: Outcome): readonly Finding[] {
 }
 
 function commandOf(seed: number): string {
-  const flags = (['faults', 'shards', 'only'] as const).flatMap((flag) =>
+  const flags = (['nodes', 'faults', 'shards', 'only'] as const).flatMap((flag) =>
     values[flag] === undefined ? [] : [`--${flag} '${values[flag]}'`],
   );
   return [PROGRAM, '--seed', seed, ...flags].join(' ');

@@ -74,6 +74,10 @@ export class Actor implements EventLoop {
     return this.scheduler.monotonicMs();
   }
 
+  get isPaused(): boolean {
+    return this.#pausedUntilMs > this.nowMs;
+  }
+
   soon(run: () => void): void {
     this.after(ROUND_MS, run);
   }

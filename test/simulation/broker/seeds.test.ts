@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { DIST, mutate } from '../find-mutants.js';
 import { mayNeverBeStored } from './checkers/full-disk.js';
+import { CLUSTER_MUTANTS } from './cluster/mutants.js';
 import { drawPlan } from './draw-plan.js';
 import { History } from './history.js';
 import { MUTANTS } from './mutants.js';
@@ -70,7 +71,9 @@ test('simulated broker: a session may be lost only if it began on a full disk, a
 
 test('simulated broker: every rule has a planted bug, and the place of each is in the program exactly once', () => {
   assert.deepEqual([...new Set(MUTANTS.map(({ rule }) => rule))], [1, 2, 3, 4, 5]);
-  const misplaced = MUTANTS.filter((mutant) => mutate(readFileSync(join(DIST, mutant.file), 'utf8'), mutant) === null);
+  const misplaced = [...MUTANTS, ...CLUSTER_MUTANTS].filter(
+    (mutant) => mutate(readFileSync(join(DIST, mutant.file), 'utf8'), mutant) === null,
+  );
   assert.deepEqual(
     misplaced.map(({ name }) => name),
     [],

@@ -2,24 +2,29 @@ import type { StreamCatalogue } from '../../../src/runtime/operators/stream-cata
 import { STREAM_SCHEMA } from '../../../src/settings/journal-schema.js';
 import { Crowd } from './clients/crowd.js';
 import type { Stage } from './clients/stage.js';
+import { Cluster } from './cluster/cluster.js';
 import { History } from './history.js';
 import { Machine } from './machine/machine.js';
 import { ORDERS } from './machine/settings.js';
 import { describeStep, isFault, type Plan, type Step } from './plan.js';
 import { Actor, type Scheduler } from './scheduler.js';
 
+/** After a fault in a cluster, it may take so long until silence is noticed, a leader is elected and the leads are balanced again. */
+const FAIL_OVER_MS = 3500;
+
 /** A machine and its clients, which play one plan. */
 export class World implements Stage {
   readonly scheduler: Scheduler;
   readonly history: History = new History();
-  readonly machine: Machine;
+  readonly machine: Machine | Cluster;
   readonly #plan: Plan;
   readonly #director: Actor;
   readonly #crowd: Crowd;
 
   constructor(plan: Plan, scheduler: Scheduler) {
     this.scheduler = scheduler;
-    this.machine = new Machine(scheduler, plan.setup, this.history);
+    this.history.nodes = plan.setup.nodes ?? 1;
+    this.machine = new (plan.setup.nodes === undefined ? Machine : Cluster)(scheduler, plan.setup, this.history);
     this.#plan = plan;
     this.#director = new Actor(scheduler, 'director');
     this.#crowd = new Crowd(this, plan.profiles, this.#director);
@@ -30,20 +35,26 @@ export class World implements Stage {
     const director = this.#director;
     while (!this.machine.isHealthy) await director.sleep(10);
     await this.machine.changeStreams((streams) => streams.create(STREAM_SCHEMA.parse(ORDERS)));
+    const { machine } = this;
+    // A cluster takes a while to form.
+    const startMs = machine instanceof Cluster ? director.nowMs : 0;
+    const aftermathMs = machine instanceof Cluster ? FAIL_OVER_MS : 0;
     for (const step of this.#plan.steps) {
-      await director.sleep(Math.max(0, step.atMs - director.nowMs));
+      await director.sleep(Math.max(0, startMs + step.atMs - director.nowMs));
       this.scheduler.trace?.(`STEP ${describeStep(step)}`);
       const { kind } = step;
-      if (isFault(kind))
-        this.history.faults.push({ kind, fromMs: director.nowMs, toMs: director.nowMs + ('forMs' in step ? step.forMs : 0) });
-      this.#take(step);
+      const forMs = ('forMs' in step ? step.forMs : 0) + (['hop', 'vanish', 'change-stream'].includes(kind) ? 0 : aftermathMs);
+      if (isFault(kind)) this.history.faults.push({ kind, fromMs: director.nowMs, toMs: director.nowMs + forMs });
+      if (step.kind === 'change-stream') void machine.changeStreams((streams) => changeStream(streams, step));
+      else if (machine instanceof Machine) this.#take(machine, step);
+      else if (!machine.take(step)) this.#crowd.take(step);
     }
     await this.#crowd.settle();
     await this.#crowd.inspect();
+    if (machine instanceof Cluster && this.history.unfinished.length === 0) await machine.compareCopies();
   }
 
-  #take(step: Step): void {
-    const { machine } = this;
+  #take(machine: Machine, step: Step): void {
     switch (step.kind) {
       case 'pause-shard':
         machine.pauseShard(step.shard, step.forMs);
@@ -69,9 +80,6 @@ export class World implements Stage {
         return;
       case 'end-lead':
         for (const group of step.groups) machine.endLead(group);
-        return;
-      case 'change-stream':
-        void machine.changeStreams((streams) => changeStream(streams, step));
         return;
       default:
         this.#crowd.take(step);

@@ -73,7 +73,7 @@ function pageText(client: ClientRow): string {
     ['Sent', trafficText(client.messagesOut, client.bytesOut, client.messagesOutRate, client.bytesOutRate)],
     ['Dropped', numberText(client.drops)],
     ['Last activity', secondText(client.lastActivityAtMs)],
-    ['Shard', String(client.shard)],
+    ['Shard', client.node === undefined ? String(client.shard) : `${client.shard}, on node ${client.node}`],
   ]);
 }
 

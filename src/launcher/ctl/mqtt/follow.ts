@@ -15,7 +15,19 @@ const LAYOUT: Layout<FollowAsk, FollowAnswer> = {
 export const FOLLOW_VERB: Verb = questionVerb('follow', MESSAGE_FOLLOW, LAYOUT);
 export const MQTT_FOLLOW_VERB: Verb = questionVerb('mqtt follow', FOLLOW, LAYOUT);
 
-function pageText({ isPublished, rule, topic, stream, storedMs, receivers, more, groups, moreGroups, silent }: FollowAnswer): string {
+function pageText({
+  isPublished,
+  rule,
+  topic,
+  stream,
+  storedMs,
+  receivers,
+  more,
+  groups,
+  moreGroups,
+  silent,
+  silentNames,
+}: FollowAnswer): string {
   if (!isPublished) return `${printable(`Not published to ${topic}: ${rule}.`)}\n`;
   const stored =
     stream === null
@@ -31,7 +43,11 @@ function pageText({ isPublished, rule, topic, stream, storedMs, receivers, more,
     `Published to ${topic}: ${rule}.`,
     stored,
     ...(receivers.length === 0 ? [groups.length === 0 ? 'No client is subscribed.' : 'No MQTT client is subscribed.'] : []),
-    ...(silent.length === 0 ? [] : [`Shards that did not answer: ${silent.join(', ')}. Their receivers are missing.`]),
+    ...(silent.length === 0
+      ? []
+      : [
+          `${silentNames === undefined ? 'Shards that did not answer' : 'No answer from'}: ${[...new Set<unknown>(silentNames ?? silent)].join(', ')}. Their receivers are missing.`,
+        ]),
   ];
   const table = rows.length === 0 ? '' : `\n${columns(['CLIENT', 'OUTCOME', '>TIME', 'REASON'], rows)}`;
   const readers = groups.length === 0 ? '' : `\n${tableText(groups, [['CONSUMER GROUP', 'group'], 'state', 'members', 'lag'])}`;

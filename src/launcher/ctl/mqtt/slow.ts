@@ -26,7 +26,7 @@ export const SLOW: VerbGroup = {
           await terminal.out(columns(['CLIENT ID', 'TOPIC', '>LONGEST MS', '>LAST MS', '>COUNT', 'LAST'], rows));
           if (!answer.isMeasured) terminal.err('slow subscriptions are not measured; set mqtt.slow_subscriptions.enabled = true\n');
         }
-        return warnOfSilence(terminal, { silent: [...answer.silent] }) ? EXIT.failure : EXIT.ok;
+        return warnOfSilence(terminal, answer) ? EXIT.failure : EXIT.ok;
       },
     }),
   ],

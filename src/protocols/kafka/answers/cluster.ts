@@ -6,20 +6,18 @@ import { type Route, route, type Spread } from '../route.js';
 import { toPartitions } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { localLog } from './local-log.js';
-import { LEADER_EPOCH, NODE_ID } from './metadata.js';
-
-/* What clients ask of a cluster: this node is all of it. */
+import { LEADER_EPOCH } from './metadata.js';
 
 export const describeClusterRoute: Route = route(DESCRIBE_CLUSTER, ({ endpointType }, { kafka, client, answer }) => {
-  const { host, port } = kafka.node.addressOf(client.listener);
+  const { brokers } = kafka.node.clusterFor(client.listener);
   answer({
     ...{ throttleTimeMs: 0, errorCode: ERROR.none, errorMessage: null, endpointType },
-    ...{ clusterId: kafka.node.clusterId, controllerId: NODE_ID },
-    brokers: [{ brokerId: NODE_ID, host, port, rack: null, isFenced: false }],
+    ...{ clusterId: kafka.node.clusterId, controllerId: brokers[0].nodeId },
+    brokers: brokers.map(({ nodeId, host, port, rack }) => ({ brokerId: nodeId, host, port, rack, isFenced: false })),
   });
 });
 
-/** Nothing moves between nodes. */
+/** Clients cannot reassign partitions. A cluster moves whole lanes by itself. */
 export const reassignmentsRoute: Route = route(LIST_PARTITION_REASSIGNMENTS, (_, { answer }) =>
   answer({ throttleTimeMs: 0, errorCode: ERROR.none, errorMessage: null, topics: [] }),
 );

@@ -5,7 +5,6 @@ import { type Exchange, type Route, route } from '../route.js';
 import { answerInSlices, encodedList, type Sliced } from '../slices.js';
 import type { ResponseOf } from '../wire/api.js';
 import { RESOURCE_TYPE } from './configs.js';
-import { NODE_ID } from './metadata.js';
 
 /** Earlier versions ask only for the settings of client metrics, and there are none. */
 const TYPES_VERSION = 1;
@@ -24,6 +23,7 @@ function* listResources(types: readonly number[], { kafka, client, version }: Ex
     if (mayDescribe(kafka.broker, client, topic)) configResources.add({ resourceName: topic.name, resourceType: RESOURCE_TYPE.topic });
     yield;
   }
-  if (isWanted(RESOURCE_TYPE.broker)) configResources.add({ resourceName: String(NODE_ID), resourceType: RESOURCE_TYPE.broker });
+  for (const { nodeId } of isWanted(RESOURCE_TYPE.broker) ? kafka.node.clusterFor(client.listener).brokers : [])
+    configResources.add({ resourceName: String(nodeId), resourceType: RESOURCE_TYPE.broker });
   return { throttleTimeMs: 0, errorCode: ERROR.none, configResources };
 }

@@ -3,11 +3,10 @@ import { isStreamName } from '../../../broker/streams/topic-name.js';
 import type { Client } from '../client.js';
 import { ERROR } from '../error-codes.js';
 import { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from '../messages/configs.js';
-import type { ConfigChange, KafkaTopic } from '../ports.js';
+import type { ConfigChange, KafkaBroker, KafkaCluster, KafkaTopic } from '../ports.js';
 import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
 import { answerInSlices, encodedList, type Sliced } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
-import { NODE_ID } from './metadata.js';
 import {
   changeTopics,
   DONE,
@@ -21,7 +20,7 @@ import {
 } from './topic-changes.js';
 import { MESSAGE_BYTES_MAX } from './topic-rules.js';
 import { CONFIG_TYPE, defaultOf, TOPIC_SETTINGS } from './topic-setting-table.js';
-import { applyConfigChanges, type ShownSetting, showSettings } from './topic-settings.js';
+import { applyConfigChanges, type ShownSetting, showSettings, withInSyncMin } from './topic-settings.js';
 
 /*
   DescribeConfigs shows the settings of topics, and the few of the broker that tools ask for. AlterConfigs replaces all settings of a
@@ -47,10 +46,11 @@ export const describeConfigsRoute: Route = route(DESCRIBE_CONFIGS, (request, exc
 
 function* describeConfigs({ resources, includeSynonyms }: Request, { kafka, client, version }: Exchange<Response>): Sliced<Response> {
   const results = encodedList(DESCRIBE_CONFIGS, DESCRIBE_CONFIGS.definition.response.results, version);
+  const cluster = kafka.node.clusterFor(client.listener);
   const keyOf = (resource: Resource): string | null => (resource.configurationKeys?.length ? null : resourceKeyOf(resource));
   for (const { entry } of yield* distinct(resources, keyOf)) {
     const { resourceType, resourceName, configurationKeys: keys } = entry;
-    const settings = results.writer.position < SETTINGS_BYTES_MAX ? settingsOf(kafka, client, entry) : TOO_LONG;
+    const settings = results.writer.position < SETTINGS_BYTES_MAX ? settingsOf(kafka, client, cluster, entry) : TOO_LONG;
     if ('errorCode' in settings) results.add({ resourceType, resourceName, ...settings, configs: [] });
     else {
       const source = resourceType === RESOURCE_TYPE.topic ? CONFIG_SOURCE.topic : CONFIG_SOURCE.staticBroker;
@@ -66,24 +66,37 @@ function resourceKeyOf({ resourceType, resourceName }: Pick<Resource, 'resourceT
   return `${resourceType} ${resourceName}`;
 }
 
-function settingsOf(kafka: KafkaContext, client: Client, { resourceType, resourceName }: Resource): readonly ShownSetting[] | Outcome {
-  if (resourceType === RESOURCE_TYPE.broker && (resourceName === '' || resourceName === String(NODE_ID)))
-    return brokerSettings(kafka, client);
+function settingsOf(
+  kafka: KafkaContext,
+  client: Client,
+  cluster: KafkaCluster,
+  { resourceType, resourceName }: Resource,
+): readonly ShownSetting[] | Outcome {
+  if (resourceType === RESOURCE_TYPE.broker) {
+    const broker = cluster.brokers.find(({ nodeId }) => String(nodeId) === (resourceName || String(cluster.self)));
+    if (broker !== undefined) return brokerSettings(kafka, client, cluster, broker);
+  }
   if (resourceType !== RESOURCE_TYPE.topic) return refusal(ERROR.invalidRequest, 'the resource does not exist');
   const topic: KafkaTopic | Outcome = isStreamName(resourceName) ? visibleTopic(kafka, client, resourceName) : INVALID_NAME;
-  return 'errorCode' in topic ? topic : showSettings(topic);
+  return 'errorCode' in topic ? topic : withInSyncMin(showSettings(topic), cluster);
 }
 
-function brokerSettings({ node }: KafkaContext, { listener }: Client): readonly ShownSetting[] {
+function brokerSettings(
+  { node }: KafkaContext,
+  { listener }: Client,
+  cluster: KafkaCluster,
+  { host, port }: KafkaBroker,
+): readonly ShownSetting[] {
   const { autoCreatesTopics, defaultPartitions, requestBytesMax, transactionTimeoutMsMax } = node.settings;
   const number = (name: string, value: number, isDefault: boolean): ShownSetting => {
     return { name, value: String(value), type: CONFIG_TYPE.int, isDefault };
   };
   return [
-    { name: 'advertised.listeners', value: node.advertisedOf(listener), type: CONFIG_TYPE.text, isDefault: false },
+    { name: 'advertised.listeners', value: `${node.protocolOf(listener)}://${host}:${port}`, type: CONFIG_TYPE.text, isDefault: false },
     { name: 'auto.create.topics.enable', value: String(autoCreatesTopics), type: CONFIG_TYPE.flag, isDefault: autoCreatesTopics },
-    number('default.replication.factor', 1, true),
+    number('default.replication.factor', cluster.replicationFactor, cluster.replicationFactor === 1),
     number('message.max.bytes', MESSAGE_BYTES_MAX, true),
+    ...(cluster.inSyncMin === null ? [] : [number('min.insync.replicas', cluster.inSyncMin, cluster.inSyncMin === 1)]),
     number('num.partitions', defaultPartitions, defaultPartitions === 1),
     number('socket.request.max.bytes', requestBytesMax, false),
     number('transaction.max.timeout.ms', transactionTimeoutMsMax, false),

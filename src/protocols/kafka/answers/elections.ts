@@ -3,7 +3,7 @@ import { ERROR } from '../error-codes.js';
 import { ELECT_LEADERS } from '../messages/cluster.js';
 import { type Route, route } from '../route.js';
 
-/** This node leads all partitions, so there is nothing to elect. Who asks for all of them hears of those that have a new leader: none. */
+/** A cluster balances its leads by itself, so there is nothing to elect. Who asks for all of them hears of those that have a new leader: none. */
 export const electLeadersRoute: Route = route(ELECT_LEADERS, ({ topicPartitions }, { kafka, client, answer }) => {
   const replicaElectionResults = (topicPartitions ?? []).map(({ topic: name, partitions }) => {
     const topic = kafka.topics.find(client.tenantName, name);

@@ -30,7 +30,7 @@ const DESCRIBED: Spread<RequestOf<typeof DESCRIBE_GROUPS>, ResponseOf<typeof DES
 };
 
 const LISTED: Spread<RequestOf<typeof LIST_GROUPS>, ResponseOf<typeof LIST_GROUPS>> = {
-  split: (request, { all }) => new Map(all.map((leader) => [leader, request])),
+  split: (request, { listedHere }) => new Map(listedHere().map((leader) => [leader, request])),
   join: (answers) => ({ ...answers[0], groups: answers.flatMap((answer) => answer.groups) }),
 };
 

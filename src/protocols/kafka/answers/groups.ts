@@ -1,5 +1,6 @@
 import { sessionKey } from '../../../base/tenant-names.js';
 import { isGroupId } from '../../../broker/groups/group-offsets.js';
+import { homeOf } from '../../../broker/leadership/ports.js';
 import { mayDescribeGroup, mayDescribeTransaction, mayRead, mayUseGroup } from '../../../broker/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { refused, unsynced } from '../groups/classic-group.js';
@@ -9,7 +10,6 @@ import { FIND_COORDINATOR, HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from
 import { type Route, route } from '../route.js';
 import { toGroup } from '../spreads.js';
 import { deleteGroupsRoute, describeGroupsRoute, listGroupsRoute } from './group-descriptions.js';
-import { NODE_ID } from './metadata.js';
 import { mayByName } from './named-topics.js';
 
 const SESSION_MS_MIN = 6_000;
@@ -22,17 +22,19 @@ const NAMES_PROTOCOL = 5;
 const GROUP = 0;
 const TRANSACTION = 1;
 
-/** Every node coordinates its own groups and transactions. */
+/** Names the broker that leads the home of a group or a transactional id. */
 export const coordinatorRoute: Route = route(FIND_COORDINATOR, ({ key, keyType, coordinatorKeys }, { kafka, client, answer }) => {
   const errorOf = (each: string): ErrorCode => {
     if (keyType === GROUP) return mayDescribeGroup(kafka.broker, client, each) ? ERROR.none : ERROR.groupAuthorizationFailed;
     if (keyType !== TRANSACTION) return ERROR.invalidRequest;
     return mayDescribeTransaction(kafka.broker, client, each) ? ERROR.none : ERROR.transactionalIdAuthorizationFailed;
   };
-  const placeOf = (each: string) => ({
-    ...{ errorCode: errorOf(each), key: each, nodeId: NODE_ID },
-    ...kafka.node.addressOf(client.listener),
-  });
+  const { brokers, placementOfAll, placementOf } = kafka.node.clusterFor(client.listener);
+  const placeOf = (each: string) => {
+    const { leader } = placementOfAll ?? placementOf(homeOf(kafka.broker.journal, sessionKey(client.tenantName, each)));
+    const { nodeId, host, port } = brokers.find((broker) => broker.nodeId === leader) ?? brokers[0];
+    return { errorCode: errorOf(each), key: each, nodeId, host, port };
+  };
   const keys = coordinatorKeys.length === 0 ? [key] : coordinatorKeys;
   answer({ ...placeOf(keys[0]), throttleTimeMs: 0, coordinators: keys.map(placeOf) });
 });

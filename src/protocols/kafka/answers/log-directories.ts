@@ -14,9 +14,9 @@ type Request = RequestOf<typeof DESCRIBE_LOG_DIRS>;
 type Response = ResponseOf<typeof DESCRIBE_LOG_DIRS>;
 type TopicSizes = Response['results'][number]['topics'][number];
 
-/** Each shard tells of the partitions that it has. */
+/** Each leader tells of its partitions, if this node has a copy of them. */
 const SPREAD: Spread<Request, Response> = {
-  split: (request, { all }) => new Map(all.map((leader) => [leader, request])),
+  split: (request, { withCopyHere }) => new Map(withCopyHere().map((leader) => [leader, request])),
   join: ([first, ...others]) => {
     const topics = [first, ...others].flatMap(({ results }) => results.flatMap((result) => result.topics));
     return { ...first, results: first.results.map((result) => ({ ...result, topics: joinTopics(topics, ({ name }) => name) })) };

@@ -3,17 +3,14 @@ import { isStreamName } from '../../../broker/streams/topic-name.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { METADATA } from '../messages/topics.js';
-import { type KafkaTopic, NO_TOPIC_ID } from '../ports.js';
+import { type KafkaCluster, type KafkaTopic, NO_TOPIC_ID } from '../ports.js';
 import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
 import { answerInSlices, encodedList, type Sliced } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { changeTopics, DONE, distinct, type Outcome, type Plan, refusal, refusalOfNewName, visibleTopic } from './topic-changes.js';
 
-/** A node is one broker to clients, which leads all partitions. */
-export const NODE_ID = 0;
+/** It never changes, because readers see only committed records, and no new leader takes any back. */
 export const LEADER_EPOCH = 0;
-const REPLICAS: readonly number[] = [NODE_ID];
-const NO_NODES: readonly number[] = [];
 /** A topic with more partitions is encoded over several slices. */
 const PARTITIONS_PER_STEP = 1000;
 /** A response lists no more partitions once it is this long. Only a node far above `journal.partitions_max` gets there. */
@@ -35,6 +32,7 @@ function* metadata(request: Request, exchange: Exchange<Response>): Sliced<Respo
   const { kafka, client, version } = exchange;
   const { topics: wanted, allowAutoTopicCreation, includeTopicAuthorizedOperations } = request;
   const topics = encodedList(METADATA, METADATA.definition.response.topics, version);
+  const cluster = kafka.node.clusterFor(client.listener);
   function* add(topic: KafkaTopic): Sliced<void> {
     const { name, topicId, isInternal } = topic;
     const hasRoom = topics.writer.position < PARTITION_BYTES_MAX;
@@ -43,7 +41,7 @@ function* metadata(request: Request, exchange: Exchange<Response>): Sliced<Respo
       name,
       topicId,
       isInternal,
-      partitions: hasRoom ? yield* describePartitions(topic, version) : [],
+      partitions: hasRoom ? yield* describePartitions(topic, partitionsOf(kafka, client, cluster, topic), version) : [],
       topicAuthorizedOperations: includeTopicAuthorizedOperations ? authorizedOperations(kafka, client, topic) : OPERATIONS_OMITTED,
     });
   }
@@ -69,9 +67,9 @@ function* metadata(request: Request, exchange: Exchange<Response>): Sliced<Respo
   return {
     throttleTimeMs: 0,
     errorCode: ERROR.none,
-    brokers: [{ nodeId: NODE_ID, ...kafka.node.addressOf(client.listener) }],
+    brokers: cluster.brokers,
     clusterId: kafka.node.clusterId,
-    controllerId: NODE_ID,
+    controllerId: cluster.brokers[0].nodeId,
     topics,
   };
 }
@@ -122,7 +120,11 @@ export function authorizedOperations({ broker }: KafkaContext, client: Client, t
   return bits;
 }
 
-function* describePartitions({ partitionCount }: KafkaTopic, version: number): Sliced<readonly Partition[]> {
+function* describePartitions(
+  { partitionCount }: KafkaTopic,
+  describePartition: (index: number) => Partition,
+  version: number,
+): Sliced<readonly Partition[]> {
   if (partitionCount <= PARTITIONS_PER_STEP) return Array.from({ length: partitionCount }, (_, index) => describePartition(index));
   const partitions = encodedList(METADATA, METADATA.definition.response.topics.list.partitions, version);
   for (let index = 0; index < partitionCount; index += 1) {
@@ -132,14 +134,25 @@ function* describePartitions({ partitionCount }: KafkaTopic, version: number): S
   return partitions;
 }
 
-export function describePartition(partitionIndex: number): Partition {
-  return {
-    errorCode: ERROR.none,
-    partitionIndex,
-    leaderId: NODE_ID,
-    leaderEpoch: LEADER_EPOCH,
-    replicaNodes: REPLICAS,
-    isrNodes: REPLICAS,
-    offlineReplicas: NO_NODES,
+/** @returns a function that describes a partition of the topic. */
+export function partitionsOf(
+  { topics }: KafkaContext,
+  client: Client,
+  cluster: KafkaCluster,
+  topic: KafkaTopic,
+): (index: number) => Partition {
+  return (partitionIndex) => {
+    // A topic that is deleted while it is being described has no group any more.
+    const { leader, replicas, inSync, offline } =
+      cluster.placementOfAll ?? cluster.placementOf(topics.logOf(client.tenantName, topic, partitionIndex)?.group ?? 0);
+    return {
+      errorCode: ERROR.none,
+      partitionIndex,
+      leaderId: leader,
+      leaderEpoch: LEADER_EPOCH,
+      replicaNodes: replicas,
+      isrNodes: inSync,
+      offlineReplicas: offline,
+    };
   };
 }

@@ -12,6 +12,7 @@ import { KafkaConnection } from '../connection.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { PRODUCE } from '../messages/records.js';
 import type { KafkaTopic } from '../ports.js';
+import { RefusedSequences } from '../refused-sequences.js';
 import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
 import { ADDS_PARTITIONS, ProduceAdmission } from '../transactions/produce-admission.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
@@ -207,7 +208,13 @@ class Produce {
     }
     const isThere = topic !== null && answer.index >= 0 && answer.index < topic.partitionCount;
     const target = isThere ? topics.logOf(tenant, topic, answer.index) : null;
-    if (topic === null || target === null) return ERROR.unknownTopicOrPartition;
+    if (topic === null || target === null) {
+      // In a cluster, the node that told the client of the partition may be ahead of this one.
+      if (broker.peers.isClustered) this.#connection.refusedSequences ??= new RefusedSequences();
+      this.#connection.refusedSequences?.note(name, answer.index, bytes, broker.nowMs);
+      return ERROR.unknownTopicOrPartition;
+    }
+    if (this.#connection.refusedSequences?.overtakes(name, answer.index, bytes, broker.nowMs)) return ERROR.unknownTopicOrPartition;
     if (!ACKS.includes(this.#acks)) return ERROR.invalidRequiredAcks;
     if (producerFault !== ERROR.none) return producerFault;
     this.#inflatedBytesLeft += INFLATION_MAX * bytes.length;
@@ -250,7 +257,7 @@ class Produce {
     this.#connection.activity?.wrote(topic, recordCount, length, kafka.broker.nowMs);
     window.enter(length);
     this.#storingBytes += length;
-    publishBatch(kafka.broker, { tenant: client.tenantName, target, bytes, recordCount, maxTimestampMs, topics, mayRetain }, (stored) => {
+    const onStored = (stored: StoredBatch): void => {
       window.leave(length);
       this.#storingBytes -= length;
       if (this.#onStored !== null) window.wait(this.#onStored);
@@ -262,7 +269,9 @@ class Produce {
       // The transaction that the connection remembers has ended without a new epoch. The retry adds the partition again.
       if (stored.refusal === 'no-transaction') this.#connection.transactionalProducer?.added.clear();
       this.#end(answer, outcomeOf(stored, version));
-    });
+    };
+    const request = { tenant: client.tenantName, target, bytes, recordCount, maxTimestampMs, topics, mayRetain };
+    publishBatch(kafka.broker, request, onStored, this.#connection);
   }
 
   #end(answer: Answer, errorCode: ErrorCode): void {

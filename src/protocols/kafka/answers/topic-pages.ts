@@ -5,7 +5,7 @@ import { NO_TOPIC_ID } from '../ports.js';
 import { type Exchange, type Route, route } from '../route.js';
 import { answerInSlices, encodedList, type Sliced } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
-import { authorizedOperations, describePartition, lookUp } from './metadata.js';
+import { authorizedOperations, lookUp, partitionsOf } from './metadata.js';
 import { distinct } from './topic-changes.js';
 
 /** Partitions in one response, even if the client asks for more. */
@@ -41,6 +41,7 @@ function* describePage({ topics: wanted, responsePartitionLimit, cursor }: Reque
     yield;
   }
   let left = Math.max(1, Math.min(responsePartitionLimit, PARTITIONS_MAX));
+  const cluster = kafka.node.clusterFor(client.listener);
   let lastName = '';
   let nextCursor: Cursor | null = null;
   for (const topic of isCursorInvalid ? [] : kafka.topics.all(client.tenantName)) {
@@ -50,6 +51,7 @@ function* describePage({ topics: wanted, responsePartitionLimit, cursor }: Reque
     if (!mayDescribe(kafka.broker, client, topic)) continue;
     const from = cursor?.topicName === name ? cursor.partitionIndex : 0;
     const length = Math.max(0, Math.min(left, partitionCount - from));
+    const describePartition = partitionsOf(kafka, client, cluster, topic);
     const partitions = Array.from({ length }, (_, at) => ({ ...describePartition(from + at), ...NO_OTHER_LEADERS }));
     if (left > 0) {
       const topicAuthorizedOperations = authorizedOperations(kafka, client, topic);

@@ -1,4 +1,4 @@
-import type { ConfigChange, KafkaTopic, TopicConfig } from '../ports.js';
+import type { ConfigChange, KafkaCluster, KafkaTopic, TopicConfig } from '../ports.js';
 import { CONFIG_TYPE, defaultOf, splitList, TOPIC_SETTINGS } from './topic-setting-table.js';
 
 /*
@@ -69,6 +69,12 @@ export function showSettings(topic: ConfiguredTopic): readonly ShownSetting[] {
 
 export function showConfiguration({ topicConfigs }: TopicConfiguration): readonly ShownSetting[] {
   return show(new Map(topicConfigs.map(({ name, value }) => [name, value])));
+}
+
+/** A cluster accepts any `min.insync.replicas`, and reports the number that it waits for. */
+export function withInSyncMin(settings: readonly ShownSetting[], { inSyncMin }: KafkaCluster): readonly ShownSetting[] {
+  if (inSyncMin === null) return settings;
+  return settings.map((setting) => (setting.name === 'min.insync.replicas' ? { ...setting, value: String(inSyncMin) } : setting));
 }
 
 function show(values: Values): readonly ShownSetting[] {

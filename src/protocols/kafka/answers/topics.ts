@@ -3,12 +3,11 @@ import { mayCreate, mayDescribe, mayManage } from '../../../broker/streams/right
 import { isStreamName } from '../../../broker/streams/topic-name.js';
 import { ERROR } from '../error-codes.js';
 import { CREATE_PARTITIONS, CREATE_TOPICS, DELETE_TOPICS } from '../messages/topics.js';
-import { type ConfigChange, NO_TOPIC_ID, type TopicAllowance } from '../ports.js';
+import { type ConfigChange, type KafkaCluster, NO_TOPIC_ID, type TopicAllowance } from '../ports.js';
 import { type Exchange, type Route, route } from '../route.js';
 import { answerInSlices, encodedList, type Sliced } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { CONFIG_SOURCE, SETTINGS_BYTES_MAX } from './configs.js';
-import { NODE_ID } from './metadata.js';
 import { mayByName } from './named-topics.js';
 import {
   changeTopics,
@@ -22,16 +21,14 @@ import {
   visibleTopic,
 } from './topic-changes.js';
 import { TOPIC_SETTINGS } from './topic-setting-table.js';
-import { applyConfigChanges, showConfiguration } from './topic-settings.js';
+import { applyConfigChanges, showConfiguration, withInSyncMin } from './topic-settings.js';
 
 /* CreateTopics, CreatePartitions and DeleteTopics. The checks are in Kafka's order, so an entry with several faults gets the same error. */
 
 const DEFAULT = -1;
-const REPLICAS = 1;
 /** The first version of CreateTopics whose response has the settings (KIP-525). */
 const SETTINGS_VERSION = 5;
 const REPEATED = refusal(ERROR.invalidRequest, 'the request names the topic more than once');
-const INVALID_REPLICAS = refusal(ERROR.invalidReplicaAssignment, `each new partition needs exactly one replica, on broker ${NODE_ID}`);
 
 type Request = RequestOf<typeof CREATE_TOPICS>;
 type Response = ResponseOf<typeof CREATE_TOPICS>;
@@ -45,22 +42,23 @@ function* createTopics({ topics: wanted, validateOnly }: Request, exchange: Exch
   const { kafka, client, version } = exchange;
   const entries = yield* distinct(wanted, ({ name }) => name);
   const allowance = kafka.topics.allowanceOf(client.tenantName);
+  const cluster = kafka.node.clusterFor(client.listener);
   const planOf = ({ entry, isRepeated }: Distinct<NewTopic>): Plan => {
-    const plan = isRepeated ? REPEATED : planTopic(exchange, entry, allowance);
+    const plan = isRepeated ? REPEATED : planTopic(exchange, cluster, entry, allowance);
     return validateOnly && 'kind' in plan ? DONE : plan;
   };
   const outcomes = yield* changeTopics(kafka, client, entries, planOf, ERROR.invalidConfig);
   const topics = encodedList(CREATE_TOPICS, CREATE_TOPICS.definition.response.topics, version);
   for (const [at, { entry }] of entries.entries()) {
     const hasDetails = outcomes[at] === DONE && version >= SETTINGS_VERSION;
-    const details = hasDetails ? detailsOf(exchange, entry, topics.writer.position < SETTINGS_BYTES_MAX) : {};
+    const details = hasDetails ? detailsOf(exchange, cluster, entry, topics.writer.position < SETTINGS_BYTES_MAX) : {};
     topics.add({ name: entry.name, topicId: NO_TOPIC_ID, configs: [], ...outcomes[at], ...details });
     yield;
   }
   return { throttleTimeMs: 0, topics };
 }
 
-function planTopic(exchange: Exchange<Response>, topic: NewTopic, allowance: TopicAllowance): Plan {
+function planTopic(exchange: Exchange<Response>, cluster: KafkaCluster, topic: NewTopic, allowance: TopicAllowance): Plan {
   const { kafka, client } = exchange;
   const { name, numPartitions, replicationFactor, assignments } = topic;
   if (!isStreamName(name)) return INVALID_NAME;
@@ -79,12 +77,16 @@ function planTopic(exchange: Exchange<Response>, topic: NewTopic, allowance: Top
     const indexes = Int32Array.from(assignments, ({ partitionIndex }) => partitionIndex).sort();
     if (indexes.some((index, at) => index !== at))
       return refusal(ERROR.invalidReplicaAssignment, 'the assigned partitions must be numbered from 0 without gaps');
-    if (!assignments.every(isOnThisNode)) return INVALID_REPLICAS;
+    if (!assignments.every((assignment) => isPossible(cluster, assignment))) return invalidReplicas(cluster);
   }
   if (replicationFactor === 0 || replicationFactor < DEFAULT)
     return refusal(ERROR.invalidReplicationFactor, 'the replication factor must be positive, or -1 for the default');
   if (numPartitions === 0 || numPartitions < DEFAULT) return refusal(ERROR.invalidPartitions, 'a topic must have at least one partition');
-  if (replicationFactor > REPLICAS) return refusal(ERROR.invalidReplicationFactor, 'the replication factor must be 1: there is one broker');
+  if (replicationFactor > cluster.replicationFactor) {
+    const limit =
+      cluster.inSyncMin === null ? '1: there is one broker' : `at most ${cluster.replicationFactor}: the cluster keeps no more copies`;
+    return refusal(ERROR.invalidReplicationFactor, `the replication factor must be ${limit}`);
+  }
   const partitionCount = partitionCountOf(exchange, topic);
   const exceeded = allowance.take(0, partitionCount);
   return exceeded === null ? { kind: 'create', name, partitionCount, configs } : refusal(ERROR.policyViolation, exceeded);
@@ -104,26 +106,38 @@ function partitionCountOf({ kafka }: Exchange<Response>, { numPartitions, assign
   return assignments.length || (numPartitions === DEFAULT ? kafka.node.settings.defaultPartitions : numPartitions);
 }
 
-function isOnThisNode({ brokerIds }: { readonly brokerIds: readonly number[] }): boolean {
-  return brokerIds.length === REPLICAS && brokerIds[0] === NODE_ID;
+/** An assignment is checked as Kafka checks it, but the cluster places the copies itself. */
+function isPossible({ nodes, replicationFactor }: KafkaCluster, { brokerIds }: { readonly brokerIds: readonly number[] }): boolean {
+  if (brokerIds.length === 0 || brokerIds.length > replicationFactor) return false;
+  return brokerIds.every((id, at) => nodes.includes(id) && brokerIds.indexOf(id) === at);
+}
+
+function invalidReplicas({ nodes, replicationFactor }: KafkaCluster): Plan {
+  const replicas = replicationFactor === 1 ? 'exactly one replica' : `1 to ${replicationFactor} different replicas`;
+  return refusal(ERROR.invalidReplicaAssignment, `each new partition needs ${replicas}, on broker ${nodes.join(' or ')}`);
 }
 
 /** Describes a topic that was created, or that passed validation. */
-function detailsOf(exchange: Exchange<Response>, entry: NewTopic, hasRoom: boolean): Partial<Response['topics'][number]> {
+function detailsOf(
+  exchange: Exchange<Response>,
+  cluster: KafkaCluster,
+  entry: NewTopic,
+  hasRoom: boolean,
+): Partial<Response['topics'][number]> {
   const { kafka, client } = exchange;
   const topicId = kafka.topics.find(client.tenantName, entry.name)?.topicId ?? NO_TOPIC_ID;
   if (!mayByName(kafka, client, entry.name, mayDescribe)) return { topicId, topicConfigErrorCode: ERROR.topicAuthorizationFailed };
   if (!hasRoom) return { topicId, topicConfigErrorCode: ERROR.policyViolation };
   const configuration = applyConfigChanges(null, configsOf(entry));
   assert(typeof configuration !== 'string', 'the settings of an accepted topic are valid');
-  const configs = showConfiguration(configuration).map(({ name, value, isDefault }) => ({
+  const configs = withInSyncMin(showConfiguration(configuration), cluster).map(({ name, value, isDefault }) => ({
     name,
     value,
     readOnly: false,
     configSource: isDefault ? CONFIG_SOURCE.default : CONFIG_SOURCE.topic,
     isSensitive: false,
   }));
-  return { topicId, numPartitions: partitionCountOf(exchange, entry), replicationFactor: REPLICAS, configs };
+  return { topicId, numPartitions: partitionCountOf(exchange, entry), replicationFactor: cluster.replicationFactor, configs };
 }
 
 type GrowRequest = RequestOf<typeof CREATE_PARTITIONS>;
@@ -137,6 +151,7 @@ function* createPartitions({ topics, validateOnly }: GrowRequest, exchange: Exch
   const { kafka, client, version } = exchange;
   const entries = yield* distinct(topics, ({ name }) => name);
   const allowance = kafka.topics.allowanceOf(client.tenantName);
+  const cluster = kafka.node.clusterFor(client.listener);
   const planOf = ({ entry: { name, count, assignments }, isRepeated }: (typeof entries)[number]): Plan => {
     if (isRepeated) return REPEATED;
     const topic = visibleTopic(kafka, client, name);
@@ -145,7 +160,8 @@ function* createPartitions({ topics, validateOnly }: GrowRequest, exchange: Exch
       return refusal(ERROR.topicAuthorizationFailed, `not authorized to change ${name}`);
     const added = count - topic.partitionCount;
     if (added <= 0) return refusal(ERROR.invalidPartitions, `the topic has ${topic.partitionCount} partitions; the number can only grow`);
-    if (assignments !== null && (assignments.length !== added || !assignments.every(isOnThisNode))) return INVALID_REPLICAS;
+    if (assignments !== null && (assignments.length !== added || !assignments.every((assignment) => isPossible(cluster, assignment))))
+      return invalidReplicas(cluster);
     const exceeded = allowance.take(topic.partitionCount, count);
     if (exceeded !== null) return refusal(ERROR.policyViolation, exceeded);
     return validateOnly ? DONE : { kind: 'grow', name, topicId: topic.topicId, partitionCount: count };

@@ -29,7 +29,7 @@ const DESCRIBED: Spread<RequestOf<typeof DESCRIBE_TRANSACTIONS>, Described> = {
 };
 
 const LISTED: Spread<RequestOf<typeof LIST_TRANSACTIONS>, Listed> = {
-  split: (request, { all }) => new Map(all.map((leader) => [leader, request])),
+  split: (request, { listedHere }) => new Map(listedHere().map((leader) => [leader, request])),
   join: (answers) => ({ ...answers[0], transactionStates: answers.flatMap(({ transactionStates }) => transactionStates) }),
 };
 

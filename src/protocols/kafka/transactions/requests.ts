@@ -6,6 +6,7 @@ import type { Producer } from '../../../broker/publish/transactions.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { TransactionCoordinator } from './coordinator.js';
 import type { TopicPartitions } from './transaction.js';
+import type { TransactionalIds } from './transactional-ids.js';
 
 /* What Produce and TxnOffsetCommit ask the coordinator of a transaction. Since KIP-890 they add their partitions or group to it themselves. */
 
@@ -32,14 +33,17 @@ export function askCoordinator({ peers, journal }: ShardContext, request: Transa
   peers.ask(TRANSACTION_STEP, home, request, (errorCode) => done(errorCode ?? ERROR.coordinatorNotAvailable));
 }
 
-export function serveTransactionSteps({ peers }: ShardContext, transactions: TransactionCoordinator): void {
-  peers.serve(TRANSACTION_STEP, ({ tenant, id, producer, step }, call) => {
-    const home = transactions.homeOf(tenant, id);
+export function serveTransactionSteps(broker: ShardContext, transactions: TransactionCoordinator): void {
+  broker.peers.serve(TRANSACTION_STEP, ({ tenant, id, producer, step }, call) => {
     const key = sessionKey(tenant, id);
-    const answer = (errorCode: ErrorCode): void => call.answer(errorCode);
-    if (step.kind === 'add-partitions') home.addPartitions(key, producer, step.topics, answer);
-    else if (step.kind === 'add-group') home.addGroup(key, producer, step.groupId, answer);
-    else if (step.kind === 'check-group') answer(home.faultOfGroup(key, producer, step.groupId));
-    else answer(home.find(key)?.producerId === producer.producerId ? ERROR.none : ERROR.invalidProducerIdMapping);
+    const homeNow = (): TransactionalIds => transactions.homeOf(tenant, id);
+    // What is added is committed before its answer. Any other answer of a deposed leader could be out of date.
+    const confirm = (done: () => void): void => broker.whenLeadConfirmed(call.log, done);
+    const answer = (errorCode: ErrorCode): void =>
+      errorCode === ERROR.none ? call.answer(errorCode) : confirm(() => call.answer(errorCode));
+    if (step.kind === 'add-partitions') homeNow().addPartitions(key, producer, step.topics, answer);
+    else if (step.kind === 'add-group') homeNow().addGroup(key, producer, step.groupId, answer);
+    else if (step.kind === 'check-group') confirm(() => call.answer(homeNow().faultOfGroup(key, producer, step.groupId)));
+    else confirm(() => call.answer(homeNow().find(key)?.producerId === producer.producerId ? ERROR.none : ERROR.invalidProducerIdMapping));
   });
 }

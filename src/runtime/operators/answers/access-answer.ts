@@ -34,7 +34,8 @@ export async function testAccess(
   if (!prefersSession) return await node.askAny('access', ask);
   const { bodies, silent } = await node.askAll('access', ask);
   const known = bodies.find(([, { isOfSession }]) => isOfSession) ?? (silent.length === 0 ? bodies.at(0) : undefined);
-  if (known === undefined) throw new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other shard has the client "${clientId}")`);
+  if (known === undefined)
+    throw new BrokerError('RMQ-1024', `(${node.shards.silenceText(silent)}; no other shard has the client "${clientId}")`);
   return known[1];
 }
 

@@ -6,6 +6,7 @@ import { ABOUT_ANSWERS } from './about-answers.js';
 import { ACCESS_ANSWERS } from './access-answer.js';
 import type { Answerer, AskedNode } from './answerer.js';
 import { AUDIT_ANSWERS } from './audit-answers.js';
+import { BRIDGE_ANSWERS } from './bridge-answers.js';
 import { CLIENT_ANSWERS } from './client-answers.js';
 import { CLIENT_DETAILS_ANSWER } from './client-details-answer.js';
 import { CLIENT_LIST_ANSWERS } from './client-list-answers.js';
@@ -15,6 +16,7 @@ import { DELAYED_ANSWERS } from './delayed-answers.js';
 import { EXPLAIN_ANSWERS } from './explain-answer.js';
 import { FOLLOW_ANSWERS } from './follow-answer.js';
 import { GROUP_ANSWERS } from './group-answers.js';
+import { LANE_ANSWERS } from './lane-answers.js';
 import { MESSAGE_ANSWERS } from './message-answers.js';
 import { OPERATOR_ANSWERS } from './operator-answers.js';
 import { OVERVIEW_ANSWERS } from './overview-answers.js';
@@ -39,6 +41,8 @@ import { WATCH_ANSWERS } from './watch-answers.js';
 const ANSWERS: readonly Answerer[] = [
   ...OVERVIEW_ANSWERS,
   ...ABOUT_ANSWERS,
+  ...LANE_ANSWERS,
+  ...BRIDGE_ANSWERS,
   ...CONNECTOR_ANSWERS,
   ...AUDIT_ANSWERS,
   ...CLIENT_LIST_ANSWERS,

@@ -6,15 +6,21 @@ import type { OperatorAnswer, OperatorAsk, OperatorQuestionName } from '../../..
 import type { GroupId, StreamId } from '../../../journal/ports.js';
 import type { Command, CommandOutcome } from '../../../metadata/catalogue/commands.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
+import type { ClusterView } from '../../cluster/ports.js';
 import type { ShardAnswers, ShardQuestion } from '../../shard/questions.js';
 import type { NodeWatch } from '../../watch/node-watch.js';
 import type { AboutNode } from '../about-node.js';
+import type { BrokerShards } from '../broker-shards.js';
+import type { OtherNodes } from '../other-nodes.js';
 import type { NodeQuestion, StreamReader } from '../questions.js';
 import type { Heard } from '../shard-poll.js';
 
 /** What answers of questions stand on. On the main thread. */
 export interface AskedNode {
-  readonly shardCount: number;
+  readonly shards: BrokerShards;
+  /** Null on a node that has only the role meta. */
+  readonly cluster: ClusterView | null;
+  readonly others: OtherNodes;
   readonly clock: Clock;
   readonly catalogue: CatalogueReader;
   /** The shard that leads a log group, and the one that has a partition. */
@@ -30,20 +36,20 @@ export interface AskedNode {
     questionFor: (shard: ShardId) => Extract<ShardQuestion, { kind: 'spans' }>,
   ): Promise<Heard<ShardAnswers['spans']>>;
   /** Alarms, traces, events, and numbers of the node. */
-  readonly watch: Pick<NodeWatch, 'alarms' | 'traces' | 'events' | 'numbers' | 'overview'>;
+  readonly watch: Pick<NodeWatch, 'alarms' | 'traces' | 'events' | 'numbers' | 'overview'> & Partial<Pick<NodeWatch, 'asMember'>>;
   /** @throws BrokerError RMQ-1023 without an HTTP port. */
   dashboardLink(): DashboardLink;
   /** What shards know beside their engines. */
   askShards<K extends ShardQuestion['kind']>(question: Extract<ShardQuestion, { kind: K }>): Promise<Heard<ShardAnswers[K]>>;
   readonly streams: StreamReader;
   about(): AboutNode;
-  /** When every shard has done what it was ordered before. */
+  /** When every shard has done what it was ordered before. In a cluster, the other nodes then have this node's traces and listeners too. */
   ordersDone(): Promise<void>;
-  /** Asks one shard that serves. @throws BrokerError RMQ-1024 if there is none, or it does not answer. */
+  /** Asks one shard that serves, preferably of this node. @throws BrokerError RMQ-1024 if there is none, or it does not answer. */
   askAny<N extends OperatorQuestionName>(name: N, ask: OperatorAsk<N>): Promise<OperatorAnswer<N>>;
   /** Older questions of robust-ctl. */
   answer(question: NodeQuestion): Promise<object>;
-  /** @throws BrokerError RMQ-1029, RMQ-1031. */
+  /** In a cluster it also waits until the linked nodes have the change. @throws BrokerError RMQ-1029, RMQ-1031. */
   propose(commands: readonly Command[]): Promise<readonly CommandOutcome[]>;
 }
 

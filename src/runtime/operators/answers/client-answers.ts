@@ -27,7 +27,7 @@ async function listClients(node: AskedNode, { after, limit, ...wanted }: ClientL
   );
   const last = rows.at(-1)?.facts;
   return {
-    items: rows.map(({ facts, shard }) => rowOf(facts, shard)),
+    items: rows.map(({ facts, shard }) => rowOf(node, facts, shard)),
     next: isCut && last !== undefined ? cursorInOrder(rankOf(last), last.key) : null,
     total: bodies.reduce((sum, [, { total }]) => sum + total, 0),
     silent,
@@ -36,22 +36,23 @@ async function listClients(node: AskedNode, { after, limit, ...wanted }: ClientL
 
 async function showClient(node: AskedNode, { tenant, clientId }: ClientAsk): Promise<{ readonly client: ClientRow }> {
   const { bodies, silent } = await node.askAll('client', { key: sessionKey(tenant, clientId) });
-  for (const [shard, facts] of bodies) if (facts !== null) return { client: rowOf(facts, shard) };
-  throw noClient(clientId, silent);
+  for (const [shard, facts] of bodies) if (facts !== null) return { client: rowOf(node, facts, shard) };
+  throw noClient(node, clientId, silent);
 }
 
 async function disconnectClient(node: AskedNode, ask: ClientAsk): Promise<Done> {
   const { bodies, silent } = await node.askAll('disconnect-client', ask);
-  if (!bodies.some(([, wasThere]) => wasThere)) throw noClient(ask.clientId, silent);
+  if (!bodies.some(([, wasThere]) => wasThere)) throw noClient(node, ask.clientId, silent);
   return { text: `disconnected "${ask.clientId}"` };
 }
 
-function rowOf({ key: _, ...facts }: ClientFacts, shard: ShardId): ClientRow {
-  return { ...facts, shard };
+function rowOf(node: AskedNode, { key: _, ...facts }: ClientFacts, shard: ShardId): ClientRow {
+  return { ...facts, shard, ...node.shards.nodeField(shard) };
 }
 
-function noClient(clientId: string, silent: readonly ShardId[]): BrokerError {
-  if (silent.length > 0) return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other shard has the client "${clientId}")`);
+function noClient(node: AskedNode, clientId: string, silent: readonly ShardId[]): BrokerError {
+  if (silent.length > 0)
+    return new BrokerError('RMQ-1024', `(${node.shards.silenceText(silent)}; no other shard has the client "${clientId}")`);
   return new BrokerError('RMQ-1023', `(client "${clientId}" is not connected)`, { cure: 'List the clients with `robust-ctl client list`' });
 }
 

@@ -16,7 +16,9 @@ export async function readClient(node: AskedNode, { tenant, clientId, protocol }
   const found = clients.find(({ summary }) => protocol === '' || summary.protocol === protocol);
   const mayHaveSession = found === undefined ? protocol === '' || protocol === SESSION_PROTOCOL : found.summary.hasSession;
   // A silent shard would make the request for a session fail, although the client's connections are known.
-  const session = mayHaveSession && (found !== undefined || silent.length === 0) ? await readSession(node, tenant, clientId) : null;
+  const isWorthAsking = found !== undefined || silent.every((shard) => node.shards.isUnlinked(shard));
+  const session =
+    mayHaveSession && isWorthAsking ? await readSession(node, tenant, clientId, found === undefined && silent.length > 0) : null;
   const groups = found === undefined ? [] : await readGroupsOf(node, found, '');
   const assignments = groups.flatMap(assignmentsOf);
   const lag = assignments.reduce((sum, assignment) => sum + (assignment.lag ?? 0), 0);
@@ -27,7 +29,10 @@ export async function readClient(node: AskedNode, { tenant, clientId, protocol }
     protocol: found?.summary.protocol ?? (session === null ? protocol : SESSION_PROTOCOL),
     state: found !== undefined ? 'connected' : session === null ? 'unknown' : 'offline',
     client: found?.summary ?? null,
-    connections: (found?.connections ?? []).sort((left, right) => left.connectedAtMs - right.connectedAtMs).slice(0, CONNECTIONS_MAX),
+    connections: (found?.connections ?? [])
+      .sort((left, right) => left.connectedAtMs - right.connectedAtMs)
+      .slice(0, CONNECTIONS_MAX)
+      .map((facts) => ({ ...facts, ...node.shards.nodeField(facts.shard) })),
     uses: uses.sort(byActionAndName).slice(0, USES_MAX),
     hasMoreUses: found?.hasMoreUses === true || uses.length > USES_MAX,
     assignments,
@@ -42,8 +47,14 @@ export async function readClient(node: AskedNode, { tenant, clientId, protocol }
   };
 }
 
-async function readSession(node: AskedNode, tenant: string, clientId: string): Promise<SessionPage | null> {
-  return (await askIfThere(node, SESSION_SHOW, { tenant, clientId }))?.session ?? null;
+/** @param isNodeDown the caller reports the node that does not answer, so a session that may be there is no error. */
+async function readSession(node: AskedNode, tenant: string, clientId: string, isNodeDown: boolean): Promise<SessionPage | null> {
+  try {
+    return (await askIfThere(node, SESSION_SHOW, { tenant, clientId }))?.session ?? null;
+  } catch (error) {
+    if (isNodeDown && error instanceof BrokerError && error.code === 'RMQ-1024') return null;
+    throw error;
+  }
 }
 
 /** The rules are applied to an offline session when its client returns, so nothing is denied yet. */
@@ -75,13 +86,14 @@ function backlogOf(session: SessionPage | null, lag: number, isLagCut: boolean):
   };
 }
 
-export function clientNotFound(clientId: string, silent: readonly number[]): BrokerError {
-  if (silent.length > 0) return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; the other shards have no client "${clientId}")`);
+export function clientNotFound(node: AskedNode, clientId: string, silent: readonly number[]): BrokerError {
+  if (silent.length > 0)
+    return new BrokerError('RMQ-1024', `(${node.shards.silenceText(silent)}; the other shards have no client "${clientId}")`);
   return new BrokerError('RMQ-1023', `(client "${clientId}" is not connected)`, { cure: 'List the clients with `robust-ctl client list`' });
 }
 
 export const CLIENT_DETAILS_ANSWER: Answerer = answerer(CLIENT_DETAILS, async (node, { allowUnknown, ...ask }) => {
   const details = await readClient(node, ask);
-  if (details.state === 'unknown' && !allowUnknown) throw clientNotFound(ask.clientId, details.silent);
+  if (details.state === 'unknown' && !allowUnknown) throw clientNotFound(node, ask.clientId, details.silent);
   return details;
 });

@@ -19,7 +19,14 @@ export async function listClients(node: AskedNode, { after, limit, sort, ...filt
   const { keys } = first;
   const summed = keys.length === 0 ? { bodies: [], silent: [] } : await node.askAll('client-rows', { filter, keys });
   const rows = new Map<string, ConnectedClient>();
-  for (const [, parts] of summed.bodies) for (const [key, part] of parts) rows.set(key, addClient(rows.get(key), part));
+  for (const [shard, parts] of summed.bodies) {
+    const { node: name } = node.shards.nodeField(shard);
+    for (const [key, part] of parts) {
+      const known = rows.get(key);
+      const nodes = name === undefined ? {} : { nodes: [...new Set([...(known?.nodes ?? []), name])] };
+      rows.set(key, { ...addClient(known, part), ...nodes });
+    }
+  }
   // Clients may have left, and rates may have changed, between the two steps.
   const items = keys.flatMap((key) => rows.get(key) ?? []);
   if (sort !== 'name') items.sort((left, right) => right[sort] - left[sort]);
@@ -36,8 +43,8 @@ export async function listClients(node: AskedNode, { after, limit, sort, ...filt
 async function disconnect(node: AskedNode, ask: DisconnectAsk): Promise<Done> {
   const { bodies, silent } = await node.askAll('disconnect-connections', ask);
   const closed = bodies.reduce((sum, [, count]) => sum + count, 0);
-  if (closed === 0) throw clientNotFound(ask.clientId, silent);
-  const missed = silent.length === 0 ? '' : `; shard ${silent.join(', ')} did not answer and may have more`;
+  if (closed === 0) throw clientNotFound(node, ask.clientId, silent);
+  const missed = silent.length === 0 ? '' : `; ${node.shards.text(silent)} did not answer and may have more`;
   return { text: `closed ${counted(closed, 'connection')} of client "${ask.clientId}"${missed}` };
 }
 

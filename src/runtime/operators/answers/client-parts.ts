@@ -22,7 +22,8 @@ export interface FoundClients {
 export async function findClients(node: AskedNode, ask: ClientDetailsAsk): Promise<FoundClients> {
   const { bodies, silent } = await node.askAll('client-details', ask);
   const byProtocol = new Map<string, ClientPart>();
-  for (const part of bodies.flatMap(([, parts]) => parts)) {
+  for (const sent of bodies.flatMap(([, parts]) => parts)) {
+    const part = { ...sent, uses: new Map(sent.uses) };
     const sum = byProtocol.get(part.summary.protocol);
     if (sum === undefined) byProtocol.set(part.summary.protocol, part);
     else addPart(sum, part);

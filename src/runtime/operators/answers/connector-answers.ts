@@ -5,49 +5,13 @@ import {
   type AuthSourceRow,
   type AuthSourceTestAsk,
 } from '../../../admin/questions/auth-sources.js';
-import { BRIDGE_LIST, type BridgeRow } from '../../../admin/questions/bridges.js';
-import { SESSION_PAGE } from '../../../admin/questions/mqtt-sessions.js';
 import type { Page, PageAsk } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
-import { sessionKey } from '../../../base/tenant-names.js';
-import type { BridgeSettings } from '../../../settings/bridge-schema.js';
 import type { SourceStatus } from '../../auth/orders.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { pageOfAll } from './pages.js';
 
-/* What connects the broker with others: bridges, and authentication sources. */
-
-async function listBridges(node: AskedNode, ask: PageAsk): Promise<Page<BridgeRow>> {
-  const page = pageOfAll(node.about().settings.mqtt.bridges, ask);
-  return { ...page, items: await Promise.all(page.items.map((bridge) => bridgeRow(node, bridge))) };
-}
-
-async function bridgeRow(node: AskedNode, bridge: BridgeSettings): Promise<BridgeRow> {
-  const { name, url, tenant } = bridge;
-  const found = node.about().bridges.find(({ report }) => report.name === name);
-  const { state, sinceMs, sent, received, inFlight, held, dropped, lastDropped, lastFault, lastFaultAtMs } = found?.report ?? UNHEARD;
-  return {
-    ...{ name, url, tenant, state, sinceMs, shard: found?.shard ?? null, backlog: await backlogOf(node, tenant, name) },
-    ...{ sent, received, inFlight, held, dropped, lastDropped, lastFault },
-    lastFaultAtMs: lastFaultAtMs === 0 ? null : lastFaultAtMs,
-  };
-}
-
-const UNHEARD = {
-  ...{ state: 'unknown', sinceMs: null, sent: 0, received: 0, inFlight: 0, held: 0, dropped: {} },
-  ...{ lastDropped: '', lastFault: '', lastFaultAtMs: 0 },
-};
-
-/** What waits in the session that the bridge has here. */
-async function backlogOf(node: AskedNode, tenant: string, name: string): Promise<number | null> {
-  try {
-    const answer = await node.answer({ verb: 'session-show', clientId: sessionKey(tenant, `bridge-${name}`) });
-    return SESSION_PAGE.parse(answer).session.waiting;
-  } catch (error) {
-    if (error instanceof BrokerError) return null;
-    throw error;
-  }
-}
+/* The authentication sources of this node. */
 
 async function listSources({ about }: AskedNode, ask: PageAsk): Promise<Page<AuthSourceRow>> {
   const { settings, sources } = about();
@@ -80,8 +44,4 @@ async function testSource({ about }: AskedNode, { name, user, tenant, clientId, 
   throw new BrokerError('RMQ-1023', `(authentication source "${name}" is not in use)`, { cure: 'Add it to auth.chain' });
 }
 
-export const CONNECTOR_ANSWERS: readonly Answerer[] = [
-  answerer(BRIDGE_LIST, listBridges),
-  answerer(AUTH_SOURCE_LIST, listSources),
-  answerer(AUTH_SOURCE_TEST, testSource),
-];
+export const CONNECTOR_ANSWERS: readonly Answerer[] = [answerer(AUTH_SOURCE_LIST, listSources), answerer(AUTH_SOURCE_TEST, testSource)];

@@ -24,7 +24,8 @@ export const DELAYED_ANSWERS: readonly Answerer[] = [
   answerer(DELAYED_CANCEL, async (node, { id }) => {
     const { bodies, silent } = await node.askAll('cancel-delayed', { id });
     if (bodies.some(([, isCancelled]) => isCancelled)) return { text: `cancelled the delayed message ${id}` };
-    if (silent.length > 0) throw new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other shard has the delayed message ${id})`);
+    if (silent.length > 0)
+      throw new BrokerError('RMQ-1024', `(${node.shards.silenceText(silent)}; no other shard has the delayed message ${id})`);
     throw new BrokerError('RMQ-1023', `(delayed message ${id})`, { cure: 'List the delayed messages with `robust-ctl mqtt delayed list`' });
   }),
   answerer(DELAYED_CLEAR, async (node, { tenant, filter }) => {

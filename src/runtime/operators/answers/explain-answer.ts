@@ -31,7 +31,7 @@ async function explain(node: AskedNode, ask: ExplainAsk, protocol: string): Prom
   if (ofStreams !== null) return { ...ofStreams, ...facts, shard: null, session: null };
   // The client may be on the shard that did not answer.
   if (session === null && silent.length > 0)
-    throw new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other shard has a session of "${ask.clientId}")`);
+    throw new BrokerError('RMQ-1024', `(${node.shards.silenceText(silent)}; no other shard has a session of "${ask.clientId}")`);
   const absence = {
     ban: banOf(node, ask.tenant, explanations),
     turnedAway: turnedAwayOf(explanations),

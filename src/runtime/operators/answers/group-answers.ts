@@ -89,7 +89,7 @@ export function lagOf(offset: number | null, end: number | undefined): number | 
 async function showGroup(node: AskedNode, { tenant, group }: GroupAsk): Promise<GroupPage> {
   const { items, silent } = await listGroups(node, { after: '', limit: 1, match: '', tenant: '', state: '' }, [sessionKey(tenant, group)]);
   if (items.length > 0) return { group: items[0], transactions: await transactionsAbout(node, { tenant, stream: '', group }) };
-  if (silent.length > 0) throw notAnswered(group, silent);
+  if (silent.length > 0) throw notAnswered(node, group, silent);
   throw notFound(group);
 }
 
@@ -116,7 +116,7 @@ async function readPartitions(
   const [afterTopic, afterPartition] = partsOf(after, 2);
   const { bodies, silent } = await node.askAll('group-partitions', { ...ask, afterTopic, afterPartition: Number(afterPartition) });
   const page = bodies.find(([, body]) => body !== null)?.[1] ?? null;
-  if (page === null) throw notAnswered(ask.group, silent);
+  if (page === null) throw notAnswered(node, ask.group, silent);
   if (!page.isKnown && page.partitions.length === 0) throw notFound(ask.group, ask.topic);
   const { members, partitions, seen } = page;
   return { members, partitions, next: seen === null ? null : cursorOf(seen[0], String(seen[1])) };
@@ -142,7 +142,7 @@ async function planReset(node: AskedNode, { to, value, ...ask }: GroupResetAsk, 
   const { members, partitions, next } = await readPartitions(node, { ...ask, areAllWanted: ask.topic !== '' });
   if (members > 0 && !allowsMembers) throw hasMembers(ask.group);
   const spans = await PartitionSpans.ask(node, partitions, to === 'time' ? value : null);
-  if (spans.silent.size > 0) throw notAnswered(ask.group, [...spans.silent]);
+  if (spans.silent.size > 0) throw notAnswered(node, ask.group, [...spans.silent]);
   const items = partitions.flatMap((facts): GroupResetRow[] => {
     const [start, end, at] = spans.of(facts) ?? [0, 0, 0];
     const { topic, partition, offset: before } = facts;
@@ -158,19 +158,19 @@ async function reset(node: AskedNode, ask: GroupResetAsk): Promise<Page<GroupRes
   const { tenant, group } = ask;
   const page = await planReset(node, ask);
   const offsets = page.items.map(({ topic, partition, offset }) => [topic, partition, offset] as const);
-  if (offsets.length > 0) checkChanged(group, await node.askAll('set-group-offsets', { tenant, group, offsets }));
+  if (offsets.length > 0) checkChanged(node, group, await node.askAll('set-group-offsets', { tenant, group, offsets }));
   return page;
 }
 
 async function deleteGroup(node: AskedNode, ask: GroupAsk): Promise<Done> {
-  checkChanged(ask.group, await node.askAll('delete-consumer-group', ask));
+  checkChanged(node, ask.group, await node.askAll('delete-consumer-group', ask));
   return { text: `deleted the group "${ask.group}"` };
 }
 
 /** @throws BrokerError if it was not changed. */
-function checkChanged(group: string, { bodies, silent }: Heard<GroupChanged>): void {
+function checkChanged(node: AskedNode, group: string, { bodies, silent }: Heard<GroupChanged>): void {
   const outcome = bodies.map(([, body]) => body).find((body) => body !== 'elsewhere');
-  if (outcome === undefined) throw notAnswered(group, silent);
+  if (outcome === undefined) throw notAnswered(node, group, silent);
   if (outcome === 'has-members') throw hasMembers(group);
   if (outcome === 'unknown') throw notFound(group);
   if (outcome === 'not-stored') throw new BrokerError('RMQ-1019', '(the change was not stored)');
@@ -186,8 +186,8 @@ function notFound(group: string, topic: string = ''): BrokerError {
   return new BrokerError('RMQ-1023', `(${what})`, { cure: 'List the consumer groups with `robust-ctl group list`' });
 }
 
-function notAnswered(group: string, silent: readonly number[]): BrokerError {
-  return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}, which has the group "${group}" or one of its partitions)`);
+function notAnswered(node: AskedNode, group: string, silent: readonly number[]): BrokerError {
+  return new BrokerError('RMQ-1024', `(${node.shards.text(silent)}, which has the group "${group}" or one of its partitions)`);
 }
 
 export const GROUP_ANSWERS: readonly Answerer[] = [

@@ -12,7 +12,8 @@ export const TOPIC_HISTORY: HistorySource = {
     const samples: SubjectSample[] = [];
     for (const { tenant, name } of watched.filter((subject) => isTopicName(subject.name) && !isRoutingName(subject.name))) {
       const { messagesRate, bytesRate, silent } = await showTopic(node, { tenant, topic: name });
-      if (silent.length === 0) samples.push({ tenant, name, values: { messagesIn: messagesRate, bytesIn: bytesRate } });
+      if (silent.every((shard) => node.shards.isUnlinked(shard)))
+        samples.push({ tenant, name, values: { messagesIn: messagesRate, bytesIn: bytesRate } });
     }
     return samples;
   },

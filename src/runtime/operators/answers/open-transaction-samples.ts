@@ -7,7 +7,7 @@ import { readOpenTransactions } from './transaction-reading.js';
 /** Reads the open transactions of each tenant for `/metrics`. @throws BrokerError RMQ-1024 if a shard is silent. */
 export async function readTransactionSamples(node: AskedNode): Promise<readonly NodeSample[]> {
   const { transactions, silent } = await readOpenTransactions(node);
-  if (silent.length > 0) throw new BrokerError('RMQ-1024', `(shard ${silent.join(', ')})`);
+  if (silent.length > 0) throw new BrokerError('RMQ-1024', `(${node.shards.silenceText(silent)})`);
   const nowMs = node.clock.nowMs();
   const tenants = new Map(node.catalogue.list('tenant', { limit: TENANTS_MAX }).map(({ name }) => [name, { open: 0, oldestMs: 0 }]));
   for (const { tenant, startedAtMs } of transactions) {

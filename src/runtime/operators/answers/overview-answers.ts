@@ -1,16 +1,19 @@
 import { HISTORY_KINDS, HISTORY_READ, type HistoryAsk, type HistoryKind, type SeriesAnswer } from '../../../admin/questions/history.js';
 import type { NodeListener } from '../../../admin/questions/node.js';
 import { type ClientAddress, OVERVIEW, type OverviewPage } from '../../../admin/questions/overview.js';
-import { RATES } from '../../../admin/questions/rates.js';
+import { RATES, type RatesAnswer } from '../../../admin/questions/rates.js';
 import { BrokerError } from '../../../base/errors.js';
+import { frontNumber } from '../../../base/shard-numbers.js';
 import { isRoutingName, isSessionKey } from '../../../base/tenant-names.js';
 import type { SubjectHistory } from '../../watch/subject-history.js';
+import { gatherAlarms } from './alarm-answers.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { CLIENT_HISTORY } from './history-of-clients.js';
 import { GROUP_HISTORY } from './history-of-groups.js';
 import { STREAM_HISTORY } from './history-of-streams.js';
 import { TOPIC_HISTORY } from './history-of-topics.js';
 import type { HistorySource } from './history-source.js';
+import { sumOverviews, sumSeries } from './overview-sums.js';
 
 const HISTORY_SOURCES: Readonly<Record<HistoryKind, HistorySource>> = {
   client: CLIENT_HISTORY,
@@ -22,7 +25,23 @@ const HISTORY_SOURCES: Readonly<Record<HistoryKind, HistorySource>> = {
 const TCP_ADDRESS = /^(?!ws)[\w+]+:\/\/(.+):(\d+)$/;
 const ANY_HOST = ['0.0.0.0', '[::]'];
 
-async function showOverview({ watch, about }: AskedNode): Promise<OverviewPage> {
+async function showOverview(node: AskedNode): Promise<OverviewPage> {
+  const own = await ownOverview(node);
+  const { plan, own: fronts } = node.shards;
+  if (plan === null) return own;
+  const [{ bodies, silent }, alarms] = await Promise.all([node.others.askAll(OVERVIEW, {}), gatherAlarms(node, false)]);
+  const pages = new Map(bodies.map(([{ id }, page]) => [id, page]));
+  const sums = sumOverviews(own, [...pages.values()]);
+  pages.set(plan.self, own);
+  const nodes = plan.nodes.map(({ id, name }) => {
+    const { totals = null, rates = null, disk = null } = pages.get(id) ?? {};
+    return { name, totals, rates, disk };
+  });
+  const restarting = bodies.flatMap(([{ id }, page]) => page.silent.map((thread) => frontNumber(id, thread)));
+  return { ...sums, alarms: alarms.rows.length, nodes, silent: [...own.silent.map((thread) => fronts[thread]), ...restarting, ...silent] };
+}
+
+async function ownOverview({ watch, about }: AskedNode): Promise<OverviewPage> {
   const { listeners, checks } = about().page();
   const { numbers } = watch;
   const protocols = numbers.byProtocol.map((rates) => {
@@ -60,12 +79,23 @@ async function readHistory(node: AskedNode, { kind, seconds, ...subject }: Histo
   return historyOf(node, kind).read(subject, seconds);
 }
 
+async function readRates(node: AskedNode, ask: { readonly seconds: number; readonly step: number }): Promise<RatesAnswer> {
+  // An operator who looks at the node's charts may open a client or stream next, which should then have a history already.
+  for (const kind of HISTORY_KINDS) historyOf(node, kind).want();
+  const own = node.watch.numbers.lastSeconds(ask.seconds, ask.step);
+  if (node.shards.plan === null) return own;
+  const { bodies, silent } = await node.others.askAll(RATES, ask);
+  const others = bodies.map(([, answer]) => answer);
+  return { ...sumSeries(own, others), silent };
+}
+
 export const OVERVIEW_ANSWERS: readonly Answerer[] = [
   answerer(OVERVIEW, showOverview),
-  answerer(RATES, async (node, { seconds, step }) => {
-    // An operator who looks at the node's charts may open a client or stream next, which should then have a history already.
-    for (const kind of HISTORY_KINDS) historyOf(node, kind).want();
-    return node.watch.numbers.lastSeconds(seconds, step);
-  }),
+  answerer(RATES, readRates),
   answerer(HISTORY_READ, readHistory),
+];
+
+export const OWN_OVERVIEW_ANSWERS: readonly Answerer[] = [
+  answerer(OVERVIEW, ownOverview),
+  answerer(RATES, async ({ watch }, { seconds, step }) => watch.numbers.lastSeconds(seconds, step)),
 ];

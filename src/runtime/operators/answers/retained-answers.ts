@@ -34,13 +34,13 @@ async function showRetained(node: AskedNode, { tenant, topic }: RetainedAsk): Pr
     const { payload, ...facts } = found;
     return { message: { ...rowOf(tenant, facts), payload: payloadText(payload) } };
   }
-  throw noMessage(topic, silent);
+  throw noMessage(node, topic, silent);
 }
 
 async function deleteRetained(node: AskedNode, { tenant, topic }: RetainedAsk): Promise<Done> {
   checkTopic(topic);
   const { bodies, silent } = await node.askAll('delete-retained', { filter: routingName(tenant, topic) });
-  if (bodies.every(([, count]) => count === 0)) throw noMessage(topic, silent);
+  if (bodies.every(([, count]) => count === 0)) throw noMessage(node, topic, silent);
   return { text: `deleted the retained message of ${topic}` };
 }
 
@@ -59,9 +59,9 @@ function checkTopic(topic: string): void {
   if (/[+#]/.test(topic)) throw new BrokerError('RMQ-1036', `(topic: ${JSON.stringify(topic)} has wildcards)`);
 }
 
-function noMessage(topic: string, silent: readonly number[]): BrokerError {
+function noMessage(node: AskedNode, topic: string, silent: readonly number[]): BrokerError {
   if (silent.length > 0)
-    return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other shard has a retained message of ${topic})`);
+    return new BrokerError('RMQ-1024', `(${node.shards.silenceText(silent)}; no other shard has a retained message of ${topic})`);
   return new BrokerError('RMQ-1023', `(retained message of ${topic})`, {
     cure: 'List the retained messages with `robust-ctl mqtt retained list`',
   });

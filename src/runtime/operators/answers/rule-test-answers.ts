@@ -118,7 +118,7 @@ async function predict(
 function countByProtocol(parts: readonly ClientCount[]): Map<string, number> {
   const counts = new Map<string, number>();
   const add = (protocol: string, count: number): void => void counts.set(protocol, (counts.get(protocol) ?? 0) + count);
-  for (const { withSession } of parts) for (const [protocol, count] of withSession) add(protocol, count);
+  for (const { withSession } of parts) for (const [protocol, count] of Object.entries(withSession)) add(protocol, count);
   for (const key of new Set(parts.flatMap(({ keys }) => [...keys]))) add(key.slice(key.lastIndexOf('\0') + 1), 1);
   return counts;
 }

@@ -14,9 +14,9 @@ interface StreamSize {
 }
 
 /** Reads the sizes of streams for `/metrics`. @throws BrokerError RMQ-1024 if a shard is silent, because the sums would be too low. */
-export async function readStreamSamples(node: Pick<AskedNode, 'askShards' | 'streams'>): Promise<readonly NodeSample[]> {
+export async function readStreamSamples(node: Pick<AskedNode, 'askShards' | 'shards' | 'streams'>): Promise<readonly NodeSample[]> {
   const { bodies, silent } = await node.askShards({ kind: 'totals', streams: null });
-  if (silent.length > 0) throw new BrokerError('RMQ-1024', `(shard ${silent.join(', ')})`);
+  if (silent.length > 0) throw new BrokerError('RMQ-1024', `(${node.shards.silenceText(silent)})`);
   const sizes = new Map<StreamId, StreamSize>();
   for (const { id, tenant, name } of node.streams.all) sizes.set(id, { labels: { tenant, stream: name }, records: 0, bytes: 0 });
   for (const [, totals] of bodies) {

@@ -22,7 +22,7 @@ async function listSubscriptions(node: AskedNode, { after, limit, ...wanted }: S
   // Up to the least of the sessions at which shards stopped, all is known.
   const seen = bodies.flatMap(([, { seenKey }]) => (seenKey === null ? [] : [seenKey])).sort();
   const known = bodies
-    .flatMap(([shard, { subscriptions }]) => subscriptions.map((facts) => ({ ...facts, shard })))
+    .flatMap(([shard, { subscriptions }]) => subscriptions.map((facts) => ({ ...facts, shard, ...node.shards.nodeField(shard) })))
     .filter(({ key }) => seen.length === 0 || key <= seen[0])
     .sort((left, right) => (left.key + BELOW + left.filter < right.key + BELOW + right.filter ? -1 : 1));
   const rows = known.slice(0, limit);
@@ -44,20 +44,21 @@ async function addSubscription(node: AskedNode, ask: SubscriptionAddAsk): Promis
     case 'too-many':
       throw new BrokerError('RMQ-1031', `("${clientId}" has reached its limit of subscriptions: mqtt.subscriptions_max)`);
     default:
-      throw noSession(clientId, silent);
+      throw noSession(node, clientId, silent);
   }
 }
 
 async function removeSubscription(node: AskedNode, ask: SubscriptionRemoveAsk): Promise<Done> {
   const { bodies, silent } = await node.askAll('remove-subscription', ask);
   const outcome = bodies.map(([, body]) => body).find((body) => body !== null);
-  if (outcome === undefined) throw noSession(ask.clientId, silent);
+  if (outcome === undefined) throw noSession(node, ask.clientId, silent);
   if (outcome === false) throw new BrokerError('RMQ-1023', `("${ask.clientId}" is not subscribed to ${ask.filter})`);
   return { text: `unsubscribed "${ask.clientId}" from ${ask.filter}` };
 }
 
-function noSession(clientId: string, silent: readonly ShardId[]): BrokerError {
-  if (silent.length > 0) return new BrokerError('RMQ-1024', `(shard ${silent.join(', ')}; no other shard has the session "${clientId}")`);
+function noSession(node: AskedNode, clientId: string, silent: readonly ShardId[]): BrokerError {
+  if (silent.length > 0)
+    return new BrokerError('RMQ-1024', `(${node.shards.silenceText(silent)}; no other shard has the session "${clientId}")`);
   return new BrokerError('RMQ-1023', `(session "${clientId}")`);
 }
 

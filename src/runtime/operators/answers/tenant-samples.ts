@@ -24,14 +24,15 @@ const RESOURCES: Readonly<Record<keyof TenantQuotas, string>> = {
 /** Reads the usage and quotas of tenants for `/metrics`. @throws BrokerError RMQ-1024 if a shard is silent. */
 export async function readTenantSamples(node: AskedNode): Promise<readonly NodeSample[]> {
   const { items, silent } = await listTenantUsage(node, { after: '', limit: TENANTS_MAX, tenant: '', prefix: '' });
-  if (silent.length > 0) throw new BrokerError('RMQ-1024', `(shard ${silent.join(', ')})`);
+  // The clients of a node that is down have gone elsewhere, so the sums are right without it.
+  if (!silent.every((shard) => node.shards.isUnlinked(shard))) throw new BrokerError('RMQ-1024', `(${node.shards.silenceText(silent)})`);
   const samplesOf = (field: 'usage' | 'quotas'): NodeSample['samples'] =>
     items.flatMap((row) => keysOf(RESOURCES).map((key) => [{ tenant: row.name, resource: RESOURCES[key] }, row[field][key]] as const));
   return [
     {
       name: 'robustmq_tenant_usage',
       kind: 'gauge',
-      help: 'Amount of a resource that a tenant uses on this node',
+      help: 'Amount of a resource that a tenant uses',
       samples: samplesOf('usage'),
     },
     {

@@ -10,10 +10,20 @@ export async function listTenantUsage(node: AskedNode, ask: ResourceListAsk): Pr
   const { items: tenants, next } = listOf(node, 'tenant', ask);
   const names = tenants.map(({ name }) => name);
   const { bodies, silent } = await node.askAll('tenant-usage', names);
+  const nodeNames = bodies.map(([shard]) => node.shards.nodeField(shard).node);
   const streams = new Map<string, number>();
   for (const { tenant } of node.streams.all) streams.set(tenant, (streams.get(tenant) ?? 0) + 1);
   const items = tenants.map(({ name, quotas, comment, revision }, at): TenantUsageRow => {
-    const sumOf = (field: keyof ShardUsage): number => bodies.reduce((sum, [, usages]) => sum + usages[at][field], 0);
+    const sumOf = (field: keyof ShardUsage): number => {
+      // In a cluster only the storage quota holds for all nodes together. Any other is reached when one node reaches it.
+      const isPerNode = quotas[field] > 0 && field !== 'storageBytes';
+      const sums = new Map<string | undefined, number>();
+      for (const [index, [, usages]] of bodies.entries()) {
+        const key = isPerNode ? nodeNames[index] : undefined;
+        sums.set(key, (sums.get(key) ?? 0) + usages[at][field]);
+      }
+      return Math.max(0, ...sums.values());
+    };
     const usage = {
       connections: sumOf('connections'),
       messagesPerSecond: Math.round(10 * sumOf('messagesPerSecond')) / 10,

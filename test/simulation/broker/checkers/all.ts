@@ -1,5 +1,6 @@
 import { checkAnswers } from './answers.js';
 import { checkComplaints } from './complaints.js';
+import { checkCopies } from './copies.js';
 import { checkDelays } from './delays.js';
 import { checkDelivery } from './delivery.js';
 import { checkExactlyOnce } from './exactly-once.js';
@@ -30,4 +31,5 @@ export const CHECKERS: readonly Checker[] = [
   checkDelays,
   checkRefusals,
   checkAnswers,
+  checkCopies,
 ];

@@ -60,6 +60,9 @@ export class Crowd {
       case 'transact':
         clientIn(this.#transactors, step.client, () => new KafkaTransactor(stage, step.client)).transact(step);
         return;
+      case 'read-offsets':
+        new KafkaConsumer(stage, `offset reader at ${step.atMs}`).resume('consumer');
+        return;
       case 'consume':
         new KafkaConsumer(stage, step.client).follow();
     }

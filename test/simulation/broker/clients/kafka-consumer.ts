@@ -48,6 +48,23 @@ export class KafkaConsumer {
     loop().catch((error: unknown) => this.#actor.fail(error));
   }
 
+  /** Asks once where a consumer group is, and fetches from the furthest offsets that are known to be committed, as a new member would. */
+  resume(groupId: string): void {
+    const { history } = this.#stage;
+    const once = async (): Promise<void> => {
+      await readOffsets(this.#actor, this.#link, history, groupId);
+      for (const partition of this.#positions.keys()) {
+        const committed = history.offsetCommits.findLast(
+          ({ key, acknowledgedMs }) => key === offsetKey(groupId, partition) && acknowledgedMs !== NEVER,
+        );
+        this.#positions[partition] = committed?.offset ?? 0;
+      }
+      await this.#fetch(0, []);
+      this.#link.close();
+    };
+    once().catch((error: unknown) => this.#actor.fail(error));
+  }
+
   /** Reads everything. It does not end while a transaction is open. */
   async readToEnd(): Promise<Fetched[]> {
     const records: Fetched[] = [];

@@ -1,7 +1,7 @@
 import { describeError } from '../../../../src/base/errors.js';
 import { LOG_LEVELS, type LogFields, type Logger, SILENT_LOGGER } from '../../../../src/base/logger.js';
 import type { JournalShape } from '../../../../src/journal/placement.js';
-import { ShardSet } from '../../../../src/runtime/main/shard-set.js';
+import { type ClusterParts, ShardSet } from '../../../../src/runtime/main/shard-set.js';
 import { ListenerCells } from '../../../../src/runtime/threads/listener-cells.js';
 import { ThreadCells } from '../../../../src/runtime/threads/thread-cells.js';
 import { type ListenerDefinition, listenersOf } from '../../../../src/settings/listeners.js';
@@ -23,6 +23,10 @@ export interface ProcessOptions extends Pick<Surroundings, 'disk' | 'lanes'> {
   readonly settings: Settings;
   readonly shape: JournalShape;
   readonly catalogue: StoredCatalogue;
+  /** The next three are those of a node of a cluster. The name goes before those of its threads. */
+  readonly name?: string;
+  readonly hearsCatalogue?: () => boolean;
+  readonly membershipOf?: (main: Actor) => ClusterParts;
   /** The broker logged a warning or an error. */
   readonly onComplaint: (event: string, text: string) => void;
   /** The process gave up. */
@@ -35,17 +39,17 @@ export class BrokerProcess {
   /** The latest thread of each shard. */
   readonly threads: ShardThread[] = [];
   phase: 'starting' | 'serving' | 'stopping' | 'ended' = 'starting';
-  readonly #main: Actor;
+  readonly main: Actor;
   readonly #listeners: readonly ListenerDefinition[];
 
   constructor(options: ProcessOptions) {
-    const { scheduler, settings, shape, disk, lanes } = options;
-    const main = new Actor(scheduler, 'main');
-    const surroundings: Surroundings = { main, doorbells: new Doorbells(), disk, lanes };
-    const metadata = new MetadataThread(options.catalogue, main);
+    const { scheduler, settings, shape, disk, lanes, name = '', membershipOf } = options;
+    const main = new Actor(scheduler, `${name}main`);
+    const surroundings: Surroundings = { name, main, doorbells: new Doorbells(), disk, lanes };
+    const metadata = new MetadataThread(options.catalogue, main, options.hearsCatalogue);
     const cells = ThreadCells.create(settings.runtime.shards);
-    cells.logLevel = LOG_LEVELS.indexOf('warn');
-    this.#main = main;
+    cells.logLevel = LOG_LEVELS.indexOf(scheduler.trace === null ? 'warn' : 'info');
+    this.main = main;
     this.#listeners = listenersOf(settings).filter(({ kind }) => kind === 'tcp');
     const listeners = {
       listeners: this.#listeners.map((definition) => ({ definition, port: definition.port, descriptor: definition.tag, engine: null })),
@@ -64,12 +68,13 @@ export class BrokerProcess {
         this.threads[handOver.shard] = new ShardThread(handOver, events, surroundings);
         return this.threads[handOver.shard];
       },
+      ...(membershipOf === undefined ? {} : { membership: membershipOf(main) }),
       silenceMsMax: SILENCE_MS_MAX,
       clock: scheduler,
       clockAnchor: { epochUs: EPOCH_MS * 1000, monotonicUs: 0 },
       random: main.random,
       loop: main,
-      log: complaintsTo(options.onComplaint),
+      log: complaintsTo(options.onComplaint, (line) => scheduler.trace?.(`${name}log ${line}`)),
     });
     metadata.onFull = (chunks) => this.shards.onFull(chunks);
     metadata.onDelta = (delta) => this.shards.onDelta(delta);
@@ -88,7 +93,7 @@ export class BrokerProcess {
       const shard = (wantedShard + tried) % this.threads.length;
       const { actor, transport } = this.threads[shard];
       if (!actor.isAlive || transport === null || !this.shards.supervisor.isServing(shard)) continue;
-      actor.scheduler.trace?.(`${endpoint.client.name} connects to shard ${shard}`);
+      actor.scheduler.trace?.(`${endpoint.client.name} connects to ${actor.name}`);
       return transport.dial(tag, endpoint);
     }
     return null;
@@ -104,16 +109,17 @@ export class BrokerProcess {
   /** As on SIGKILL, or a power cut: what was not flushed may be lost. */
   kill(): void {
     this.phase = 'ended';
-    this.#main.isAlive = false;
+    this.main.isAlive = false;
     for (const thread of this.threads) thread.terminate();
   }
 }
 
-function complaintsTo(take: ProcessOptions['onComplaint']): Logger {
+function complaintsTo(take: ProcessOptions['onComplaint'], trace: (line: string) => void): Logger {
+  const info = (event: string, _sentence: string, fields: LogFields = {}): void => trace(`${event} ${JSON.stringify(fields)}`);
   const complain = (event: string, sentence: string, fields: LogFields = {}): void => {
     const details = JSON.stringify(fields, (_key, value: unknown) => (value instanceof Error ? describeError(value) : value));
     take(event, `${sentence} ${details}`);
   };
-  const logger: Logger = { ...SILENT_LOGGER, warn: complain, error: complain, fatal: complain, child: () => logger };
+  const logger: Logger = { ...SILENT_LOGGER, info, warn: complain, error: complain, fatal: complain, child: () => logger };
   return logger;
 }

@@ -18,6 +18,8 @@ export interface DiskState {
   /** `low`: less is free than the broker wants, but writes succeed. `quota`: writes are refused, although there seems to be room. */
   space: 'free' | 'low' | 'full' | 'quota';
   readonly flushMs: number;
+  /** Stored entries have been damaged. */
+  isDamaged?: boolean;
 }
 
 interface Write {
@@ -55,7 +57,7 @@ export class LaneStore implements SegmentStore {
     const { table } = this.#inner;
     this.table = {
       get: (key) => table.get(key),
-      scan: (prefix, visit) => table.scan(prefix, visit),
+      scan: (prefix, visit, from) => table.scan(prefix, visit, from),
       apply: (changes, done) => this.#add(this.#tableWrites, (answer) => table.apply(changes, answer), done),
     };
   }
@@ -94,7 +96,10 @@ export class LaneStore implements SegmentStore {
   }
 
   quarantine(id: SegmentId, why: string): WritableSegment | null {
-    throw new Error(`segment ${id} is set aside, although the disk damages nothing: ${why}`);
+    if (this.#disk.isDamaged !== true) throw new Error(`segment ${id} is set aside, although the disk damages nothing: ${why}`);
+    // The memory store keeps one segment for each number, and the copy that is filled again needs this one.
+    this.#inner.remove(id);
+    return null;
   }
 
   freeBytes(): number {

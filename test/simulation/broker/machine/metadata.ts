@@ -15,8 +15,9 @@ const MESSAGE_MS = 1;
 
 /** The product's catalogue, which outlives processes. Its Raft log has a simulator of its own, one folder up. */
 export class StoredCatalogue {
-  onDelta: (bytes: Uint8Array) => void = () => {};
-  readonly #catalogue = new Catalogue({ onDelta: (delta) => this.onDelta(encodeDelta(delta, null).slice()) });
+  /** What each process does with a change, by its main thread. */
+  readonly followers: Map<Actor, (bytes: Uint8Array) => void> = new Map();
+  readonly #catalogue = new Catalogue({ onDelta: (delta) => this.#tell(encodeDelta(delta, null).slice()) });
   #index = 0;
 
   constructor() {
@@ -42,6 +43,10 @@ export class StoredCatalogue {
   encodeFull(): Uint8Array[] {
     return Array.from(this.#catalogue.encodeFull(RESOURCE_KINDS), (chunk) => chunk.slice());
   }
+
+  #tell(bytes: Uint8Array): void {
+    for (const [main, follow] of this.followers) if (main.isAlive) follow(bytes);
+  }
 }
 
 /** The metadata thread of one process, as the main thread sees it. */
@@ -52,18 +57,26 @@ export class MetadataThread implements ShardMetadata {
   readonly #stored: StoredCatalogue;
   readonly #main: Actor;
   readonly #orders: Channel;
-  readonly #notices: Channel;
+  readonly #notices: Pick<Channel, 'send'>;
 
-  constructor(stored: StoredCatalogue, main: Actor) {
+  /** @param hears false while the node is cut off, and learns of no change. */
+  constructor(stored: StoredCatalogue, main: Actor, hears: () => boolean = () => true) {
     this.#stored = stored;
     this.#main = main;
     this.#orders = new Channel('the metadata log', main, COMMIT_MS);
-    this.#notices = new Channel('the metadata thread', main, MESSAGE_MS);
-    stored.onDelta = (bytes) =>
+    const notices = new Channel('the metadata thread', main, MESSAGE_MS);
+    const held: (() => void)[] = [];
+    const release = (): void => {
+      if (hears()) for (const notice of held.splice(0)) notices.send(notice);
+      else main.after(100, release);
+    };
+    this.#notices = { send: (notice) => held.push(notice) === 1 && release() };
+    stored.followers.set(main, (bytes) =>
       this.#notices.send(() => {
         this.catalogue.apply(bytes);
         this.onDelta(bytes);
-      });
+      }),
+    );
   }
 
   ready(): Promise<void> {

@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import { ArrivalClock } from '../../../../src/base/arrival-clock.js';
 import { BrokerError } from '../../../../src/base/errors.js';
 import type { GroupId } from '../../../../src/journal/ports.js';
+import type { ReplicaLimits } from '../../../../src/journal/replication/limits.js';
 import { LINK_LIMITS_DEFAULT } from '../../../../src/runtime/links/outbound-link.js';
 import type { ShardHandOver, ShardNotice, ShardOrder } from '../../../../src/runtime/shard/orders.js';
 import type { ShardPlatform } from '../../../../src/runtime/shard/platform.js';
@@ -10,6 +11,7 @@ import { startShard } from '../../../../src/runtime/shard/thread.js';
 import type { LoopTime } from '../../../../src/runtime/threads/busy-meter.js';
 import type { Thread, ThreadEvents } from '../../../../src/runtime/threads/worker.js';
 import { MemoryDisk } from '../../../../src/storage/memory-disk.js';
+import { SimulatedPort } from '../cluster/network.js';
 import { Actor, Channel } from '../scheduler.js';
 import type { Doorbells } from './doorbells.js';
 import { type DiskState, LaneStore } from './lane-store.js';
@@ -19,8 +21,24 @@ import { SimulatedTransport } from './network.js';
 const LOAD_MS = 20;
 const MESSAGE_MS = 1;
 
+/** A short run fills Raft logs, so that a copy which was away for a second has to be filled. */
+const SMALL_LIMITS: ReplicaLimits = {
+  logSegmentBytes: 32 * 1024,
+  logSegmentsMax: 3,
+  logSegmentsWhileFilling: 16,
+  cacheBytes: 8 * 1024,
+  applyBytes: 4096,
+  applyDelayMs: 50,
+  unappliedBytesMax: 16 * 1024,
+  partBytes: 4096,
+  lagEntriesMax: 20,
+  balanceAfterMs: 700,
+};
+
 /** What a thread finds in its process and on its machine. */
 export interface Surroundings {
+  /** Empty for a broker by itself. */
+  readonly name: string;
   readonly main: Actor;
   readonly doorbells: Doorbells;
   readonly disk: DiskState;
@@ -42,7 +60,7 @@ export class ShardThread implements Thread<ShardOrder> {
   #shard: Shard | null = null;
 
   constructor(handOver: ShardHandOver, events: ThreadEvents<ShardNotice>, surroundings: Surroundings) {
-    const actor = new Actor(surroundings.main.scheduler, `shard ${handOver.shard}`);
+    const actor = new Actor(surroundings.main.scheduler, `${surroundings.name}shard ${handOver.shard}`);
     this.actor = actor;
     this.#events = events;
     this.#orders = new Channel('main', actor, MESSAGE_MS);
@@ -95,6 +113,17 @@ export class ShardThread implements Thread<ShardOrder> {
 
   #platform({ doorbells, disk, lanes }: Surroundings): ShardPlatform {
     const { actor } = this;
+    const open = (name: string): LaneStore => {
+      const content = lanes.get(name) ?? new MemoryDisk();
+      lanes.set(name, content);
+      const store = new LaneStore(content, disk, actor);
+      this.#stores.push(store);
+      return store;
+    };
+    const remove = (lane: number, part: 'log' | 'all'): void => {
+      lanes.delete(`raft-${lane}`);
+      if (part === 'all') lanes.delete(`lane-${lane}`);
+    };
     return {
       clock: actor.scheduler,
       random: actor.scheduler.randomFor(`${actor.name} product`),
@@ -103,17 +132,21 @@ export class ShardThread implements Thread<ShardOrder> {
       linkLimits: this.#linkLimits,
       garbage: { look: () => {} },
       openArrivals: (anchor) => new ArrivalClock(anchor, actor.scheduler, 0),
-      openStore: ({ directory }) => {
-        const content = lanes.get(basename(directory)) ?? new MemoryDisk();
-        lanes.set(basename(directory), content);
-        const store = new LaneStore(content, disk, actor);
-        this.#stores.push(store);
-        return store;
-      },
+      openStore: ({ directory }) => open(basename(directory)),
       openTransport: (options) => {
         this.transport = new SimulatedTransport(options, actor);
         return this.transport;
       },
+      openBareTransport: (options) => new SimulatedTransport(options, actor),
+      replicaLimits: SMALL_LIMITS,
+      openLaneDisks: () => ({
+        has: (lane) => lanes.has(`lane-${lane}`),
+        openCopy: (lane) => open(`lane-${lane}`),
+        openLog: (lane) => open(`raft-${lane}`),
+        remove,
+        setAside: remove,
+      }),
+      openHubPort: (port) => SimulatedPort.openOn(actor, port),
       exit: () => this.#exit(0),
     };
   }

@@ -1,0 +1,115 @@
+import type { JSX } from 'preact';
+import type { ClusterLanes, LaneCopyRow, LaneNodeRow, LaneRow } from '../../../src/admin/questions/cluster-lanes.js';
+import { Badge } from '../../parts/badge.js';
+import { count, share, size } from '../../parts/numbers.js';
+import { Box, type Tone } from '../../parts/page.js';
+import { capitalized } from '../../parts/prose.js';
+import { type Stat, Stats } from '../../parts/stats.js';
+import { Table } from '../../parts/table.js';
+import { t } from '../../texts/texts.js';
+
+const LANE_TONES: Readonly<Record<string, Tone>> = { healthy: 'good', 'under-replicated': 'warning', 'no-leader': 'bad' };
+const COPY_TONES: Readonly<Record<string, Tone>> = { 'in-sync': 'good', behind: 'warning', unreachable: 'bad' };
+/** Lanes that need attention come first. */
+const WORST_FIRST: readonly string[] = ['no-leader', 'under-replicated', 'moving', 'healthy'];
+
+/** Shows who leads, who is behind, and which lanes have too few copies. */
+export function Lanes({ of: { nodes, lanes } }: { readonly of: ClusterLanes }): JSX.Element {
+  return (
+    <>
+      <Stats stats={statsOf(nodes, lanes)} />
+      <LaneNodes nodes={nodes} />
+      <LaneTable lanes={lanes} />
+    </>
+  );
+}
+
+function statsOf(nodes: readonly LaneNodeRow[], lanes: readonly LaneRow[]): Stat[] {
+  const unlinked = nodes.filter(({ isLinked }) => !isLinked).map(({ name }) => name);
+  const lanesIn = (wanted: string): number => lanes.filter(({ state }) => state === wanted).length;
+  const filling = lanes.flatMap(({ copies }) => copies.filter(({ state }) => state === 'filling'));
+  const left = filling.reduce((sum, { copiedBytes, totalBytes }) => sum + Math.max(0, totalBytes - copiedBytes), 0);
+  const ofLanes = (number: number): string => t.parts.usage(count(number), count(lanes.length));
+  return [
+    {
+      label: t.lanes.linked,
+      value: t.parts.usage(count(nodes.length - unlinked.length), count(nodes.length)),
+      about: unlinked.length > 0 && t.lanes.unlinked(unlinked),
+      tone: unlinked.length > 0 ? 'bad' : 'plain',
+    },
+    { label: t.lanes.leaderless, value: ofLanes(lanesIn('no-leader')), tone: lanesIn('no-leader') > 0 ? 'bad' : 'plain' },
+    { label: t.lanes.short, value: ofLanes(lanesIn('under-replicated')), tone: lanesIn('under-replicated') > 0 ? 'warning' : 'plain' },
+    { label: t.lanes.filling, value: count(filling.length), about: filling.length > 0 && t.lanes.leftToCopy(size(left)) },
+  ];
+}
+
+function LaneNodes({ nodes }: { readonly nodes: readonly LaneNodeRow[] }): JSX.Element {
+  return (
+    <Box title={t.lanes.nodes}>
+      <Table
+        caption={t.lanes.nodes}
+        rows={nodes}
+        keyOf={({ id }) => String(id)}
+        columns={[
+          {
+            name: t.words.name,
+            cell: ({ name, isSelf }) => (
+              <>
+                {name} {isSelf && <Badge>{t.cluster.thisOne}</Badge>}
+              </>
+            ),
+          },
+          {
+            name: t.words.state,
+            cell: ({ state, isLinked }) => (
+              <Badge tone={!isLinked ? 'bad' : state === 'active' ? 'good' : 'plain'}>
+                {isLinked ? capitalized(state) : t.cluster.notReached}
+              </Badge>
+            ),
+          },
+          { name: t.lanes.roles, isExtra: true, cell: ({ roles }) => roles.join(', ') },
+          { name: t.lanes.zone, isExtra: true, cell: ({ zone }) => zone },
+          { name: t.lanes.leads, isNumber: true, cell: ({ leads }) => count(leads) },
+          { name: t.lanes.copies, isNumber: true, cell: ({ copies }) => count(copies) },
+        ]}
+      />
+    </Box>
+  );
+}
+
+function LaneTable({ lanes }: { readonly lanes: readonly LaneRow[] }): JSX.Element {
+  const rows = [...lanes].sort((left, right) => WORST_FIRST.indexOf(left.state) - WORST_FIRST.indexOf(right.state));
+  return (
+    <Box title={t.lanes.title}>
+      <p class="quiet">{t.lanes.about}</p>
+      <Table
+        caption={t.lanes.title}
+        rows={rows}
+        keyOf={({ lane }) => String(lane)}
+        columns={[
+          { name: t.lanes.lane, cell: ({ lane }) => lane },
+          { name: t.words.state, cell: ({ state }) => <Badge tone={LANE_TONES[state] ?? 'plain'}>{t.lanes.states[state] ?? state}</Badge> },
+          { name: t.cluster.leads, cell: ({ leader }) => leader },
+          { name: t.lanes.copies, isWide: true, cell: ({ copies }) => copies.map((copy) => <Copy key={copy.node} of={copy} />) },
+          { name: t.words.size, isNumber: true, cell: ({ bytes }) => size(bytes) },
+          { name: t.lanes.term, isNumber: true, isExtra: true, cell: ({ term }) => count(term) },
+          { name: t.lanes.groups, isNumber: true, isExtra: true, cell: ({ groups }) => count(groups.length) },
+        ]}
+      />
+    </Box>
+  );
+}
+
+function Copy({ of: copy }: { readonly of: LaneCopyRow }): JSX.Element {
+  return (
+    <>
+      <Badge tone={COPY_TONES[copy.state] ?? 'plain'}>{`${copy.node}: ${copyText(copy)}`}</Badge>{' '}
+    </>
+  );
+}
+
+function copyText({ state, lagEntries, copiedBytes, totalBytes }: LaneCopyRow): string {
+  if (state === 'behind') return t.lanes.behind(lagEntries ?? 0);
+  if (state === 'filling') return t.lanes.filled(share(totalBytes === 0 ? 0 : copiedBytes / totalBytes));
+  return t.lanes.copyStates[state] ?? state;
+}

@@ -1,0 +1,19 @@
+import { INDEX_NUMBERS_TABLE, INDEX_TABLE } from '../index/definitions.js';
+import { WHOLE_TABLE } from './partition.js';
+import { STARTS_TABLE } from './retention.js';
+import { SEQUENCE_TABLE } from './sequence-mark.js';
+
+/**
+ * These tables describe what the journal has already done to its memory and its segments, so they keep their changes when a group is
+ * reopened. That is safe: none of them says that a record exists.
+ */
+export const HOUSEKEEPING_TABLES: ReadonlySet<string> = new Set([
+  SEQUENCE_TABLE,
+  STARTS_TABLE,
+  WHOLE_TABLE,
+  INDEX_TABLE,
+  INDEX_NUMBERS_TABLE,
+]);
+
+/** Its one row says nothing. Writing it makes an entry. */
+export const LEAD_TABLE = 'lead';

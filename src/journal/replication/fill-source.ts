@@ -1,0 +1,59 @@
+import { isBusy, type SegmentEntry, type SegmentId, StoreError, type TableChange } from '../../storage/ports.js';
+import type { FooterRow } from '../keeper.js';
+import { checkEntry } from '../log/entry.js';
+import type { LaneCopy } from './lane-copy.js';
+import { encodeOperation, type Operation } from './operation.js';
+import type { FillAnswer, FillRequest } from './ports.js';
+
+/** What an item counts beside its bytes, so that a part of small ones is read in a short turn too. */
+const ITEM_BYTES = 256;
+const EVERYTHING = new Uint8Array(0);
+
+export interface FillSource {
+  readonly copy: LaneCopy;
+  readonly partBytes: number;
+  /** @param segment null for the table. @returns true if what is damaged should be left out, because no other copy can serve. */
+  onDamage(segment: SegmentId | null): boolean;
+}
+
+/** Reads one part of the leader's copy. */
+export function readPart(source: FillSource, request: Exclude<FillRequest, { kind: 'manifest' }>): FillAnswer {
+  const segment = request.kind === 'rows' ? null : request.segment;
+  if (segment !== null && !source.copy.has(segment)) return { kind: 'gone' };
+  try {
+    return { kind: 'part', part: encodeOperation(readOperation(source, request)) };
+  } catch (error) {
+    if (!(error instanceof StoreError)) throw error;
+    return !isBusy(error) && source.onDamage(segment) && segment !== null ? { kind: 'gone' } : { kind: 'refused' };
+  }
+}
+
+function readOperation({ copy, partBytes, onDamage }: FillSource, request: Exclude<FillRequest, { kind: 'manifest' }>): Operation {
+  let bytes = 0;
+  const hasRoomAfter = (length: number): boolean => {
+    bytes += length + ITEM_BYTES;
+    return bytes < partBytes;
+  };
+  if (request.kind === 'rows') {
+    const changes: TableChange[] = [];
+    const take = (key: Uint8Array, value: Uint8Array): boolean =>
+      changes.push({ key: new Uint8Array(key), value: new Uint8Array(value) }) > 0 && hasRoomAfter(value.length);
+    copy.store.table.scan(EVERYTHING, take, request.from);
+    return { kind: 'table', changes };
+  }
+  const { segment } = request;
+  if (request.kind === 'footers') {
+    const footers: FooterRow[] = [];
+    copy.reader(segment).scanFooters(EVERYTHING, (key, value) => footers.push([new Uint8Array(key), new Uint8Array(value)]) > 0);
+    copy.release(segment);
+    return { kind: 'seal', segment, footers };
+  }
+  const entries: SegmentEntry[] = [];
+  const take = (group: number, index: number, entry: Uint8Array): boolean => {
+    if (checkEntry(entry, group, index) === null) entries.push({ group, index, bytes: new Uint8Array(entry) });
+    else if (!onDamage(segment)) throw new StoreError('busy', 'the lead moves to a copy that is not damaged');
+    return entries.length === 0 || hasRoomAfter(entry.length);
+  };
+  copy.reader(segment).scan(take, request.group, request.index);
+  return { kind: 'append', segment, entries };
+}

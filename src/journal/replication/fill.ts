@@ -1,0 +1,145 @@
+import { decodeMark } from '../../raft/driver/snapshot-mark.js';
+import type { LogIndex } from '../../raft/messages.js';
+import type { SegmentId, TableChange } from '../../storage/ports.js';
+import { WireViolation } from '../../wire/violation.js';
+import { isIntact } from './checked-bytes.js';
+import type { LaneCopy } from './lane-copy.js';
+import type { LogMark } from './log-record.js';
+import { decodeOperation, type Operation } from './operation.js';
+import type { FillAnswer, FillRequest, Manifest } from './ports.js';
+
+/** The last round may have so many sealed segments to copy. The leader keeps its Raft log for as long as that round takes. */
+const LAST_ROUND_SEGMENTS_MAX = 2;
+const EVERYTHING = new Uint8Array(0);
+const FIRST_KEY = new Uint8Array(1);
+
+/** The leader has refused, or the fill was given up. The leader offers a new one if that is still needed. */
+export class FillEnded extends Error {}
+
+export interface FillResult {
+  /** The Raft log goes on after this mark. */
+  readonly mark: LogMark;
+  /** What the leader had committed at that time. */
+  readonly commit: LogIndex;
+}
+
+export interface FillHost {
+  /** Waits for the speed limit too. Rejects with FillEnded. */
+  ask(request: FillRequest): Promise<FillAnswer>;
+  /** Rejects with FillEnded or a StoreError. */
+  apply(operation: Operation): Promise<void>;
+}
+
+/*
+  Brings a copy up to its leader's, when the Raft log does not reach back far enough. It takes only what the copy lacks, so a node that was
+  away for a day, and one that was interrupted, copy no more than is new.
+
+    rounds        remove the segments that the leader no longer has; copy the sealed ones that are missing
+    last round    also the entries of unsealed segments, and the table. The log is replayed from this round's mark.
+
+  The lane changes meanwhile. lane-copy.ts says why that does no harm.
+*/
+export class Fill {
+  copiedBytes = 0;
+  totalBytes = 0;
+  readonly #copy: LaneCopy;
+  readonly #host: FillHost;
+
+  constructor(copy: LaneCopy, host: FillHost) {
+    this.#copy = copy;
+    this.#host = host;
+  }
+
+  /** @throws FillEnded, StoreError, WireViolation. */
+  async run(): Promise<FillResult> {
+    for (;;) {
+      const manifest = await this.#host.ask({ kind: 'manifest' });
+      if (manifest.kind !== 'manifest') throw new FillEnded();
+      if (await this.#copyRound(manifest)) return { mark: decodeMark(manifest.mark), commit: manifest.commit };
+    }
+  }
+
+  /** @returns whether it was the last. */
+  async #copyRound({ segments }: Manifest): Promise<boolean> {
+    const copy = this.#copy;
+    const listed = new Set(segments.map(([id]) => id));
+    for (const { id } of copy.list()) if (!listed.has(id)) await this.#host.apply({ kind: 'remove', segment: id });
+    const missing = segments.filter(([id]) => !copy.isSealed(id));
+    const isLast = missing.filter(([, , isSealed]) => isSealed).length <= LAST_ROUND_SEGMENTS_MAX;
+    this.totalBytes = missing.reduce((sum, [, bytes]) => sum + bytes, this.copiedBytes);
+    for (const [id, bytes, isSealed] of missing) {
+      if (!isSealed && !isLast) continue;
+      const end = this.copiedBytes + bytes;
+      if (!(await this.#copySegment(id, isSealed, end))) await this.#host.apply({ kind: 'remove', segment: id });
+      this.copiedBytes = end;
+    }
+    if (isLast) await this.#copyTable();
+    return isLast;
+  }
+
+  /** @param end the value of `copiedBytes` when the segment is done. @returns false if the leader has removed the segment. */
+  async #copySegment(segment: SegmentId, isSealed: boolean, end: number): Promise<boolean> {
+    const { apply } = this.#host;
+    await apply({ kind: 'create', segment });
+    let next = this.#askPart({ kind: 'entries', segment, group: 0, index: 0 });
+    for (;;) {
+      const part = await next;
+      if (part === null) return false;
+      if (part.kind !== 'append' || part.segment !== segment) throw new WireViolation('a part is not what was asked for');
+      const last = part.entries.at(-1);
+      if (last === undefined) break;
+      // The next part travels while this one is written. It skips what the copy has of the group already.
+      const index = Math.max(last.index, this.#copy.lastIndexOf(segment, last.group)) + 1;
+      next = this.#askPart({ kind: 'entries', segment, group: last.group, index });
+      next.catch(() => {}); // It is awaited above, unless the write fails first.
+      await apply(part);
+      this.copiedBytes = Math.min(
+        end,
+        part.entries.reduce((sum, { bytes }) => sum + bytes.length, this.copiedBytes),
+      );
+    }
+    if (!isSealed) return true;
+    const footers = await this.#askPart({ kind: 'footers', segment });
+    if (footers === null) return false;
+    if (footers.kind !== 'seal' || footers.segment !== segment) throw new WireViolation('a part is not what was asked for');
+    await apply(footers);
+    return true;
+  }
+
+  async #copyTable(): Promise<void> {
+    for (let from: Uint8Array = FIRST_KEY; ; ) {
+      const part = await this.#askPart({ kind: 'rows', from });
+      if (part?.kind !== 'table') throw new WireViolation('a part is not what was asked for');
+      const last = part.changes.at(-1)?.key ?? null;
+      const changes = this.#differences(part.changes, from, last);
+      if (changes.length > 0) await this.#host.apply({ kind: 'table', changes });
+      if (last === null) return;
+      from = Uint8Array.of(...last, 0);
+    }
+  }
+
+  /** What makes the own rows from `from` to `last` equal to the leader's. @param last null for the end of the table. */
+  #differences(rows: readonly TableChange[], from: Uint8Array, last: Uint8Array | null): TableChange[] {
+    const nameOf = (key: Uint8Array): string => Buffer.from(key).toString('latin1');
+    const changes = new Map(rows.map((row) => [nameOf(row.key), row]));
+    const compare = (key: Uint8Array, value: Uint8Array): boolean => {
+      if (last !== null && Buffer.compare(key, last) > 0) return false;
+      const name = nameOf(key);
+      const wanted = changes.get(name)?.value ?? null;
+      if (wanted === null) changes.set(name, { key: new Uint8Array(key), value: null });
+      else if (Buffer.compare(wanted, value) === 0) changes.delete(name);
+      return true;
+    };
+    this.#copy.store.table.scan(EVERYTHING, compare, from);
+    return [...changes.values()];
+  }
+
+  /** @returns null if the segment is gone. */
+  async #askPart(request: FillRequest): Promise<Operation | null> {
+    const answer = await this.#host.ask(request);
+    if (answer.kind === 'gone') return null;
+    if (answer.kind !== 'part') throw new FillEnded();
+    if (!isIntact(answer.part)) throw new WireViolation('a part fails its checksum');
+    return decodeOperation(answer.part);
+  }
+}

@@ -1,0 +1,92 @@
+import type { NodeId } from '../../raft/messages.js';
+import type { StoreError } from '../../storage/ports.js';
+import { Fill, FillEnded, type FillResult } from './fill.js';
+import type { LaneCopy } from './lane-copy.js';
+import type { Operation } from './operation.js';
+import type { FillAnswer, FillRequest, ReplicaNetwork } from './ports.js';
+
+export interface FillerParts {
+  readonly copy: LaneCopy;
+  readonly network: ReplicaNetwork;
+  /** Calls back when the speed limit allows more, after so many bytes were copied. */
+  pace(bytes: number, resume: () => void): void;
+}
+
+/** Runs one fill at a time: its conversation with the leader, and its writes. */
+export class Filler {
+  readonly #parts: FillerParts;
+  #fill: Fill | null = null;
+  #asked: { readonly ticket: number; readonly resolve: (answer: FillAnswer) => void } | null = null;
+  #ticketLast: number;
+  #lastBytes = 0;
+  #isWriting = false;
+
+  /** @param firstTicket differs from that of an earlier process, whose answers may still come. */
+  constructor(parts: FillerParts, firstTicket: number) {
+    this.#parts = parts;
+    this.#ticketLast = firstTicket;
+  }
+
+  /** A write may outlast its fill. Nothing else may write to the copy until it is over. */
+  get isWriting(): boolean {
+    return this.#isWriting;
+  }
+
+  get isRunning(): boolean {
+    return this.#fill !== null;
+  }
+
+  /** Neither callback is called after `cancel`. */
+  start(leader: NodeId, done: (result: FillResult) => void, failed: (error: unknown) => void): void {
+    const fill: Fill = new Fill(this.#parts.copy, {
+      ask: (request) => this.#ask(fill, leader, request),
+      apply: (operation) => this.#apply(fill, operation),
+    });
+    const end = (tell: () => void): void => {
+      if (this.#fill !== fill) return;
+      this.cancel();
+      tell();
+    };
+    this.#fill = fill;
+    fill.run().then(
+      (result) => end(() => done(result)),
+      (error) => end(() => failed(error)),
+    );
+  }
+
+  cancel(): void {
+    this.#fill = null;
+    this.#asked?.resolve({ kind: 'refused' });
+    this.#asked = null;
+  }
+
+  onAnswer(ticket: number, answer: FillAnswer): void {
+    if (this.#asked?.ticket !== ticket) return;
+    this.#lastBytes = answer.kind === 'part' ? answer.part.length : 0;
+    this.#asked.resolve(answer);
+    this.#asked = null;
+  }
+
+  async #ask(fill: Fill, leader: NodeId, request: FillRequest): Promise<FillAnswer> {
+    const { network, pace } = this.#parts;
+    await new Promise<void>((resolve) => pace(this.#lastBytes, resolve));
+    if (this.#fill !== fill) throw new FillEnded();
+    this.#ticketLast += 1;
+    const ticket = this.#ticketLast;
+    network.tell(leader, { kind: 'fill', ticket, request, copiedBytes: fill.copiedBytes, totalBytes: fill.totalBytes });
+    const answer = await new Promise<FillAnswer>((resolve) => {
+      this.#asked = { ticket, resolve };
+    });
+    if (this.#fill !== fill) throw new FillEnded();
+    return answer;
+  }
+
+  async #apply(fill: Fill, operation: Operation): Promise<void> {
+    if (this.#fill !== fill) throw new FillEnded();
+    this.#isWriting = true;
+    const error = await new Promise<StoreError | null>((resolve) => this.#parts.copy.apply(operation, resolve));
+    this.#isWriting = false;
+    if (error !== null) throw error;
+    if (this.#fill !== fill) throw new FillEnded();
+  }
+}

@@ -1,0 +1,38 @@
+import { EMPTY_CONFIGURATION, type NodeId } from '../../raft/messages.js';
+import type { SegmentStore, StoreError } from '../../storage/ports.js';
+import { LaneCopy } from './lane-copy.js';
+import { REPLICA_LIMITS } from './limits.js';
+import { decodeOperation } from './operation.js';
+import { ReplicaLog } from './replica-log.js';
+
+/**
+ * Makes a lane's store the state of a new Raft group after its first entry, with this node as the only voter. Other copies are filled from it.
+ * A log that has been begun stays as it is. @throws StoreError.
+ */
+export async function foundLane(logStore: SegmentStore, self: NodeId): Promise<void> {
+  const log = new ReplicaLog(logStore, REPLICA_LIMITS);
+  if (!log.isEmpty) return;
+  log.hardState = { term: 1, vote: self, commit: 1 };
+  await new Promise<void>((resolve, reject) => {
+    log.onFault = reject;
+    log.reset({ index: 1, term: 1, configuration: { ...EMPTY_CONFIGURATION, voters: [self] } }, resolve);
+  });
+}
+
+/**
+ * Applies all that the Raft log has to the lane's store, which a node without copies can then open. Entries that are not known to be committed
+ * count too, because they may have been acknowledged. @returns false if the copy was still being filled. @throws StoreError.
+ */
+export async function releaseLane(store: SegmentStore, logStore: SegmentStore): Promise<boolean> {
+  const log = new ReplicaLog(logStore, REPLICA_LIMITS);
+  const copy = new LaneCopy(store);
+  for (let next = log.applied.index + 1; next <= log.lastIndex; ) {
+    for (const { type, data } of log.entries(next, log.lastIndex + 1, REPLICA_LIMITS.partBytes) ?? []) {
+      next += 1;
+      if (type !== 'normal' || data.length === 0) continue;
+      const error = await new Promise<StoreError | null>((resolve) => copy.apply(decodeOperation(data), resolve));
+      if (error !== null) throw error;
+    }
+  }
+  return !log.isEmpty && log.lastIndex >= log.votesFrom;
+}

@@ -1,0 +1,348 @@
+import { decodeChange } from '../../raft/change-codec.js';
+import { membersOf } from '../../raft/configuration-change.js';
+import { decodeMark, snapshotOf } from '../../raft/driver/snapshot-mark.js';
+import type { ConfigurationState, Message, NodeId } from '../../raft/messages.js';
+import { RaftNode } from '../../raft/raft-node.js';
+import type { Ready } from '../../raft/ready.js';
+import { type SegmentId, type SegmentStore, StoreError } from '../../storage/ports.js';
+import { WireViolation } from '../../wire/violation.js';
+import { Applier } from './applier.js';
+import { Damage } from './damage.js';
+import { Elections } from './elections.js';
+import { FillEnded, type FillResult } from './fill.js';
+import { Filler } from './filler.js';
+import { LaneCopy } from './lane-copy.js';
+import { Lead } from './lead.js';
+import { NO_MARK } from './log-record.js';
+import { MessageOutbox } from './message-outbox.js';
+import { decodeOperation } from './operation.js';
+import type { ReplicaHost, ReplicaNote } from './ports.js';
+import { raftOptions } from './raft-options.js';
+import { ReplicaLog } from './replica-log.js';
+
+/** Rounds of work in one turn. What is left waits for the next, so that the thread's other work goes on. */
+const ROUNDS_MAX = 16;
+const VOTING: ReadonlySet<Message['type']> = new Set(['vote', 'pre-vote', 'timeout-now']);
+
+/*
+  This node's copy of one lane, as a member of the lane's Raft group.
+
+      the leader's journal --operations--> Raft core --entries--> Raft log on the disk, and the other copies
+                                               |
+                                               +--committed--> applier --> the lane's store
+*/
+export class LaneReplica {
+  readonly copy: LaneCopy;
+  readonly damage: Damage;
+  /** Null unless this node leads. */
+  lead: Lead | null = null;
+  readonly #host: ReplicaHost;
+  readonly #log: ReplicaLog;
+  readonly #node: RaftNode;
+  readonly #applier: Applier;
+  readonly #filler: Filler;
+  readonly #elections: Elections;
+  readonly #outbox: MessageOutbox;
+  /** The members as of the last committed entry that the core has handed out. */
+  #configuration: ConfigurationState;
+  /** The leader's offer of a fill, until the fill ends. */
+  #offer: Message | null = null;
+  /** Answers to the core that wait until the applier has room for more. */
+  readonly #heldResponses: Message[] = [];
+  #isScheduled = false;
+  #isStopped = false;
+
+  /** @throws StoreError if the Raft log cannot be read. */
+  constructor(host: ReplicaHost, store: SegmentStore, logStore: SegmentStore) {
+    const { limits, loop, network, clock } = host;
+    this.#host = host;
+    this.#log = new ReplicaLog(logStore, limits);
+    this.#log.onFault = (error) => this.#fail(error, 'log');
+    this.#configuration = this.#log.configuration;
+    this.#node = new RaftNode(raftOptions(host, this.#log));
+    this.copy = new LaneCopy(store);
+    this.damage = new Damage(host.log);
+    this.#applier = new Applier(this.copy, limits, loop, {
+      onApplied: (mark) => {
+        this.#log.applied = mark;
+        this.#wantTurn();
+      },
+      onFault: (error, segment) => this.#onCopyFault(error, segment),
+    });
+    this.#filler = new Filler({ copy: this.copy, network, pace: (bytes, resume) => host.pace(bytes, resume) }, host.random.nextU32());
+    this.#elections = new Elections(host, this.#node);
+    this.#outbox = new MessageOutbox(network, clock);
+    this.#wantTurn();
+  }
+
+  /** A copy that has forgotten entries which it once acknowledged could elect a leader that never had them. */
+  get #mayVote(): boolean {
+    return !this.#log.isEmpty && this.#node.commitIndex >= this.#log.votesFrom;
+  }
+
+  receive(messages: readonly Message[]): void {
+    this.#guard(() => {
+      for (const message of messages) this.#step(message);
+    });
+  }
+
+  onNote(from: NodeId, note: ReplicaNote): void {
+    this.#guard(() => {
+      if (note.kind === 'resigned') this.#forget(from);
+      else if (note.kind === 'filled') this.#filler.onAnswer(note.ticket, note.answer);
+      else
+        this.#host.network.tell(from, {
+          kind: 'filled',
+          ticket: note.ticket,
+          answer: this.lead?.answerFill(from, note) ?? { kind: 'refused' },
+        });
+    });
+  }
+
+  /** The link to a node's copy has ended, and what was sent last may be lost. */
+  onUnreachable(node: NodeId): void {
+    this.#guard(() => {
+      this.#node.reportUnreachable(node);
+      this.#outbox.expectProbe(node);
+      this.#forget(node);
+    });
+  }
+
+  /** Every 100 ms. */
+  onTick(): void {
+    this.#guard(() => {
+      const { limits } = this.#host;
+      if (this.#mayVote) this.#node.tick();
+      this.#followRole();
+      this.#watchLeader();
+      this.lead?.onTick();
+      const followers = this.lead?.followers;
+      const segmentsMax = followers?.isAnyFilling === true ? limits.logSegmentsWhileFilling : limits.logSegmentsMax;
+      if (!this.#isStopped) this.#log.trim(followers?.wantedFrom ?? Number.POSITIVE_INFINITY, segmentsMax);
+    });
+  }
+
+  /** Stops the copy, voids its Raft log and sets its damaged segments aside. Opened again, it is filled. Its term and vote stay. */
+  forget(done: () => void): void {
+    this.#stop();
+    this.#log.votesFrom = Math.max(this.#log.votesFrom, this.#node.commitIndex);
+    this.#log.onFault = done;
+    this.#log.reset(NO_MARK, () => {
+      try {
+        for (const segment of this.damage.segments) this.copy.setAside(segment, 'damaged');
+      } catch (error) {
+        if (!(error instanceof StoreError)) throw error; // The damage is found again.
+      }
+      done();
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#stop();
+    await this.#log.close();
+    await this.copy.store.close();
+  }
+
+  #stop(): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    this.#endLead();
+    this.#filler.cancel();
+    this.#applier.close();
+  }
+
+  #fail(error: StoreError, part: 'log' | 'copy'): void {
+    if (this.#isStopped) return;
+    this.#stop();
+    this.#host.onFault(error, part);
+  }
+
+  #onCopyFault(error: StoreError, segment: SegmentId | null): void {
+    const isOnlyVoter = this.#configuration.voters.length === 1 && this.#configuration.voters[0] === this.#host.self;
+    if (error.fault !== 'corrupt' || isOnlyVoter) this.#fail(error, 'copy');
+    else {
+      this.damage.note(segment);
+      this.#node.stepDown();
+      this.#wantTurn();
+    }
+  }
+
+  /** Runs work that may read the Raft log, and has the core's answers dealt with soon. */
+  #guard(work: () => void, wantsTurn = true): void {
+    if (this.#isStopped) return;
+    try {
+      work();
+      this.#followRole();
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      this.#fail(error, 'log');
+    }
+    if (wantsTurn) this.#wantTurn();
+  }
+
+  #step(message: Message): void {
+    const { type, from, snapshot } = message;
+    if (VOTING.has(type) && !this.#mayVote) return;
+    if (type === 'heartbeat-response' || message.isReject) this.#outbox.expectProbe(from);
+    this.lead?.followers.onHeard(from);
+    // The core must not hear of a snapshot before the lane's store has it.
+    if (snapshot !== null && snapshot.index > this.#node.commitIndex) this.#offer = message;
+    else this.#node.step(message);
+  }
+
+  #forget(node: NodeId): void {
+    if (this.#offer?.from === node) this.#endFill();
+    if (this.#node.leader === node) this.#node.forgetLeader();
+    this.#watchLeader();
+  }
+
+  #watchLeader(): void {
+    const node = this.#node;
+    if (node.role !== 'leader') {
+      if (this.#mayVote) this.#elections.maybeCampaign(this.#configuration, this.damage.isFound || this.#applier.isStalled);
+    } else if (!this.#elections.hasMajority(this.#configuration)) {
+      this.#host.log.warn(
+        'lane.no-majority',
+        "this node gives up the lead of a lane, because it cannot reach a majority of the lane's copies",
+      );
+      node.stepDown();
+      this.#followRole();
+    }
+  }
+
+  /** The lead ends before anything else is done, so that no journal writes in a term that is over. */
+  #followRole(): void {
+    const node = this.#node;
+    if (this.lead !== null && (node.role !== 'leader' || node.term !== this.lead.term)) this.#endLead();
+    if (this.lead !== null || node.role !== 'leader' || this.#isStopped) return;
+    const { copy, damage } = this;
+    this.#host.log.info('lane.leading', 'this node was elected leader of a lane', { term: node.term });
+    this.lead = new Lead({
+      host: this.#host,
+      node,
+      log: this.#log,
+      copy,
+      applier: this.#applier,
+      damage,
+      wantTurn: () => this.#wantTurn(),
+    });
+  }
+
+  #endLead(): void {
+    if (this.lead === null) return;
+    this.lead.end();
+    this.lead = null;
+    const { self, network } = this.#host;
+    this.#outbox.flush();
+    for (const node of membersOf(this.#configuration)) if (node !== self) network.tell(node, { kind: 'resigned' });
+  }
+
+  #wantTurn(): void {
+    if (this.#isScheduled || this.#isStopped) return;
+    this.#isScheduled = true;
+    this.#host.loop.soon(() => {
+      this.#guard(() => this.#turn(), false);
+      this.#isScheduled = false;
+      if (this.#node.hasReady) this.#wantTurn();
+    });
+  }
+
+  #turn(): void {
+    const node = this.#node;
+    // First, so that what the journal writes in answer leaves in this turn.
+    this.lead?.advance();
+    if (this.#applier.bytes <= this.#host.limits.unappliedBytesMax) this.#respond(this.#heldResponses.splice(0));
+    for (let round = 0; round < ROUNDS_MAX && !this.#isStopped && node.hasReady; round += 1) this.#onReady(node.ready());
+    if (this.#isStopped) return;
+    this.#outbox.flush();
+    if (this.#filler.isWriting) return;
+    this.#applier.resume();
+    this.#maybeFill();
+  }
+
+  #onReady({ messages, storageAppend, storageApply, mustSync }: Ready): void {
+    const late: Message[] = [];
+    for (const message of messages) {
+      if (message.type === 'snapshot') this.lead?.followers.onFill(message.to, {});
+      // A candidate that asks for votes in a term that it could forget may lead in that term twice.
+      if (message.type === 'vote' && storageAppend !== null) late.push(message);
+      // The followers of a leader that has resigned must not hear from it again.
+      else if (this.lead !== null || (message.type !== 'append' && message.type !== 'heartbeat')) this.#outbox.add(message);
+    }
+    if (storageAppend !== null) this.#store(storageAppend, mustSync, late);
+    if (storageApply !== null) this.#apply(storageApply);
+  }
+
+  #store({ term, vote, commit, entries, snapshot, responses }: Message, mustSync: boolean, late: readonly Message[]): void {
+    const log = this.#log;
+    const done = (): void => this.#guard(() => this.#respond([...late, ...responses]));
+    for (const { type, index } of entries) if (type === 'configuration') this.#outbox.expectChange(index);
+    if (term > 0) log.hardState = { term, vote, commit };
+    if (snapshot !== null) {
+      this.#configuration = snapshot.configuration;
+      log.reset(decodeMark(snapshot.data), done);
+    } else if (mustSync) log.append(entries, done);
+    else log.afterWrites(done);
+  }
+
+  #apply({ entries, responses }: Message): void {
+    this.#endFill();
+    for (const { index, term, type, data } of entries) {
+      if (type === 'configuration') {
+        this.#configuration = this.#node.applyChange(decodeChange(data), index);
+        // A node that starts again must know who is a member, because that decides whose votes it needs.
+        this.#log.append([], () => {});
+      }
+      const operation = type === 'normal' && data.length > 0 ? decodeOperation(data) : null;
+      this.#applier.add({ index, term, configuration: this.#configuration }, operation, data.length);
+    }
+    this.#followRole();
+    if (this.#applier.bytes > this.#host.limits.unappliedBytesMax) this.#heldResponses.push(...responses);
+    else this.#respond(responses);
+  }
+
+  #respond(responses: readonly Message[]): void {
+    for (const response of responses) {
+      if (response.to === this.#host.self) this.#node.step(response);
+      else this.#outbox.add(response);
+    }
+    this.#followRole();
+  }
+
+  /** A fill and the applier never write side by side: an older row from the log would replace a newer one from the leader. */
+  #maybeFill(): void {
+    const offer = this.#offer;
+    if (offer === null) return;
+    if (offer.term < this.#node.term || (offer.snapshot?.index ?? 0) <= this.#node.commitIndex) this.#endFill();
+    else if (!this.#filler.isRunning && this.#applier.isIdle && !this.damage.isFound) {
+      this.#host.log.info('lane.filling', "this node's copy of a lane is being filled from the leader", { leader: offer.from });
+      this.#filler.start(
+        offer.from,
+        (result) => this.#guard(() => this.#onFilled(offer, result)),
+        (error) => this.#onFillFailed(error),
+      );
+    }
+  }
+
+  #onFilled(offer: Message, { mark, commit }: FillResult): void {
+    this.#offer = null;
+    if (offer.term < this.#node.term) return;
+    if (this.#log.isEmpty) this.#log.votesFrom = Math.max(this.#log.votesFrom, commit);
+    this.#host.log.info('lane.filled', "this node's copy of a lane is filled, and catches up from the log", { index: mark.index });
+    this.#node.step({ ...offer, snapshot: snapshotOf({ ...mark, chunkCount: 0, bytes: 0, checksum: 0 }) });
+  }
+
+  #onFillFailed(error: unknown): void {
+    this.#offer = null;
+    if (error instanceof FillEnded) return;
+    if (!(error instanceof StoreError || error instanceof WireViolation)) throw error;
+    if (error instanceof WireViolation || error.fault === 'disk-full' || error.fault === 'busy')
+      this.#host.log.warn('lane.fill-failed', 'a copy of a lane could not be filled, and will be tried again', { why: error.message });
+    else this.#onCopyFault(error, null);
+  }
+
+  #endFill(): void {
+    this.#offer = null;
+    this.#filler.cancel();
+  }
+}

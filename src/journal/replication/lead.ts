@@ -1,0 +1,230 @@
+import { assert } from '../../base/assert.js';
+import { NO_BYTES } from '../../raft/make-message.js';
+import type { NodeId } from '../../raft/messages.js';
+import type { RaftNode } from '../../raft/raft-node.js';
+import { type SegmentId, StoreError } from '../../storage/ports.js';
+import type { Applier } from './applier.js';
+import type { Damage } from './damage.js';
+import { readPart } from './fill-source.js';
+import { Followers } from './followers.js';
+import type { LaneCopy } from './lane-copy.js';
+import { LeaderStore } from './leader-store.js';
+import { encodeLogMark } from './log-record.js';
+import { nextMemberStep } from './member-steps.js';
+import type { FillAnswer, LaneServer, ReplicaHost, ReplicaNote } from './ports.js';
+import type { ReplicaLog } from './replica-log.js';
+
+/** Before a hand-over, requests that were sent get so long to arrive, and at most so long to be answered. */
+const CLOSING_MS_MIN = 50;
+const CLOSING_MS_MAX = 1000;
+/** A hand-over that has not happened by then is given up. */
+const TRANSFER_MS_MAX = 2000;
+/** A lane without any data waits so long for its planned copies, so that a new cluster acknowledges nothing with one. */
+const FIRST_COPIES_MS_MAX = 10_000;
+/** A damaged copy waits so long for another one that can take the lead. */
+const SUCCESSOR_MS_MAX = 10_000;
+/** Lanes are balanced one after another, so far apart. */
+const BALANCE_STEP_MS = 200;
+/** A journal that could not be opened for lack of room or descriptors is tried again after so long. */
+const REOPEN_MS = 1000;
+
+export interface LeadParts {
+  readonly host: ReplicaHost;
+  readonly node: RaftNode;
+  readonly log: ReplicaLog;
+  readonly copy: LaneCopy;
+  readonly applier: Applier;
+  readonly damage: Damage;
+  /** The core has work. */
+  wantTurn(): void;
+}
+
+type Phase =
+  /** The copy does not have all entries yet, or must not serve. */
+  | { readonly kind: 'waiting' }
+  | { readonly kind: 'serving'; readonly store: LeaderStore; readonly server: LaneServer }
+  | { readonly kind: 'closing'; readonly store: LeaderStore; readonly server: LaneServer; readonly to: NodeId }
+  | { readonly kind: 'transferring'; readonly to: NodeId }
+  | { readonly kind: 'ended' };
+
+/** One term in which this node leads a lane: it has the lane served, moves copies towards the plan, and hands the lead over. */
+export class Lead {
+  readonly term: number;
+  readonly followers: Followers;
+  readonly #parts: LeadParts;
+  readonly #beganMs: number;
+  #phase: Phase = { kind: 'waiting' };
+  #phaseMs: number;
+  #notBeforeMs = 0;
+
+  constructor(parts: LeadParts) {
+    this.#parts = parts;
+    this.term = parts.node.term;
+    this.followers = new Followers(parts.host, parts.node);
+    this.#beganMs = parts.host.clock.monotonicMs();
+    this.#phaseMs = this.#beganMs;
+    parts.damage.onElected();
+    this.followers.look();
+  }
+
+  get isServing(): boolean {
+    return this.#phase.kind === 'serving';
+  }
+
+  /** Whether the lead is moving, or could move now. */
+  get mayHandOver(): boolean {
+    return this.#phase.kind === 'closing' || this.#phase.kind === 'transferring' || this.#successor() !== null;
+  }
+
+  /** More is committed or applied. Never called within a turn of the server. */
+  advance(): void {
+    const { node, log, host } = this.#parts;
+    const phase = this.#phase;
+    if ('store' in phase) phase.store.advance(node.commitIndex, log.applied.index, host.limits.unappliedBytesMax);
+    else if (phase.kind === 'waiting' && log.applied.index === node.lastIndex) this.#maybeServe();
+  }
+
+  onTick(): void {
+    const phase = this.#phase;
+    const elapsedMs = this.#parts.host.clock.monotonicMs() - this.#phaseMs;
+    this.followers.look();
+    if (phase.kind === 'closing') {
+      if (elapsedMs >= (phase.server.isQuiet ? CLOSING_MS_MIN : CLOSING_MS_MAX)) this.#transfer(phase.to);
+    } else if (phase.kind === 'transferring') {
+      if (elapsedMs >= TRANSFER_MS_MAX) this.#giveUpTransfer(phase.to);
+    } else if (!this.#maybeHandOver()) {
+      if (elapsedMs >= SUCCESSOR_MS_MAX && phase.kind === 'waiting') this.#parts.damage.isTolerated = true;
+      this.advance();
+    }
+  }
+
+  /** Answers a copy that is being filled. */
+  answerFill(from: NodeId, { request, copiedBytes, totalBytes }: Extract<ReplicaNote, { kind: 'fill' }>): FillAnswer {
+    const { copy, log, node, host, damage } = this.#parts;
+    if (damage.isBlocking) return { kind: 'refused' };
+    if (request.kind !== 'manifest') {
+      this.followers.onFill(from, { copiedBytes, totalBytes });
+      return readPart({ copy, partBytes: host.limits.partBytes, onDamage: (segment) => this.#onDamage(segment) }, request);
+    }
+    this.followers.onFill(from, { markIndex: log.applied.index });
+    const segments = copy.list().map(({ id, bytes, isSealed }) => [id, bytes, isSealed] as const);
+    // A new leader does not know yet what is committed, but its log has all of it.
+    const commit = log.termAt(node.commitIndex) === this.term ? node.commitIndex : node.lastIndex;
+    return { kind: 'manifest', mark: encodeLogMark(log.applied), commit, segments };
+  }
+
+  end(): void {
+    this.#enter({ kind: 'ended' });
+  }
+
+  #enter(next: Phase): void {
+    const phase = this.#phase;
+    this.#phase = next;
+    this.#phaseMs = this.#parts.host.clock.monotonicMs();
+    if (!('store' in phase) || 'store' in next) return;
+    void phase.store.close();
+    phase.server.end();
+  }
+
+  #maybeServe(): void {
+    const { host, copy, damage, node, wantTurn } = this.#parts;
+    const nowMs = host.clock.monotonicMs();
+    if (damage.isBlocking || nowMs < this.#notBeforeMs || (host.network.isStopping(host.self) && this.mayHandOver)) return;
+    const planned = host.placement().replicas.length;
+    const lacksVoters = planned >= 3 && this.followers.copies.filter(({ isVoter }) => isVoter).length < planned;
+    if (copy.isEmpty && lacksVoters && nowMs - this.#beganMs < FIRST_COPIES_MS_MAX) return;
+    const store: LeaderStore = new LeaderStore(copy, {
+      propose: (data) => {
+        const outcome = node.propose(data);
+        assert(outcome.kind === 'accepted', 'a lane is served only while its leader takes proposals');
+        wantTurn();
+        return outcome.index;
+      },
+      onDamage: (segment) => {
+        const isTolerated = this.#onDamage(segment);
+        if (!isTolerated) void store.close();
+        return isTolerated;
+      },
+    });
+    try {
+      this.#enter({ kind: 'serving', store, server: host.serve(store) });
+      if (store.isClosed) this.#enter({ kind: 'waiting' });
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      if (error.fault === 'corrupt' && !store.isClosed) this.#onDamage(null);
+      void store.close();
+      this.#notBeforeMs = nowMs + REOPEN_MS;
+    }
+  }
+
+  /** @returns true if the damage is put up with. Otherwise the lane is not served any longer, so that no reader skips a record. */
+  #onDamage(segment: SegmentId | null): boolean {
+    const { damage, log, host } = this.#parts;
+    damage.note(segment);
+    if (log.configuration.voters.length === 1) damage.isTolerated = true;
+    if (!damage.isBlocking) return true;
+    if ('store' in this.#phase) this.#enter({ kind: 'waiting' });
+    if (log.configuration.voters.length === 1) host.onFault(new StoreError('corrupt', 'the table of the only copy is damaged'), 'copy');
+    return false;
+  }
+
+  /** Takes the next step towards the plan. @returns true if the lead begins to move. */
+  #maybeHandOver(): boolean {
+    const { host, node, damage, applier, wantTurn } = this.#parts;
+    const { self, network } = host;
+    const placement = host.placement();
+    const step = nextMemberStep(self, this.followers.copies, placement, (other) => network.isReachable(other));
+    const mustGo = network.isStopping(self) || damage.isBlocking || applier.isStalled || step?.kind === 'hand-over';
+    const to = mustGo ? this.#successor() : this.#plannedSuccessor();
+    if (to === null) {
+      if (step?.kind !== 'change') return false;
+      const changes = [{ type: step.type, node: step.node }];
+      if (node.proposeChange({ transition: 'auto', changes, context: NO_BYTES }).kind !== 'accepted') return false;
+      host.log.info('lane.membership', 'the copies of a lane are changing', { change: step.type, copy: step.node });
+      wantTurn();
+      return false;
+    }
+    const phase = this.#phase;
+    if (phase.kind !== 'serving') this.#transfer(to);
+    else {
+      this.#enter({ ...phase, kind: 'closing', to });
+      phase.server.beginClosing();
+    }
+    return true;
+  }
+
+  /** A voter that can take the lead now, if possible the planned leader or else another planned copy. */
+  #successor(): NodeId | null {
+    const { host } = this.#parts;
+    const { leader, replicas } = host.placement();
+    const able = this.followers.copies
+      .filter(({ node, isVoter, state }) => node !== host.self && isVoter && state === 'in-sync' && !host.network.isStopping(node))
+      .map(({ node }) => node);
+    const planned = able.filter((node) => replicas.includes(node));
+    const choice = planned.length > 0 ? planned : able;
+    return able.includes(leader) ? leader : (choice[host.lane % choice.length] ?? null);
+  }
+
+  #plannedSuccessor(): NodeId | null {
+    const { host } = this.#parts;
+    const { leader } = host.placement();
+    const isSteady = this.followers.inSyncMs(leader) >= host.limits.balanceAfterMs + host.lane * BALANCE_STEP_MS;
+    return isSteady && this.#successor() === leader ? leader : null;
+  }
+
+  #transfer(to: NodeId): void {
+    const { host, node, wantTurn } = this.#parts;
+    host.log.info('lane.handing-over', 'the lead of a lane moves to another node', { to });
+    this.#enter({ kind: 'transferring', to });
+    node.transferLeadership(to);
+    wantTurn();
+  }
+
+  #giveUpTransfer(to: NodeId): void {
+    const { host, node } = this.#parts;
+    node.transferLeadership(host.self);
+    this.followers.distrust(to);
+    this.#enter({ kind: 'waiting' });
+    this.advance();
+  }
+}

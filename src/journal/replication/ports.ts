@@ -1,0 +1,101 @@
+import type { Clock } from '../../base/clock.js';
+import type { EventLoop } from '../../base/event-loop.js';
+import type { Logger } from '../../base/logger.js';
+import type { Random } from '../../base/random.js';
+import type { LogIndex, Message, NodeId } from '../../raft/messages.js';
+import type { SegmentId, StoreError } from '../../storage/ports.js';
+import type { LeaderStore } from './leader-store.js';
+import type { ReplicaLimits } from './limits.js';
+
+/** What a copy that is being filled asks the leader for. */
+export type FillRequest =
+  | { readonly kind: 'manifest' }
+  /** The entries of a segment from a group and index on. */
+  | { readonly kind: 'entries'; readonly segment: SegmentId; readonly group: number; readonly index: number }
+  | { readonly kind: 'footers'; readonly segment: SegmentId }
+  /** The rows of the table from a key on. */
+  | { readonly kind: 'rows'; readonly from: Uint8Array };
+
+export interface Manifest {
+  readonly kind: 'manifest';
+  /** The encoded mark up to which the listed store has applied the Raft log. */
+  readonly mark: Uint8Array;
+  readonly commit: LogIndex;
+  readonly segments: readonly (readonly [id: SegmentId, bytes: number, isSealed: boolean])[];
+}
+
+export type FillAnswer =
+  | Manifest
+  /** See operation.ts. A part without items is the last. */
+  | { readonly kind: 'part'; readonly part: Uint8Array }
+  /** The segment has been removed. */
+  | { readonly kind: 'gone' }
+  /** The node does not lead, or cannot read now. */
+  | { readonly kind: 'refused' };
+
+/** What the copies of a lane tell each other beside Raft's messages. */
+export type ReplicaNote =
+  /** The sender no longer leads, so its followers need not wait for it. */
+  | { readonly kind: 'resigned' }
+  | {
+      readonly kind: 'fill';
+      readonly ticket: number;
+      readonly request: FillRequest;
+      readonly copiedBytes: number;
+      readonly totalBytes: number;
+    }
+  | { readonly kind: 'filled'; readonly ticket: number; readonly answer: FillAnswer };
+
+/** The way from one copy of a lane to the others. What is sent arrives in order, unless `LaneReplica.onUnreachable` follows. */
+export interface ReplicaNetwork {
+  send(to: NodeId, messages: readonly Message[]): void;
+  tell(to: NodeId, note: ReplicaNote): void;
+  isReachable(node: NodeId): boolean;
+  /** The node is shutting down, and wants no lead. */
+  isStopping(node: NodeId): boolean;
+}
+
+/** Where the copies of a lane should be, and which of them should lead. */
+export interface Placement {
+  readonly replicas: readonly NodeId[];
+  readonly leader: NodeId;
+}
+
+/** One copy of a lane, as its leader sees it. */
+export interface CopyStatus {
+  readonly node: NodeId;
+  readonly isVoter: boolean;
+  readonly state: 'in-sync' | 'behind' | 'filling' | 'unreachable';
+  readonly lagEntries: number;
+  readonly copiedBytes: number;
+  readonly totalBytes: number;
+}
+
+/** The journal and the broker that serve a lane while this node leads it. */
+export interface LaneServer {
+  /** The lead is about to move. Others are told to send nothing more, and what has come is finished. */
+  beginClosing(): void;
+  /** Nothing that was written waits for its commit. */
+  readonly isQuiet: boolean;
+  /** The lead has ended. This may be called within one of the server's own turns. */
+  end(): void;
+}
+
+/** What a copy of a lane needs of its thread. */
+export interface ReplicaHost {
+  readonly self: NodeId;
+  readonly lane: number;
+  readonly network: ReplicaNetwork;
+  readonly limits: ReplicaLimits;
+  readonly clock: Clock;
+  readonly loop: EventLoop;
+  readonly random: Random;
+  readonly log: Logger;
+  placement(): Placement;
+  /** Calls back when the speed limit of fills allows more, after so many bytes. */
+  pace(bytes: number, resume: () => void): void;
+  /** Opens the journal on the store, and calls its `begin`. @throws StoreError. */
+  serve(store: LeaderStore): LaneServer;
+  /** The copy has stopped, and must be closed. @param part the store that failed. */
+  onFault(error: StoreError, part: 'log' | 'copy'): void;
+}

@@ -1,0 +1,306 @@
+import { snapshotOf } from '../../raft/driver/snapshot-mark.js';
+import { NO_BYTES } from '../../raft/make-message.js';
+import {
+  type ConfigurationState,
+  EMPTY_HARD_STATE,
+  type Entry,
+  type HardState,
+  type LogIndex,
+  type Snapshot,
+  type Term,
+} from '../../raft/messages.js';
+import type { LogReader } from '../../raft/ports.js';
+import { isBusy, type SegmentEntry, type SegmentStore, StoreError, type WritableSegment } from '../../storage/ports.js';
+import { WireViolation } from '../../wire/violation.js';
+import { isIntact } from './checked-bytes.js';
+import type { ReplicaLimits } from './limits.js';
+import { type EntrySlot, LogEntries } from './log-entries.js';
+import { decodeLogRecord, encodeLogRecord, type LogMark, type LogRecord, NO_MARK, type RecordedEntry } from './log-record.js';
+
+/*
+  The Raft log of a lane is a store of its own that is only appended to. A tail that a new leader replaces stays on the disk, and a later
+  record voids it. Segments are not sealed, because they are soon removed.
+
+    group 0    records (log-record.ts), numbered without gaps
+    group 1    the operations of their entries, as the leader encoded them
+*/
+const RECORDS = 0;
+const OPERATIONS = 1;
+/** What a record takes of a segment at least, so that a segment has a bounded number of them. */
+const RECORD_BYTES_MIN = 1024;
+/** A further write begins while others are in flight only if so much waits. */
+const OVERLAP_BYTES = 256 * 1024;
+const FLIGHTS_MAX = 4;
+
+interface Write {
+  readonly hardState: HardState;
+  readonly entries: readonly Entry[];
+  /** The log begins anew after this mark. */
+  readonly reset: LogMark | null;
+  /** False if nothing is written, and `done` only waits for the writes before it. */
+  readonly isWritten: boolean;
+  readonly done: () => void;
+}
+
+/** The durable state of Raft for one copy of a lane. */
+export class ReplicaLog implements LogReader {
+  /** Called once. Nothing is written after it, and no write is confirmed. */
+  onFault: (error: StoreError) => void = () => {};
+  /** The lane's store has the operations up to here. The next record says so. */
+  applied: LogMark = NO_MARK;
+  /** See `LogRecord.votesFrom`. */
+  votesFrom: LogIndex = 0;
+  /** The latest that was given, whether it is durable or not. */
+  hardState: HardState = EMPTY_HARD_STATE;
+  readonly #store: SegmentStore;
+  readonly #limits: ReplicaLimits;
+  readonly #entries = new LogEntries();
+  /** Oldest first. */
+  readonly #segments: WritableSegment[] = [];
+  #activeBytes = 0;
+  #recordLast = 0;
+  #operationLast = 0;
+  /** The latest `applied` that a durable record has. */
+  #appliedDurably: LogIndex = 0;
+  #waiting: Write[] = [];
+  #waitingBytes = 0;
+  #flights = 0;
+  #hasFailed = false;
+
+  /** Reads what the store has. @throws StoreError. */
+  constructor(store: SegmentStore, limits: ReplicaLimits) {
+    this.#store = store;
+    this.#limits = limits;
+    for (const { id, isSealed } of store.list()) {
+      if (isSealed) throw new StoreError('corrupt', `segment ${id} of the Raft log cannot be read`);
+      this.#load(store.reopen(id));
+    }
+    this.#anchor();
+  }
+
+  get configuration(): ConfigurationState {
+    return this.applied.configuration;
+  }
+
+  get firstIndex(): LogIndex {
+    return this.#entries.baseIndex + 1;
+  }
+
+  get lastIndex(): LogIndex {
+    return this.#entries.lastIndex;
+  }
+
+  /** The copy has never been filled, or has forgotten its log. */
+  get isEmpty(): boolean {
+    return this.applied.index === 0;
+  }
+
+  termAt(index: LogIndex): Term | null {
+    return index === this.#entries.baseIndex ? this.#entries.baseTerm : (this.#entries.at(index)?.term ?? null);
+  }
+
+  /** @throws StoreError. */
+  entries(from: LogIndex, to: LogIndex, bytesMax: number): readonly Entry[] | null {
+    const entries: Entry[] = [];
+    let bytes = 0;
+    for (let index = from; index < to; index += 1) {
+      const slot = this.#entries.at(index);
+      if (slot === undefined) return null;
+      const data = slot.data ?? this.#read(slot);
+      bytes += data.length;
+      if (entries.length > 0 && bytes > bytesMax) break;
+      entries.push({ index, term: slot.term, type: slot.type, data });
+    }
+    return entries;
+  }
+
+  snapshot(): Snapshot | null {
+    return this.isEmpty ? null : snapshotOf({ ...this.applied, chunkCount: 0, bytes: 0, checksum: 0 });
+  }
+
+  /** Calls back when the hard state and the entries are durable, in the order of the calls. */
+  append(entries: readonly Entry[], done: () => void): void {
+    for (const { data } of entries) this.#waitingBytes += data.length;
+    this.#add({ hardState: this.hardState, entries, reset: null, isWritten: true, done });
+  }
+
+  /** Voids all entries. The log goes on after the mark, which the lane's store has reached. */
+  reset(mark: LogMark, done: () => void): void {
+    this.applied = mark;
+    this.hardState = { ...this.hardState, commit: mark.index };
+    this.#add({ hardState: this.hardState, entries: [], reset: mark, isWritten: true, done });
+  }
+
+  /** Calls back when all earlier writes are durable, which may be at once. */
+  afterWrites(done: () => void): void {
+    this.#add({ hardState: this.hardState, entries: [], reset: null, isWritten: false, done });
+  }
+
+  /**
+   * Frees memory and segments.
+   * @param wantedFrom the first entry that another copy still needs.
+   * @param segmentsMax the number of segments beyond which that copy's need does not count.
+   */
+  trim(wantedFrom: LogIndex, segmentsMax: number): void {
+    const entries = this.#entries;
+    entries.shrink(Math.min(wantedFrom - 1, this.applied.index), this.#limits.cacheBytes);
+    // The segment before the active one stays for a copy that is a little behind when the lead moves here.
+    while (this.#segments.length > 2) {
+      const { id } = this.#segments[0];
+      const last = entries.lastIn(this.#segments[0].id);
+      // A start takes the first entry that it finds for the one before the first, so that one must be applied too.
+      if (last >= this.#appliedDurably || (last + 1 >= wantedFrom && this.#segments.length <= segmentsMax)) return;
+      entries.dropThrough(last);
+      this.#segments.shift();
+      this.#store.remove(id);
+    }
+  }
+
+  close(): Promise<void> {
+    this.#hasFailed = true;
+    return this.#store.close();
+  }
+
+  #add(write: Write): void {
+    this.#waiting.push(write);
+    this.#maybeWrite();
+  }
+
+  #maybeWrite(): void {
+    if (this.#hasFailed || this.#waiting.length === 0) return;
+    if (this.#flights > 0 && (this.#flights >= FLIGHTS_MAX || this.#waitingBytes < OVERLAP_BYTES)) return;
+    const writes = this.#waiting;
+    this.#waiting = [];
+    this.#waitingBytes = 0;
+    if (!writes.some(({ isWritten }) => isWritten)) {
+      for (const { done } of writes) done();
+      return;
+    }
+    const segment = this.#activeSegment();
+    if (segment === null) return;
+    const rows: SegmentEntry[] = [];
+    const records = writes.map((write) => (write.isWritten ? this.#encode(write, rows) : null));
+    this.#flights += 1;
+    segment.append(rows, (error) => {
+      this.#flights -= 1;
+      if (error !== null) this.#fail(error);
+      for (const [at, write] of writes.entries()) {
+        if (this.#hasFailed) return;
+        const record = records[at];
+        if (record !== null) this.#take(record, segment, write.entries);
+        write.done();
+      }
+      this.#maybeWrite();
+    });
+  }
+
+  #encode({ hardState, entries, reset }: Write, rows: SegmentEntry[]): LogRecord {
+    const recorded = entries.map(({ term, type, data }): RecordedEntry => {
+      if (type === 'configuration' || data.length === 0) return { term, type, stored: 0, inline: data };
+      this.#operationLast += 1;
+      this.#activeBytes += data.length;
+      rows.push({ group: OPERATIONS, index: this.#operationLast, bytes: data });
+      return { term, type, stored: this.#operationLast, inline: NO_BYTES };
+    });
+    const applied = reset ?? this.applied;
+    const record = {
+      hardState,
+      votesFrom: this.votesFrom,
+      applied,
+      isReset: reset !== null,
+      first: entries[0]?.index ?? 0,
+      entries: recorded,
+    };
+    this.#recordLast += 1;
+    this.#activeBytes += RECORD_BYTES_MIN;
+    rows.push({ group: RECORDS, index: this.#recordLast, bytes: encodeLogRecord(record) });
+    return record;
+  }
+
+  /** A record is durable. @param given its entries, if they are in memory. */
+  #take({ applied, isReset, first, entries }: LogRecord, { id: segment }: WritableSegment, given: readonly Entry[] | null): void {
+    this.#appliedDurably = applied.index;
+    if (isReset) this.#entries.reset(applied.index, applied.term);
+    if (entries.length === 0) return;
+    const dataOf = ({ stored, inline }: RecordedEntry, at: number): Uint8Array | null => given?.[at].data ?? (stored === 0 ? inline : null);
+    this.#entries.put(
+      first,
+      entries.map(
+        (entry, at): EntrySlot => ({ term: entry.term, type: entry.type, segment, stored: entry.stored, data: dataOf(entry, at) }),
+      ),
+    );
+  }
+
+  #activeSegment(): WritableSegment | null {
+    const last = this.#segments.at(-1);
+    if (last !== undefined && this.#activeBytes < this.#limits.logSegmentBytes) return last;
+    try {
+      const segment = this.#store.create((last?.id ?? 0) + 1);
+      this.#segments.push(segment);
+      this.#activeBytes = 0;
+      return segment;
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      if (isBusy(error) && last !== undefined) return last;
+      this.#fail(error);
+      return null;
+    }
+  }
+
+  #read({ segment, stored }: EntrySlot): Uint8Array {
+    const data = this.#segments.find(({ id }) => id === segment)?.read(OPERATIONS, stored) ?? null;
+    if (data === null || !isIntact(data)) throw new StoreError('corrupt', `an entry in segment ${segment} of the Raft log is damaged`);
+    return data;
+  }
+
+  #fail(error: StoreError): void {
+    if (this.#hasFailed) return;
+    this.#hasFailed = true;
+    this.onFault(error);
+  }
+
+  #load(segment: WritableSegment): void {
+    const entries = this.#entries;
+    this.#segments.push(segment);
+    this.#activeBytes = segment.bytes;
+    this.#operationLast = Math.max(this.#operationLast, segment.lastIndexOf(OPERATIONS));
+    segment.scan((group, number, bytes) => {
+      if (group !== RECORDS) return false;
+      const record = readRecord(bytes);
+      // Earlier segments were removed, so what came before this record is not known.
+      if (number !== this.#recordLast + 1) entries.reset(0, UNKNOWN_TERM);
+      const { first } = record;
+      if (record.entries.length > 0 && (first <= entries.baseIndex || first > entries.lastIndex + 1))
+        entries.reset(first - 1, UNKNOWN_TERM);
+      this.#recordLast = number;
+      this.#take(record, segment, null);
+      this.hardState = record.hardState;
+      this.votesFrom = record.votesFrom;
+      this.applied = record.applied;
+      return true;
+    });
+  }
+
+  /** Finds the entry before the first, after all records were read. */
+  #anchor(): void {
+    const entries = this.#entries;
+    const { index, term } = this.applied;
+    if (entries.baseIndex > index) throw new StoreError('corrupt', 'the Raft log lacks entries that are not applied yet');
+    if (entries.lastIndex < index) entries.reset(index, term);
+    else if (entries.baseIndex === index) entries.baseTerm = term;
+    else if (entries.baseTerm === UNKNOWN_TERM) entries.dropThrough(entries.baseIndex + 1);
+    // A record may know of a commit whose entries were to follow in a later write.
+    this.hardState = { ...this.hardState, commit: Math.max(index, Math.min(this.hardState.commit, entries.lastIndex)) };
+  }
+}
+
+const UNKNOWN_TERM = -1;
+
+function readRecord(bytes: Uint8Array): LogRecord {
+  try {
+    if (isIntact(bytes)) return decodeLogRecord(bytes);
+  } catch (error) {
+    if (!(error instanceof WireViolation)) throw error;
+  }
+  throw new StoreError('corrupt', 'a record of the Raft log is damaged');
+}

@@ -1,0 +1,59 @@
+import { z } from 'zod';
+import { CLUSTER_LANES, type ClusterLanes, type LaneCopyRow } from '../../admin/questions/cluster-lanes.js';
+import { bytesText, counted, numberText } from './columns.js';
+import type { NodeClient } from './node-client.js';
+
+/* What a node says of its place in the cluster, and of the lanes. */
+
+export interface Membership {
+  readonly nodeId: number;
+  /** `metadata` is the mode of a node that has only the role `meta`. */
+  readonly mode: 'alone' | 'waiting' | 'member' | 'metadata';
+  /** Why the node is not a member. Empty if it is one, or is the only broker. */
+  readonly reason: string;
+  readonly isForming: boolean;
+  readonly level: number;
+  /** The highest feature level of the build that the node runs. */
+  readonly levelMax: number;
+  readonly isOneBroker: boolean;
+  readonly replicas: number;
+  /** The nodes that have not been removed. */
+  readonly nodes: readonly { readonly id: number; readonly name: string; readonly roles: readonly string[]; readonly state: string }[];
+}
+
+const MEMBERSHIP: z.ZodType<Membership> = z.object({
+  nodeId: z.int(),
+  mode: z.enum(['alone', 'waiting', 'member', 'metadata']),
+  reason: z.string(),
+  isForming: z.boolean(),
+  level: z.int(),
+  levelMax: z.int(),
+  isOneBroker: z.boolean(),
+  replicas: z.int(),
+  nodes: z.array(z.object({ id: z.int(), name: z.string(), roles: z.array(z.string()), state: z.string() })),
+});
+
+export interface ClusterHealth {
+  readonly membership: Membership;
+  /** Both lists are empty unless the node is a member. */
+  readonly placement: Pick<ClusterLanes, 'nodes' | 'lanes'>;
+}
+
+/** @throws as `NodeClient.ask`. */
+export async function askHealth(node: NodeClient): Promise<ClusterHealth> {
+  const membership = await node.ask({ verb: 'cluster-health' }, MEMBERSHIP);
+  return { membership, placement: membership.mode === 'member' ? await node.put(CLUSTER_LANES, {}) : { nodes: [], lanes: [] } };
+}
+
+/** The state of a copy, with its progress or lag. */
+export function copyText({ state, lagEntries, copiedBytes, totalBytes }: LaneCopyRow): string {
+  if (state === 'filling') return `filling, ${bytesText(copiedBytes)} of ${bytesText(totalBytes)}`;
+  return state === 'behind' ? `behind by ${numberText(lagEntries ?? 0)} ${lagEntries === 1 ? 'entry' : 'entries'}` : state;
+}
+
+/** `lane 3`, `lanes 0, 1, 2`. A long list is cut. */
+export function lanesText(lanes: readonly { readonly lane: number }[]): string {
+  const shown = lanes.slice(0, 16).map(({ lane }) => lane);
+  const more = lanes.length > shown.length ? ` and ${counted(lanes.length - shown.length, 'other')}` : '';
+  return `${lanes.length === 1 ? 'lane' : 'lanes'} ${shown.join(', ')}${more}`;
+}

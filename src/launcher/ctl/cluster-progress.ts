@@ -1,0 +1,82 @@
+import type { LaneRow } from '../../admin/questions/cluster-lanes.js';
+import { BrokerError } from '../../base/errors.js';
+import { askHealth, type ClusterHealth, lanesText } from './cluster-health.js';
+import { bytesText } from './columns.js';
+import { pause } from './terminal.js';
+import type { RunCall } from './verb.js';
+
+/* Follows a change of the cluster, which goes on in the background whether or not anybody waits. Progress goes to standard error. */
+
+const LOOK_MS = 200;
+/** Without a terminal each report is a line of its own, so there are fewer. */
+const LINE_MS = 5000;
+
+export interface Progress {
+  readonly isDone: boolean;
+  /** What is under way and what blocks it, or how it ended. It may be empty at the end. */
+  readonly text: string;
+}
+
+/** @param ifStopped how it ended if the node that is asked stops; null if that is a failure. @returns the last text. */
+export async function follow(call: RunCall, judge: (health: ClusterHealth) => Progress, ifStopped: string | null = null): Promise<string> {
+  const { node, terminal } = call;
+  let shownAtMs = performance.now();
+  try {
+    while (!terminal.signal.aborted) {
+      const { isDone, text } = judge(await askHealth(node));
+      if (isDone) return text;
+      if (terminal.hasProgress) terminal.err(`\r\x1b[K${text}`);
+      else if (performance.now() - shownAtMs >= LINE_MS) {
+        shownAtMs = performance.now();
+        terminal.err(`${text}\n`);
+      }
+      await pause(LOOK_MS, terminal.signal);
+    }
+    return 'the change goes on in the background; `robust-ctl cluster status` shows it';
+  } catch (error) {
+    if (ifStopped !== null && error instanceof BrokerError && (error.code === 'RMQ-1009' || error.code === 'RMQ-1015')) return ifStopped;
+    throw error;
+  } finally {
+    if (terminal.hasProgress) terminal.err('\r\x1b[K');
+  }
+}
+
+/** A join is complete when the node serves and its own copies are in sync. */
+export function joinProgress({ membership, placement }: ClusterHealth): Progress {
+  const { mode, reason, isForming, nodeId } = membership;
+  if (mode !== 'member') return { isDone: !isForming, text: reason };
+  const self = placement.nodes.find(({ id }) => id === nodeId);
+  if (self === undefined || isForming) return { isDone: false, text: 'starting the shards of this node' };
+  const open = placement.lanes.filter(({ state, copies }) => {
+    return state === 'no-leader' || copies.some((copy) => copy.node === self.name && copy.isPlanned && copy.state !== 'in-sync');
+  });
+  if (open.length > 0) return { isDone: false, text: movingText(open) };
+  return { isDone: true, text: `this node is a member${self.copies === 0 ? '' : ', and its copies are in sync'}` };
+}
+
+/** A departure is complete when the catalogue has removed the node. */
+export function leaveProgress({ membership, placement }: ClusterHealth, id: number, name: string): Progress {
+  const state = membership.nodes.find((node) => node.id === id)?.state;
+  if (state === undefined) return { isDone: true, text: `node ${name} (${id}) has left` };
+  if (state !== 'leaving') return { isDone: true, text: `the departure of node ${name} (${id}) was cancelled` };
+  const shown = placement.nodes.find((node) => node.id === id)?.name;
+  const open = placement.lanes.filter((lane) => lane.state === 'no-leader' || lane.copies.some(({ node }) => node === shown));
+  return { isDone: false, text: open.length > 0 ? movingText(open) : `waiting for the cluster to remove ${name}` };
+}
+
+function movingText(lanes: readonly LaneRow[]): string {
+  let [copiedBytes, totalBytes] = [0, 0];
+  const unreachable = new Set<string>();
+  for (const { bytes, copies } of lanes)
+    for (const copy of copies.filter(({ isPlanned }) => isPlanned)) {
+      copiedBytes += copy.copiedBytes;
+      totalBytes += copy.state === 'planned' ? (bytes ?? 0) : copy.totalBytes;
+      if (copy.state === 'unreachable') unreachable.add(copy.node);
+    }
+  const leaderless = lanes.filter(({ state }) => state === 'no-leader');
+  return [
+    `copying ${lanesText(lanes)}${totalBytes === 0 ? '' : `: ${bytesText(copiedBytes)} of ${bytesText(totalBytes)}`}`,
+    ...(leaderless.length === 0 ? [] : [`waiting for a leader of ${lanesText(leaderless)}`]),
+    ...(unreachable.size === 0 ? [] : [`unreachable: ${[...unreachable].join(', ')}`]),
+  ].join('; ');
+}

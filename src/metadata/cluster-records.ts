@@ -1,0 +1,138 @@
+import type { Command, Expected } from './catalogue/commands.js';
+import { JOURNAL_GROUPS_MAX, RECORDS_MAX, REPLICAS_MAX } from './catalogue/limits.js';
+import type { ResourceKey, ResourceRecord, Revised } from './catalogue/resources.js';
+import type { CatalogueReader } from './ports.js';
+
+/*
+  What the catalogue says about nodes that form one broker. The records are JSON in the kind `setting`, under reserved keys that only nodes
+  may write. Every version can apply and store such a record, so a node that is not upgraded yet keeps running.
+
+    of the cluster    formation.level      see feature-level.ts
+                      formation.union      the nodes are one broker
+                      formation.census     `cluster unite` asks what the nodes have stored
+    of a node         formation.profile    what the node says of itself
+                      formation.holdings   its answer to the census
+                      formation.drained    it is leaving, and no lane has a copy on it any more
+
+  A union and a profile name their cluster. They are void after `cluster begin-anew`, which gives the cluster another id.
+*/
+
+const PREFIX = 'formation.';
+export const LEVEL_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}level` };
+export const CENSUS_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}census` };
+const UNION_KEY = { scope: 0, key: `${PREFIX}union` };
+const profileKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}profile` });
+const holdingsKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}holdings` });
+const drainedKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}drained` });
+
+/** The numbers that are fixed when nodes become one broker. */
+export interface Layout {
+  readonly groups: number;
+  readonly lanes: number;
+  readonly replicas: number;
+}
+
+export interface Union extends Layout {
+  /** The node whose journal became that of the cluster. */
+  readonly founder: number;
+  /** `founding` until the founder has prepared its lanes. No other node is a member before that. */
+  readonly state: 'founding' | 'founded';
+}
+
+export interface Profile {
+  /** Empty until the node has opened its port. */
+  readonly linkAddress: string;
+  readonly zone: string;
+  /** The layout that the node would found, if it has a journal of its own as a separate broker. Null if it has none. */
+  readonly ownJournal: Layout | null;
+}
+
+export function isReservedSetting({ key }: ResourceKey<'setting'>): boolean {
+  return key.startsWith(PREFIX);
+}
+
+/** The nodes that have not been removed, by id. */
+export function liveNodes(reader: CatalogueReader): ResourceRecord<'node'>[] {
+  return reader.list('node', { limit: RECORDS_MAX.node }).filter(({ state }) => state !== 'removed');
+}
+
+/** Those of them that have the role `broker` or `journal`. */
+export function dataNodes(reader: CatalogueReader): ResourceRecord<'node'>[] {
+  return liveNodes(reader).filter(({ roles }) => roles.includes('broker') || roles.includes('journal'));
+}
+
+/** Null if the nodes are not one broker, or the founder was removed before it had finished. */
+export function unionOf(reader: CatalogueReader): (Union & Revised) | null {
+  const fields = fieldsOf(reader, UNION_KEY);
+  const layout = layoutOf(fields);
+  const { cluster, founder, state, revision } = fields;
+  if (layout === null || cluster !== clusterIdOf(reader) || typeof founder !== 'number' || typeof revision !== 'number') return null;
+  if (state === 'founded') return { ...layout, founder, state, revision };
+  return reader.get('node', { id: founder })?.state === 'removed' ? null : { ...layout, founder, state: 'founding', revision };
+}
+
+/** The command is refused if another node has written the record meanwhile. */
+export function putUnion(reader: CatalogueReader, { groups, lanes, replicas, founder, state }: Union): Command {
+  const expected = reader.get('setting', UNION_KEY)?.revision ?? 0;
+  return put(UNION_KEY, { cluster: clusterIdOf(reader), state, founder, groups, lanes, replicas }, expected);
+}
+
+/** Null until the node has published one in this cluster. */
+export function profileOf(reader: CatalogueReader, node: number): Profile | null {
+  const { cluster, linkAddress, zone, ownJournal } = fieldsOf(reader, profileKey(node));
+  if (cluster !== clusterIdOf(reader) || typeof linkAddress !== 'string' || typeof zone !== 'string') return null;
+  return { linkAddress, zone, ownJournal: layoutOf(objectOf(ownJournal)) };
+}
+
+export function putProfile(reader: CatalogueReader, node: number, profile: Profile): Command {
+  return put(profileKey(node), { cluster: clusterIdOf(reader), ...profile }, null);
+}
+
+/** What a node has stored, in words; empty if nothing. Null until it has answered the census of this revision. */
+export function holdingsOf(reader: CatalogueReader, node: number, revision: number): string | null {
+  const { census, text } = fieldsOf(reader, holdingsKey(node));
+  return census === revision && typeof text === 'string' ? text : null;
+}
+
+export function putHoldings(node: number, census: number, text: string): Command {
+  return put(holdingsKey(node), { census, text }, null);
+}
+
+/** Whether a leaving node may not be removed yet, because lanes may have copies on it. */
+export function isDraining(reader: CatalogueReader, node: ResourceRecord<'node'>): boolean {
+  if (node.state !== 'leaving' || !node.roles.includes('journal') || unionOf(reader)?.state !== 'founded') return false;
+  return fieldsOf(reader, drainedKey(node.id)).nodeRevision !== node.revision;
+}
+
+/** The record counts only for this revision of the node, so it is void if the departure is cancelled. */
+export function putDrained({ id, revision }: ResourceRecord<'node'>): Command {
+  return put(drainedKey(id), { nodeRevision: revision }, null);
+}
+
+function put(key: ResourceKey<'setting'>, fields: object, expected: Expected): Command {
+  return { kind: 'put-setting', value: { ...key, value: JSON.stringify(fields) }, expected };
+}
+
+function clusterIdOf(reader: CatalogueReader): string {
+  return reader.get('cluster', {})?.id ?? '';
+}
+
+/** The catalogue accepts only valid JSON as the value of a setting. */
+function fieldsOf(reader: CatalogueReader, key: ResourceKey<'setting'>): Readonly<Record<string, unknown>> {
+  const record = reader.get('setting', key);
+  return record === null ? {} : { ...objectOf(JSON.parse(record.value)), revision: record.revision };
+}
+
+function objectOf(value: unknown): Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null ? { ...value } : {};
+}
+
+function layoutOf({ groups, lanes, replicas }: Readonly<Record<string, unknown>>): Layout | null {
+  return isCount(groups, JOURNAL_GROUPS_MAX) && isCount(lanes, groups) && isCount(replicas, REPLICAS_MAX)
+    ? { groups, lanes, replicas }
+    : null;
+}
+
+function isCount(value: unknown, max: number): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= max;
+}

@@ -1,0 +1,45 @@
+import type { Command } from './catalogue/commands.js';
+import { LEVEL_KEY, liveNodes } from './cluster-records.js';
+import type { CatalogueReader } from './ports.js';
+
+/*
+  The feature level of a cluster says what its nodes may write and send. It rises when all nodes have registered a version that can do the
+  next level, and it never falls. A node that is alone does not record one.
+
+    0   nodes share the catalogue, and each is a separate broker
+    1   nodes form one broker, with copies of its lanes
+*/
+
+/** The first version of each level from 1 on, as major and minor number. */
+const FIRST_VERSIONS: readonly (readonly [major: number, minor: number])[] = [[0, 4]];
+
+export const LEVEL_ONE_BROKER = 1;
+/** The highest level that this build can do. */
+export const LEVEL_MAX: number = FIRST_VERSIONS.length;
+
+/** The highest level that a version can do, as far as this build knows levels. */
+export function levelOfVersion(version: string): number {
+  const [major, minor] = version.split('.').map(Number);
+  return FIRST_VERSIONS.filter((first) => major > first[0] || (major === first[0] && minor >= first[1])).length;
+}
+
+export function levelOf(reader: CatalogueReader): number {
+  const level = Number(reader.get('setting', LEVEL_KEY)?.value);
+  return Number.isInteger(level) ? level : 0;
+}
+
+/** The command that raises the level. Null if it cannot rise now. */
+export function raiseOfLevel(reader: CatalogueReader): Command | null {
+  const nodes = liveNodes(reader);
+  if (nodes.length < 2) return null;
+  const level = Math.min(...nodes.map(({ version }) => levelOfVersion(version)));
+  if (level <= levelOf(reader)) return null;
+  return { kind: 'put-setting', value: { ...LEVEL_KEY, value: String(level) }, expected: reader.get('setting', LEVEL_KEY)?.revision ?? 0 };
+}
+
+/** Why a node of this version cannot be in the cluster, in words. Null if it can. */
+export function faultOfVersion(reader: CatalogueReader, version: string): string | null {
+  const [needed, known] = [levelOf(reader), levelOfVersion(version)];
+  if (known >= needed) return null;
+  return `the cluster is at feature level ${needed}, and version ${version} supports only level ${known}; upgrade the node`;
+}

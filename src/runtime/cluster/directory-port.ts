@@ -1,0 +1,13 @@
+import type { ClusterPlan } from '../formation/ports.js';
+
+/** The address that a Kafka listener of a node advertises. */
+export type ListenerAddress = readonly [listener: string, host: string, port: number];
+
+/** What a shard of a cluster knows of the other nodes now. A shard of a node that is a broker by itself has none. */
+export interface ClusterDirectory {
+  readonly plan: ClusterPlan;
+  /** The linked nodes whose fronts take clients, in rising order, with the addresses of their Kafka listeners. */
+  brokers(): readonly { readonly node: number; readonly addresses: readonly ListenerAddress[] }[];
+  /** The node that leads a lane, the nodes with a copy that votes, and those of them that are in sync. Null while no leader is reachable. */
+  laneOf(lane: number): { readonly leader: number; readonly replicas: readonly number[]; readonly inSync: readonly number[] } | null;
+}

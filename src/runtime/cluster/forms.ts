@@ -1,0 +1,130 @@
+import type { ReplicaNote } from '../../journal/replication/ports.js';
+import { WireViolation } from '../../wire/violation.js';
+import type { ListenerAddress } from './directory-port.js';
+import { type Frame, unpackValue } from './frames.js';
+import type { LaneReport } from './ports.js';
+
+/* What threads of different nodes tell each other as plain data, and the checks of it. Unknown fields are left for later versions. */
+
+/** A lane that the thread serves. */
+export interface LaneAnnouncement {
+  readonly lane: number;
+  readonly term: number;
+  /** Differs for each opening of the lane. */
+  readonly incarnation: number;
+  /** The lead is about to move, and nothing more should be sent. */
+  readonly isClosing: boolean;
+  readonly voters: readonly number[];
+  readonly learners: readonly number[];
+  readonly inSync: readonly number[];
+}
+
+/** All that other threads need to know of one thread. It is sent whole when a link opens, and after each change. */
+export interface ThreadState {
+  /** Differs for each start of the thread. */
+  readonly incarnation: number;
+  /** The number of shard threads of its node; 0 in the state of a main thread, which has no front. */
+  readonly threads: number;
+  readonly isStopping: boolean;
+  readonly takesClients: boolean;
+  readonly addresses: readonly ListenerAddress[];
+  readonly lanes: readonly LaneAnnouncement[];
+  /** The thread's arrival clock. */
+  readonly clockUs: number;
+}
+
+type Check = (value: unknown) => boolean;
+
+const isCount: Check = (value) => Number.isSafeInteger(value) && (value as number) >= 0;
+const isFlag: Check = (value) => typeof value === 'boolean';
+const isText: Check = (value) => typeof value === 'string';
+const isBytes: Check = (value) => value instanceof Uint8Array;
+const is =
+  (...allowed: readonly unknown[]): Check =>
+  (value) =>
+    allowed.includes(value);
+const listOf =
+  (check: Check): Check =>
+  (value) =>
+    Array.isArray(value) && value.every((item) => check(item));
+const tupleOf =
+  (...checks: readonly Check[]): Check =>
+  (value) =>
+    Array.isArray(value) && checks.every((check, at) => check(value[at]));
+const oneOf =
+  (...checks: readonly Check[]): Check =>
+  (value) =>
+    checks.some((check) => check(value));
+
+function objectOf(fields: Readonly<Record<string, Check>>): Check {
+  const checks = Object.entries(fields);
+  return (value) => typeof value === 'object' && value !== null && checks.every(([name, check]) => check(Reflect.get(value, name)));
+}
+
+const NODES = listOf(isCount);
+const LANE = objectOf({
+  lane: isCount,
+  term: isCount,
+  incarnation: isCount,
+  isClosing: isFlag,
+  voters: NODES,
+  learners: NODES,
+  inSync: NODES,
+});
+const STATE = objectOf({
+  incarnation: isCount,
+  threads: isCount,
+  isStopping: isFlag,
+  takesClients: isFlag,
+  addresses: listOf(tupleOf(isText, isText, isCount)),
+  lanes: listOf(LANE),
+  clockUs: isCount,
+});
+
+const COPY = objectOf({
+  node: isCount,
+  isVoter: isFlag,
+  state: is('in-sync', 'behind', 'filling', 'unreachable'),
+  lagEntries: isCount,
+  copiedBytes: isCount,
+  totalBytes: isCount,
+});
+const REPORTS = listOf(
+  objectOf({ lane: isCount, leader: isCount, term: isCount, isServing: isFlag, bytes: isCount, copies: listOf(COPY) }),
+);
+
+const FILL_REQUEST = oneOf(
+  objectOf({ kind: is('manifest') }),
+  objectOf({ kind: is('entries'), segment: isCount, group: (value) => isCount(value) && (value as number) <= 0xffff, index: isCount }),
+  objectOf({ kind: is('footers'), segment: isCount }),
+  objectOf({ kind: is('rows'), from: isBytes }),
+);
+const FILL_ANSWER = oneOf(
+  objectOf({ kind: is('manifest'), mark: isBytes, commit: isCount, segments: listOf(tupleOf(isCount, isCount, isFlag)) }),
+  objectOf({ kind: is('part'), part: isBytes }),
+  objectOf({ kind: is('gone', 'refused') }),
+);
+const NOTE = oneOf(
+  objectOf({ kind: is('resigned') }),
+  objectOf({ kind: is('fill'), ticket: isCount, request: FILL_REQUEST, copiedBytes: isCount, totalBytes: isCount }),
+  objectOf({ kind: is('filled'), ticket: isCount, answer: FILL_ANSWER }),
+);
+
+function read<Value>(frame: Frame, check: Check, what: string): Value {
+  const value = unpackValue(frame);
+  if (!check(value)) throw new WireViolation(`${what} has the wrong form`);
+  return value as Value; // The check is that of the type.
+}
+
+/** @throws WireViolation, as the two below. */
+export function readState(frame: Frame): ThreadState {
+  return read(frame, STATE, 'the state of a thread');
+}
+
+export function readReports(frame: Frame): readonly LaneReport[] {
+  return read(frame, REPORTS, 'the report of a lane');
+}
+
+export function readNote(frame: Frame): ReplicaNote {
+  return read(frame, NOTE, 'a note between the copies of a lane');
+}

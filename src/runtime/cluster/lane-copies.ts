@@ -1,0 +1,269 @@
+import type { Clock } from '../../base/clock.js';
+import type { EventLoop } from '../../base/event-loop.js';
+import type { Logger } from '../../base/logger.js';
+import type { Random } from '../../base/random.js';
+import { LaneReplica } from '../../journal/replication/lane-replica.js';
+import type { LeaderStore } from '../../journal/replication/leader-store.js';
+import type { ReplicaLimits } from '../../journal/replication/limits.js';
+import type { LaneServer, ReplicaHost, ReplicaNetwork } from '../../journal/replication/ports.js';
+import { decodeMessages, encodeMessages } from '../../raft/codec/message-codec.js';
+import type { NodeId } from '../../raft/messages.js';
+import { type SegmentStore, StoreError } from '../../storage/ports.js';
+import { WireViolation } from '../../wire/violation.js';
+import type { ClusterPlan } from '../formation/ports.js';
+import type { Channel } from './channel.js';
+import type { Directory } from './directory.js';
+import { readNote } from './forms.js';
+import { FRAME, type Frame, packValue } from './frames.js';
+import type { LaneDisks } from './lane-disks.js';
+
+/** A copy that could not be opened or written is opened again after so long. */
+const REOPEN_MS = 1000;
+/** A copy is deleted when its lane has done without it for so long. */
+const UNWANTED_MS = 3000;
+
+export interface LaneCopiesParts {
+  readonly thread: number;
+  readonly threads: number;
+  readonly channel: Channel;
+  readonly directory: Directory;
+  readonly disks: LaneDisks;
+  readonly limits: ReplicaLimits;
+  readonly clock: Clock;
+  readonly loop: EventLoop;
+  readonly random: Random;
+  readonly log: Logger;
+  plan(): ClusterPlan;
+  /** Bytes per second that the node may pull; 0 for no limit. */
+  copyRate(): number;
+  isStopping(): boolean;
+  serve(lane: number, store: LeaderStore): LaneServer;
+  /** What is on the disk is not known any more, so the node must end. */
+  onFailed(): void;
+}
+
+interface Slot {
+  readonly lane: number;
+  readonly log: Logger;
+  replica: LaneReplica | null;
+  /** Resolves when the stores of the last replica are closed; null if they are. */
+  closing: Promise<void> | null;
+  /** The lane is on this node's disk. */
+  isStored: boolean;
+  /** What cannot be read, and is set aside as soon as the other copies can do without it. */
+  unreadable: 'log' | 'all' | null;
+  notBeforeMs: number;
+  wantedMs: number;
+}
+
+/** The copies of lanes that one thread keeps: it opens, repairs and deletes them, and carries their messages. */
+export class LaneCopies {
+  readonly #parts: LaneCopiesParts;
+  readonly #slots = new Map<number, Slot>();
+  /** The speed limit of fills allows the next part then. */
+  #paceMs = 0;
+  #isClosed = false;
+
+  constructor(parts: LaneCopiesParts) {
+    const { thread, threads, disks, clock } = parts;
+    const { self, nodes, lanes } = parts.plan();
+    this.#parts = parts;
+    if (nodes.find(({ id }) => id === self)?.roles.includes('journal') !== true) return;
+    for (let lane = thread; lane < lanes.length; lane += threads) {
+      const log = parts.log.child({ lane });
+      const isStored = disks.has(lane);
+      this.#slots.set(lane, {
+        lane,
+        log,
+        replica: null,
+        closing: null,
+        isStored,
+        unreadable: null,
+        notBeforeMs: 0,
+        wantedMs: clock.monotonicMs(),
+      });
+    }
+  }
+
+  /** The copies that are open, by lane. */
+  *replicas(): Generator<[lane: number, replica: LaneReplica]> {
+    for (const { lane, replica } of this.#slots.values()) if (replica !== null) yield [lane, replica];
+  }
+
+  replicaOf(lane: number): LaneReplica | null {
+    return this.#slots.get(lane)?.replica ?? null;
+  }
+
+  /** Every 100 ms. */
+  onTick(): void {
+    for (const slot of this.#slots.values()) {
+      if (slot.isStored) this.#maybeOpen(slot);
+      slot.replica?.onTick();
+      if (slot.isStored && slot.closing === null && !this.#isClosed) this.#maybeDiscard(slot);
+    }
+  }
+
+  /** @throws WireViolation. */
+  onFrame(frame: Frame): void {
+    const slot = this.#slots.get(frame.to);
+    if (slot === undefined) return;
+    if (frame.kind === FRAME.note) {
+      slot.replica?.onNote(frame.node, readNote(frame));
+      return;
+    }
+    const messages = decodeMessages(frame.bytes.subarray(frame.at, frame.end));
+    const { self } = this.#parts.plan();
+    if (messages.some(({ from, to }) => from !== frame.node || to !== self)) throw new WireViolation('a message of Raft names other nodes');
+    // A copy begins when a leader has made this node a member.
+    if (messages.some(({ type }) => type === 'append' || type === 'heartbeat')) {
+      slot.wantedMs = this.#parts.clock.monotonicMs();
+      this.#maybeOpen(slot);
+    }
+    slot.replica?.receive(messages);
+  }
+
+  /** A thread of another node cannot be reached any more. @param threads the number of shard threads of that node. */
+  onThreadGone(node: NodeId, thread: number, threads: number): void {
+    for (const [lane, replica] of this.replicas()) if (lane % threads === thread) replica.onUnreachable(node);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const slot of this.#slots.values()) this.#close(slot, () => {});
+    await Promise.all([...this.#slots.values()].map(({ closing }) => closing));
+  }
+
+  #maybeOpen(slot: Slot): void {
+    const { disks, clock } = this.#parts;
+    if (slot.replica !== null || slot.closing !== null || slot.unreadable !== null || this.#isClosed) return;
+    if (clock.monotonicMs() < slot.notBeforeMs) return;
+    const stores: SegmentStore[] = [];
+    slot.isStored = true;
+    try {
+      stores.push(disks.openCopy(slot.lane));
+      stores.push(disks.openLog(slot.lane));
+      slot.replica = new LaneReplica(this.#hostOf(slot), stores[0], stores[1]);
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      this.#whenClosed(slot, Promise.all(stores.map((store) => store.close())), () => {});
+      this.#onFault(slot, error, stores.length === 0 ? 'copy' : 'log');
+    }
+  }
+
+  #onFault(slot: Slot, { fault, message: why }: StoreError, part: 'log' | 'copy'): void {
+    if (fault === 'corrupt') {
+      slot.unreadable = part === 'log' ? 'log' : 'all';
+      slot.log.error(
+        'lane.damaged',
+        "this node's copy of a lane cannot be read; it will be filled again from another copy, if there is one",
+        {
+          code: 'RMQ-1021',
+          why,
+        },
+      );
+    } else if (fault === 'disk-full' || fault === 'busy') {
+      slot.log.error('lane.paused', "this node's copy of a lane cannot be written at present, and falls behind", { code: 'RMQ-1019', why });
+    } else {
+      slot.log.error('journal.failed', 'the journal cannot be written: nothing is acknowledged any more', { code: 'RMQ-1020', fault, why });
+      this.#parts.onFailed();
+    }
+    slot.notBeforeMs = this.#parts.clock.monotonicMs() + REOPEN_MS;
+    this.#close(slot, () => {});
+  }
+
+  /** Gives up a copy that is damaged or not wanted, but only while another node serves the lane. */
+  #maybeDiscard(slot: Slot): void {
+    const { lane, replica, unreadable } = slot;
+    const { directory, disks, clock } = this.#parts;
+    const { self, lanes } = this.#parts.plan();
+    const nowMs = clock.monotonicMs();
+    const leader = directory.lanes.get(lane);
+    const isServedElsewhere = leader !== undefined && leader.node !== self && (replica?.lead ?? null) === null;
+    if (!isServedElsewhere || lanes[lane].replicas.includes(self) || [...leader.voters, ...leader.learners].includes(self))
+      slot.wantedMs = nowMs;
+    if (!isServedElsewhere) return;
+    if (nowMs - slot.wantedMs >= UNWANTED_MS) {
+      slot.log.info('lane.removed', "this node's copy of a lane is deleted, because it has moved to other nodes");
+      slot.isStored = false;
+      slot.unreadable = null;
+      this.#close(slot, () => disks.remove(lane, 'all'));
+      return;
+    }
+    const isDamaged = unreadable !== null || replica?.damage.isFound === true;
+    if (!isDamaged || !leader.voters.every((node) => node === self || leader.inSync.includes(node))) return;
+    slot.log.warn('lane.repairing', "the damaged part of this node's copy of a lane is set aside, and filled again from the leader");
+    slot.unreadable = null;
+    if (replica === null || replica.damage.isTableDamaged) this.#close(slot, () => disks.setAside(lane, unreadable ?? 'all'));
+    else {
+      slot.replica = null;
+      const forgotten = new Promise<void>((resolve) => replica.forget(resolve));
+      this.#whenClosed(
+        slot,
+        forgotten.then(() => replica.close()),
+        () => {},
+      );
+    }
+  }
+
+  /** @param then runs when the stores are closed. */
+  #close(slot: Slot, then: () => void): void {
+    const { replica } = slot;
+    slot.replica = null;
+    if (slot.closing === null) this.#whenClosed(slot, replica?.close() ?? Promise.resolve(), then);
+  }
+
+  #whenClosed(slot: Slot, closed: Promise<unknown>, then: () => void): void {
+    slot.closing = closed.then(() => {
+      try {
+        then();
+      } catch (error) {
+        slot.log.error('lane.files', 'the files of a lane cannot be renamed', { code: 'RMQ-1018', error });
+      }
+      slot.closing = null;
+    });
+  }
+
+  #hostOf(slot: Slot): ReplicaHost {
+    const { lane, log } = slot;
+    const { limits, clock, loop, random, plan, serve } = this.#parts;
+    return {
+      self: plan().self,
+      lane,
+      network: this.#networkOf(lane),
+      limits,
+      clock,
+      loop,
+      random,
+      log,
+      placement: () => plan().lanes[lane],
+      pace: (bytes, resume) => this.#pace(bytes, resume),
+      serve: (store) => serve(lane, store),
+      onFault: (error, part) => this.#onFault(slot, error, part),
+    };
+  }
+
+  #networkOf(lane: number): ReplicaNetwork {
+    const { channel, directory, plan, isStopping } = this.#parts;
+    const send = (node: NodeId, kind: number, body: () => Uint8Array): void => {
+      const thread = directory.threadOfCopy(node, lane);
+      if (thread >= 0) channel.send(node, { thread, kind, from: 0, to: lane, incarnation: 0, extra: 0 }, [body()]);
+    };
+    return {
+      send: (node, messages) => send(node, FRAME.raft, () => encodeMessages(messages)),
+      tell: (node, note) => send(node, FRAME.note, () => packValue(note)),
+      isReachable: (node) => directory.threadOfCopy(node, lane) >= 0,
+      isStopping: (node) => (node === plan().self ? isStopping() : directory.threadsOf(node).some(([, state]) => state.isStopping)),
+    };
+  }
+
+  /** The node's rate is shared among the threads that can have copies. */
+  #pace(bytes: number, resume: () => void): void {
+    const { clock, loop, threads, plan, copyRate } = this.#parts;
+    const bytesPerMs = copyRate() / Math.min(threads, plan().lanes.length) / 1000;
+    const nowMs = clock.monotonicMs();
+    // The time that the last part took counts, up to a second.
+    this.#paceMs = bytesPerMs === 0 ? nowMs : Math.max(this.#paceMs, nowMs - 1000) + bytes / bytesPerMs;
+    if (this.#paceMs > nowMs) loop.after(this.#paceMs - nowMs, resume);
+    else resume();
+  }
+}

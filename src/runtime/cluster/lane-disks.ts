@@ -1,0 +1,52 @@
+import { existsSync, renameSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { flushPath } from '../../base/durable-file.js';
+import type { Logger } from '../../base/logger.js';
+import { checkEntry } from '../../journal/log/entry.js';
+import { isIntact } from '../../journal/replication/checked-bytes.js';
+import type { Settings } from '../../settings/schema.js';
+import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
+import type { SegmentStore } from '../../storage/ports.js';
+
+/** The copies of lanes on this node's disk. The simulator has the other implementation. */
+export interface LaneDisks {
+  has(lane: number): boolean;
+  /** Both make the store if it is not there. @throws StoreError. */
+  openCopy(lane: number): SegmentStore;
+  openLog(lane: number): SegmentStore;
+  /** Deletes a copy that has moved to other nodes, or only its Raft log. Its stores are closed. */
+  remove(lane: number, part: 'log' | 'all'): void;
+  /** Renames a damaged copy, or only its Raft log. Its stores are closed. */
+  setAside(lane: number, part: 'log' | 'all'): void;
+}
+
+const LOG_DIRECTORY = 'raft';
+
+export function openLaneDisks(settings: Settings, log: Logger): LaneDisks {
+  const flushDeadlineMs = settings.journal.flush_deadline;
+  const pathOf = (lane: number, part: 'log' | 'all'): string =>
+    resolve(settings.data_path, 'journal', `lane-${lane}`, part === 'log' ? LOG_DIRECTORY : '');
+  /** A rename is one step, so a crash leaves no half of a copy that would be taken for a whole one. */
+  const rename = (lane: number, part: 'log' | 'all', name: string): string => {
+    const from = pathOf(lane, part);
+    const to = resolve(settings.data_path, 'journal', name);
+    if (!existsSync(from)) return to;
+    renameSync(from, to);
+    for (const directory of new Set([dirname(from), dirname(to)])) flushPath(directory);
+    return to;
+  };
+  return {
+    has: (lane) => existsSync(pathOf(lane, 'all')),
+    openCopy: (lane) =>
+      openLmdbStore({
+        directory: pathOf(lane, 'all'),
+        flushDeadlineMs,
+        log,
+        isEntry: ({ group, index, bytes }) => checkEntry(bytes, group, index) === null,
+      }),
+    openLog: (lane) => openLmdbStore({ directory: pathOf(lane, 'log'), flushDeadlineMs, log, isEntry: ({ bytes }) => isIntact(bytes) }),
+    remove: (lane, part) => void rm(rename(lane, part, `removed-${part}-${lane}-${Date.now()}`), { recursive: true }).catch(() => {}),
+    setAside: (lane, part) => void rename(lane, part, `damaged-${part === 'log' ? 'raft' : 'lane'}-${lane}-${Date.now()}`),
+  };
+}

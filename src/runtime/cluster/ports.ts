@@ -1,0 +1,51 @@
+import type { NodeId } from '../../raft/messages.js';
+import type { ClusterPlan } from '../formation/ports.js';
+import type { ShardAnswer } from '../shard/orders.js';
+import type { ShardQuestion } from '../shard/questions.js';
+
+/** One copy of a lane, as its leader sees it. */
+export interface CopyReport {
+  readonly node: NodeId;
+  /** A copy that is still being filled does not vote, and does not count for the majority. */
+  readonly isVoter: boolean;
+  /** `in-sync`: it is reachable and has caught up. `behind`: it is catching up from the log. `filling`: it is copying segments. */
+  readonly state: 'in-sync' | 'behind' | 'filling' | 'unreachable';
+  /** The number of committed entries of the lane's Raft log that it lacks. */
+  readonly lagEntries: number;
+  /** The progress of a copy that is being filled; both are 0 for any other. */
+  readonly copiedBytes: number;
+  readonly totalBytes: number;
+}
+
+/** What the leader of a lane reports about once a second. */
+export interface LaneReport {
+  readonly lane: number;
+  readonly leader: NodeId;
+  /** The term of Raft. It rises with each election. */
+  readonly term: number;
+  /** False while the leader opens the lane or hands it over. */
+  readonly isServing: boolean;
+  /** The size of the lane's segments on the leader. */
+  readonly bytes: number;
+  readonly copies: readonly CopyReport[];
+}
+
+/** The cluster as the main thread of one node sees it. Shard numbers are those of base/shard-numbers.ts. */
+export interface ClusterView {
+  /** Null unless this node is a member of a cluster that is one broker. The other members then return nothing. */
+  readonly plan: ClusterPlan | null;
+  /** Whether the link to a node is open. The link of this node to itself counts too. */
+  isLinked(node: NodeId): boolean;
+  /** The fronts of all linked nodes, in rising order. */
+  fronts(): readonly number[];
+  /** Whether a front, or the leader of a lane, can be reached and serves. */
+  isServing(shard: number): boolean;
+  /** The latest report of a lane. Null while no leader can be reached. */
+  reportOf(lane: number): LaneReport | null;
+  /** Asks any shard of the cluster. `done` gets null if it is unreachable or goes away. The caller keeps the deadline. */
+  askShard(shard: number, question: ShardQuestion, done: (answer: ShardAnswer | null) => void): void;
+  /** Asks the main thread of any linked node, with plain data. `done` gets null as for `askShard`, or if `serveNodes` fails. */
+  askNode(node: NodeId, question: unknown, done: (answer: unknown) => void): void;
+  /** Says how this node answers `askNode`. Called once. */
+  serveNodes(answer: (question: unknown) => Promise<unknown>): void;
+}

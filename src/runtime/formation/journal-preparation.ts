@@ -1,0 +1,83 @@
+import { assert } from '../../base/assert.js';
+import type { Logger } from '../../base/logger.js';
+import type { JournalShape } from '../../journal/placement.js';
+import type { NodeIdentity } from '../../metadata/store/identity.js';
+import type { NodeId } from '../../raft/messages.js';
+import type { Settings } from '../../settings/schema.js';
+import { hasLanes, markAlone, markMember, openShape, readShape } from '../data-directory/journal-shape.js';
+import { journalStateOf, setJournalAside } from '../data-directory/member-directory.js';
+import type { ClusterPlan } from './ports.js';
+
+/* Readies the journal of a data directory for a mode. Each step can be repeated after a crash, and the mark in shape.json is written last. */
+
+/** Adds the Raft logs to the lanes of a journal, and takes them away again. See runtime/cluster/found-lanes.ts. */
+export interface LaneConversion {
+  foundLanes(settings: Settings, lanes: number, self: NodeId, log: Logger): Promise<void>;
+  /** @returns the lanes of which the node has no whole copy. */
+  releaseLanes(settings: Settings, lanes: number, log: Logger): Promise<readonly number[]>;
+}
+
+export class JournalPreparation {
+  /** What may be missing since the node took its copies as its own journal, in words. Null if it has not done that. */
+  loss: string | null = null;
+  readonly #settings: () => Settings;
+  readonly #conversion: () => Promise<LaneConversion>;
+  readonly #log: Logger;
+
+  constructor(settings: () => Settings, conversion: () => Promise<LaneConversion>, log: Logger) {
+    this.#settings = settings;
+    this.#conversion = conversion;
+    this.#log = log;
+  }
+
+  /** @throws BrokerError. */
+  async forAlone(identity: NodeIdentity): Promise<JournalShape> {
+    const settings = this.#settings();
+    if (readShape(settings.data_path)?.member !== undefined) {
+      const state = journalStateOf(settings.data_path, identity);
+      assert(state !== 'member', 'a member does not serve its copies alone');
+      if (state === 'foreign') this.#setAside();
+      else await this.#release();
+    }
+    return openShape(settings, null);
+  }
+
+  /** @param isFounder the lanes of this node become those of the cluster. @throws BrokerError. */
+  async forMember(identity: NodeIdentity, plan: ClusterPlan, isFounder: boolean): Promise<JournalShape> {
+    const settings = this.#settings();
+    const { data_path: dataPath, roles } = settings;
+    const lanes = plan.lanes.length;
+    const shape = { groups: plan.groups, groupLanes: lanes, lanes };
+    const state = journalStateOf(dataPath, identity);
+    if (state === 'member') return shape;
+    if (isFounder && state === 'own') await this.#release();
+    else if (hasLanes(dataPath)) this.#setAside();
+    if (isFounder) {
+      if (!hasLanes(dataPath)) markAlone(dataPath, shape);
+      await (await this.#conversion()).foundLanes(settings, lanes, identity.nodeId, this.#log);
+    }
+    if (roles.includes('journal')) markMember(dataPath, shape, { cluster: identity.clusterId, node: identity.uuid });
+    return shape;
+  }
+
+  /** Turns the copies of a former member into the journal of a broker by itself. It does nothing to any other journal. */
+  async #release(): Promise<void> {
+    const settings = this.#settings();
+    const stored = readShape(settings.data_path);
+    if (stored?.member === undefined) return;
+    const { groups, groupLanes, lanes } = stored;
+    const missing = await (await this.#conversion()).releaseLanes(settings, lanes, this.#log);
+    markAlone(settings.data_path, { groups, groupLanes, lanes });
+    this.loss = 'the latest messages are missing if the copies on this node were behind';
+    if (missing.length > 0)
+      this.loss += `; it had no whole copy of ${missing.length} of ${lanes} lanes (${missing.join(', ')}), whose messages and sessions are lost`;
+    this.#log.warn('cluster.released', `this node continues alone with its own copies: ${this.loss}`, { missing: missing.join(',') });
+  }
+
+  #setAside(): void {
+    const path = setJournalAside(this.#settings().data_path);
+    this.#log.warn('cluster.journal-set-aside', 'the earlier journal of this node was set aside; delete it when it is not needed', {
+      path,
+    });
+  }
+}

@@ -1,0 +1,48 @@
+import type { MessagePort } from 'node:worker_threads';
+import { faultOf } from '../threads/fault.js';
+import { PortLogger } from '../threads/port-logger.js';
+import { ThreadCells } from '../threads/thread-cells.js';
+import { readPeerFiles } from '../tls/read-material.js';
+import { Mesh } from './mesh.js';
+import type { HubHandOver, HubOrder, HubReport } from './orders.js';
+import { Switchboard } from './switchboard.js';
+
+const TICK_MS = 50;
+const ALIVE_MS = 1000;
+
+/** Runs the hub on this thread until main ends it. */
+export async function runHub(handOver: HubHandOver, port: MessagePort): Promise<void> {
+  const report = (notice: HubReport): void => port.postMessage(notice);
+  process.on('uncaughtException', (error) => {
+    report({ kind: 'failed', error });
+    process.exit(1);
+  });
+  const { plan, token, listen } = handOver;
+  const log = new PortLogger(report, new ThreadCells(handOver.cells));
+  const counter = new Int32Array(handOver.sessionCounter);
+  const switchboard = new Switchboard(plan.self, () => Atomics.add(counter, 0, 1) + 1, log);
+  let mesh: Mesh;
+  try {
+    mesh = new Mesh({ plan, token, files: readPeerFiles(handOver.tls), switchboard, log });
+    report({ kind: 'listening', port: await mesh.listen(listen) });
+  } catch (error) {
+    report({ kind: 'fatal', fault: faultOf(error, 'RMQ-1003') });
+    process.exit(1);
+  }
+  setInterval(() => report({ kind: 'alive' }), ALIVE_MS);
+  setInterval(() => {
+    const nowMs = performance.now();
+    mesh.tick(nowMs);
+    switchboard.tick(nowMs);
+  }, TICK_MS);
+  port.on('message', (order: HubOrder) => {
+    if (order.kind === 'plan') mesh.takePlan(order.plan);
+    else if (order.kind === 'port') switchboard.attach(order.thread, order.port);
+    else if (order.kind === 'tls') mesh.renew(order.files);
+    else process.exit(0); // This ends the thread only, and closes its sockets and ports.
+  });
+}
+
+export function isHubHandOver(value: unknown): value is HubHandOver {
+  return typeof value === 'object' && value !== null && 'plan' in value && 'listen' in value && 'sessionCounter' in value;
+}

@@ -1,0 +1,57 @@
+import type { HealthCheck } from '../../admin/ports.js';
+import type { Clock } from '../../base/clock.js';
+import type { Logger } from '../../base/logger.js';
+import type { Settings } from '../../settings/schema.js';
+import type { ClusterView } from '../cluster/ports.js';
+import { withJoinToken } from '../data-directory/join-token.js';
+import { ClusterCommands } from '../formation/cluster-commands.js';
+import { ClusterFormation } from '../formation/cluster-formation.js';
+import { Departures } from '../formation/departures.js';
+import { HubThread } from '../hub/hub-thread.js';
+import type { MetadataLink } from './metadata-link.js';
+
+export interface MembershipOptions {
+  readonly settings: () => Settings;
+  readonly metadata: MetadataLink;
+  /** The shard set makes the view, and needs the formation first. */
+  readonly cluster: () => ClusterView;
+  readonly holdings: () => Promise<string>;
+  readonly areShardsServing: () => boolean;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** The parts of the main thread that make a node a member of a cluster, built and wired. */
+export class Membership {
+  readonly formation: ClusterFormation;
+  readonly commands: ClusterCommands;
+  /** It does nothing until the shard set starts it. */
+  readonly hub: HubThread;
+  readonly #departures: Departures;
+
+  constructor(options: MembershipOptions) {
+    const { settings, metadata, log } = options;
+    this.hub = new HubThread({ settings: () => withJoinToken(settings()), log });
+    this.formation = new ClusterFormation({ ...options, conversion: () => import('../cluster/found-lanes.js') });
+    this.commands = new ClusterCommands({ ...options, formation: this.formation });
+    this.#departures = new Departures({ ...options, reader: metadata.catalogue.reader, propose: (commands) => metadata.propose(commands) });
+    metadata.onServing = () => this.formation.refresh();
+  }
+
+  /** Every 100 ms. */
+  tick(): void {
+    this.formation.tick();
+    this.commands.tick();
+    this.#departures.tick();
+  }
+
+  /** A node that is a broker by itself has no such check. */
+  checks(): HealthCheck[] {
+    const { mode, reason } = this.formation.decision;
+    if (mode.kind === 'alone') return [];
+    if (mode.kind === 'waiting') return [{ name: 'cluster', isWell: false, isNeeded: true, sentence: reason }];
+    const lanes = this.commands.unreachableLanes;
+    const sentence = lanes.length === 0 ? 'all lanes have a leader' : `lanes without a reachable leader: ${lanes.join(', ')}`;
+    return [{ name: 'cluster', isWell: lanes.length === 0, isNeeded: true, sentence }];
+  }
+}

@@ -1,0 +1,61 @@
+import { durableSiblingOf } from '../../journal/placement.js';
+import type { GroupId } from '../../journal/ports.js';
+import type { KafkaAddress, KafkaBroker, KafkaCluster, Placement } from '../../protocols/kafka/ports.js';
+import type { ClusterDirectory } from '../cluster/directory-port.js';
+
+/** The id of a node that is a broker by itself. */
+const ALONE = 0;
+const NO_LEADER = -1;
+const ON_THIS_NODE: Placement = { leader: ALONE, listedBy: ALONE, replicas: [ALONE], inSync: [ALONE], offline: [] };
+
+export function clusterOfOne(address: KafkaAddress): KafkaCluster {
+  return {
+    self: ALONE,
+    brokers: [{ nodeId: ALONE, ...address, rack: null }],
+    nodes: [ALONE],
+    replicationFactor: 1,
+    inSyncMin: null,
+    placementOfAll: ON_THIS_NODE,
+    placementOf: () => ON_THIS_NODE,
+  };
+}
+
+/** The cluster at one moment, as the clients of one listener see it. A node without a listener of that name is no broker to them. */
+export function clusterOfNodes(directory: ClusterDirectory, listener: string, own: KafkaAddress): KafkaCluster {
+  const { self, nodes, lanes } = directory.plan;
+  const addresses = new Map([[self, own]]);
+  const linked = directory.brokers();
+  for (const { node, addresses: listeners } of linked)
+    for (const [name, host, port] of listeners) if (name === listener && node !== self) addresses.set(node, { host, port });
+  const rackOf = (node: number): string | null => nodes.find(({ id }) => id === node)?.zone || null;
+  const brokers = Array.from(addresses, ([nodeId, address]): KafkaBroker => ({ nodeId, ...address, rack: rackOf(nodeId) }));
+  // Only of a broker is it known here whether it is down.
+  const down = nodes.filter(({ id, roles }) => roles.includes('broker') && id !== self && !linked.some(({ node }) => node === id));
+  const placements = new Map<number, Placement>();
+  const placementOf = (group: GroupId): Placement => {
+    const lane = durableSiblingOf(group) % lanes.length;
+    const known = placements.get(lane);
+    if (known !== undefined) return known;
+    const { leader, replicas, inSync } = directory.laneOf(lane) ?? { leader: NO_LEADER, replicas: lanes[lane].replicas, inSync: [] };
+    const offline = replicas.filter((node) => down.some(({ id }) => id === node));
+    const placement: Placement = {
+      leader: addresses.has(leader) ? leader : self,
+      listedBy: addresses.has(leader) ? leader : Math.min(...addresses.keys()),
+      replicas,
+      inSync: inSync.filter((node) => !offline.includes(node)),
+      offline,
+    };
+    placements.set(lane, placement);
+    return placement;
+  };
+  const copies = Math.max(1, ...lanes.map(({ replicas }) => replicas.length));
+  return {
+    self,
+    brokers: brokers.sort((left, right) => left.nodeId - right.nodeId),
+    nodes: nodes.map(({ id }) => id),
+    replicationFactor: copies,
+    inSyncMin: copies === 2 ? 1 : Math.floor(copies / 2) + 1, // The second of two copies does not vote.
+    placementOfAll: null,
+    placementOf,
+  };
+}

@@ -1,0 +1,58 @@
+import type { ShardId } from '../../broker/model.js';
+import type { NodeId } from '../../raft/messages.js';
+import { WireViolation } from '../../wire/violation.js';
+import type { ClusterLinks } from '../cluster/cluster-links.js';
+import type { ShardAddress } from '../cluster/directory.js';
+import { FRAME, type Frame } from '../cluster/frames.js';
+import { HEAD_ORDER, longAt } from '../links/envelope.js';
+import type { ShardParts } from './parts.js';
+import type { Turns } from './turns.js';
+
+/** A front or a lane's shard, as its thread's links see it. The frames of one round reach it in one turn. */
+export class LinkedShard {
+  readonly parts: ShardParts;
+  readonly turns: Turns;
+  readonly links: ClusterLinks;
+  #frames: Frame[] = [];
+
+  constructor(parts: ShardParts, turns: Turns, links: ClusterLinks) {
+    this.parts = parts;
+    this.turns = turns;
+    this.links = links;
+  }
+
+  /** @throws WireViolation. */
+  enqueue(frame: Frame): void {
+    if (this.links.accepts(frame)) this.#frames.push(frame);
+  }
+
+  /** @param onViolation is called after the turn. Later frames of that node are dropped. */
+  deliver(onViolation: (node: NodeId, why: string) => void): void {
+    const frames = this.#frames;
+    if (frames.length === 0) return;
+    this.#frames = [];
+    const { transport, engine } = this.parts;
+    const violations = new Map<NodeId, string>();
+    this.turns.run(() => {
+      let latestUs = 0;
+      for (const frame of frames) {
+        if (violations.size > 0 && violations.has(frame.node)) continue;
+        if (frame.kind === FRAME.run || frame.kind === FRAME.append)
+          latestUs = Math.max(latestUs, longAt(frame.words, (frame.at >> 2) + HEAD_ORDER));
+        try {
+          this.links.deliver(frame, transport);
+        } catch (error) {
+          if (!(error instanceof WireViolation)) throw error;
+          violations.set(frame.node, error.message);
+        }
+      }
+      engine.context.arrivals.raiseTo(latestUs);
+    });
+    this.links.release(transport);
+    for (const [node, why] of violations) onViolation(node, why);
+  }
+
+  setPeer(shard: ShardId, address: ShardAddress | null): void {
+    this.turns.run(() => this.links.setPeer(shard, address));
+  }
+}

@@ -1,0 +1,312 @@
+import type { MessagePort } from 'node:worker_threads';
+import type { Logger } from '../../base/logger.js';
+import { frontNumber } from '../../base/shard-numbers.js';
+import type { ShardId } from '../../broker/model.js';
+import type { EventWants } from '../../broker/observe/live-events.js';
+import type { LeaderStore } from '../../journal/replication/leader-store.js';
+import type { CopyStatus } from '../../journal/replication/ports.js';
+import type { NodeId } from '../../raft/messages.js';
+import { Availability } from '../cluster/availability.js';
+import { Channel } from '../cluster/channel.js';
+import { ClusterLinks } from '../cluster/cluster-links.js';
+import { Directory, type ShardAddress } from '../cluster/directory.js';
+import type { ClusterDirectory } from '../cluster/directory-port.js';
+import type { LaneAnnouncement, ThreadState } from '../cluster/forms.js';
+import { FRAME, type Frame, packValue, unpackValue } from '../cluster/frames.js';
+import { LaneCopies } from '../cluster/lane-copies.js';
+import type { LaneReport } from '../cluster/ports.js';
+import type { ClusterPlan } from '../formation/ports.js';
+import { MAIN_THREAD } from '../hub/packet.js';
+import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
+import { answerAsShard } from './asked-shard.js';
+import { LaneShard } from './lane-shard.js';
+import { LinkedShard } from './linked-shard.js';
+import type { ShardHandOver, ShardNotice } from './orders.js';
+import type { OpenProtocol, ShardParts } from './parts.js';
+import type { ShardPlatform } from './platform.js';
+import type { ShardQuestion } from './questions.js';
+import type { Turns } from './turns.js';
+
+/** Ticks between two reports to the main threads of all nodes. */
+const REPORT_TICKS = 10;
+
+export interface MemberParts {
+  readonly handOver: ShardHandOver;
+  readonly catalogue: ThreadCatalogue;
+  readonly platform: ShardPlatform;
+  readonly post: (notice: ShardNotice) => void;
+  readonly protocols: readonly OpenProtocol[];
+  readonly log: Logger;
+}
+
+/** What a shard's thread has beside its front when the node is a member of a cluster: links, copies of lanes, and a shard for each lane that it leads. */
+export class Member implements ClusterDirectory {
+  plan: ClusterPlan;
+  readonly frontLinks: ClusterLinks;
+  readonly #parts: MemberParts;
+  readonly #channel: Channel;
+  readonly #directory: Directory;
+  readonly #copies: LaneCopies;
+  readonly #availability = new Availability();
+  readonly #lanes = new Map<number, LaneShard>();
+  /** Null until `start`. */
+  #front: LinkedShard | null = null;
+  /** What was announced last, without the clock. */
+  #announced = '';
+  #wants: EventWants | null = null;
+  #isStopping = false;
+  #ticks = 0;
+
+  constructor(parts: MemberParts, plan: ClusterPlan) {
+    const { handOver, platform, log, post } = parts;
+    const { loop, clock, random } = platform;
+    this.plan = plan;
+    this.#parts = parts;
+    this.#channel = new Channel(handOver.shard, loop, {
+      onLinked: (node) => this.#directory.announce([node]),
+      onUnlinked: (node) => this.#inOrder(() => this.#directory.onUnlinked(node)),
+      onFrame: (frame) => this.#onFrame(frame),
+      onRoundEnd: () => this.#deliver(),
+      onSent: (node) => {
+        for (const { links, turns } of this.#shards()) if (links.waitsFor(node)) turns.run(() => {});
+      },
+    });
+    this.#directory = new Directory(this.#channel, plan.lanes.length, {
+      ownState: () => ({ ...this.#ownState(), clockUs: this.#front?.parts.engine.context.arrivals.next() ?? 0 }),
+      onShard: (shard, address) => this.#onShard(shard, address),
+      onThreadGone: (node, thread, { threads }) => this.#copies.onThreadGone(node, thread, threads),
+      onClock: (stampUs) => this.#front?.parts.engine.context.arrivals.raiseTo(stampUs),
+    });
+    this.frontLinks = this.#openLinks(frontNumber(plan.self, handOver.shard));
+    this.#copies = new LaneCopies({
+      thread: handOver.shard,
+      threads: handOver.peers.length,
+      channel: this.#channel,
+      directory: this.#directory,
+      disks: platform.openLaneDisks(handOver.settings, log),
+      limits: platform.replicaLimits,
+      clock,
+      loop,
+      random,
+      log,
+      plan: () => this.plan,
+      copyRate: () => handOver.settings.cluster.copy_rate,
+      isStopping: () => this.#isStopping,
+      serve: (lane, store) => this.#serve(lane, store),
+      onFailed: () => post({ kind: 'journal-failed' }),
+    });
+  }
+
+  /** The shards of the lanes that this thread serves. */
+  get laneShards(): LinkedShard[] {
+    return Array.from(this.#lanes.values(), ({ linked }) => linked);
+  }
+
+  /** No lead of this thread can move to another node any more. */
+  get hasHandedOver(): boolean {
+    return [...this.#copies.replicas()].every(([, { lead }]) => lead === null || !lead.mayHandOver);
+  }
+
+  /** The front has started, and its listeners are known. */
+  start(parts: ShardParts, turns: Turns, port: MessagePort): void {
+    this.#front = new LinkedShard(parts, turns, this.frontLinks);
+    turns.run(() => parts.engine.setUnavailable(this.#availability.reason));
+    this.attach(port);
+    this.#copies.onTick();
+  }
+
+  /** The hub was replaced. */
+  attach(port: MessagePort): void {
+    this.#channel.attach(this.#parts.platform.openHubPort(port));
+  }
+
+  /** What listeners of events want from now on, also of the lanes that open later. */
+  listen(wants: EventWants): void {
+    this.#wants = wants;
+    for (const { parts, turns } of this.laneShards) turns.run(() => parts.engine.listen(wants));
+  }
+
+  brokers(): ReturnType<ClusterDirectory['brokers']> {
+    return this.#channel.nodes
+      .sort((left, right) => left - right)
+      .flatMap((node) => {
+        const serving = this.#directory.threadsOf(node).find(([, { takesClients }]) => takesClients);
+        return serving === undefined ? [] : [{ node, addresses: serving[1].addresses }];
+      });
+  }
+
+  laneOf(lane: number): ReturnType<ClusterDirectory['laneOf']> {
+    const announced = this.#directory.lanes.get(lane);
+    if (announced === undefined) return null;
+    const { node: leader, voters: replicas, inSync } = announced;
+    return { leader, replicas, inSync: inSync.filter((node) => replicas.includes(node)) };
+  }
+
+  /** Every 100 ms. */
+  onTick(): void {
+    if (this.#front === null) return;
+    this.#copies.onTick();
+    for (const lane of this.#lanes.values()) lane.onTick();
+    this.#lookAtAvailability();
+    this.#ticks += 1;
+    if (!this.#maybeAnnounce() && this.#ticks % REPORT_TICKS === 0) this.#report();
+  }
+
+  /** The node is shutting down, so its leads move to other nodes. */
+  beginStop(): void {
+    this.#isStopping = true;
+    this.#maybeAnnounce();
+  }
+
+  async close(): Promise<void> {
+    await this.#copies.close();
+    this.#channel.attach(null);
+  }
+
+  #shards(): LinkedShard[] {
+    return this.#front === null ? [] : [this.#front, ...this.laneShards];
+  }
+
+  #openLinks(self: ShardId): ClusterLinks {
+    const { random, linkLimits: limits } = this.#parts.platform;
+    const { shards } = this.#directory;
+    return new ClusterLinks({
+      self,
+      incarnation: random.nextU32() >>> 1,
+      lanes: this.plan.lanes.length,
+      channel: this.#channel,
+      shards,
+      limits,
+    });
+  }
+
+  #serve(lane: number, store: LeaderStore): LaneShard {
+    const front = (this.#front as LinkedShard).parts;
+    const onChange = (): void => {
+      if (shard.state === 'ended') this.#lanes.delete(lane);
+      this.#maybeAnnounce();
+    };
+    const startMs = front.clock.monotonicMs();
+    const shard = new LaneShard({ ...this.#parts, front, links: this.#openLinks(lane), store, onChange });
+    if (store.isClosed) return shard;
+    store.begin();
+    this.#lanes.set(lane, shard);
+    this.#maybeAnnounce();
+    if (this.#wants !== null) shard.linked.parts.engine.listen(this.#wants);
+    shard.start();
+    this.#parts.log.info('lane.serving', 'this node serves a lane', { lane, openMs: Math.round(front.clock.monotonicMs() - startMs) });
+    return shard;
+  }
+
+  #onFrame(frame: Frame): void {
+    switch (frame.kind) {
+      case FRAME.state:
+        this.#inOrder(() => this.#directory.onState(frame));
+        return;
+      case FRAME.raft:
+      case FRAME.note:
+        this.#copies.onFrame(frame);
+        return;
+      case FRAME.query:
+        void this.#answer(frame, unpackValue(frame));
+        return;
+      case FRAME.run:
+      case FRAME.append:
+      case FRAME.appended:
+      case FRAME.control:
+      case FRAME.bulk:
+        this.#shardOf(frame.to)?.enqueue(frame);
+    }
+  }
+
+  #shardOf(shard: ShardId): LinkedShard | null {
+    return shard === this.frontLinks.self ? this.#front : (this.#lanes.get(shard)?.linked ?? null);
+  }
+
+  /** Changes the directory after the frames that came before the change. */
+  #inOrder(change: () => void): void {
+    this.#deliver();
+    change();
+    this.#lookAtAvailability();
+  }
+
+  #deliver(): void {
+    for (const shard of this.#shards()) shard.deliver((node, why) => this.#channel.reset(node, why));
+  }
+
+  #onShard(shard: ShardId, address: ShardAddress | null): void {
+    for (const linked of this.#shards()) linked.setPeer(shard, address);
+  }
+
+  #lookAtAvailability(): void {
+    const { platform, log, handOver } = this.#parts;
+    const front = this.#front;
+    if (front === null || !this.#availability.look(this.#directory, this.plan, platform.clock.monotonicMs())) return;
+    const { reason } = this.#availability;
+    front.turns.run(() => front.parts.engine.setUnavailable(reason));
+    if (handOver.shard > 0 || this.#isStopping) return;
+    if (reason === null) log.info('cluster.available', 'this node reaches the leaders of all lanes, and takes clients');
+    else log.warn('cluster.unavailable', 'this node disconnects its clients and refuses new ones', { why: reason });
+  }
+
+  /** The question is from the main thread of an authenticated node, and `answerOf` refuses one that it does not know. */
+  async #answer({ node, from, to, incarnation, extra }: Frame, question: unknown): Promise<void> {
+    const shard = this.#shardOf(to);
+    const isHere = shard?.links.incarnation === incarnation;
+    const answer = isHere
+      ? await answerAsShard(shard.parts, shard.turns, question as ShardQuestion).catch((error) => ({ fault: String(error) }))
+      : null;
+    this.#channel.send(node, { thread: MAIN_THREAD, kind: FRAME.answer, from: 0, to: 0, incarnation: from, extra }, [packValue(answer)]);
+  }
+
+  #ownState(): Omit<ThreadState, 'clockUs'> {
+    const { settings, peers } = this.#parts.handOver;
+    return {
+      incarnation: this.frontLinks.incarnation,
+      threads: peers.length,
+      isStopping: this.#isStopping,
+      takesClients: settings.roles.includes('broker') && this.#availability.reason === null && !this.#isStopping,
+      addresses: this.#front?.parts.kafkaNode.addresses() ?? [],
+      lanes: Array.from(this.#lanes, ([lane, shard]) => this.#announcementOf(lane, shard)),
+    };
+  }
+
+  #announcementOf(lane: number, { linked, state }: LaneShard): LaneAnnouncement {
+    const lead = this.#copies.replicaOf(lane)?.lead;
+    const nodes = (isMeant: (copy: CopyStatus) => boolean): NodeId[] =>
+      lead?.followers.copies.filter(isMeant).map(({ node }) => node) ?? [];
+    return {
+      lane,
+      term: lead?.term ?? 0,
+      incarnation: linked.links.incarnation,
+      isClosing: state === 'closing',
+      voters: nodes(({ isVoter }) => isVoter),
+      learners: nodes(({ isVoter }) => !isVoter),
+      inSync: nodes((copy) => copy.state === 'in-sync'),
+    };
+  }
+
+  /** @returns whether the state of this thread had changed. */
+  #maybeAnnounce(): boolean {
+    const state = JSON.stringify(this.#ownState());
+    if (state === this.#announced) return false;
+    this.#announced = state;
+    this.#directory.announce();
+    this.#report();
+    return true;
+  }
+
+  #report(): void {
+    const reports: LaneReport[] = [];
+    for (const [lane, { lead, copy }] of this.#copies.replicas()) {
+      if (lead === null) continue;
+      const bytes = copy.list().reduce((sum, listing) => sum + listing.bytes, 0);
+      const isServing = this.#lanes.get(lane)?.state === 'serving';
+      reports.push({ lane, leader: this.plan.self, term: lead.term, isServing, bytes, copies: lead.followers.copies });
+    }
+    if (reports.length === 0) return;
+    const body = [packValue(reports)];
+    for (const node of this.#channel.nodes)
+      this.#channel.send(node, { thread: MAIN_THREAD, kind: FRAME.report, from: 0, to: 0, incarnation: 0, extra: 0 }, body);
+  }
+}

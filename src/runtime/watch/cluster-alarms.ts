@@ -1,0 +1,88 @@
+import type { NodeId } from '../../raft/messages.js';
+import type { ClusterView } from '../cluster/ports.js';
+import { type LaneHealth, laneHealth } from '../formation/lane-health.js';
+import type { ClusterPlan } from '../formation/ports.js';
+import type { AlarmName } from './alarm-kinds.js';
+import type { Alarms } from './alarms.js';
+import { nameOfNode, otherNodes } from './node-calls.js';
+
+/** An election or a hand-over takes a few seconds. Nothing shorter than this raises an alarm, however low `alarms.hold` is. */
+export const CLUSTER_HOLD_MS_MIN = 8000;
+/** Lanes that a message names. */
+const NAMED_MAX = 16;
+
+/** Raises the alarms about lanes and nodes, as this node sees them. One alarm covers all lanes, because a lost node affects most of them. */
+export class ClusterAlarms {
+  readonly #alarms: Alarms;
+  readonly #cluster: ClusterView;
+  /** The time since which each lane has been without a leader, or short of copies. */
+  #leaderless = new Map<number, number>();
+  #short = new Map<number, number>();
+  /** The same for the nodes without a link. */
+  #unlinked = new Map<NodeId, number>();
+  /** The subjects that may have an alarm. A node that has left the cluster stays here until its alarm is resolved. */
+  readonly #subjects = new Map<NodeId, string>();
+
+  constructor(alarms: Alarms, cluster: ClusterView) {
+    this.#alarms = alarms;
+    this.#cluster = cluster;
+  }
+
+  /** Call once a second, with the time since the epoch. */
+  look(nowMs: number): void {
+    const { plan } = this.#cluster;
+    const health = plan === null ? [] : laneHealth(plan, (lane) => this.#cluster.reportOf(lane));
+    const lanesWith = (wanted: LaneHealth['verdict']): number[] =>
+      health.filter(({ verdict }) => verdict === wanted).map(({ lane }) => lane);
+    this.#leaderless = renewed(this.#leaderless, lanesWith('no-leader'), nowMs);
+    this.#short = renewed(this.#short, lanesWith('under-replicated'), nowMs);
+    this.#judge('lane-no-leader', '', this.#leaderless, (lanes) => `${lanesText(lanes)} no leader that this node can reach`, nowMs);
+    const shortText = (lanes: readonly number[]): string =>
+      `${lanesText(lanes)} too few copies in sync${plan === null ? '' : causesText(plan, health, lanes)}`;
+    this.#judge('lane-under-replicated', '', this.#short, shortText, nowMs);
+    this.#lookAtNodes(plan, nowMs);
+  }
+
+  #lookAtNodes(plan: ClusterPlan | null, nowMs: number): void {
+    const unlinked = (plan === null ? [] : otherNodes(plan)).filter(({ id }) => !this.#cluster.isLinked(id));
+    for (const { id, name } of unlinked) if (!this.#subjects.has(id)) this.#subjects.set(id, `node ${name}`);
+    this.#unlinked = renewed(
+      this.#unlinked,
+      unlinked.map(({ id }) => id),
+      nowMs,
+    );
+    for (const [id, subject] of this.#subjects) {
+      const since = new Map([...this.#unlinked].filter(([node]) => node === id));
+      this.#judge('node-unreachable', subject, since, () => `${subject} does not answer`, nowMs);
+      const isActive = this.#alarms.active.some((alarm) => alarm.name === 'node-unreachable' && alarm.subject === subject);
+      if (since.size === 0 && !isActive) this.#subjects.delete(id);
+    }
+  }
+
+  /** Each lane or node is timed by itself, so that elections in one lane after another do not add up to an alarm. */
+  #judge(name: AlarmName, subject: string, since: ReadonlyMap<number, number>, message: (keys: number[]) => string, nowMs: number): void {
+    const lasting = [...since].filter(([, sinceMs]) => nowMs - sinceMs >= CLUSTER_HOLD_MS_MIN);
+    const state = lasting.length > 0 ? 'bad' : since.size > 0 ? 'between' : 'good';
+    const firstMs = Math.min(nowMs, ...lasting.map(([, sinceMs]) => sinceMs));
+    this.#alarms.look(name, subject, state, () => message(lasting.map(([key]) => key)), nowMs, firstMs);
+  }
+}
+
+function renewed(since: ReadonlyMap<number, number>, keys: readonly number[], nowMs: number): Map<number, number> {
+  return new Map(keys.map((key) => [key, since.get(key) ?? nowMs]));
+}
+
+/** Begins a sentence: `lane 3 has`, or `lanes 0, 3 have`. */
+function lanesText(lanes: readonly number[]): string {
+  if (lanes.length === 1) return `lane ${lanes[0]} has`;
+  const more = lanes.length > NAMED_MAX ? ` and ${lanes.length - NAMED_MAX} more` : '';
+  return `lanes ${lanes.slice(0, NAMED_MAX).join(', ')}${more} have`;
+}
+
+function causesText(plan: ClusterPlan, health: readonly LaneHealth[], lanes: readonly number[]): string {
+  const causes = (['unreachable', 'behind', 'filling'] as const).flatMap((cause) => {
+    const nodes = [...new Set(lanes.flatMap((lane) => health[lane][cause]))].map((node) => nameOfNode(plan, node));
+    return nodes.length === 0 ? [] : [`${cause}: ${nodes.join(', ')}`];
+  });
+  return causes.length === 0 ? '' : ` (${causes.join('; ')})`;
+}

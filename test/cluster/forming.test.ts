@@ -1,0 +1,165 @@
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { CatalogueService } from '../../src/metadata/grpc/generated/robustmq/v1/catalogue.js';
+import { ClusterService } from '../../src/metadata/grpc/generated/robustmq/v1/cluster.js';
+import { NODE_ROLE } from '../../src/metadata/grpc/wire-words.js';
+import { NO_ID, openClient } from '../metadata/grpc/public-client.js';
+import { answerOf, failureOf } from '../metadata/grpc/raw-calls.js';
+import { eventually } from '../resilience/deadline.js';
+import { ctlAt, DEADLINE_MS, LocalNode, TOKEN } from './local-node.js';
+
+/* How real processes become one broker, and stop being one. Loads and faults are in faults/. */
+
+const OPTIONS = { timeout: 5 * DEADLINE_MS };
+const KEEPER = { clientId: 'keeper', clean: false, properties: { sessionExpiryInterval: 3600 } };
+
+/** Leaves a persistent session behind. */
+async function subscribeAndLeave(node: LocalNode): Promise<void> {
+  const client = await node.connect(KEEPER);
+  await client.subscribeAsync('kept/#', { qos: 1 });
+  await client.endAsync();
+}
+
+async function publish(node: LocalNode, payload: string, retain = false): Promise<void> {
+  const client = await node.connect();
+  await client.publishAsync(retain ? 'retained' : 'kept/1', payload, { qos: 1, retain });
+  await client.endAsync();
+}
+
+async function expectQueue(node: LocalNode, expected: readonly string[]): Promise<void> {
+  const received: string[] = [];
+  const client = await node.connect(KEEPER, (payload) => received.push(payload));
+  await eventually('the session has its messages', () => received.length >= expected.length, DEADLINE_MS);
+  assert.deepEqual(received, expected);
+  await client.endAsync();
+}
+
+test('forming: a broker with data grows to three nodes, shrinks to one, and loses nothing', OPTIONS, async (context) => {
+  // Two shards: the cluster gets two lanes, which the other nodes have to run on one thread.
+  const first = await LocalNode.start(context, 'n1', 'runtime.shards=2', 'node.zone=a');
+  const second = await LocalNode.start(context, 'n2', 'node.zone=b');
+  const third = await LocalNode.start(context, 'n3', 'metadata.token=', 'node.zone=c');
+  await subscribeAndLeave(first);
+  await publish(first, 'alone');
+  await publish(first, 'of the first', true);
+  await publish(second, 'of the second', true);
+  await subscribeAndLeave(second);
+  assert.match(await first.ctl('cluster', 'status'), /Mode +alone: this node has the only copy/);
+  await assert.rejects(first.ctl('cluster', 'groups'), /RMQ-1023 .*no replicated log groups/);
+
+  await assert.rejects(second.join(first), /RMQ-1034 .*this node has \d+ stored or retained messages? and persistent sessions/);
+  await assert.rejects(
+    second.ctl('cluster', 'join', first.grpcAddress, '--token', 'not-the-token-of-it', '--discard-messages'),
+    /RMQ-1032/,
+  );
+  assert.match(await second.ctl('mqtt', 'retained', 'show', 'retained'), /of the second/, 'a refused join changes nothing');
+  assert.deepEqual([first.format, second.format], [9, 9]);
+
+  assert.match(
+    await second.join(first, '--discard-messages'),
+    /joined cluster .* as node 2.*\nthis node is a member, and its copies are in sync/,
+  );
+  assert.ok(existsSync(join(second.dataPath, 'journal.set-aside-1/lane-0')));
+  await publish(second, 'two');
+  await third.join(second);
+  await publish(third, 'three');
+  assert.deepEqual([first.format, second.format, third.format], [10, 10, 10]);
+  assert.match(await third.ctl('mqtt', 'retained', 'show', 'retained'), /of the first/);
+  await eventually(
+    'all is healthy',
+    async () => /Lanes +2 of 2 healthy; copies of each: 3/.test(await third.ctl('cluster', 'status')),
+    DEADLINE_MS,
+  );
+  const { groups } = JSON.parse(await second.ctl('cluster', 'groups', '-o', 'json'));
+  assert.deepEqual([groups.length, groups[3].group, groups[3].lane, groups[3].copies.length], [16, 3, 1, 3]);
+  assert.doesNotMatch(await first.ctl('alarm', 'list'), /shard-restarted/, 'a change of the mode is no failure');
+
+  await assert.rejects(second.ctl('cluster', 'leave', 'n1'), /RMQ-1025/);
+  assert.match(await second.ctl('cluster', 'leave', 'n1', '--yes'), /node n1 \(1\) has left/);
+  await eventually('the removed node ends', () => !first.isRunning, DEADLINE_MS);
+  assert.match(first.output, /RMQ-1028/);
+  assert.match(await second.ctl('cluster', 'leave', 'n2', '--yes'), /has left|has stopped/);
+  await eventually('only one is left', async () => !/n2/.test(await third.ctl('cluster', 'status')), DEADLINE_MS);
+  await assert.rejects(third.ctl('cluster', 'leave', 'n3', '--yes'), /RMQ-1034/);
+  await third.stop();
+  assert.match(await ctlAt(third.dataPath, 'journal', 'verify'), /^OK/);
+  await third.start();
+  await expectQueue(third, ['alone', 'two', 'three']);
+});
+
+test('forming: a node with only the role broker and one with only the role journal are one broker', OPTIONS, async (context) => {
+  const journal = await LocalNode.start(context, 'store', 'roles=meta,journal');
+  const broker = await LocalNode.start(context, 'front', 'roles=broker');
+  assert.deepEqual([await journal.isReady(), await broker.isReady()], [false, false]);
+  assert.match(await broker.ctl('cluster', 'status'), /Mode +waiting: no node has the role journal/);
+  assert.deepEqual((await journal.status()).listeners, []);
+
+  await broker.join(journal);
+  await eventually('both are ready', async () => (await journal.isReady()) && (await broker.isReady()), DEADLINE_MS);
+  await subscribeAndLeave(broker);
+  await publish(broker, 'stored elsewhere');
+  assert.deepEqual(
+    readdirSync(broker.dataPath).filter((name) => name.startsWith('journal')),
+    [],
+  );
+  await journal.stop();
+  await eventually('without a leader of its lanes it is not ready', async () => !(await broker.isReady()), DEADLINE_MS);
+  await journal.start();
+
+  const other = await LocalNode.start(context, 'other', 'roles=broker');
+  await other.join(journal);
+  await broker.stop('SIGKILL');
+  assert.match(await other.ctl('cluster', 'leave', 'front', '--yes'), /has left/);
+  await expectQueue(other, ['stored elsewhere']);
+});
+
+test('forming: the survivor of two nodes begins anew with its copies, and a new node joins it', OPTIONS, async (context) => {
+  const [first, second] = [await LocalNode.start(context, 'n1'), await LocalNode.start(context, 'n2')];
+  await subscribeAndLeave(first);
+  await publish(first, 'before');
+  await second.join(first);
+  await eventually('both vote', async () => /Voters +2/.test(await second.ctl('cluster', 'status')), DEADLINE_MS);
+  await assert.rejects(second.ctl('cluster', 'begin-anew', '--yes'), /the cluster has a leader/);
+  await first.stop('SIGKILL');
+  await eventually('nobody leads', async () => /Leader +none/.test(await second.ctl('cluster', 'status')), DEADLINE_MS);
+  assert.match(await second.ctl('cluster', 'begin-anew', '--yes'), /only member of cluster .*\n.*missing/);
+  await publish(second, 'after');
+  assert.equal(second.format, 9);
+  assert.match(await second.ctl('cluster', 'status'), /Mode +alone/);
+
+  const third = await LocalNode.start(context, 'n3');
+  await third.join(second);
+  await expectQueue(third, ['before', 'after']);
+});
+
+test('forming: brokers stay separate while a node has an old version, and until an operator unites them', OPTIONS, async (context) => {
+  const [first, second] = [await LocalNode.start(context, 'n1'), await LocalNode.start(context, 'n2')];
+  const client = openClient(context, first.grpcAddress);
+  // It never connects, so it does not become a voter.
+  const old = { uuid: 'of-the-old-node', name: 'old', address: '', roles: [NODE_ROLE.toWire('meta')], version: '0.3.0' };
+  await answerOf(client, ClusterService.join, old, { token: TOKEN });
+  assert.match(await second.join(first), /cannot form one broker until these are upgraded: old/);
+  await publish(first, 'of the first', true);
+  await subscribeAndLeave(second);
+  await publish(second, 'of the second');
+  await assert.rejects(first.ctl('cluster', 'unite', 'n2', '--yes'), /RMQ-1034 .*must be upgraded first: old/);
+  await assert.rejects(first.ctl('cluster', 'leave', 'n2', '--yes'), /RMQ-1034 .*exist on no other node/);
+
+  await first.ctl('cluster', 'leave', 'old', '--yes');
+  await eventually('the level rises', async () => /Level +1;/.test(await first.ctl('cluster', 'status')), DEADLINE_MS);
+  const refused = await failureOf(client, ClusterService.join, { ...old, uuid: 'of-another' }, { token: TOKEN });
+  assert.match(refused.details, /feature level 1, and version 0\.3\.0 supports only level 0/);
+  const key = { key: { $case: 'setting', value: { scope: 0, key: 'formation.level' } } } as const;
+  const deletion = CatalogueService.delete.requestDeserialize(Buffer.alloc(0));
+  const guarded = await failureOf(client, CatalogueService.delete, { ...deletion, key, requestId: NO_ID }, { token: TOKEN });
+  assert.match(guarded.details, /written only by the nodes/);
+
+  await assert.rejects(second.ctl('cluster', 'unite', 'n2', '--yes'), /RMQ-1034 .*n1 has \d+ stored or retained message/);
+  assert.match(await second.ctl('cluster', 'status'), /Mode +alone: n1, n2 are separate brokers/);
+  assert.deepEqual([first.format, second.format], [9, 9]);
+  assert.match(await first.ctl('cluster', 'unite', 'n2', '--discard-messages', '--yes'), /this node is a member/);
+  assert.ok(existsSync(join(first.dataPath, 'journal.set-aside-1/lane-0')));
+  await expectQueue(first, ['of the second']);
+});

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { describeLanes } from '../../src/runtime/operators/answers/lane-answers.js';
+import { sharedBroker } from '../clients/shared-broker.js';
+import { copyOf, FakeClusterViews } from '../runtime/fake-cluster-view.js';
+import { accessFaults, NO_BROWSER, openDashboard } from './open-page.js';
+
+const SETTINGS = ['http.enabled=true', 'runtime.shards=3'];
+
+test('dashboard: the cluster page shows who leads, who is behind and what has too few copies', { skip: NO_BROWSER }, async (context) => {
+  const { page } = await openDashboard(context, await sharedBroker(...SETTINGS));
+  const views = new FakeClusterViews();
+  views.down.add(3);
+  views.change(0, { copies: [copyOf(1), copyOf(2, { state: 'behind', lagEntries: 1200 }), copyOf(3, { state: 'unreachable' })] });
+  views.change(1, { copies: [copyOf(1, { state: 'filling', copiedBytes: 2 ** 20, totalBytes: 2 ** 22 }), copyOf(2)] });
+  views.reports[2] = null;
+  await page.route(/\/cluster\/lanes/, (route) => route.fulfill({ json: describeLanes(views.viewOf(1)) }));
+  await page.getByRole('link', { name: 'Cluster', exact: true }).click();
+  const lanes = page.getByRole('table', { name: 'Lanes', exact: true }).locator('tbody tr');
+  await lanes.first().waitFor();
+  const rows = (await lanes.allInnerTexts()).map((text) => text.replace(/\s+/g, ' '));
+  assert.match(rows[0], /^2 No leader/);
+  assert.match(rows[1], /^0 Too few copies n1 n1: in sync n2: 1,200 entries behind n3: unreachable/);
+  assert.match(rows[2], /^1 Too few copies n2 n1: filling, 25 ?% n2: in sync n3: planned/);
+  assert.match(rows[3], /^3 Healthy n1/);
+  assert.match(
+    (await page.locator('.stats').allInnerTexts()).join().replace(/\s+/g, ' '),
+    /2 of 3 No link to n3 .* 1 of 4 .* 2 of 4 .* 1 3(\.0)? MiB left/,
+  );
+  assert.deepEqual(await accessFaults(page), []);
+  await page.setViewportSize({ width: 360, height: 700 });
+  await page.waitForFunction('document.documentElement.scrollWidth <= 360');
+});
+
+test('dashboard: lists name the node of each row, and the nodes that do not answer', { skip: NO_BROWSER }, async (context) => {
+  const { page } = await openDashboard(context, await sharedBroker(...SETTINGS));
+  const row = { key: 'away', clientId: 'away', tenant: 'default', shard: 1, node: 'n2', state: 'away', waiting: 0, behindMs: null };
+  const silence = { silent: [30_000, 30_001, 2], silentNames: ['node n3', 'node n3', 'lane 2'] };
+  await page.route(/\/mqtt\/sessions\?/, (route) => route.fulfill({ json: { items: [row], next: null, total: 1, ...silence } }));
+  await page.getByRole('link', { name: 'Sessions', exact: true }).click();
+  await page.getByText('This page is incomplete, because node n3, lane 2 do not answer.').waitFor();
+  assert.equal(await page.locator('td[data-label="Node"]').textContent(), 'n2');
+});

@@ -1,0 +1,92 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Fill } from '../../../src/journal/replication/fill.js';
+import { readPart } from '../../../src/journal/replication/fill-source.js';
+import { LaneCopy } from '../../../src/journal/replication/lane-copy.js';
+import { encodeLogMark, NO_MARK } from '../../../src/journal/replication/log-record.js';
+import { decodeOperation, encodeOperation, type Operation } from '../../../src/journal/replication/operation.js';
+import type { FillAnswer, FillRequest } from '../../../src/journal/replication/ports.js';
+import { openMemoryStore } from '../../../src/storage/memory-store.js';
+import { WireViolation } from '../../../src/wire/violation.js';
+import { applyTo, bytesOf, contentOf, lifeOfLane, storesOnDisk } from './stores.js';
+
+const LIFE = lifeOfLane(7);
+
+async function applyAll(copy: LaneCopy, operations: readonly Operation[]): Promise<LaneCopy> {
+  for (const operation of operations) await applyTo(copy, decodeOperation(encodeOperation(operation)));
+  return copy;
+}
+
+const WANTED = contentOf(await applyAll(new LaneCopy(openMemoryStore()), LIFE));
+
+test('operation: the encoded form is fixed, because Raft logs store it', () => {
+  const part = encodeOperation({
+    kind: 'table',
+    changes: [
+      { key: bytesOf('k'), value: bytesOf('v') },
+      { key: bytesOf('d'), value: null },
+    ],
+  });
+  const body = '01' + '04' + '0000000000000000' + '00000002' + '000000016b' + '01' + '0000000176' + '0000000164' + '00';
+  assert.match(Buffer.from(part).toString('hex'), new RegExp(`^524d5150[0-9a-f]{8}${body}$`));
+});
+
+test('operation: every part that is cut short is refused', () => {
+  for (const operation of LIFE.slice(0, 6).filter((_, at) => at !== 2)) {
+    const part = encodeOperation(operation);
+    for (let length = 0; length < part.length; length += 1) assert.throws(() => decodeOperation(part.subarray(0, length)), WireViolation);
+  }
+});
+
+test('lane copy: replaying the log from any earlier mark ends in the same content', async () => {
+  for (let reached = 0; reached <= LIFE.length; reached += 3)
+    for (let mark = 0; mark <= reached; mark += 2) {
+      const copy = await applyAll(new LaneCopy(openMemoryStore()), [...LIFE.slice(0, reached), ...LIFE.slice(mark)]);
+      assert.deepEqual(contentOf(copy), WANTED, `the store had ${reached} operations, and the mark said ${mark}`);
+    }
+});
+
+test('lane copy: the same holds for LMDB, across a restart', async (t) => {
+  const open = storesOnDisk(t);
+  const before = await applyAll(new LaneCopy(open()), LIFE.slice(0, 30));
+  await before.store.close();
+  assert.deepEqual(contentOf(await applyAll(new LaneCopy(open()), LIFE.slice(9))), WANTED);
+});
+
+/** Fills a copy while the source applies one more operation for each request, and then replays the log. @returns the bytes of all parts. */
+async function fillWhileChanging(target: LaneCopy, source: LaneCopy, from: number): Promise<number> {
+  let applied = from;
+  let partBytes = 0;
+  const ask = async (request: FillRequest): Promise<FillAnswer> => {
+    if (applied < LIFE.length) await applyAll(source, LIFE.slice(applied, ++applied));
+    if (request.kind !== 'manifest') {
+      const answer = readPart({ copy: source, partBytes: 300, onDamage: () => assert.fail('nothing is damaged') }, request);
+      partBytes += answer.kind === 'part' ? answer.part.length : 0;
+      return answer;
+    }
+    const segments = source.list().map(({ id, bytes, isSealed }) => [id, bytes, isSealed] as const);
+    return { kind: 'manifest', mark: encodeLogMark({ ...NO_MARK, index: applied }), commit: applied, segments };
+  };
+  const { mark } = await new Fill(target, { ask, apply: (operation) => applyTo(target, operation) }).run();
+  await applyAll(target, LIFE.slice(mark.index));
+  return partBytes;
+}
+
+test('fill: a copy of any age is brought up to a lane that changes meanwhile', async () => {
+  for (let from = 1; from <= LIFE.length; from += 2)
+    for (let had = 0; had < from; had += 5) {
+      const target = await applyAll(new LaneCopy(openMemoryStore()), LIFE.slice(0, had));
+      await fillWhileChanging(target, await applyAll(new LaneCopy(openMemoryStore()), LIFE.slice(0, from)), from);
+      assert.deepEqual(contentOf(target), WANTED, `the copy had ${had} operations, and the lane ${from}`);
+    }
+});
+
+test('fill: between LMDB stores, a copy that was away takes only what it lacks', async (t) => {
+  const source = await applyAll(new LaneCopy(storesOnDisk(t)()), LIFE);
+  const empty = new LaneCopy(storesOnDisk(t)());
+  const behind = await applyAll(new LaneCopy(storesOnDisk(t)()), LIFE.slice(0, -6));
+  const wholeBytes = await fillWhileChanging(empty, source, LIFE.length);
+  const lackingBytes = await fillWhileChanging(behind, source, LIFE.length);
+  assert.deepEqual([contentOf(empty), contentOf(behind)], [WANTED, WANTED]);
+  assert.ok(lackingBytes < wholeBytes / 3, `${lackingBytes} of ${wholeBytes} bytes`);
+});

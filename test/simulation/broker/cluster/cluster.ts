@@ -1,0 +1,274 @@
+import { BrokerError } from '../../../../src/base/errors.js';
+import { laneHealth } from '../../../../src/runtime/formation/lane-health.js';
+import { placeLanes, takesCopies } from '../../../../src/runtime/formation/placement.js';
+import type { ClusterPlan, NodeMode, PlanNode } from '../../../../src/runtime/formation/ports.js';
+import type { StreamCatalogue } from '../../../../src/runtime/operators/stream-catalogue.js';
+import type { History } from '../history.js';
+import type { Protocol } from '../machine/broker-process.js';
+import { StoredCatalogue } from '../machine/metadata.js';
+import type { Endpoint, Link } from '../machine/network.js';
+import { GROUPS, type Setup, type Step } from '../plan.js';
+import { Actor, type Scheduler } from '../scheduler.js';
+import { damageEntry, differenceOf } from './copies.js';
+import { ClusterNetwork } from './network.js';
+import { ClusterNode, type NodeSurroundings } from './node.js';
+
+const REFUSAL_MS = 1;
+const REPLICAS = 3;
+const ALL_ROLES: PlanNode['roles'] = ['broker', 'journal'];
+/** A fault that destroys a copy waits so long for the other copies to be whole. */
+const WHOLE_TRIES = 100;
+
+/** Several nodes that are one broker, and the faults that strike them. The catalogue's own Raft group is left out. */
+export class Cluster {
+  readonly network: ClusterNetwork;
+  /** Those that the catalogue has. */
+  nodes: ClusterNode[] = [];
+  readonly #actor: Actor;
+  readonly #setup: Setup;
+  readonly #history: History;
+  readonly #around: NodeSurroundings;
+  #planned: PlanNode[];
+  /** Moves the planned lead of every lane to a later one of its copies. */
+  #leadShift = 0;
+  #busyUntilMs = 0;
+  #idLast = 0;
+  /** When a copy was last destroyed. Reports tell of it a little later. */
+  #lossMs = Number.NEGATIVE_INFINITY;
+  #waitingLosses = 0;
+  #isDamaged = false;
+
+  constructor(scheduler: Scheduler, setup: Setup, history: History) {
+    const count = setup.beginsAlone === true ? 1 : (setup.nodes ?? 1);
+    this.network = new ClusterNetwork(scheduler);
+    this.#actor = new Actor(scheduler, 'cluster');
+    this.#setup = setup;
+    this.#history = history;
+    this.#around = {
+      scheduler,
+      setup,
+      history,
+      network: this.network,
+      catalogue: new StoredCatalogue(),
+      modeOf: (node) => this.#modeOf(node),
+      hearsCatalogue: (node) => this.nodes.length < 2 || this.nodes.some(({ id }) => id !== node && !this.network.isCut(node, id)),
+    };
+    this.#planned = Array.from({ length: count }, (_, at) => planNodeOf(at + 1, this.#rolesOf(at + 1), 'active'));
+    for (let at = 0; at < count; at += 1) this.#addNode();
+    this.#actor.every(200, () => this.#removeDeparted());
+  }
+
+  /** Every node serves, and every lane has its planned copies in sync and its planned leader. */
+  get isHealthy(): boolean {
+    if (this.#actor.nowMs < this.#busyUntilMs || this.#waitingLosses > 0) return false;
+    if (!this.nodes.every(({ isServing, state }) => isServing && state === 'active')) return false;
+    if (this.#planned.length === 1) return true;
+    return this.nodes.every(({ id, process: { shards } }) => {
+      const { cluster } = shards;
+      const health = laneHealth(this.#planOf(id), (lane) => cluster.reportOf(lane));
+      return (
+        cluster.hasAllLanes &&
+        this.nodes.every((other) => cluster.isLinked(other.id)) &&
+        health.every(({ verdict }) => verdict === 'healthy')
+      );
+    });
+  }
+
+  /** Connects a client to a random shard of a random broker. */
+  dial(protocol: Protocol, endpoint: Endpoint): Link {
+    const random = this.#actor.scheduler.randomFor(`the shard of ${endpoint.client.name}`);
+    const brokers = this.nodes.filter(({ roles, isGone }) => roles.includes('broker') && !isGone);
+    const { process } = brokers[random.below(brokers.length)];
+    const link = process.dial(protocol, random.below(process.threads.length), endpoint);
+    if (link !== null) return link;
+    const refusal = endpoint.client.after(REFUSAL_MS, () => endpoint.onClose());
+    return { send: () => {}, close: () => refusal.cancel() };
+  }
+
+  changeStreams(change: (streams: StreamCatalogue) => Promise<unknown>): Promise<unknown> {
+    const able = this.nodes.filter(({ id, isServing }) => isServing && this.#around.hearsCatalogue(id));
+    if (able.length === 0) return Promise.resolve();
+    return change(able[this.#actor.random.below(able.length)].process.shards.catalogue).catch((error: unknown) => {
+      if (!(error instanceof BrokerError)) this.#actor.fail(error);
+    });
+  }
+
+  /** @returns false for a step that is not a fault of the machines. */
+  take(step: Step): boolean {
+    const node = this.#nodeAt('node' in step ? step.node : 'shard' in step ? step.shard : this.#actor.random.below(12));
+    const { threads, phase } = node.process;
+    const others = this.nodes.filter((other) => other !== node);
+    if ('forMs' in step) this.#busyUntilMs = Math.max(this.#busyUntilMs, this.#actor.nowMs + step.forMs);
+    switch (step.kind) {
+      case 'pause-shard':
+        threads[step.shard % threads.length].actor.pause(step.forMs);
+        break;
+      case 'full-link':
+        threads[step.shard % threads.length].fillLinks(step.forMs);
+        break;
+      case 'kill-shard':
+        if (phase === 'serving' && node.process.shards.supervisor.areAllServing) threads[step.shard % threads.length].terminate();
+        break;
+      case 'kill-process':
+        for (const each of this.nodes) each.kill(false, 0);
+        break;
+      case 'full-disk':
+        this.#fillDisk(node, step);
+        break;
+      case 'kill-node':
+        node.shards = step.shards ?? node.shards;
+        node.kill(step.how === 'process', step.forMs);
+        break;
+      case 'restart-node':
+        node.restart(step.forMs);
+        break;
+      case 'pause-node':
+        node.pause(step.forMs);
+        break;
+      case 'cut':
+        for (const { id } of step.from === 'all' ? others : others.slice(0, 1)) this.#cut(node, id, step);
+        break;
+      case 'break-link':
+        if (others.length > 0) node.breakLink(others[step.other % others.length].id);
+        break;
+      case 'move-leads':
+        this.#leadShift += 1;
+        this.#replan();
+        break;
+      case 'resize':
+        this.#resize(node, step.how);
+        break;
+      case 'lose-copy':
+        this.#waitingLosses += 1;
+        this.#loseCopy(node, step.how, WHOLE_TRIES);
+        break;
+      default:
+        return false;
+    }
+    return true;
+  }
+
+  /** Waits until the copies of each lane are equal, and notes those that do not become so. */
+  async compareCopies(): Promise<void> {
+    if (this.#planned.length === 1) return;
+    for (const [lane, { replicas }] of this.#planOf(0).lanes.entries()) {
+      const look = (): string | null => {
+        const stray = this.nodes.find(({ id, lanes }) => lanes.has(`lane-${lane}`) !== replicas.includes(id));
+        if (stray !== undefined) return `n${stray.id} has a copy or lacks one, against the plan`;
+        const [first, ...rest] = this.nodes.flatMap(({ lanes }) => lanes.get(`lane-${lane}`) ?? []);
+        return rest.map((other) => differenceOf(first, other)).find((difference) => difference !== null) ?? null;
+      };
+      for (let tries = 0; tries < 50 && look() !== null; tries += 1) await this.#actor.sleep(130);
+      const difference = look();
+      if (difference !== null) this.#history.unequalCopies.push(`lane ${lane}: ${difference}`);
+    }
+  }
+
+  #nodeAt(number: number): ClusterNode {
+    const present = this.nodes.filter(({ isGone }) => !isGone);
+    return present[number % present.length];
+  }
+
+  /** In larger clusters, some nodes have one role only. */
+  #rolesOf(id: number): PlanNode['roles'] {
+    if (this.#setup.hasMixedRoles !== true || id < 3) return ALL_ROLES;
+    return id % 3 === 0 ? ['journal'] : id % 3 === 1 ? ['broker'] : ALL_ROLES;
+  }
+
+  #addNode(roles: PlanNode['roles'] = this.#rolesOf(this.#idLast + 1)): void {
+    this.#idLast += 1;
+    if (!this.#planned.some(({ id }) => id === this.#idLast)) this.#planned.push(planNodeOf(this.#idLast, roles, 'active'));
+    this.nodes.push(new ClusterNode(this.#around, this.#idLast, roles));
+  }
+
+  #modeOf(node: number): NodeMode {
+    return this.#planned.length === 1 ? { kind: 'alone' } : { kind: 'member', plan: this.#planOf(node) };
+  }
+
+  #planOf(self: number): ClusterPlan {
+    const lanes = placeLanes(this.#planned, this.#setup.lanes, REPLICAS).map(({ replicas, leader }) => ({
+      replicas,
+      leader: replicas.length < REPLICAS ? leader : replicas[(replicas.indexOf(leader) + this.#leadShift) % replicas.length],
+    }));
+    return { clusterId: 'simulated', self, groups: GROUPS, nodes: this.#planned, lanes, replicas: REPLICAS };
+  }
+
+  #replan(): void {
+    this.#planned = this.nodes.map(({ id, roles, state }) => planNodeOf(id, roles, state));
+    for (const node of this.nodes) node.onPlanChanged();
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, this.#actor.nowMs + 500);
+  }
+
+  #resize(node: ClusterNode, how: 'join' | 'leave'): void {
+    const staying = this.nodes.filter((other) => other !== node && other.state === 'active');
+    const mayLeave = staying.filter(takesCopies).length >= REPLICAS && staying.some(({ roles }) => roles.includes('broker'));
+    if (how === 'leave' && mayLeave) node.state = 'leaving';
+    else if (this.nodes.length < (this.#setup.nodes ?? 1) + 2) this.#addNode();
+    this.#replan();
+  }
+
+  /** A leaving node is removed when no lane has a copy on it. */
+  #removeDeparted(): void {
+    const leaving = this.nodes.find(({ state }) => state === 'leaving');
+    const view = this.nodes.find(({ state, isServing }) => state === 'active' && isServing)?.process.shards.cluster;
+    if (leaving === undefined || view?.plan?.nodes.find(({ id }) => id === leaving.id)?.state !== 'leaving') return;
+    if (!view.plan.lanes.every((_, lane) => view.reportOf(lane)?.copies.every(({ node }) => node !== leaving.id) === true)) return;
+    this.#actor.scheduler.trace?.(`n${leaving.id} is removed`);
+    this.#history.faults.push({ kind: 'resize', fromMs: this.#actor.nowMs, toMs: this.#actor.nowMs + 2000 });
+    this.nodes = this.nodes.filter((node) => node !== leaving);
+    leaving.isGone = true;
+    leaving.kill(true, 0);
+    this.#replan();
+  }
+
+  #cut(node: ClusterNode, other: number, { how, forMs }: Extract<Step, { kind: 'cut' }>): void {
+    this.network.cut(node.id, other, forMs, how === 'slow' ? how : 'cut');
+    if (how === 'reset') this.nodes.find(({ id }) => id === other)?.breakLink(node.id);
+  }
+
+  #fillDisk({ disk }: ClusterNode, { space, forMs }: Extract<Step, { kind: 'full-disk' }>): void {
+    if (disk.space !== 'free') return;
+    disk.space = space;
+    this.#actor.after(forMs, () => {
+      disk.space = 'free';
+    });
+  }
+
+  /** The promises hold while a lane loses one copy at a time, so this waits until every lane has three. */
+  #loseCopy(node: ClusterNode, how: Extract<Step, { kind: 'lose-copy' }>['how'], tries: number): void {
+    const view = node.process.shards.cluster;
+    const isWhole = (lane: number): boolean => {
+      const copies = view.reportOf(lane)?.copies ?? [];
+      return copies.length === REPLICAS && copies.every(({ isVoter, state }) => isVoter && state === 'in-sync');
+    };
+    const { nowMs, random } = this.#actor;
+    const isSteady = nowMs > this.#lossMs + 4000 && this.nodes.every(({ state }) => state === 'active') && node.isServing;
+    if (!isSteady || view.plan?.lanes.every((_, lane) => isWhole(lane)) !== true) {
+      if (tries > 0) this.#actor.after(50, () => this.#loseCopy(node, how, tries - 1));
+      else this.#waitingLosses -= 1;
+      return;
+    }
+    this.#waitingLosses -= 1;
+    if (this.#isDamaged) return;
+    this.#lossMs = nowMs;
+    this.#actor.scheduler.trace?.(`n${node.id} loses its copies: ${how}`);
+    this.#history.faults.push({ kind: 'lose-copy', fromMs: nowMs, toMs: how === 'bit' ? Number.POSITIVE_INFINITY : nowMs + 4000 });
+    node.kill(how !== 'machine', 0);
+    if (how === 'journal') node.lanes.clear();
+    else if (how === 'bit') {
+      // The damage may stay unnoticed, so no other copy is lost after it.
+      this.#isDamaged = true;
+      node.disk.isDamaged = true;
+      for (const content of node.lanes.values()) if (random.below(2) === 0) damageEntry(content, random);
+    } else {
+      node.isGone = true;
+      node.state = 'leaving';
+      this.#addNode(node.roles);
+      this.#replan();
+    }
+  }
+}
+
+function planNodeOf(id: number, roles: PlanNode['roles'], state: PlanNode['state']): PlanNode {
+  return { id, uuid: String(id), name: `n${id}`, roles, state, zone: '', linkAddress: `n${id}:1` };
+}

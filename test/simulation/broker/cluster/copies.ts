@@ -1,0 +1,44 @@
+import type { Random } from '../../../../src/base/random.js';
+import { checkEntry } from '../../../../src/journal/log/entry.js';
+import type { MemoryDisk, MemorySegment } from '../../../../src/storage/memory-disk.js';
+import type { SortedRows } from '../../../../src/storage/sorted-rows.js';
+
+/* The copies of a lane on the simulated disks. */
+
+/** Flips a bit in one stored entry. */
+export function damageEntry(disk: MemoryDisk, random: Random): void {
+  const entries = [...disk.segments.values()].flatMap(({ groups }) => [...groups.values()].flatMap(({ bytes }) => bytes));
+  if (entries.length === 0) return;
+  const entry = entries[random.below(entries.length)];
+  entry[random.below(entry.length)] ^= 0x10;
+}
+
+/** @returns how two copies of a lane differ; null if they are equal, apart from damage that nobody has read yet. */
+export function differenceOf(left: MemoryDisk, right: MemoryDisk): string | null {
+  const idsOf = ({ segments }: MemoryDisk): string =>
+    String([...segments.values()].flatMap(({ id, quarantined }) => (quarantined === null ? [id] : [])).sort((a, b) => a - b));
+  if (idsOf(left) !== idsOf(right)) return `segments ${idsOf(left)} and ${idsOf(right)}`;
+  if (!areRowsEqual(left.table, right.table)) return 'their tables';
+  for (const [id, segment] of left.segments) {
+    const other = right.segments.get(id);
+    if (segment.quarantined === null && other !== undefined && !areSegmentsEqual(segment, other)) return `segment ${id}`;
+  }
+  return null;
+}
+
+function areSegmentsEqual(left: MemorySegment, right: MemorySegment): boolean {
+  if (left.isSealed !== right.isSealed || left.groups.size !== right.groups.size || !areRowsEqual(left.footers, right.footers))
+    return false;
+  return [...left.groups].every(([group, { indexes, bytes }]) => {
+    const other = right.groups.get(group);
+    if (other === undefined || String(other.indexes) !== String(indexes)) return false;
+    const isDamaged = (at: number): boolean => [bytes[at], other.bytes[at]].some((entry) => checkEntry(entry, group, indexes[at]) !== null);
+    return bytes.every((entry, at) => Buffer.compare(entry, other.bytes[at]) === 0 || isDamaged(at));
+  });
+}
+
+function areRowsEqual({ rows: left }: SortedRows, { rows: right }: SortedRows): boolean {
+  const isSame = (at: number): boolean =>
+    Buffer.compare(left[at].key, right[at].key) === 0 && Buffer.compare(left[at].value, right[at].value) === 0;
+  return left.length === right.length && left.every((_, at) => isSame(at));
+}
