@@ -1,0 +1,110 @@
+import type { TestContext } from 'node:test';
+import { countOf, seededRandom } from '../../durability/run-options.js';
+import { pass } from '../../resilience/deadline.js';
+import { BrokerCluster } from './broker-cluster.js';
+import type { BrokerNode } from './broker-node.js';
+import { Load } from './load.js';
+
+/** After so many faults the history is judged, and the next one begins with a new cluster. The checkers' work grows with its square. */
+const FAULTS_PER_HISTORY = 6;
+/** Long enough for an election, and for the isolated node to be watched after its 2 s. */
+const CUT_MS = 4000;
+/** The MQTT clients of a paused node give up after so long. */
+const KEEP_ALIVE_MS = 2000;
+const SLOW_LINK = { delayMs: 40, jitterMs: 20, lossPercent: 3 } as const;
+
+/** A size of these tests: the variable's value, or else `full` with CLUSTER_FAULTS=full, or else `short`. */
+export function sizeOf(variable: string, short: number, full: number): number {
+  return countOf(variable, process.env.CLUSTER_FAULTS === 'full' ? full : short);
+}
+
+/** It ends with all nodes running and connected. @param turn counts the faults of this kind. */
+export type Fault = (load: Load, turn: number) => Promise<void>;
+
+/** Does each fault so many times, in a random order, to clusters of three nodes under load. */
+export async function inflict(
+  context: TestContext,
+  where: 'loopback' | 'network',
+  counts: readonly (readonly [Fault, number])[],
+): Promise<void> {
+  const random = seededRandom();
+  context.diagnostic(`DURABILITY_SEED=${random.seed}`);
+  const left = counts.flatMap(([fault, count]) => Array.from({ length: count }, (_, turn) => ({ fault, turn })));
+  while (left.length > 0) {
+    const faults = Array.from({ length: Math.min(FAULTS_PER_HISTORY, left.length) }, () => left.splice(random.below(left.length), 1)[0]);
+    context.diagnostic(faults.map(({ fault }) => fault.name).join(', '));
+    await BrokerCluster.use(where, async (cluster) => {
+      await cluster.startThree();
+      await Load.run(context, cluster, random.below(2 ** 30), async (load) => {
+        for (const { fault, turn } of faults) await load.disturb(() => fault(load, turn));
+      });
+    });
+  }
+}
+
+/** In every other turn the node is back at once, during the election. Otherwise the two others must serve without it. */
+export async function killLeader(load: Load, turn: number): Promise<void> {
+  const node = await anyLeader(load);
+  await load.machine.nextAcknowledgement();
+  await node.end('SIGKILL');
+  if (turn % 2 === 0) await load.progress();
+  await node.start();
+}
+
+export async function killAll({ cluster, machine }: Load): Promise<void> {
+  await machine.nextAcknowledgement();
+  await Promise.all(cluster.members.map((node) => node.end('SIGKILL')));
+  await Promise.all(cluster.members.map((node) => node.start()));
+}
+
+export async function pauseLeader(load: Load): Promise<void> {
+  const node = await anyLeader(load);
+  node.setPaused(true);
+  const pause = pass(sizeOf('CLUSTER_STOP_SECONDS', 4, 20) * 1000);
+  await pass(KEEP_ALIVE_MS);
+  load.machine.abandon(node);
+  await Promise.all([pause, load.progress(['publish'])]);
+  node.setPaused(false);
+}
+
+/** Each node is cut off in turn. */
+export function cutOff(load: Load, turn: number): Promise<void> {
+  const { members, network } = load.cluster;
+  const node = members[turn % members.length];
+  network.cut(node.number);
+  return whileIsolated(load, node);
+}
+
+/** In turn: a node hears no other, no other hears it, or it does not hear one other while the third hears both. */
+export async function cutOneWay(load: Load, turn: number): Promise<void> {
+  const { members, network } = load.cluster;
+  const node = await anyLeader(load);
+  const others = members.filter((other) => other !== node).map(({ number }) => number);
+  if (turn % 3 === 0) network.deafen(node.number, ...others);
+  else if (turn % 3 === 1) for (const other of others) network.deafen(other, node.number);
+  else network.deafen(node.number, others[load.random.below(others.length)]);
+  if (turn % 3 < 2) return await whileIsolated(load, node);
+  await Promise.all([pass(CUT_MS), load.progress()]);
+  network.heal();
+}
+
+export async function delayAndLose(load: Load): Promise<void> {
+  const { network } = load.cluster;
+  network.slow((await anyLeader(load)).number, SLOW_LINK.delayMs, SLOW_LINK.jitterMs, SLOW_LINK.lossPercent);
+  await Promise.all([pass(sizeOf('CLUSTER_SLOW_SECONDS', 5, 60) * 1000), load.progress()]);
+  network.heal();
+}
+
+/** The majority must go on serving. Then the network is healed. */
+async function whileIsolated(load: Load, node: BrokerNode): Promise<void> {
+  const fromMs = load.nowMs;
+  await Promise.all([pass(CUT_MS), load.progress()]);
+  load.isolations.push({ node: node.name, fromMs, toMs: load.nowMs });
+  load.cluster.network.heal();
+}
+
+async function anyLeader({ cluster, random }: Load): Promise<BrokerNode> {
+  await cluster.healthy();
+  const leaders = await cluster.leaders();
+  return leaders[random.below(leaders.length)];
+}

@@ -1,0 +1,54 @@
+import { resolve } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { seededRandom } from '../../durability/run-options.js';
+import { ROOT } from '../../source-files.js';
+import { BrokerCluster } from './broker-cluster.js';
+import { Load } from './load.js';
+
+/** A built checkout of the release to upgrade from. Without it, the rolling restart has this build on both sides. */
+const OLD_BUILD = resolve(process.env.CLUSTER_OLD_BUILD ?? ROOT);
+
+function seedOf(context: TestContext): number {
+  const random = seededRandom();
+  context.diagnostic(`DURABILITY_SEED=${random.seed}`);
+  return random.below(2 ** 30);
+}
+
+test('cluster faults: under load one node grows to three and to five, and shrinks to three without the first', (context) =>
+  BrokerCluster.use('loopback', async (cluster) => {
+    await cluster.add();
+    await Load.run(context, cluster, seedOf(context), async (load) => {
+      for (let round = 0; round < 2; round += 1)
+        await load.disturb(async () => {
+          await cluster.add();
+          await cluster.add();
+        });
+      await load.disturb(async () => {
+        for (const node of cluster.members.slice(0, 2)) await cluster.remove(node);
+      });
+    });
+  }));
+
+test('cluster faults: under load all nodes are upgraded one by one, and two lost disks are replaced by empty nodes', (context) =>
+  BrokerCluster.use('loopback', async (cluster) => {
+    await cluster.startThree(OLD_BUILD);
+    const [first, second, third] = cluster.members;
+    await Load.run(context, cluster, seedOf(context), async (load) => {
+      for (const node of [first, second, third])
+        await load.disturb(async () => {
+          await node.end('SIGTERM');
+          node.build = ROOT;
+          await node.start();
+        });
+      for (const node of [first, second])
+        await load.disturb(async () => {
+          await load.machine.nextAcknowledgement();
+          await node.end('SIGKILL');
+          node.loseDisk();
+          await cluster.beginRemoval(node);
+          await cluster.add();
+        });
+      // The last readers must find everything in the copies that were filled.
+      await load.disturb(() => cluster.remove(third));
+    });
+  }));
