@@ -1,0 +1,96 @@
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { z } from 'zod';
+import { claimPort } from '../../../src/transport/websocket/claim-port.js';
+import { NodeProcess } from '../journal/node-process.js';
+
+const CTL = fileURLToPath(new URL('../../../src/ctl.js', import.meta.url));
+const NAMES = ['n1', 'n2', 'n3'];
+const HEALTH_MS_MAX = 120_000;
+const HEALTH_LOOK_MS = 500;
+const LANES = z.object({ lanes: z.array(z.object({ state: z.string(), copiesInSync: z.int(), term: z.int().nullable() })) });
+
+/** Three nodes on this machine that are one broker. Nodes are numbered from 0. */
+export class LocalCluster {
+  readonly #folder = mkdtempSync(join(tmpdir(), 'robust-cluster-'));
+  readonly #running = new Map<number, NodeProcess>();
+  readonly #grpcPorts: readonly number[];
+  readonly #settings: readonly string[];
+
+  /** Runs a measurement with a healthy cluster, and removes the cluster afterwards. */
+  static async use<Result>(settings: readonly string[], run: (cluster: LocalCluster) => Promise<Result>): Promise<Result> {
+    const cluster = new LocalCluster(await Promise.all(NAMES.map(() => claimPort('127.0.0.1', 0))), settings);
+    try {
+      await Promise.all(NAMES.map((_, node) => cluster.start(node)));
+      await cluster.healthy();
+      return await run(cluster);
+    } finally {
+      await Promise.all(NAMES.map((_, node) => cluster.kill(node)));
+      rmSync(cluster.#folder, { recursive: true, force: true });
+    }
+  }
+
+  private constructor(grpcPorts: readonly number[], settings: readonly string[]) {
+    this.#grpcPorts = grpcPorts;
+    this.#settings = settings;
+  }
+
+  /** The MQTT port of a node that runs. */
+  portOf(node: number): number {
+    const running = this.#running.get(node);
+    if (running === undefined) throw new Error(`${NAMES[node]} is not running`);
+    return running.port;
+  }
+
+  async start(node: number): Promise<void> {
+    const peers = NAMES.map((name, at) => `${name}=127.0.0.1:${this.#grpcPorts[at]}`).join(',');
+    const own = [`node.id=${NAMES[node]}`, `grpc.port=${this.#grpcPorts[node]}`, `metadata.peers=${peers}`, 'cluster.port=0'];
+    this.#running.set(node, await NodeProcess.start(join(this.#folder, NAMES[node]), ...own, 'kafka.tcp.enabled=false', ...this.#settings));
+  }
+
+  async kill(node: number): Promise<void> {
+    const running = this.#running.get(node);
+    this.#running.delete(node);
+    await running?.end('SIGKILL');
+  }
+
+  /** Waits until each node sees every lane with three copies in sync and its planned leader. */
+  async healthy(): Promise<void> {
+    const deadlineMs = performance.now() + HEALTH_MS_MAX;
+    for (const name of NAMES)
+      for (let problem = await this.#problemOf(name); problem !== null; problem = await this.#problemOf(name)) {
+        if (performance.now() > deadlineMs) throw new Error(`the cluster does not become healthy: ${problem}`);
+        await sleep(HEALTH_LOOK_MS);
+      }
+  }
+
+  /** The sum of the terms of all lanes. Each election raises it. */
+  async terms(): Promise<number> {
+    return (await this.#lanesOf(NAMES[0])).reduce((sum, { term }) => sum + (term ?? 0), 0);
+  }
+
+  journalOf(node: number): string {
+    return join(this.#folder, NAMES[node], 'journal');
+  }
+
+  async #lanesOf(name: string): Promise<z.infer<typeof LANES>['lanes']> {
+    const words = [CTL, 'cluster', 'groups', '-o', 'json', '--data-path', join(this.#folder, name)];
+    return LANES.parse(JSON.parse((await promisify(execFile)(process.execPath, words)).stdout)).lanes;
+  }
+
+  async #problemOf(name: string): Promise<string | null> {
+    try {
+      const lanes = await this.#lanesOf(name);
+      return lanes.length > 0 && lanes.every(({ state, copiesInSync }) => state === 'healthy' && copiesInSync === NAMES.length)
+        ? null
+        : JSON.stringify(lanes);
+    } catch (error) {
+      return String(error);
+    }
+  }
+}
