@@ -145,7 +145,12 @@ export class ServerProcess {
 
   /** Something that nobody can recover from: end in order as far as that goes, and say so by the exit code. */
   #fail(error: unknown): void {
-    this.#log.fatal('server.failed', 'the server cannot continue', { error: new BrokerError('RMQ-1014', '', { cause: error }) });
+    // A node that was removed from its cluster has no bug to report, and every other node tells it so.
+    const isRefusal = error instanceof BrokerError && error.code === 'RMQ-1028';
+    if (isRefusal && this.#exitCode === EXIT.failure) return;
+    this.#log.fatal('server.failed', 'the server cannot continue', {
+      error: isRefusal ? error : new BrokerError('RMQ-1014', '', { cause: error }),
+    });
     this.#exitCode = EXIT.failure;
     this.#beginStop('failure');
   }

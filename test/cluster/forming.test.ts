@@ -80,6 +80,7 @@ test('forming: a broker with data grows to three nodes, shrinks to one, and lose
   assert.match(await second.ctl('cluster', 'leave', 'n1', '--yes'), /node n1 \(1\) has left/);
   await eventually('the removed node ends', () => !first.isRunning, DEADLINE_MS);
   assert.match(first.output, /RMQ-1028/);
+  assert.doesNotMatch(first.output, /report this as a bug/);
   assert.match(await second.ctl('cluster', 'leave', 'n2', '--yes'), /has left|has stopped/);
   await eventually('only one is left', async () => !/n2/.test(await third.ctl('cluster', 'status')), DEADLINE_MS);
   await assert.rejects(third.ctl('cluster', 'leave', 'n3', '--yes'), /RMQ-1034/);

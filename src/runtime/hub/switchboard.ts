@@ -64,12 +64,12 @@ export class Switchboard {
       onPacket: (packet, isOwned) => this.#distribute(node, packet, isOwned),
       onReadEnd: () => this.#flush(node),
       onClosed: (why, isViolation) => {
-        if (isViolation) this.#log.error('hub.violation', 'another node sent invalid data, and its link is closed', { node, why });
-        else this.#log.info('hub.unlinked', 'the link to another node is closed', { node, why });
+        if (isViolation) this.#log.error('hub.violation', 'another node sent invalid data, and its link is closed', { peer: node, why });
+        else this.#log.info('hub.unlinked', 'the link to another node is closed', { peer: node, why });
         this.#end(node);
       },
     });
-    this.#log.info('hub.linked', 'the link to another node is open', { node });
+    this.#log.info('hub.linked', 'the link to another node is open', { peer: node });
     this.#begin(node, link);
     link.setReading(!this.#isCongested);
     link.read(rest);

@@ -30,6 +30,10 @@ const PROGRESS_MS_MAX = 60_000;
 const WORK: readonly Step['kind'][] = ['publish', 'produce', 'transact', 'read-retained'];
 /** Each of these must be acknowledged for the load to count as making progress. */
 const SOURCES: readonly Message['source'][] = ['publish', 'record', 'transaction'];
+/** A QoS 2 delivery waits for two commits. With a smaller window, a subscriber cannot keep up with the load on a busy machine. */
+const RECEIVE_MAX_LEAST = 20;
+/** Every node that joins logs this about the journal that it had as a broker by itself. */
+const JOINED_EVENT = 'cluster.journal-set-aside';
 
 /** The MQTT and Kafka clients of the simulator, and kcat, at work on a real cluster. The simulator's checkers judge what they saw. */
 export class Load {
@@ -141,7 +145,8 @@ export class Load {
     this.#speed = INSPECTION_SPEED;
     await this.#crowd.inspect();
     for (const { name, complaints } of this.cluster.nodes)
-      for (const { event, msg } of complaints) history.complaints.push({ event, text: `${name}: ${msg}`, atMs: this.nowMs });
+      for (const { event, msg } of complaints)
+        if (event !== JOINED_EVENT) history.complaints.push({ event, text: `${name}: ${msg}`, atMs: this.nowMs });
     return [...judge(), ...checkMinority(history, this.isolations, this.machine.visits)];
   }
 
@@ -171,5 +176,10 @@ export class Load {
 function planWithTransactions(seed: number): Plan {
   const plan = drawPlan(seed, { faults: [], shards: null });
   const commits = plan.steps.filter((step) => step.kind === 'transact' && step.end === 'commit');
-  return commits.length >= 10 ? plan : planWithTransactions(seed + 1);
+  if (commits.length < 10) return planWithTransactions(seed + 1);
+  const widened = Object.entries(plan.profiles).map(([name, profile]) => [
+    name,
+    { ...profile, receiveMax: Math.max(profile.receiveMax, RECEIVE_MAX_LEAST) },
+  ]);
+  return { ...plan, profiles: Object.fromEntries(widened) };
 }

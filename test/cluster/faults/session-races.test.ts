@@ -17,6 +17,8 @@ const RETRY_MS = 100;
 /** A will that should not be published gets so long to show. */
 const QUIET_MS = 1000;
 const SERVER_UNAVAILABLE = 0x88;
+/** DISCONNECT does not allow 0x88. */
+const SERVER_SHUTTING_DOWN = 0x8b;
 const DURABLE: Partial<IConnectPacket> = { clean: false, properties: { sessionExpiryInterval: 3600 } };
 
 /** One connection that asks for a client id. It acknowledges no message, so the queue must stay whole. */
@@ -125,7 +127,9 @@ async function raceDuringCut(
       await race.insistAt(other);
     }),
   );
-  assert.equal((await publisher.hear('disconnect')).reasonCode, SERVER_UNAVAILABLE, 'the minority tells its clients why it ends them');
+  const { reasonCode, properties } = await publisher.hear('disconnect');
+  assert.equal(reasonCode, SERVER_SHUTTING_DOWN);
+  assert.match(properties?.reasonString ?? '', /cannot reach a majority/, 'the minority tells its clients why it ends them');
   assert.ok(
     !publisher.packets.some((packet) => packet.cmd === 'puback' && (packet.reasonCode ?? 0) < 0x80),
     'the minority acknowledges nothing',
