@@ -8,7 +8,8 @@ interface Write {
   readonly isAppend: boolean;
   /** An append that failed, or is behind one that did. */
   isRefused: boolean;
-  readonly startedMs: number;
+  /** Time in which this thread did not run is added to it. */
+  startedMs: number;
   readonly bytes: number;
   readonly done: StoreDone;
   isOver: boolean;
@@ -17,6 +18,8 @@ interface Write {
 
 /** How often overdue writes are looked for. */
 const WATCH_MS = 250;
+/** A look that comes so much later than the last shows that the thread was paused, as it is with a suspended virtual machine. */
+const PAUSE_MS_MIN = 1000;
 
 export interface WriteLineOptions {
   readonly deadlineMs: number;
@@ -45,6 +48,7 @@ export class WriteLine {
   readonly #options: WriteLineOptions;
   /** Runs while somebody writes. */
   #timer: NodeJS.Timeout | null = null;
+  #watchedMs = 0;
   #idle: (() => void)[] = [];
   #failure: StoreError | null = null;
   /** Told to one of them, so told to all behind it: one that was over before the reason was known is one of those. */
@@ -102,6 +106,7 @@ export class WriteLine {
     const entry: Write = { isAppend, isRefused, startedMs: performance.now(), bytes, done, isOver: false, error: null };
     this.#writes.push(entry);
     this.#isUsed = true;
+    if (this.#timer === null) this.#watchedMs = entry.startedMs;
     this.#timer ??= setInterval(() => this.#watch(), WATCH_MS).unref();
     const finish = (error: unknown): void => {
       if (error === null) {
@@ -165,6 +170,7 @@ export class WriteLine {
   }
 
   #watch(): void {
+    this.#discountPause();
     const oldest = this.#writes[0];
     const { deadlineMs, check } = this.#options;
     const isUsed = this.#isUsed;
@@ -180,6 +186,15 @@ export class WriteLine {
     if (oldest === undefined || performance.now() - oldest.startedMs < deadlineMs) return;
     this.#fail(new StoreError('too-slow', `a write was not flushed within ${deadlineMs} ms`));
     this.#answer();
+  }
+
+  /** The disk is not to blame while this thread cannot hear from it. */
+  #discountPause(): void {
+    const nowMs = performance.now();
+    const sinceMs = nowMs - this.#watchedMs;
+    this.#watchedMs = nowMs;
+    if (sinceMs < PAUSE_MS_MIN) return;
+    for (const write of this.#writes) write.startedMs = Math.min(nowMs, write.startedMs + sinceMs - WATCH_MS);
   }
 
   #rest(): void {

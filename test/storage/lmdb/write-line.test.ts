@@ -84,6 +84,14 @@ test('write line: a write that is not over within its deadline fails, and its la
   line.close();
 });
 
+test('write line: time in which the process was paused does not count towards the deadline', async () => {
+  const line = newLine(1000);
+  const answer = answerOf((done) => line.push(ROOM, () => new Promise((resolve) => setTimeout(resolve, 600)), done));
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1200);
+  assert.equal(await answer, null);
+  line.close();
+});
+
 test('write line: what throws at once is an error like any other', async () => {
   const line = newLine();
   const answer = await answerOf((done) =>
