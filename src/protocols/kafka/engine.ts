@@ -68,6 +68,7 @@ export class KafkaEngine implements ProtocolEngine {
   readonly #routes: Routes;
   /** Whoever has no Kafka clients has nothing of theirs to look after. */
   #isUsed = false;
+  #wasLeaving = false;
   readonly #reader = new KafkaReader(new Uint8Array(0), 0, 0);
   readonly #writer = new AnswerWriter(true);
   readonly #frameReader: FrameReader = {
@@ -116,6 +117,10 @@ export class KafkaEngine implements ProtocolEngine {
     this.#fetchRoom.onTick();
     if (this.#isUsed) this.#loginDeadlines.closeLate(this.#context.broker.clock.monotonicMs());
     this.#routes.onTick(this.#isUsed);
+    // A client that gets no errors asks for metadata only every few minutes, and may know no other broker. It asks when it reconnects.
+    const { isLeaving } = this.#context.node;
+    if (isLeaving && !this.#wasLeaving) for (const connection of this.#connections.values()) connection.close();
+    this.#wasLeaving = isLeaving;
   }
 
   beginDrain(): void {

@@ -140,6 +140,8 @@ export interface KafkaNode {
   readonly clusterId: string;
   /** The settings in force. They can change while the node runs, so read them for each request. */
   readonly settings: KafkaNodeSettings;
+  /** The node is being removed from its cluster. */
+  readonly isLeaving: boolean;
   /** The cluster as it is now. @param listener the tag of the one by which the client came: it can reach those of that name. */
   clusterFor(listener: number): KafkaCluster;
   /** The security protocol of a listener, as Kafka's `advertised.listeners` has it. */

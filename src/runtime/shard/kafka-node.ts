@@ -31,6 +31,11 @@ export class AdvertisedNode implements KafkaNode {
     return this.#catalogue.reader.get('cluster', {})?.id ?? '';
   }
 
+  get isLeaving(): boolean {
+    const plan = this.#directory?.plan;
+    return plan?.nodes.find(({ id }) => id === plan.self)?.state === 'leaving';
+  }
+
   get settings(): KafkaNodeSettings {
     const from = this.#settings();
     if (this.#converted?.from !== from) {
