@@ -43,6 +43,7 @@ export class BrokerNode {
   crash: string | null = null;
   /** The node is leaving the cluster, after which it stops by itself. */
   mayExit = false;
+  wasPaused = false;
   readonly #prefix: readonly string[];
   readonly #logPath: string;
   readonly #tail: string[] = [];
@@ -69,6 +70,10 @@ export class BrokerNode {
 
   get grpcAddress(): string {
     return `${this.host}:${this.ports.grpc}`;
+  }
+
+  get kafkaAddress(): string {
+    return `${this.host}:${this.ports.kafka}`;
   }
 
   get mqttUrl(): string {
@@ -117,6 +122,7 @@ export class BrokerNode {
     if (this.state !== (isPaused ? 'running' : 'paused')) throw new Error(this.crash ?? `${this.name} is ${this.state}`);
     this.#child?.kill(isPaused ? 'SIGSTOP' : 'SIGCONT');
     this.state = isPaused ? 'paused' : 'running';
+    this.wasPaused = true;
   }
 
   loseDisk(): void {

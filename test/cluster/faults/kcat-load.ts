@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { eventually } from '../../resilience/deadline.js';
+import type { BrokerNode } from './broker-node.js';
 
 export const KCAT_TOPIC: Readonly<{ name: string; partitions: number }> = { name: 'numbers', partitions: 6 };
 export const HAS_KCAT: boolean = spawnSync('kcat', ['-V']).status === 0;
@@ -15,6 +16,7 @@ const CONNECTION_NEWS = /Broker transport failure|All broker connections are dow
 
 /** A real Kafka client, librdkafka: an idempotent producer of numbered records, and a consumer group with two members. */
 export class KcatLoad {
+  readonly #nodes: readonly BrokerNode[];
   readonly #children: ChildProcessWithoutNullStreams[] = [];
   readonly #producer: ChildProcessWithoutNullStreams;
   readonly #timer: NodeJS.Timeout;
@@ -23,7 +25,9 @@ export class KcatLoad {
   readonly #places = new Map<number, { readonly partition: number; readonly offset: number }>();
   #sent = 0;
 
-  constructor(bootstrap: string) {
+  constructor(nodes: readonly BrokerNode[]) {
+    this.#nodes = nodes;
+    const bootstrap = nodes.map(({ kafkaAddress }) => kafkaAddress).join(',');
     const shared = ['-b', bootstrap, '-E', '-X', 'reconnect.backoff.max.ms=1000'];
     this.#producer = this.#spawn(...shared, '-P', '-t', KCAT_TOPIC.name, '-X', 'enable.idempotence=true');
     const group = ['auto.offset.reset=earliest', 'session.timeout.ms=10000', 'auto.commit.interval.ms=500'].flatMap((it) => ['-X', it]);
@@ -68,12 +72,18 @@ export class KcatLoad {
     this.#places.set(number, known);
   }
 
+  /** A paused process keeps its sockets open, so librdkafka gives up on it by a timeout. No other node may cause one. */
+  #isAboutConnection(line: string): boolean {
+    const isOfPausedNode = this.#nodes.some(({ wasPaused, kafkaAddress }) => wasPaused && line.includes(kafkaAddress));
+    return CONNECTION_NEWS.test(line) || (isOfPausedNode && line.startsWith('% ERROR: Local: Timed out'));
+  }
+
   #spawn(...words: readonly string[]): ChildProcessWithoutNullStreams {
     const child = spawn('kcat', words);
     this.#children.push(child);
     child.stdin.on('error', (error) => this.#errors.push(error.message));
     createInterface({ input: child.stderr }).on('line', (line) => {
-      if (/^% (?:ERROR|Delivery failed|FATAL)/.test(line) && !CONNECTION_NEWS.test(line)) this.#errors.push(line);
+      if (/^% (?:ERROR|Delivery failed|FATAL)/.test(line) && !this.#isAboutConnection(line)) this.#errors.push(line);
     });
     return child;
   }

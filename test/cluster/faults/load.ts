@@ -53,7 +53,7 @@ export class Load {
   static async run(context: TestContext, cluster: BrokerCluster, seed: number, scenario: (load: Load) => Promise<void>): Promise<void> {
     for (const stream of [ORDERS, KCAT_TOPIC]) await cluster.members[0].ask({ verb: 'stream-create', stream: STREAM_SCHEMA.parse(stream) });
     const load = new Load(cluster, seed);
-    const kcat = HAS_KCAT ? new KcatLoad(cluster.members.map(({ host, ports }) => `${host}:${ports.kafka}`).join(',')) : null;
+    const kcat = HAS_KCAT ? new KcatLoad(cluster.members) : null;
     const play = async (): Promise<void> => {
       await load.progress();
       await scenario(load);
@@ -121,7 +121,8 @@ export class Load {
       for (const step of steps) {
         await director.sleep(Math.max(0, step.atMs + offsetMs - director.nowMs));
         if (!this.#isWorking) return;
-        this.#crowd.take(step);
+        // A producer runs one transaction at a time, and would not work off the backlog of a long fault.
+        if (step.kind !== 'transact' || !this.#crowd.isInTransaction(step.client)) this.#crowd.take(step);
       }
     }
   }

@@ -68,6 +68,10 @@ export class Crowd {
     }
   }
 
+  isInTransaction(client: string): boolean {
+    return (this.#transactors.get(client)?.pending ?? null) !== null;
+  }
+
   /** Waits a while for every client to be connected and to have its answers. One that is stuck shows in `settle`. */
   async catchUp(): Promise<void> {
     const untilMs = this.#director.nowMs + QUIET_MS;
