@@ -84,6 +84,7 @@ class Planner {
         for (const action of this.#fault(this.#pick(faults))) {
           const faultMs = this.#add(atMs, spanMs * 1.5, action);
           if (action.kind === 'cut' && this.#hasKafka) this.#raceWithCut(faultMs);
+          if (action.kind === 'kill-process' && this.#hasKafka && setup.nodes !== undefined) this.#raceWithKill(faultMs, setup.flushMs);
           if (action.kind === 'change-stream') this.#raceWithChange(faultMs, allowed.includes('pause-shard'));
         }
     }
@@ -94,7 +95,8 @@ class Planner {
     const shards = this.#choices.shards ?? this.#pick([1, 1, 2]);
     const beginsAlone = this.#choices.faults.includes('resize') && this.#chance(0.15);
     if (beginsAlone)
-      for (let joined = 1; joined < nodes; joined += 1) this.#add(FAULTS_FROM_MS, 3000, { kind: 'resize', node: 0, how: 'join' });
+      for (let joined = 1; joined < nodes; joined += 1)
+        this.#add(FAULTS_FROM_MS, 3000, { kind: 'resize', node: 0, how: 'join', cuts: false });
     return { ...alone, shards, lanes: Math.max(shards, this.#pick([1, 2, 3, 3, 4])), nodes, beginsAlone, hasMixedRoles: this.#chance(0.3) };
   }
 
@@ -110,6 +112,15 @@ class Planner {
     for (let partition = 0; partition < ORDERS.partitions; partition += 1)
       this.#add(atMs + 300, 200, { kind: 'produce', client: 'producer-0', partition, topic: ORDER_TOPICS[0], qos: 1 });
     for (let count = 0; count < 4; count += 1) this.#add(atMs + 700, 700, { kind: 'read-offsets' });
+  }
+
+  /** Transactions follow each other in the same partitions, so the next coordinator repeats the marker of one while another is open. */
+  #raceWithKill(atMs: number, flushMs: number): void {
+    for (const client of ['transactor-0', 'transactor-1']) {
+      const fromMs = atMs - this.#between(12, 30) * (flushMs + 1);
+      for (const [at, end] of (['abort', 'commit', 'abort', 'commit'] as const).entries())
+        this.#add(fromMs + at, 0, { kind: 'transact', client, partitions: [0, 1], topic: ORDER_TOPICS[0], qos: 1, end });
+    }
   }
 
   #addClients(): void {
@@ -213,7 +224,7 @@ class Planner {
       case 'move-leads':
         return [{ kind }];
       case 'resize':
-        return [{ kind, node: shard, how: this.#pick(['join', 'leave'] as const) }];
+        return [{ kind, node: shard, how: this.#pick(['join', 'leave'] as const), cuts: this.#chance(0.25) }];
       case 'lose-copy':
         return [{ kind, node: shard, how: this.#pick(['machine', 'journal', 'bit'] as const) }];
       case 'change-stream': {

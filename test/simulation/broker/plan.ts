@@ -119,7 +119,8 @@ export type Action =
   /** The connection between two nodes ends, and they open another. */
   | { readonly kind: 'break-link'; readonly node: number; readonly other: number }
   | { readonly kind: 'move-leads' }
-  | { readonly kind: 'resize'; readonly node: number; readonly how: 'join' | 'leave' }
+  /** `cuts`: the next leader that has a learner is cut off from all nodes but that one. */
+  | { readonly kind: 'resize'; readonly node: number; readonly how: 'join' | 'leave'; readonly cuts: boolean }
   /** `machine`: an empty node replaces it. `journal`: it comes back without its lanes. `bit`: stored entries are damaged. */
   | { readonly kind: 'lose-copy'; readonly node: number; readonly how: 'machine' | 'journal' | 'bit' }
   /** Creates the stream, or gives it these filters and more partitions. Null keeps its filters. */

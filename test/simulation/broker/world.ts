@@ -2,15 +2,12 @@ import type { StreamCatalogue } from '../../../src/runtime/operators/stream-cata
 import { STREAM_SCHEMA } from '../../../src/settings/journal-schema.js';
 import { Crowd } from './clients/crowd.js';
 import type { Stage } from './clients/stage.js';
-import { Cluster } from './cluster/cluster.js';
+import { Cluster, FAIL_OVER_MS } from './cluster/cluster.js';
 import { History } from './history.js';
 import { Machine } from './machine/machine.js';
 import { ORDERS } from './machine/settings.js';
 import { describeStep, isFault, type Plan, type Step } from './plan.js';
 import { Actor, type Scheduler } from './scheduler.js';
-
-/** After a fault in a cluster, it may take so long until silence is noticed, a leader is elected and the leads are balanced again. */
-const FAIL_OVER_MS = 3500;
 
 /** A machine and its clients, which play one plan. */
 export class World implements Stage {

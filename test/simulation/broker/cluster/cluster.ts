@@ -13,11 +13,16 @@ import { damageEntry, differenceOf } from './copies.js';
 import { ClusterNetwork } from './network.js';
 import { ClusterNode, type NodeSurroundings } from './node.js';
 
+/** After a fault in a cluster, it may take so long until silence is noticed, a leader is elected and the leads are balanced again. */
+export const FAIL_OVER_MS = 3500;
 const REFUSAL_MS = 1;
 const REPLICAS = 3;
 const ALL_ROLES: PlanNode['roles'] = ['broker', 'journal'];
 /** A fault that destroys a copy waits so long for the other copies to be whole. */
 const WHOLE_TRIES = 100;
+/** A cut that waits for a learner looks for one so many times, and then lasts long enough for an election. */
+const LEARNER_TRIES = 50;
+const LEARNER_CUT_MS = 2500;
 
 /** Several nodes that are one broker, and the faults that strike them. The catalogue's own Raft group is left out. */
 export class Cluster {
@@ -137,6 +142,7 @@ export class Cluster {
         break;
       case 'resize':
         this.#resize(node, step.how);
+        if (step.cuts) this.#leaveLeaderWithLearner(LEARNER_TRIES);
         break;
       case 'lose-copy':
         this.#waitingLosses += 1;
@@ -205,6 +211,23 @@ export class Cluster {
     if (how === 'leave' && mayLeave) node.state = 'leaving';
     else if (this.nodes.length < (this.#setup.nodes ?? 1) + 2) this.#addNode();
     this.#replan();
+  }
+
+  /** Waits until a leader has a learner, and cuts that leader off from all other nodes. */
+  #leaveLeaderWithLearner(tries: number): void {
+    const { nowMs, scheduler } = this.#actor;
+    for (const { id: leader, process } of this.nodes.filter(({ isServing }) => isServing)) {
+      const { cluster } = process.shards;
+      const reports = (cluster.plan?.lanes ?? []).flatMap((_, lane) => cluster.reportOf(lane) ?? []);
+      const learner = reports.flatMap((report) => (report.leader === leader ? report.copies : [])).find(({ isVoter }) => !isVoter)?.node;
+      if (learner === undefined) continue;
+      scheduler.trace?.(`n${leader} reaches only its learner n${learner}`);
+      this.#history.faults.push({ kind: 'cut', fromMs: nowMs, toMs: nowMs + LEARNER_CUT_MS + FAIL_OVER_MS });
+      this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs + LEARNER_CUT_MS);
+      for (const { id } of this.nodes) if (id !== leader && id !== learner) this.network.cut(leader, id, LEARNER_CUT_MS, 'cut');
+      return;
+    }
+    if (tries > 0) this.#actor.after(10, () => this.#leaveLeaderWithLearner(tries - 1));
   }
 
   /** A leaving node is removed when no lane has a copy on it. */

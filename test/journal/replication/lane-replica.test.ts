@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SystemClock } from '../../../src/base/clock.js';
+import { SYSTEM_LOOP } from '../../../src/base/event-loop.js';
+import { SILENT_LOGGER } from '../../../src/base/logger.js';
+import { SeededRandom } from '../../../src/base/random.js';
+import { LaneReplica } from '../../../src/journal/replication/lane-replica.js';
+import { REPLICA_LIMITS } from '../../../src/journal/replication/limits.js';
+import { NO_MARK } from '../../../src/journal/replication/log-record.js';
+import { ReplicaLog } from '../../../src/journal/replication/replica-log.js';
+import { makeMessage } from '../../../src/raft/make-message.js';
+import type { Message } from '../../../src/raft/messages.js';
+import { MemoryDisk } from '../../../src/storage/memory-disk.js';
+import { openMemoryStore } from '../../../src/storage/memory-store.js';
+import { eventually } from '../../resilience/deadline.js';
+
+const [LEADER, SELF, CANDIDATE] = [1, 2, 3];
+
+/** The Raft log of a voter that has committed 10 entries. @param votesFrom what it had committed before it lost its log. */
+async function logOfVoter(votesFrom: number): Promise<MemoryDisk> {
+  const disk = new MemoryDisk();
+  const log = new ReplicaLog(openMemoryStore(disk), REPLICA_LIMITS);
+  log.votesFrom = votesFrom;
+  log.hardState = { term: 1, vote: 0, commit: 10 };
+  const configuration = { ...NO_MARK.configuration, voters: [LEADER, SELF, CANDIDATE] };
+  await new Promise<void>((resolve) => log.reset({ index: 10, term: 1, configuration }, resolve));
+  await log.close();
+  return disk;
+}
+
+/** A candidate with a longer log asks for a vote. The answer to a later append shows that the request has been dealt with. */
+async function grantsVote(logDisk: MemoryDisk): Promise<boolean> {
+  const sent: Message[] = [];
+  const replica = new LaneReplica(
+    {
+      self: SELF,
+      lane: 0,
+      network: { send: (_to, messages) => sent.push(...messages), tell: () => {}, isReachable: () => false, isStopping: () => false },
+      limits: REPLICA_LIMITS,
+      clock: new SystemClock(),
+      loop: SYSTEM_LOOP,
+      random: new SeededRandom(1),
+      log: SILENT_LOGGER,
+      placement: () => ({ replicas: [LEADER, SELF, CANDIDATE], leader: LEADER }),
+      pace: (_bytes, resume) => resume(),
+      serve: () => assert.fail('this copy does not lead'),
+      onFault: (error) => assert.fail(error),
+    },
+    openMemoryStore(),
+    openMemoryStore(logDisk),
+  );
+  const end = { to: SELF, term: 2, index: 15, logTerm: 1 };
+  replica.receive([makeMessage({ ...end, type: 'vote' }, CANDIDATE), makeMessage({ ...end, type: 'append', term: 3 }, LEADER)]);
+  await eventually('the copy answers the append', () => sent.some(({ type }) => type === 'append-response'));
+  await replica.close();
+  return sent.some(({ type, isReject }) => type === 'vote-response' && !isReject);
+}
+
+test('lane replica: a copy that has forgotten entries does not vote until it has committed them again', async () => {
+  assert.equal(await grantsVote(await logOfVoter(10)), true, 'it has caught up');
+  assert.equal(await grantsVote(await logOfVoter(20)), false, 'it may have acknowledged entries that the candidate lacks');
+  assert.equal(await grantsVote(new MemoryDisk()), false, 'it is empty');
+});
