@@ -1,19 +1,18 @@
-import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
-import { z } from 'zod';
+import { CLUSTER_LANES, type ClusterLanes } from '../../../src/admin/questions/cluster-lanes.js';
+import { askControl } from '../../../src/launcher/control-client.js';
 import { claimPort } from '../../../src/transport/websocket/claim-port.js';
 import { NodeProcess } from '../journal/node-process.js';
 
-const CTL = fileURLToPath(new URL('../../../src/ctl.js', import.meta.url));
 const NAMES = ['n1', 'n2', 'n3'];
 const HEALTH_MS_MAX = 120_000;
-const HEALTH_LOOK_MS = 500;
-const LANES = z.object({ lanes: z.array(z.object({ state: z.string(), copiesInSync: z.int(), term: z.int().nullable() })) });
+const HEALTH_LOOK_MS = 200;
+const ASK_MS_MAX = 30_000;
+
+type Lane = ClusterLanes['lanes'][number];
 
 /** Three nodes on this machine that are one broker. Nodes are numbered from 0. */
 export class LocalCluster {
@@ -60,13 +59,13 @@ export class LocalCluster {
   }
 
   /** Waits until each node sees every lane with three copies in sync and its planned leader. */
-  async healthy(): Promise<void> {
-    const deadlineMs = performance.now() + HEALTH_MS_MAX;
-    for (const name of NAMES)
-      for (let problem = await this.#problemOf(name); problem !== null; problem = await this.#problemOf(name)) {
-        if (performance.now() > deadlineMs) throw new Error(`the cluster does not become healthy: ${problem}`);
-        await sleep(HEALTH_LOOK_MS);
-      }
+  healthy(): Promise<void> {
+    return this.#until(({ state, copiesInSync }) => state === 'healthy' && copiesInSync === NAMES.length);
+  }
+
+  /** The leads may still have to be balanced. */
+  inSync(): Promise<void> {
+    return this.#until(({ copiesInSync }) => copiesInSync === NAMES.length);
   }
 
   /** The sum of the terms of all lanes. Each election raises it. */
@@ -78,17 +77,26 @@ export class LocalCluster {
     return join(this.#folder, NAMES[node], 'journal');
   }
 
-  async #lanesOf(name: string): Promise<z.infer<typeof LANES>['lanes']> {
-    const words = [CTL, 'cluster', 'groups', '-o', 'json', '--data-path', join(this.#folder, name)];
-    return LANES.parse(JSON.parse((await promisify(execFile)(process.execPath, words)).stdout)).lanes;
+  async #until(isGood: (lane: Lane) => boolean): Promise<void> {
+    const deadlineMs = performance.now() + HEALTH_MS_MAX;
+    for (const name of NAMES)
+      for (let problem = await this.#problemOf(name, isGood); problem !== null; problem = await this.#problemOf(name, isGood)) {
+        if (performance.now() > deadlineMs) throw new Error(`the cluster does not become healthy: ${problem}`);
+        await sleep(HEALTH_LOOK_MS);
+      }
   }
 
-  async #problemOf(name: string): Promise<string | null> {
+  /** Asks over the control socket, since starting robust-ctl would disturb the measurement. */
+  async #lanesOf(name: string): Promise<readonly Lane[]> {
+    const answer = await askControl(join(this.#folder, name), { verb: 'ask', question: CLUSTER_LANES.name, ask: {} }, ASK_MS_MAX);
+    if (answer === null) throw new Error(`${name} does not answer`);
+    return CLUSTER_LANES.answers.parse(answer.body).lanes;
+  }
+
+  async #problemOf(name: string, isGood: (lane: Lane) => boolean): Promise<string | null> {
     try {
       const lanes = await this.#lanesOf(name);
-      return lanes.length > 0 && lanes.every(({ state, copiesInSync }) => state === 'healthy' && copiesInSync === NAMES.length)
-        ? null
-        : JSON.stringify(lanes);
+      return lanes.length > 0 && lanes.every(isGood) ? null : JSON.stringify(lanes);
     } catch (error) {
       return String(error);
     }

@@ -8,7 +8,7 @@ import { LocalCluster } from './local-cluster.js';
 
 /*
   How fast a node that has lost its journal gets new copies, beside the speed of the disk, and how long publishes take meanwhile.
-  The time runs from the start of the empty node until all copies are in sync.
+  The time runs from the moment at which the empty node is ready until all copies are in sync.
 
     node dist/bench/macro/cluster/refill.js [MiB] [setting=value]...
 */
@@ -56,15 +56,14 @@ await LocalCluster.use(['cluster.copy_rate=0', ...words.filter((word) => word.in
   await cluster.healthy();
   const prober = await mqtt.connectAsync({ host: '127.0.0.1', port: cluster.portOf(0) });
   try {
+    await latencyDuring(prober, sleep(USUAL_MS)); // The disk is still busy with the bulk.
     const usualMs = await latencyDuring(prober, sleep(USUAL_MS));
     await cluster.kill(2);
     rmSync(cluster.journalOf(2), { recursive: true });
     await latencyDuring(prober, sleep(USUAL_MS)); // The other nodes take over its leads.
+    await cluster.start(2);
     const beganMs = performance.now();
-    const fillingMs = await latencyDuring(
-      prober,
-      cluster.start(2).then(() => cluster.healthy()),
-    );
+    const fillingMs = await latencyDuring(prober, cluster.inSync());
     const seconds = (performance.now() - beganMs) / 1000;
     const copied = diskBytes(cluster.journalOf(2)) / MIB;
     const disk = speedOfDisk(join(cluster.journalOf(2), '../probe'), mebibytes);
