@@ -1,29 +1,30 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CLUSTER_LANES, type ClusterLanes } from '../../../src/admin/questions/cluster-lanes.js';
-import { askControl } from '../../../src/launcher/control-client.js';
+import { z } from 'zod';
 import { claimPort } from '../../../src/transport/websocket/claim-port.js';
 import { NodeProcess } from '../journal/node-process.js';
 
 const NAMES = ['n1', 'n2', 'n3'];
 const HEALTH_MS_MAX = 120_000;
 const HEALTH_LOOK_MS = 200;
-const ASK_MS_MAX = 30_000;
+const LANES = z.object({ lanes: z.array(z.object({ state: z.string(), copiesInSync: z.int(), term: z.int().nullable() })) });
 
-type Lane = ClusterLanes['lanes'][number];
+type Lane = z.infer<typeof LANES>['lanes'][number];
 
 /** Three nodes on this machine that are one broker. Nodes are numbered from 0. */
 export class LocalCluster {
   readonly #folder = mkdtempSync(join(tmpdir(), 'robust-cluster-'));
   readonly #running = new Map<number, NodeProcess>();
   readonly #grpcPorts: readonly number[];
+  readonly #httpPorts: readonly number[];
   readonly #settings: readonly string[];
 
   /** Runs a measurement with a healthy cluster, and removes the cluster afterwards. */
   static async use<Result>(settings: readonly string[], run: (cluster: LocalCluster) => Promise<Result>): Promise<Result> {
-    const cluster = new LocalCluster(await Promise.all(NAMES.map(() => claimPort('127.0.0.1', 0))), settings);
+    const ports = await Promise.all([...NAMES, ...NAMES].map(() => claimPort('127.0.0.1', 0)));
+    const cluster = new LocalCluster(ports.slice(0, NAMES.length), ports.slice(NAMES.length), settings);
     try {
       await Promise.all(NAMES.map((_, node) => cluster.start(node)));
       await cluster.healthy();
@@ -34,8 +35,9 @@ export class LocalCluster {
     }
   }
 
-  private constructor(grpcPorts: readonly number[], settings: readonly string[]) {
+  private constructor(grpcPorts: readonly number[], httpPorts: readonly number[], settings: readonly string[]) {
     this.#grpcPorts = grpcPorts;
+    this.#httpPorts = httpPorts;
     this.#settings = settings;
   }
 
@@ -48,8 +50,9 @@ export class LocalCluster {
 
   async start(node: number): Promise<void> {
     const peers = NAMES.map((name, at) => `${name}=127.0.0.1:${this.#grpcPorts[at]}`).join(',');
-    const own = [`node.id=${NAMES[node]}`, `grpc.port=${this.#grpcPorts[node]}`, `metadata.peers=${peers}`, 'cluster.port=0'];
-    this.#running.set(node, await NodeProcess.start(join(this.#folder, NAMES[node]), ...own, 'kafka.tcp.enabled=false', ...this.#settings));
+    const own = [`node.id=${NAMES[node]}`, `grpc.port=${this.#grpcPorts[node]}`, `http.port=${this.#httpPorts[node]}`];
+    const shared = [`metadata.peers=${peers}`, 'cluster.port=0', 'kafka.tcp.enabled=false', ...this.#settings];
+    this.#running.set(node, await NodeProcess.start(join(this.#folder, NAMES[node]), ...own, ...shared));
   }
 
   async kill(node: number): Promise<void> {
@@ -86,11 +89,12 @@ export class LocalCluster {
       }
   }
 
-  /** Asks over the control socket, since starting robust-ctl would disturb the measurement. */
+  /** Asks the HTTP API, since starting robust-ctl would disturb the measurement. */
   async #lanesOf(name: string): Promise<readonly Lane[]> {
-    const answer = await askControl(join(this.#folder, name), { verb: 'ask', question: CLUSTER_LANES.name, ask: {} }, ASK_MS_MAX);
-    if (answer === null) throw new Error(`${name} does not answer`);
-    return CLUSTER_LANES.answers.parse(answer.body).lanes;
+    const token = readFileSync(join(this.#folder, name, 'secrets/http-token'), 'utf8').trim();
+    const url = `http://127.0.0.1:${this.#httpPorts[NAMES.indexOf(name)]}/api/v1/cluster/lanes`;
+    const response = await fetch(url, { headers: { authorization: `Bearer ${token}` } });
+    return LANES.parse(await response.json()).lanes;
   }
 
   async #problemOf(name: string, isGood: (lane: Lane) => boolean): Promise<string | null> {

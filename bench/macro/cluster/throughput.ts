@@ -20,11 +20,11 @@ const { values } = parseArgs({
     set: { type: 'string', multiple: true, default: [] },
   },
 });
-const common = { qos: 1, warmupMs: Number(values.warmup) * 1000, durationMs: Number(values.seconds) * 1000 } as const;
+const timing = { qos: 1, warmupMs: Number(values.warmup) * 1000, durationMs: Number(values.seconds) * 1000 } as const;
 const PLANS: ReadonlyMap<string, LoadPlan> = new Map([
-  ['fanin', planOfScenario('fanin', common)],
-  ['pairs', planOfScenario('p2p', common)],
-  ['fleet', planOfScenario('fanin', { ...common, publishers: 1000, window: 1 })],
+  ['fanin', planOfScenario('fanin', timing)],
+  ['pairs', planOfScenario('p2p', timing)],
+  ['fleet', planOfScenario('fanin', { ...timing, publishers: 1000, window: 1 })],
 ]);
 const names = values.loads.split(',');
 const plans = names.map((name) => {

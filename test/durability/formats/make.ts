@@ -26,6 +26,7 @@ const clusterSettings = async (): Promise<[grpcPort: number, settings: string[]]
 /** Lets a second node join and leave. */
 async function becomeMember(dataPath: string, grpcPort: number): Promise<void> {
   const guestPath = newDataPath();
+  // One shard: nothing of the guest is in the archive.
   const guest = await NodeProcess.startFrom(main, guestPath, 'runtime.shards=1', 'node.id=guest', ...(await clusterSettings())[1]);
   try {
     await ctlAt(guestPath, 'cluster', 'join', `127.0.0.1:${grpcPort}`, '--token', TOKEN);
