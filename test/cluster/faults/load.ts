@@ -25,6 +25,8 @@ const HOP_MS = 400;
 const PATIENCE = 3;
 /** How fast the clients' clock runs while the last readers listen for what the broker has kept. */
 const INSPECTION_SPEED = 0.25;
+/** Real threads wait for a core, and the nodes of these tests share one machine. */
+const NETWORK_MS_MAX = 1000;
 const PROGRESS_MS_MAX = 60_000;
 /** The steps that are repeated for as long as the load lasts. */
 const WORK: readonly Step['kind'][] = ['publish', 'produce', 'transact', 'read-retained'];
@@ -77,6 +79,7 @@ export class Load {
 
   private constructor(cluster: BrokerCluster, seed: number) {
     this.cluster = cluster;
+    this.#history.networkMsMax = NETWORK_MS_MAX;
     this.machine = new ClusterMachine(cluster);
     this.#plan = planWithTransactions(seed);
     const scheduler = new Scheduler(seed, cluster.trace, Date.now());

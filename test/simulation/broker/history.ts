@@ -103,8 +103,8 @@ export class History {
   readonly faults: (Span & { readonly kind: Fault })[] = [];
   /** The most shards that a process of the run had. */
   shardsMax = 0;
-  /** The number of nodes at the start; 1 for a broker by itself. */
-  nodes = 1;
+  /** Without a fault, a packet takes up to so long from a thread of one node to a thread of another; 0 for a broker by itself. */
+  networkMsMax = 0;
   /** Warnings and errors in the broker's log. */
   readonly complaints: { readonly event: string; readonly text: string; readonly atMs: number }[] = [];
   /** Those that were sent, in that order. */

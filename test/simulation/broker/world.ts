@@ -9,6 +9,8 @@ import { ORDERS } from './machine/settings.js';
 import { describeStep, isFault, type Plan, type Step } from './plan.js';
 import { Actor, type Scheduler } from './scheduler.js';
 
+const NETWORK_MS_MAX = 5;
+
 /** A machine and its clients, which play one plan. */
 export class World implements Stage {
   readonly scheduler: Scheduler;
@@ -20,7 +22,7 @@ export class World implements Stage {
 
   constructor(plan: Plan, scheduler: Scheduler) {
     this.scheduler = scheduler;
-    this.history.nodes = plan.setup.nodes ?? 1;
+    if (plan.setup.nodes !== undefined) this.history.networkMsMax = NETWORK_MS_MAX;
     this.machine = new (plan.setup.nodes === undefined ? Machine : Cluster)(scheduler, plan.setup, this.history);
     this.#plan = plan;
     this.#director = new Actor(scheduler, 'director');

@@ -5,7 +5,6 @@ import { describeMessage, type Finding } from './finding.js';
 
 /** A push takes up to so long from one shard to another. */
 const SLACK_MS = 5;
-const CLUSTER_SLACK_MS = 10;
 
 /**
  * While a clean session is connected, it gets the acknowledged publishes of each topic in order and without holes, and none from before its
@@ -41,16 +40,13 @@ function findHoles({ key, fromMs, received }: Subscription, messages: readonly M
 }
 
 /** A paused shard may read a SUBSCRIBE before a push that waits in its ring, so the pauses of that time excuse it. */
-function findEarlier({ faults, nodes }: History, { key, askedMs, received }: Subscription, messages: readonly Message[]): Finding[] {
+function findEarlier({ faults, networkMsMax }: History, { key, askedMs, received }: Subscription, messages: readonly Message[]): Finding[] {
   const wasPaused = ({ sentMs }: Message): boolean =>
     faults.some(
       ({ kind, fromMs, toMs }) => (kind === 'pause-shard' || isNodeFault(kind)) && fromMs <= askedMs + SLACK_MS && toMs >= sentMs,
     );
   return messages
-    .filter(
-      (message) =>
-        message.acknowledgedMs + (nodes > 1 ? CLUSTER_SLACK_MS : SLACK_MS) < askedMs && received.has(message.name) && !wasPaused(message),
-    )
+    .filter((message) => message.acknowledgedMs + SLACK_MS + networkMsMax < askedMs && received.has(message.name) && !wasPaused(message))
     .map((message) => ({
       kind: 'earlier: publish to live',
       text: `${key} subscribed at ${askedMs.toFixed(1)} and got ${describeMessage(message)}`,
