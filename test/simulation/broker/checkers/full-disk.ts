@@ -2,7 +2,8 @@ import type { History, Span } from '../history.js';
 import type { Fault } from '../plan.js';
 import { roomSeenMs } from './finding.js';
 
-const ENDS: readonly Fault[] = ['kill-shard', 'kill-process', 'restart', 'reshard', 'end-lead'];
+/** A broker by itself replaces its shards when a second node joins it. */
+const ENDS: readonly Fault[] = ['kill-shard', 'kill-process', 'restart', 'reshard', 'end-lead', 'resize'];
 
 /**
  * The one limit of the promises about sessions and wills. A full disk must not keep readers out, so CONNACK does not wait for it. What such a
