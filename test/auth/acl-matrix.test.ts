@@ -67,7 +67,7 @@ class Act implements Stage {
     this.#witness = await this.#listen('witness');
     this.#publisher = await mqtt.connectAsync(this.#url, this.#options('publisher'));
     this.#context.after(() => this.#publisher?.end(true));
-    for (const { client } of this.#listeners()) await client.subscribeAsync(`${this.prefix}/end`, { qos: 1 });
+    for (const { client } of this.#listeners()) await client.subscribeAsync([`${this.prefix}/end`, `${this.prefix}/passed`], { qos: 1 });
   }
 
   /** @returns the name and the filter of the rule, and what else it says. */
@@ -93,6 +93,10 @@ class Act implements Stage {
   async publish(topic: string, retain: boolean): Promise<void> {
     const publisher = this.#publisher ?? assert.fail('it is open');
     this.publishCode = await publisher.publishAsync(topic, 'message', { qos: this.qos, retain }).then(() => 0, codeOf);
+    if (this.qos > 0 || !retain) return;
+    // QoS 0 has no acknowledgement. A subscription that began while it was under way would get it both live and as a retained message.
+    await publisher.publishAsync(`${this.prefix}/passed`, '', { qos: 0 });
+    for (const listener of this.#listeners()) await arrival(listener, `${this.prefix}/passed`);
   }
 
   /** @returns what ends the connection without a word. */
