@@ -89,6 +89,8 @@ const SLOW = [
   'test/runtime/watch/listener-samples.test.ts',
   'test/simulation/broker/cluster/cluster.test.ts',
 ];
+/** Each of these runs up to five brokers under load for minutes. They come last, one at a time, with nothing beside them. */
+const ALONE = SLOW.filter((test) => test.startsWith('test/cluster/faults/'));
 /** A change to one of them may reach everything. */
 const FOUNDATIONS = ['package-lock.json', 'tsconfig.json', 'bin/build.js', 'bin/bundle.js'];
 /** Looks at the text of all files. */
@@ -118,9 +120,11 @@ function testsOfChange(tests, graph) {
 
 /**
   Tests share processes, first with those of their room: Node's start and the modules are most of what a short test costs. Those that start brokers take longest and come first.
-  @returns {{ name: string, files: string[] }[]} files in the order in which a process loads them.
+  @returns {{ name: string, files: string[], isAlone: boolean }[]} files in the order in which a process loads them.
 */
-function planJobs(tests, graph) {
+function planJobs(chosen, graph) {
+  const tests = chosen.filter((test) => !ALONE.includes(test));
+  const alone = chosen.filter((test) => ALONE.includes(test)).map((test) => [test]);
   const isWhole = (test) => graph.reachOf(test).has(BROKER);
   const isLong = (test) => Number(test.startsWith(LONGEST));
   const whole = share(
@@ -131,7 +135,8 @@ function planJobs(tests, graph) {
     tests.filter((test) => !isWhole(test)),
     SHARING_MAX,
   );
-  return [...whole, ...parts].map((files) => ({
+  return [...whole, ...parts, ...alone].map((files) => ({
+    isAlone: alone.includes(files),
     name: nameOfAll(files),
     files: files.length > 1 ? [...SHARED.filter((shared) => files.some((file) => graph.reachOf(file).has(shared))), ...files] : files,
   }));

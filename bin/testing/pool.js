@@ -26,7 +26,7 @@ const OUTPUT_CHARS_MAX = 4_000_000;
 const AUTHORITIES = 'NODE_EXTRA_CA_CERTS';
 
 /**
-  @param {readonly { files: string[] }[]} jobs in the order in which they start.
+  @param {readonly { files: string[], isAlone: boolean }[]} jobs in the order in which they start. Those that run alone come last.
   @param {{ flags: string[], environment: Record<string, string>, timeoutMs: number, onEnd: (job: object, end: { code: number, output: string, wallMs: number, cpuMs: number }) => void }} how
 */
 function runJobs(jobs, { flags, environment, timeoutMs, onEnd }) {
@@ -54,8 +54,9 @@ function runJobs(jobs, { flags, environment, timeoutMs, onEnd }) {
       });
       running.add(child);
     };
+    const mayBegin = (runningMax) => waiting.length > 0 && running.size < (waiting[0].isAlone ? 1 : runningMax);
     const fill = () => {
-      while (waiting.length > 0 && running.size < CORES) begin();
+      while (mayBegin(CORES)) begin();
       if (waiting.length + running.size > 0) return;
       clearInterval(timer);
       resolve();
@@ -64,7 +65,7 @@ function runJobs(jobs, { flags, environment, timeoutMs, onEnd }) {
       const now = processorTimes();
       const isIdle = now.idle - before.idle > IDLE_MIN * (now.all - before.all);
       before = now;
-      if (isIdle && waiting.length > 0 && running.size < RUNNING_MAX) begin();
+      if (isIdle && mayBegin(RUNNING_MAX)) begin();
     }, LOOK_MS);
     fill();
   });
