@@ -16,6 +16,7 @@ import type { BrokerCluster } from './broker-cluster.js';
 import { checkLogOrder, checkMinority, checkSessionOrder, type Isolation } from './cluster-checks.js';
 import { ClusterMachine } from './cluster-machine.js';
 import { HAS_KCAT, KCAT_TOPIC, KcatLoad } from './kcat-load.js';
+import { Pace } from './pace.js';
 
 /** The clients' clock follows the real one, but advances by at most so much at once, when this process has had to wait. */
 const STRIDE_MS_MAX = 20;
@@ -118,14 +119,14 @@ export class Load {
 
   async #work(): Promise<void> {
     const director = this.#director;
+    const pace = new Pace(this.#crowd, this.#history);
     const work = this.#plan.steps.filter(({ kind }) => WORK.includes(kind));
     for (let steps = this.#plan.steps; ; steps = work) {
       const offsetMs = director.nowMs - steps[0].atMs;
       for (const step of steps) {
         await director.sleep(Math.max(0, step.atMs + offsetMs - director.nowMs));
         if (!this.#isWorking) return;
-        // A producer runs one transaction at a time, and would not work off the backlog of a long fault.
-        if (step.kind !== 'transact' || !this.#crowd.isInTransaction(step.client)) this.#crowd.take(step);
+        if (!WORK.includes(step.kind) || pace.allows(step, director.nowMs)) this.#crowd.take(step);
       }
     }
   }

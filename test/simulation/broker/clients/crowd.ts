@@ -68,8 +68,9 @@ export class Crowd {
     }
   }
 
-  isInTransaction(client: string): boolean {
-    return (this.#transactors.get(client)?.pending ?? null) !== null;
+  isWaiting(name: string): boolean {
+    const client = this.#mqttClients.get(name) ?? this.#producers.get(name) ?? this.#transactors.get(name);
+    return (client?.pending ?? null) !== null;
   }
 
   /** Waits a while for every client to be connected and to have its answers. One that is stuck shows in `settle`. */
