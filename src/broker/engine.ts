@@ -147,7 +147,7 @@ export class BrokerEngine {
     serveMissed(context, parts.streams);
     this.#batches = serveBatches(context);
     this.#storage = new ClusterStorage(context.peers);
-    serveRoundTrips(context.peers);
+    serveRoundTrips(context);
     serveDelays(context);
     handlePublishes(context);
     handleCopies(context);

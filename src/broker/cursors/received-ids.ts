@@ -1,7 +1,8 @@
-import type { GroupLog } from '../../journal/ports.js';
+import type { GroupId, GroupLog } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { RequestKind } from '../peers/ports.js';
+import { afterHomeHasAnswered } from '../peers/round-trip.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 
 /*
@@ -66,18 +67,21 @@ export function releaseReceived(
   done: () => void,
 ): void {
   const { connection } = session;
-  // In a cluster the client may have gone on through another node, and a late repetition would release its next message.
-  const isWanted = (): boolean => session.connection === connection || !peers.isClustered;
   const known = durable.receivedGroups.get(packetId);
   durable.receivedGroups.delete(packetId);
   const groups = known === undefined ? journal.allGroups : [known];
   let open = groups.length;
-  const onReleased = (isReleased: true | null): void => {
-    if (isReleased === null) return;
-    open -= 1;
-    if (open === 0) done();
+  const release = (group: GroupId): void => {
+    const onReleased = (isReleased: true | null): void => {
+      // In a cluster the client may have gone on through another node, and a late repetition would release its next message.
+      if (isReleased === null)
+        afterHomeHasAnswered(peers, session.holding?.home, () => session.connection === connection && release(group));
+      else open -= 1;
+      if (open === 0) done();
+    };
+    peers.ask(RELEASE_RECEIVED, group, { session: durable.uid, packetId }, onReleased, () => !peers.isClustered);
   };
-  for (const group of groups) peers.ask(RELEASE_RECEIVED, group, { session: durable.uid, packetId }, onReleased, isWanted);
+  for (const group of groups) release(group);
 }
 
 export function serveReleases(context: ShardContext): void {

@@ -12,6 +12,7 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { findRepeated } from '../cursors/repeated-ids.js';
 import { throttleByJournal } from '../flow/throttle.js';
+import { afterHomeHasAnswered } from '../peers/round-trip.js';
 import { acknowledgeRepeated, stage } from '../publish/answer-run.js';
 import { APPENDED } from '../publish/appended.js';
 import { isHeld, openLine, releaseLine } from '../publish/held-runs.js';
@@ -79,14 +80,26 @@ function takeFrame(
   const kind = qos === 2 && uid === 0 ? DELAY_ONCE : DELAY;
   const ask = (): void => {
     const { peers } = context;
-    let wasSent = peers.isReachable(group);
-    const mayRepeat = (): boolean => {
-      const isSafe = kind === DELAY || !wasSent;
-      wasSent = true;
-      // In a cluster, a client whose connection is over may have sent the message again through another node long ago.
-      return isSafe && (connection.phase === 'connected' || !peers.isClustered);
+    const isRepeatable = kind === DELAY || !peers.isReachable(group);
+    const onRefusal = (refusal: Cause | null): void => {
+      if (refusal === null && isRepeatable && peers.isClustered && connection.phase === 'connected') askIfStillHeld();
+      else onAnswer(context, pending, refusal ?? CAUSE.notStored);
     };
-    peers.ask(kind, group, request, (refusal) => onAnswer(context, pending, refusal ?? CAUSE.notStored), mayRepeat);
+    peers.ask(kind, group, request, onRefusal, () => isRepeatable && !peers.isClustered);
+  };
+  const askIfStillHeld = (): void => {
+    let hasAnswer = false;
+    const maybeRelease = (): boolean => {
+      if (!hasAnswer) return false;
+      if (connection.phase === 'connected') ask();
+      else onAnswer(context, pending, CAUSE.notStored);
+      return true;
+    };
+    openLine(context, connection).push({ orderUs: Number.POSITIVE_INFINITY, maybeRelease });
+    afterHomeHasAnswered(context.peers, session.holding?.home, () => {
+      hasAnswer = true;
+      releaseLine(context, connection);
+    });
   };
   const mayBeStored = uid !== 0 && isRepeated;
   if (!mayBeStored && !isHeld(context, connection)) {

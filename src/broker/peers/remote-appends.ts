@@ -13,7 +13,7 @@ import { appendRun } from '../publish/log-publish.js';
 import { drop, finish } from '../publish/settle.js';
 import { tellAppended } from '../publish/tell-appended.js';
 import { NO_NUMBER } from '../tenants/tenants.js';
-import { afterRoundTrip } from './round-trip.js';
+import { afterHomeHasAnswered } from './round-trip.js';
 import type { AppendLink } from './run-ports.js';
 
 /** Sends runs to the log groups that other shards lead. They have a link of their own, because a request would be encoded. */
@@ -78,16 +78,12 @@ export class RemoteAppends implements AppendLink {
     for (const connection of publishers) this.#releaseIfStillHeld(connection);
   }
 
-  /**
-   * While this front was cut off, the client may have gone on through another node, and the old runs would come twice and out of order.
-   * So they wait for the session's home, which ends such a connection before it answers.
-   */
+  /** The runs of a client that has gone on through another node would come twice and out of order. */
   #releaseIfStillHeld(connection: Connection): void {
     const context = this.#context;
-    const home = connection.session?.holding?.home;
     let hasAnswer = false;
     openLine(context, connection).unshift({ orderUs: 0, maybeRelease: () => hasAnswer });
-    afterRoundTrip(context.peers, home === undefined ? [] : [home], () => {
+    afterHomeHasAnswered(context.peers, connection.session?.holding?.home, () => {
       hasAnswer = true;
       releaseLine(context, connection);
     });

@@ -1,11 +1,19 @@
 import { askAll } from '../../base/ask-all.js';
-import type { GroupId } from '../../journal/ports.js';
+import type { GroupId, GroupLog } from '../../journal/ports.js';
 import type { GroupRequests, RequestKind } from './ports.js';
 
 const ROUND_TRIP: RequestKind<null, true> = { name: 'round-trip', whenLeadEnds: 'ask-again' };
+/** A deposed leader does not answer this one. */
+const CONFIRMED_TRIP: RequestKind<null, true> = { name: 'confirmed-round-trip', whenLeadEnds: 'ask-again' };
 
-export function serveRoundTrips(peers: GroupRequests): void {
-  peers.serve(ROUND_TRIP, (_request, call) => call.answer(true));
+interface Host {
+  readonly peers: GroupRequests;
+  whenLeadConfirmed(log: GroupLog, done: () => void): void;
+}
+
+export function serveRoundTrips(host: Host): void {
+  host.peers.serve(ROUND_TRIP, (_request, call) => call.answer(true));
+  host.peers.serve(CONFIRMED_TRIP, (_request, call) => host.whenLeadConfirmed(call.log, () => call.answer(true)));
 }
 
 /**
@@ -14,4 +22,13 @@ export function serveRoundTrips(peers: GroupRequests): void {
  */
 export function afterRoundTrip(peers: GroupRequests, groups: readonly GroupId[], done: () => void): void {
   askAll(groups, (group, settle) => peers.ask(ROUND_TRIP, group, null, settle), done);
+}
+
+/**
+ * While this front was cut off or paused, a client may have gone on through another node, and its old requests must not be repeated. The
+ * home of its session ends such a connection before it answers, so `done` can tell by the connection.
+ */
+export function afterHomeHasAnswered(peers: GroupRequests, home: GroupId | undefined, done: () => void): void {
+  if (home === undefined) done();
+  else peers.ask(CONFIRMED_TRIP, home, null, () => done());
 }

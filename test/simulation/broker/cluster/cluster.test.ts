@@ -28,6 +28,25 @@ test('simulated cluster: five nodes with mixed roles keep every promise', async 
   assert.deepEqual((await play({ ...plan, steps, setup: { ...plan.setup, hasMixedRoles: true, beginsAlone: false } })).failures, []);
 });
 
+test('simulated cluster: a node that wakes from a pause does not publish what its clients have since sent through another', async () => {
+  const profile = { version: 5, isPersistent: true, latencyMs: 0.2, receiveMax: 1000, will: null } as const;
+  const writers = Array.from({ length: 18 }, (_, at) => `writer-${at}`);
+  const steps: Step[] = [
+    { kind: 'subscribe', client: 'witness', filter: 't/#', qos: 2, atMs: 500 },
+    ...writers.map((client): Step => ({ kind: 'connect', client, atMs: 500 })),
+    { kind: 'pause-node', node: 0, forMs: 5000, atMs: 1000 },
+    ...writers.map((client, at): Step => {
+      return { kind: 'publish', client, topic: `t/${at % 4}`, qos: 2, count: 1, manner: at % 3 === 0 ? 'plain' : 'delay', atMs: 1100 };
+    }),
+    ...writers.map((client): Step => ({ kind: 'hop', client, how: 'silent', awayMs: 0, atMs: 3200 })),
+  ];
+  const setup = { shards: 1, lanes: 3, flushMs: 1, segmentBytes: 2 ** 27, cacheBytes: 2 ** 20, nodes: 3 };
+  const profiles = Object.fromEntries(['witness', ...writers].map((name) => [name, profile]));
+  const { failures, history } = await play({ seed: 1, setup, profiles, steps });
+  assert.deepEqual(failures, []);
+  assert.equal(history.subscriptions[0].received.size, writers.length);
+});
+
 const MESSAGES = 200;
 const IDLE_MS = 4000;
 
