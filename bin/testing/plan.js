@@ -45,6 +45,7 @@ const SLOW = [
   'test/dashboard/behind-a-proxy.test.ts',
   'test/dashboard/by-keyboard.test.ts',
   'test/dashboard/clients.test.ts',
+  'test/dashboard/cluster.test.ts',
   'test/dashboard/every-page.test.ts',
   'test/dashboard/in-browser.test.ts',
   'test/dashboard/overview.test.ts',
