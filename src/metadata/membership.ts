@@ -122,7 +122,8 @@ function leaveStep(node: ResourceRecord<'node'>, status: RaftStatus, isVoter: bo
 function hasCaughtUp(node: NodeId, status: RaftStatus): boolean {
   if (node === status.id) return true;
   const member = status.members.find((it) => it.node === node);
-  return member?.isRecentlyActive === true && member.match + CAUGHT_UP_ENTRIES >= status.commit;
+  // A new member counts as active before it has answered, and a short log would make it seem to have caught up.
+  return member?.isRecentlyActive === true && member.match > 0 && member.match + CAUGHT_UP_ENTRIES >= status.commit;
 }
 
 /** What is gone with a node that leaves, in words; null: nothing. A separate broker has the only copy of its messages. */
