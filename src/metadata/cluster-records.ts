@@ -88,7 +88,7 @@ export function putProfile(reader: CatalogueReader, node: number, profile: Profi
   return put(profileKey(node), { cluster: clusterIdOf(reader), ...profile }, null);
 }
 
-/** What a node has stored, in words; empty if nothing. Null until it has answered the census of this revision. */
+/** Describes the data that a node has stored; empty if it has none. Null until the node has answered the census of this revision. */
 export function holdingsOf(reader: CatalogueReader, node: number, revision: number): string | null {
   const { census, text } = fieldsOf(reader, holdingsKey(node));
   return census === revision && typeof text === 'string' ? text : null;

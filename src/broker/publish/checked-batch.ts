@@ -74,7 +74,7 @@ export interface SequencedBatch {
   readonly baseSequence: number;
 }
 
-/** What the head of an unchecked batch says of its idempotent producer; null for any other bytes. */
+/** Reads the idempotent producer's fields from an unchecked batch header. Returns null for any other bytes. */
 export function sequenceOf(bytes: Uint8Array): SequencedBatch | null {
   const producerId = bytes.length < BATCH_HEAD_BYTES ? -1 : readI64(bytes, AT.producerId);
   return producerId < 0 ? null : { producerId, epoch: readI16(bytes, AT.producerEpoch), baseSequence: readI32(bytes, AT.baseSequence) };

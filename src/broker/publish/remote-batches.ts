@@ -2,7 +2,7 @@ import type { ShardContext } from '../context.js';
 import type { Call } from '../peers/ports.js';
 import type { BatchRequest, StoredBatch } from './ports.js';
 
-/** A batch that is ahead of its producer's sequence is judged again on so many ticks. */
+/** A batch that is ahead of its producer's sequence is checked again for this number of ticks. */
 const RETRIES_MAX = 5;
 const EARLY_BYTES_MAX = 16 * 2 ** 20;
 const EARLY_BATCHES_MAX = 1024;

@@ -82,7 +82,7 @@ export class LivePushes {
       this.#positions.set(group, position);
       if (position.isBehind) continue;
       position.mark(next, atMs);
-      // By a slow clock, a missed record would seem older than a subscription that should have it.
+      // If the leader's clock is behind, a missed record would seem older than a subscription that should receive it.
       if (peers.isClustered) position.skewMs = Math.max(0, nowMs - atMs);
     }
   }

@@ -18,7 +18,7 @@ interface FillProgress {
 
 /** What the leader of a lane knows of the copies, its own included. */
 export class Followers {
-  /** As of the last `look`. */
+  /** The status of each replica at the last call of `look`. */
   copies: readonly CopyStatus[] = [];
   /** The first entry that some copy still needs. */
   wantedFrom: LogIndex = 0;
@@ -47,7 +47,7 @@ export class Followers {
     this.#fills.set(node, { ...known, ...progress, askedMs: this.#host.clock.monotonicMs() });
   }
 
-  /** For how long the copy has been in sync without a break; -1 if it is not. */
+  /** Returns the milliseconds since the replica last came into sync, or -1 if it is not in sync. */
   inSyncMs(node: NodeId): number {
     const sinceMs = this.#inSyncSinceMs.get(node);
     return sinceMs === undefined ? -1 : this.#host.clock.monotonicMs() - sinceMs;

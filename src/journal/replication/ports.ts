@@ -33,7 +33,7 @@ export type FillAnswer =
   /** The node does not lead, or cannot read now. */
   | { readonly kind: 'refused' };
 
-/** What the copies of a lane tell each other beside Raft's messages. */
+/** The messages between the replicas of a lane that are not Raft messages. */
 export type ReplicaNote =
   /** The sender no longer leads, so its followers need not wait for it. */
   | { readonly kind: 'resigned' }

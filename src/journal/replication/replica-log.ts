@@ -35,7 +35,7 @@ const FLIGHTS_MAX = 4;
 interface Write {
   readonly hardState: HardState;
   readonly entries: readonly Entry[];
-  /** The log begins anew after this mark. */
+  /** Discards all entries. The next entry follows the index of this mark. */
   readonly reset: LogMark | null;
   /** False if nothing is written, and `done` only waits for the writes before it. */
   readonly isWritten: boolean;

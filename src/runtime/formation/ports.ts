@@ -21,7 +21,7 @@ export interface LanePlacement {
   readonly leader: NodeId;
 }
 
-/** What the catalogue says of a cluster that is one broker. It is plain data, and the same on every node except for `self`. */
+/** The nodes and replica placement of a cluster, derived from the catalogue. It is plain data, and the same on every node except for `self`. */
 export interface ClusterPlan {
   readonly clusterId: string;
   readonly self: NodeId;

@@ -38,7 +38,7 @@ export async function answerCluster(
   }
 }
 
-/** What the catalogue knows. On a node with shards, main adds its mode (formation/cluster-commands.ts). */
+/** The cluster status from the catalogue. On a node with shards, the main thread adds the node's mode (formation/cluster-commands.ts). */
 function healthOf({ reader, node }: NodeAccess): object {
   const { clusterId, nodeId } = node.identity;
   const union = unionOf(reader);

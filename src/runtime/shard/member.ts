@@ -120,7 +120,7 @@ export class Member implements ClusterDirectory {
     this.#channel.attach(this.#parts.platform.openHubPort(port));
   }
 
-  /** What listeners of events want from now on, also of the lanes that open later. */
+  /** Sets the events that are reported to listeners. Lanes that open later report them too. */
   listen(wants: EventWants): void {
     this.#wants = wants;
     for (const { parts, turns } of this.laneShards) turns.run(() => parts.engine.listen(wants));
