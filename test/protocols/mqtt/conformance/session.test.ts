@@ -212,6 +212,8 @@ prove(
 
     for (let i = waited; i < all; i += 1) await publisher.hear('puback');
     await publisher.publish(topics[0], 'not kept');
+    // PUBACK does not say that the sleeper's shard has seen the message, and a client that is back by then may get it live. SUBACK does.
+    await publisher.subscribe(stage.name('barrier'));
     await (await stage.keep('sleeper')).quiet();
   },
 );
