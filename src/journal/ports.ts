@@ -142,9 +142,10 @@ export interface PartitionLog {
   appendBatch(bytes: Uint8Array, from: number, to: number, recordCount: number, maxTimestampMs?: number): OpenBatch;
   /**
    * Committed batches from the one that contains `offset` on, whole, until `bytesMax` is passed (the first comes in any case) or `visit`
-   * returns false. The view is valid during the call of `visit`. @throws StoreError busy: ask again later.
+   * returns false. The view is valid during the call of `visit`, which also gets the sequence of the batch's base offset.
+   * @throws StoreError busy: ask again later.
    */
-  read(offset: Offset, bytesMax: number, visit: (batch: BatchView) => boolean): ReadStatus;
+  read(offset: Offset, bytesMax: number, visit: (batch: BatchView, baseSequence: Sequence) => boolean): ReadStatus;
   /** Brings what `read` would read into memory without blocking the thread. Never rejects. */
   prefetch(offset: Offset, bytesMax: number): Promise<void>;
   /** The first record with this timestamp or a later one; null if there is none. @throws StoreError busy. */

@@ -7,6 +7,8 @@ export interface StoredBatch {
   readonly outcome: Appended;
   /** Offset of the first record; -1 if nothing was stored. */
   readonly baseOffset: number;
+  /** The place of the first record in its log group. It is missing if nothing was stored, or if the batch was a repetition. */
+  readonly baseSequence?: number;
   /** The first offset of the partition, if the batch is stored. */
   readonly logStart?: number;
   /**

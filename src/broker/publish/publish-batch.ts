@@ -141,7 +141,8 @@ function append(context: ShardContext, request: BatchRequest, partition: Partiti
   receipt.users = 2; // The line of the commit, and this call.
   receipt.onOutcome = (outcome) => {
     if (isOrdinary) gateOf(context).leave(recordCount);
-    done(outcome === APPENDED.durable ? { outcome, baseOffset, logStart: partition.logStart } : { ...NOT_STORED, outcome });
+    if (outcome === APPENDED.durable) done({ outcome, baseOffset, baseSequence: batch.baseSequence, logStart: partition.logStart });
+    else done({ ...NOT_STORED, outcome });
   };
   if (time === 'now') {
     const awaitMore = (): (() => void) => {

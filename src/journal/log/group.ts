@@ -23,7 +23,6 @@ import type {
   StreamId,
 } from '../ports.js';
 import { StateTables } from '../state/state-tables.js';
-import type { BatchRows } from './batch-rows.js';
 import { ENTRY_HEAD_BYTES, forEachBlock } from './entry.js';
 import type { InflatedBatches } from './inflated-batches.js';
 import { HOUSEKEEPING_TABLES, LEAD_TABLE } from './own-tables.js';
@@ -216,10 +215,6 @@ export class Group implements GroupLog, RecordsOwner {
     this.records.add(batch);
   }
 
-  newRows(segment: SegmentId): BatchRows {
-    return this.records.newRows(segment);
-  }
-
   /** The time by which a batch is found, and expires. A producer may say none (-1), or nanoseconds. */
   rowTimeOf(maxTimestamp: number): number {
     return maxTimestamp < 0 ? this.#host.clock.nowMs() : Math.min(maxTimestamp, TIME_MS_MAX);
@@ -292,12 +287,15 @@ export class Group implements GroupLog, RecordsOwner {
 
   /** @param from the end of a batch before it. @returns where the batch is in the entry, and its length in `foundLength`; -1 if it is not there. */
   findBatch(bytes: Uint8Array, key: PartitionKey, baseOffset: number, from: number = ENTRY_HEAD_BYTES): number {
-    const finder = this.#finder;
-    return finder.findBatch(bytes, from, key, baseOffset) ? finder.at : -1;
+    return this.#finder.findBatch(bytes, from, key, baseOffset) ? this.#finder.at : -1;
   }
 
   get foundLength(): number {
     return this.#finder.to - this.#finder.at;
+  }
+
+  get foundSequence(): Sequence {
+    return this.#finder.firstSequence;
   }
 
   readRecords(sequences: Float64Array, from: number, to: number, bytesMax: number, visit: RecordVisitor): number {

@@ -4,8 +4,8 @@ import { eachRecord } from '../batch/each-record.js';
 import { AT, setBaseOffset, setLeaderEpoch, writeI64 } from '../batch/layout.js';
 import { sealBatch } from '../batch/seal.js';
 import type { EntryPlace } from '../keeper.js';
-import type { Offset, PartitionKey, PartitionLog, PartitionSettings, ReadStatus } from '../ports.js';
-import type { BatchRows, SealedPart } from './batch-rows.js';
+import type { Offset, PartitionKey, PartitionLog, PartitionSettings, ReadStatus, Sequence } from '../ports.js';
+import { BatchRows, type SealedPart } from './batch-rows.js';
 import type { Group } from './group.js';
 import { PendingBatch } from './pending-batch.js';
 import { Transactions } from './transactions.js';
@@ -110,7 +110,7 @@ export class Partition implements PartitionLog {
     return batch;
   }
 
-  read(offset: Offset, bytesMax: number, visit: (batch: BatchView) => boolean): ReadStatus {
+  read(offset: Offset, bytesMax: number, visit: (batch: BatchView, baseSequence: Sequence) => boolean): ReadStatus {
     if (offset < this.logStart || offset > this.highWatermark) return 'out-of-range';
     let rest = bytesMax;
     let status: ReadStatus = 'ok';
@@ -126,7 +126,7 @@ export class Partition implements PartitionLog {
       to = at + this.group.foundLength;
       view.reset(bytes, at, to);
       rest -= to - at;
-      return visit(view) && rest > 0;
+      return visit(view, this.group.foundSequence) && rest > 0;
     });
     return isWhole ? status : 'corrupt';
   }
@@ -180,7 +180,7 @@ export class Partition implements PartitionLog {
     if (this.unsealed === NO_ROWS) this.unsealed = [];
     let rows = this.unsealed.at(-1);
     if (rows === undefined || rows.segment !== segment) {
-      rows = this.group.newRows(segment);
+      rows = new BatchRows(segment);
       this.unsealed.push(rows);
       this.group.noteUnsealed(segment, this);
     }

@@ -4,7 +4,7 @@ import { BatchView } from '../batch/batch-view.js';
 import { BLOCK, type BlockKeeper, type BlockSink, type EntryPlace, type FooterRow } from '../keeper.js';
 import { partitionKeyOf, partitionOf, streamOf } from '../partition-key.js';
 import type { CommitNumber, GroupId, PartitionKey, Sequence } from '../ports.js';
-import { BatchRows, type SealedPart } from './batch-rows.js';
+import type { BatchRows, SealedPart } from './batch-rows.js';
 import { BLOCK_HEAD_BYTES, RECORDS_HEAD_BYTES, readU32, readU48, writeU32, writeU48 } from './entry.js';
 import { EntryRows } from './entry-rows.js';
 import type { Partition } from './partition.js';
@@ -253,10 +253,6 @@ export class Records implements BlockKeeper {
     const count = (this.#alive.get(segment) ?? 0) + more;
     if (count > 0) this.#alive.set(segment, count);
     else this.#alive.delete(segment);
-  }
-
-  newRows(segment: SegmentId): BatchRows {
-    return new BatchRows(segment);
   }
 
   /** The sealed segment that the sequence would be in; 0 if none. */

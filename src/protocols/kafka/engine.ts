@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import { leaveQuotas } from '../../broker/flow/entry.js';
+import type { Streams } from '../../broker/streams/ports.js';
 import { COUNT, LISTENERS_MAX } from '../../telemetry/metrics/slots.js';
 import {
   type ConnectionId,
@@ -26,7 +27,7 @@ import { serveInPieces, serveLarge } from './large-requests.js';
 import { LoginDeadlines } from './login-deadlines.js';
 import { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './messages/connection.js';
 import { FETCH, PRODUCE } from './messages/records.js';
-import type { KafkaCatalogue, KafkaNode, KafkaTopics } from './ports.js';
+import type { KafkaCatalogue, KafkaNode } from './ports.js';
 import { RequestCounts } from './request-counts.js';
 import type { Exchange, KafkaContext, Route } from './route.js';
 import { Routes } from './routes.js';
@@ -80,7 +81,7 @@ export class KafkaEngine implements ProtocolEngine {
   readonly #requests: RequestCounts;
   readonly #fetchRoom = new FetchRoom();
 
-  constructor({ context: broker }: BrokerEngine, topics: KafkaTopics, node: KafkaNode, catalogue: KafkaCatalogue) {
+  constructor({ context: broker }: BrokerEngine, topics: Streams, node: KafkaNode, catalogue: KafkaCatalogue) {
     this.#context = { broker, topics, node, catalogue };
     this.#requests = new RequestCounts(broker.metrics);
     this.#routes = new Routes(

@@ -1,14 +1,15 @@
 import type { ShardContext } from '../../broker/context.js';
+import type { Streams } from '../../broker/streams/ports.js';
 import type { GroupId } from '../../journal/ports.js';
 import type { Client } from './client.js';
-import type { KafkaCatalogue, KafkaNode, KafkaTopics } from './ports.js';
+import type { KafkaCatalogue, KafkaNode } from './ports.js';
 import type { Api, ApiDefinition } from './wire/api.js';
 import type { Draft, Fields, Message } from './wire/fields.js';
 
 /** What answers are made from. */
 export interface KafkaContext {
   readonly broker: ShardContext;
-  readonly topics: KafkaTopics;
+  readonly topics: Streams;
   readonly node: KafkaNode;
   readonly catalogue: KafkaCatalogue;
 }

@@ -1,5 +1,5 @@
+import type { TopicConfig } from '../../broker/streams/ports.js';
 import type { CleaningPace } from '../../journal/ports.js';
-import type { TopicConfig } from './ports.js';
 
 /** As Kafka has it where nothing is said. */
 const DIRTY_SHARE_USUAL = 0.5;

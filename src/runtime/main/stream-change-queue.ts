@@ -1,12 +1,12 @@
 import { describeError } from '../../base/errors.js';
+import type { ConfigChange, TopicChange, TopicFault } from '../../broker/streams/ports.js';
+import { streamIdOf } from '../../broker/streams/topic-id.js';
 import type { Command, CommandOutcome, RefusalCode } from '../../metadata/catalogue/commands.js';
 import type { StreamWish } from '../../metadata/catalogue/resources.js';
 import { applyConfigChanges } from '../../protocols/kafka/answers/topic-settings.js';
-import type { ConfigChange, TopicChange, TopicFault } from '../../protocols/kafka/ports.js';
 import type { AuditTrail } from '../audit/audit-trail.js';
 import { changedByCommand } from '../audit/audited-changes.js';
 import { type Propose, type StreamCatalogue, streamDefaults } from '../operators/stream-catalogue.js';
-import { streamIdOf } from '../shard/kafka-topics.js';
 import type { StreamChange, StreamFault } from '../shard/stream-requests.js';
 import type { StreamAllowance } from '../threads/stream-allowance.js';
 

@@ -7,6 +7,7 @@ import type { Session } from '../../broker/clients/session.js';
 import { DelayedMessages } from '../../broker/delayed/delayed-messages.js';
 import { BrokerEngine } from '../../broker/engine.js';
 import { ShardBroker } from '../../broker/shard-broker.js';
+import { ShardStreams } from '../../broker/streams/shard-streams.js';
 import { StreamResolver } from '../../broker/streams/stream-resolver.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
 import { KafkaEngine } from '../../protocols/kafka/engine.js';
@@ -35,7 +36,6 @@ import { Connections } from './connections.js';
 import { applySettings, openJournal, openLaneJournal, storageUse } from './journal-parts.js';
 import { type CatalogueRequests, ShardCatalogue } from './kafka-catalogue.js';
 import { AdvertisedNode } from './kafka-node.js';
-import { StreamTopics } from './kafka-topics.js';
 import { MainRequests } from './main-requests.js';
 import type { ShardHandOver, ShardNotice } from './orders.js';
 import { Origins } from './origins.js';
@@ -44,7 +44,7 @@ import { replayLogs } from './replay-logs.js';
 import { retainedLimits } from './retained-limits.js';
 import { brokerLimits, delayedMax, mqttRules } from './settings.js';
 import { sharedPolicies } from './shared-policies.js';
-import type { StreamRequests } from './stream-requests.js';
+import { type StreamRequests, streamRegistry } from './stream-requests.js';
 
 /** Connections that are closed and not yet released still have a number. */
 const CONNECTIONS_SPARE = 1024;
@@ -160,7 +160,11 @@ export function buildShard(
   const mqtt = new MqttEngine(engine, { ...rules, connectionsOfNode: () => base.listenerCells.total });
   const kafka = new KafkaEngine(
     engine,
-    new StreamTopics(resolver, base.streamRequests, catalogue, () => handOver.settings.journal),
+    new ShardStreams(
+      engine.context,
+      resolver,
+      streamRegistry(base.streamRequests, catalogue, () => handOver.settings.journal),
+    ),
     base.kafkaNode,
     new ShardCatalogue(catalogue.reader, base.catalogueRequests),
   );

@@ -1,4 +1,7 @@
-import type { TopicChanges, TopicFault } from '../../protocols/kafka/ports.js';
+import type { StreamRegistry, TopicChanges, TopicFault } from '../../broker/streams/ports.js';
+import type { StreamLimits } from '../../settings/journal-schema.js';
+import { StreamAllowance } from '../threads/stream-allowance.js';
+import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import type { MainRequests } from './main-requests.js';
 
 /** What a client asks to have changed. The main thread does it. */
@@ -8,3 +11,16 @@ export type StreamChange = TopicChanges;
 export type StreamFault = readonly (TopicFault | null)[];
 
 export type StreamRequests = MainRequests<StreamChange, StreamFault>;
+
+/** A shard reads its own copy of the catalogue, and asks the main thread to change it. */
+export function streamRegistry(requests: StreamRequests, catalogue: ThreadCatalogue, limits: () => StreamLimits): StreamRegistry {
+  return {
+    clusterId: () => catalogue.reader.get('cluster', {})?.id ?? '',
+    nameOf: (stream) => catalogue.reader.streamOfId(stream)?.name ?? null,
+    allowanceOf(tenant) {
+      const allowance = new StreamAllowance(catalogue, limits());
+      return { take: (before, after) => allowance.take(tenant, before, after) };
+    },
+    change: (changes, done) => requests.ask(changes, done),
+  };
+}

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { StreamTopic } from '../../../src/broker/streams/ports.js';
 import { BatchView } from '../../../src/journal/batch/batch-view.js';
 import { AT, CODEC } from '../../../src/journal/batch/layout.js';
 import { applyConfigChanges } from '../../../src/protocols/kafka/answers/topic-settings.js';
@@ -7,7 +8,6 @@ import { DESCRIBE_CLUSTER, LIST_PARTITION_REASSIGNMENTS } from '../../../src/pro
 import { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from '../../../src/protocols/kafka/messages/configs.js';
 import { DELETE_RECORDS, FETCH, OFFSET_FOR_LEADER_EPOCH, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_PARTITIONS, CREATE_TOPICS, METADATA } from '../../../src/protocols/kafka/messages/topics.js';
-import type { KafkaTopic } from '../../../src/protocols/kafka/ports.js';
 import { crc32c } from '../../../src/wire/crc32c.js';
 import { listenerOf } from '../../runtime/listener-rig.js';
 import { sharedNode } from '../../runtime/shared-node.js';
@@ -237,7 +237,7 @@ test('kafka admin: the retention that an operator gave a compacted topic outlive
     ['compact', 5000],
   ] as const) {
     const settings = { isCompacted: true, retention: { timeMs, bytes: 0, records: 0 }, tombstoneMs: 1, flush: 'commit' };
-    const topic = { settings, topicConfigs: [{ name: 'cleanup.policy', value: policy }] } as unknown as KafkaTopic;
+    const topic = { settings, topicConfigs: [{ name: 'cleanup.policy', value: policy }] } as unknown as StreamTopic;
     const changed = applyConfigChanges(topic, [{ name: 'delete.retention.ms', operation: 'set', value: '7' }]);
     assert.equal(typeof changed === 'string' ? changed : changed.retentionMs, timeMs, policy);
   }

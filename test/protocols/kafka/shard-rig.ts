@@ -1,7 +1,7 @@
 import { SeededRandom } from '../../../src/base/random.js';
 import type { ShardContext } from '../../../src/broker/context.js';
 import { Leadership } from '../../../src/broker/leadership/leadership.js';
-import type { KafkaTopics } from '../../../src/protocols/kafka/ports.js';
+import type { Streams } from '../../../src/broker/streams/ports.js';
 import type { KafkaContext } from '../../../src/protocols/kafka/route.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
@@ -24,7 +24,7 @@ export class ShardRig {
     journal.onCommitted = () => leadership.onCommitted();
     journal.onReopened = (logs) => leadership.reopen(logs);
     this.journal.endTurn = () => leadership.endTurn();
-    const topics = { all: () => [], find: () => null, findById: () => null } as unknown as KafkaTopics;
+    const topics = { all: () => [], find: () => null, findById: () => null } as unknown as Streams;
     this.kafka = { broker: this.context, topics } as unknown as KafkaContext;
   }
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { ConfigChange, StreamTopic } from '../../../src/broker/streams/ports.js';
 import { applyConfigChanges, showSettings, type TopicConfiguration } from '../../../src/protocols/kafka/answers/topic-settings.js';
-import type { ConfigChange, KafkaTopic } from '../../../src/protocols/kafka/ports.js';
 
-type Topic = Pick<KafkaTopic, 'settings' | 'topicConfigs'>;
+type Topic = Pick<StreamTopic, 'settings' | 'topicConfigs'>;
 
 const LONG_MAX = '9223372036854775807';
 const WEEK_MS = 604_800_000;

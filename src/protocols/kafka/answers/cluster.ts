@@ -1,3 +1,4 @@
+import { LEADER_EPOCH } from '../../../broker/streams/ports.js';
 import { mayDescribe } from '../../../broker/streams/rights.js';
 import { ERROR } from '../error-codes.js';
 import { DESCRIBE_CLUSTER, LIST_PARTITION_REASSIGNMENTS } from '../messages/cluster.js';
@@ -6,7 +7,6 @@ import { type Route, route, type Spread } from '../route.js';
 import { toPartitions } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { localLog } from './local-log.js';
-import { LEADER_EPOCH } from './metadata.js';
 
 export const describeClusterRoute: Route = route(DESCRIBE_CLUSTER, ({ endpointType }, { kafka, client, answer }) => {
   const { brokers } = kafka.node.clusterFor(client.listener);

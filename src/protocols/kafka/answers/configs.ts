@@ -1,9 +1,10 @@
+import type { ConfigChange, StreamTopic } from '../../../broker/streams/ports.js';
 import { mayManage } from '../../../broker/streams/rights.js';
 import { isStreamName } from '../../../broker/streams/topic-name.js';
 import type { Client } from '../client.js';
 import { ERROR } from '../error-codes.js';
 import { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from '../messages/configs.js';
-import type { ConfigChange, KafkaBroker, KafkaCluster, KafkaTopic } from '../ports.js';
+import type { KafkaBroker, KafkaCluster } from '../ports.js';
 import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
 import { answerInSlices, encodedList, type Sliced } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
@@ -77,7 +78,7 @@ function settingsOf(
     if (broker !== undefined) return brokerSettings(kafka, client, cluster, broker);
   }
   if (resourceType !== RESOURCE_TYPE.topic) return refusal(ERROR.invalidRequest, 'the resource does not exist');
-  const topic: KafkaTopic | Outcome = isStreamName(resourceName) ? visibleTopic(kafka, client, resourceName) : INVALID_NAME;
+  const topic: StreamTopic | Outcome = isStreamName(resourceName) ? visibleTopic(kafka, client, resourceName) : INVALID_NAME;
   return 'errorCode' in topic ? topic : withInSyncMin(showSettings(topic), cluster);
 }
 

@@ -1,8 +1,7 @@
-import type { Partitions } from '../../../broker/streams/ports.js';
+import type { Partitions, StreamTopic } from '../../../broker/streams/ports.js';
 import { mayManage } from '../../../broker/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { DELETE_RECORDS } from '../messages/records.js';
-import type { KafkaTopic } from '../ports.js';
 import { type Exchange, type Route, route, type Spread } from '../route.js';
 import { answerInSlices, type Sliced } from '../slices.js';
 import { toPartitions } from '../spreads.js';
@@ -53,8 +52,8 @@ function* deleteRecords(request: Request, exchange: Exchange<Response>): Sliced<
 
 /** @param changed gets the group of the partition. */
 function deleteBelow(
-  { kafka: { broker, topics }, client }: Exchange<Response>,
-  topic: KafkaTopic,
+  { kafka: { topics }, client }: Exchange<Response>,
+  topic: StreamTopic,
   partitionIndex: number,
   offset: number,
   policyError: ErrorCode,
@@ -65,8 +64,8 @@ function deleteBelow(
     partitionIndex >= 0 && partitionIndex < topic.partitionCount && topics.findById(client.tenantName, topic.topicId) !== null;
   const target = isThere ? topics.logOf(client.tenantName, topic, partitionIndex) : null;
   if (target === null) return refusedAnswer(partitionIndex, ERROR.unknownTopicOrPartition);
-  const partitions = broker.led.get(target.group)?.partitions;
-  if (partitions === undefined) return refusedAnswer(partitionIndex, ERROR.notLeaderOrFollower);
+  const partitions = topics.partitionsOf(target);
+  if (partitions === 'not-leader') return refusedAnswer(partitionIndex, ERROR.notLeaderOrFollower);
   if (policyError !== ERROR.none) return refusedAnswer(partitionIndex, policyError);
   const log = partitions.find(target);
   const end = log?.highWatermark ?? 0;

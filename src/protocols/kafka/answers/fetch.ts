@@ -1,5 +1,6 @@
 import type { BufferPool } from '../../../base/buffer-pool.js';
 import type { PartitionReader } from '../../../broker/streams/ports.js';
+import { LEADER_EPOCH } from '../../../broker/streams/ports.js';
 import { mayRead } from '../../../broker/streams/rights.js';
 import { isTurnSpent } from '../../../broker/turn-budget.js';
 import type { Loan, RecordBatch } from '../../../journal/ports.js';
@@ -9,7 +10,6 @@ import { FETCH_PART } from '../messages/shards.js';
 import { type Exchange, type Route, route } from '../route.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { localLog } from './local-log.js';
-import { LEADER_EPOCH } from './metadata.js';
 
 /** `availableBytes` of a response that must not wait for more: it is full, or has an error. */
 const ENOUGH_BYTES: number = 2 ** 31 - 1;
@@ -117,9 +117,9 @@ class Fetch {
   serve(pass: Pass = new Pass()): void {
     for (const unwait of this.#unwait.splice(0)) unwait();
     if (this.isAbandoned) return;
-    const { broker } = this.#exchange.kafka;
+    const { broker, topics } = this.#exchange.kafka;
     // Batches go from the journal's memory to the socket, unless the pass takes more than one turn.
-    broker.journal.lend((loan) => {
+    topics.lend((loan) => {
       if (this.#readOn(pass, loan)) {
         this.#answerOrWait(pass);
         return;

@@ -1,4 +1,5 @@
 import type { PartitionReader } from '../../../broker/streams/ports.js';
+import { LEADER_EPOCH } from '../../../broker/streams/ports.js';
 import { mayDescribe } from '../../../broker/streams/rights.js';
 import { unlessBusy } from '../../../storage/ports.js';
 import { ERROR } from '../error-codes.js';
@@ -9,7 +10,6 @@ import { toPartitions } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { COMMITTED } from './fetch.js';
 import { localLog } from './local-log.js';
-import { LEADER_EPOCH } from './metadata.js';
 
 const LATEST = -1;
 const EARLIEST = -2;

@@ -1,16 +1,15 @@
 import type { LogTarget } from '../../../broker/model.js';
-import type { PartitionReader, Partitions } from '../../../broker/streams/ports.js';
+import type { PartitionReader, Partitions, StreamTopic } from '../../../broker/streams/ports.js';
 import type { mayRead } from '../../../broker/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
-import type { KafkaTopic } from '../ports.js';
 import type { KafkaContext } from '../route.js';
 
 /** The log of a partition, if this shard leads its group and the client may know of it; else the error to say. */
 export function localLog(
   kafka: KafkaContext,
   client: Client,
-  topic: KafkaTopic | null,
+  topic: StreamTopic | null,
   partition: number,
   isAllowed: typeof mayRead,
 ): PartitionReader | ErrorCode {
@@ -21,7 +20,7 @@ export function localLog(
 export function localPartition(
   { broker, topics }: KafkaContext,
   client: Client,
-  topic: KafkaTopic | null,
+  topic: StreamTopic | null,
   partition: number,
   isAllowed: typeof mayRead,
 ): { readonly partitions: Partitions; readonly target: LogTarget } | ErrorCode {
@@ -29,6 +28,6 @@ export function localPartition(
   if (topic === null || partition < 0 || partition >= topic.partitionCount) return ERROR.unknownTopicOrPartition;
   const target = topics.logOf(client.tenantName, topic, partition);
   if (target === null) return ERROR.unknownTopicOrPartition;
-  const partitions = broker.led.get(target.group)?.partitions;
-  return partitions === undefined ? ERROR.notLeaderOrFollower : { partitions, target };
+  const partitions = topics.partitionsOf(target);
+  return partitions === 'not-leader' ? ERROR.notLeaderOrFollower : { partitions, target };
 }

@@ -1,7 +1,7 @@
+import type { StreamTopic } from '../../../broker/streams/ports.js';
 import { mayDescribe } from '../../../broker/streams/rights.js';
 import { ERROR } from '../error-codes.js';
 import { DESCRIBE_LOG_DIRS } from '../messages/cluster.js';
-import type { KafkaTopic } from '../ports.js';
 import { type Exchange, type Route, route, type Spread } from '../route.js';
 import { answerInSlices, type Sliced } from '../slices.js';
 import { joinTopics } from '../spreads.js';
@@ -32,7 +32,7 @@ export const logDirectoriesRoute: Route = route(
 
 function* describeSizes({ topics: wanted }: Request, { kafka, client }: Exchange<Response>): Sliced<Response> {
   const { broker, topics: known } = kafka;
-  const asked = new Map<KafkaTopic, Set<number>>();
+  const asked = new Map<StreamTopic, Set<number>>();
   for (const { topic: name, partitions } of wanted ?? []) {
     const topic = known.find(client.tenantName, name);
     if (topic === null) continue;
@@ -47,9 +47,9 @@ function* describeSizes({ topics: wanted }: Request, { kafka, client }: Exchange
     const indexes = mayDescribe(broker, client, topic) ? (asked.get(topic) ?? new Array(topic.partitionCount).keys()) : [];
     for (const partitionIndex of indexes) {
       const target = known.logOf(client.tenantName, topic, partitionIndex);
-      const led = target === null ? undefined : broker.led.get(target.group);
-      if (target !== null && led !== undefined)
-        partitions.push({ partitionIndex, partitionSize: led.partitions.find(target)?.bytes ?? 0, offsetLag: 0, isFutureKey: false });
+      const led = target === null ? 'not-leader' : known.partitionsOf(target);
+      if (target !== null && led !== 'not-leader')
+        partitions.push({ partitionIndex, partitionSize: led.find(target)?.bytes ?? 0, offsetLag: 0, isFutureKey: false });
       yield;
     }
     if (partitions.length > 0) topics.push({ name: topic.name, partitions });

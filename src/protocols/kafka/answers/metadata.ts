@@ -1,16 +1,16 @@
+import type { StreamTopic } from '../../../broker/streams/ports.js';
+import { LEADER_EPOCH } from '../../../broker/streams/ports.js';
 import { mayCreate, mayDescribe, mayManage, mayRead, mayWrite } from '../../../broker/streams/rights.js';
 import { isStreamName } from '../../../broker/streams/topic-name.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { METADATA } from '../messages/topics.js';
-import { type KafkaCluster, type KafkaTopic, NO_TOPIC_ID } from '../ports.js';
+import { type KafkaCluster, NO_TOPIC_ID } from '../ports.js';
 import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
 import { answerInSlices, encodedList, type Sliced } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { changeTopics, DONE, distinct, type Outcome, type Plan, refusal, refusalOfNewName, visibleTopic } from './topic-changes.js';
 
-/** It never changes, because readers see only committed records, and no new leader takes any back. */
-export const LEADER_EPOCH = 0;
 /** A topic with more partitions is encoded over several slices. */
 const PARTITIONS_PER_STEP = 1000;
 /** A response lists no more partitions once it is this long. Only a node far above `journal.partitions_max` gets there. */
@@ -33,7 +33,7 @@ function* metadata(request: Request, exchange: Exchange<Response>): Sliced<Respo
   const { topics: wanted, allowAutoTopicCreation, includeTopicAuthorizedOperations } = request;
   const topics = encodedList(METADATA, METADATA.definition.response.topics, version);
   const cluster = kafka.node.clusterFor(client.listener);
-  function* add(topic: KafkaTopic): Sliced<void> {
+  function* add(topic: StreamTopic): Sliced<void> {
     const { name, topicId, isInternal } = topic;
     const hasRoom = topics.writer.position < PARTITION_BYTES_MAX;
     topics.add({
@@ -96,7 +96,7 @@ function errorOfCreation({ errorCode }: Outcome): ErrorCode {
 }
 
 /** Finds a topic by its id, or else by its name. */
-export function lookUp(kafka: KafkaContext, client: Client, { name, topicId }: Wanted): KafkaTopic | ErrorCode {
+export function lookUp(kafka: KafkaContext, client: Client, { name, topicId }: Wanted): StreamTopic | ErrorCode {
   if (topicId !== NO_TOPIC_ID) {
     const topic = kafka.topics.findById(client.tenantName, topicId);
     if (topic === null) return ERROR.unknownTopicId;
@@ -108,7 +108,7 @@ export function lookUp(kafka: KafkaContext, client: Client, { name, topicId }: W
 }
 
 /** The client's authorized operations on a topic that it may describe, as a set of bits (KIP-430). */
-export function authorizedOperations({ broker }: KafkaContext, client: Client, topic: KafkaTopic): number {
+export function authorizedOperations({ broker }: KafkaContext, client: Client, topic: StreamTopic): number {
   const { name, filters } = topic;
   let bits = (1 << OPERATION.describe) | (1 << OPERATION.describeConfigs);
   if (mayRead(broker, client, topic)) bits |= 1 << OPERATION.read;
@@ -121,7 +121,7 @@ export function authorizedOperations({ broker }: KafkaContext, client: Client, t
 }
 
 function* describePartitions(
-  { partitionCount }: KafkaTopic,
+  { partitionCount }: StreamTopic,
   describePartition: (index: number) => Partition,
   version: number,
 ): Sliced<readonly Partition[]> {
@@ -139,7 +139,7 @@ export function partitionsOf(
   { topics }: KafkaContext,
   client: Client,
   cluster: KafkaCluster,
-  topic: KafkaTopic,
+  topic: StreamTopic,
 ): (index: number) => Partition {
   return (partitionIndex) => {
     // A topic that is deleted while it is being described has no group any more.

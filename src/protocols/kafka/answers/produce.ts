@@ -4,14 +4,13 @@ import { APPENDED } from '../../../broker/publish/appended.js';
 import { BatchWindow } from '../../../broker/publish/batch-window.js';
 import { type CheckedBatch, checkBatch, type RefusedBatch, transactionalProducerOf } from '../../../broker/publish/checked-batch.js';
 import type { BatchRequest, StoredBatch } from '../../../broker/publish/ports.js';
-import { publishBatch } from '../../../broker/publish/publish-batch.js';
+import type { StreamTopic } from '../../../broker/streams/ports.js';
 import { mayWrite } from '../../../broker/streams/rights.js';
 import { isTurnSpent } from '../../../broker/turn-budget.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { KafkaConnection } from '../connection.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { PRODUCE } from '../messages/records.js';
-import type { KafkaTopic } from '../ports.js';
 import { RefusedSequences } from '../refused-sequences.js';
 import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
 import { ADDS_PARTITIONS, ProduceAdmission } from '../transactions/produce-admission.js';
@@ -237,7 +236,7 @@ class Produce {
     return null;
   }
 
-  #store(checked: CheckedBatch, target: BatchRequest['target'], topic: KafkaTopic, hasAppendTime: boolean, answer: Answer): void {
+  #store(checked: CheckedBatch, target: BatchRequest['target'], topic: StreamTopic, hasAppendTime: boolean, answer: Answer): void {
     this.#inflatedBytesLeft -= checked.inflatedBytes;
     if (checked.fault !== null) {
       const { why } = checked;
@@ -271,7 +270,7 @@ class Produce {
       this.#end(answer, outcomeOf(stored, version));
     };
     const request = { tenant: client.tenantName, target, bytes, recordCount, maxTimestampMs, topics, mayRetain };
-    publishBatch(kafka.broker, request, onStored, this.#connection);
+    kafka.topics.append(request, onStored, this.#connection);
   }
 
   #end(answer: Answer, errorCode: ErrorCode): void {

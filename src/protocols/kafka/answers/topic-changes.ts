@@ -1,9 +1,9 @@
 import { heldTopics } from '../../../broker/streams/held-topics.js';
+import type { StreamTopic, TopicChange, TopicFault } from '../../../broker/streams/ports.js';
 import { mayDescribe } from '../../../broker/streams/rights.js';
 import { isStreamName } from '../../../broker/streams/topic-name.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
-import type { KafkaTopic, TopicChange, TopicFault } from '../ports.js';
 import { nameOf } from '../rights.js';
 import type { KafkaContext } from '../route.js';
 import type { Sliced } from '../slices.js';
@@ -65,7 +65,7 @@ export function* distinct<Entry>(entries: readonly Entry[], keyOf: (entry: Entry
 }
 
 /** Finds a topic that the client may know of. */
-export function visibleTopic(kafka: KafkaContext, client: Client, name: string): KafkaTopic | Outcome {
+export function visibleTopic(kafka: KafkaContext, client: Client, name: string): StreamTopic | Outcome {
   if (!isStreamName(name)) return UNKNOWN;
   if (!mayByName(kafka, client, name, mayDescribe)) return refusal(ERROR.topicAuthorizationFailed, 'not authorized to access this topic');
   return kafka.topics.find(client.tenantName, name) ?? UNKNOWN;

@@ -1,15 +1,15 @@
 import { type BatchRules, COMPRESSIONS } from '../../../broker/publish/checked-batch.js';
-import type { KafkaTopic } from '../ports.js';
+import type { StreamTopic } from '../../../broker/streams/ports.js';
 import { defaultOf } from './topic-setting-table.js';
 
 /** The longest batch that is stored, even if `max.message.bytes` allows more. */
 export const MESSAGE_BYTES_MAX: number = 15 * 2 ** 20;
 
 /** Read once for each definition of a topic. */
-const known = new WeakMap<KafkaTopic, BatchRules>();
+const known = new WeakMap<StreamTopic, BatchRules>();
 
 /** What a topic's settings say of batches that come. */
-export function rulesOf(topic: KafkaTopic): BatchRules {
+export function rulesOf(topic: StreamTopic): BatchRules {
   let rules = known.get(topic);
   if (rules === undefined) {
     const setOf = (name: string): string | undefined => topic.topicConfigs.find((config) => config.name === name)?.value;

@@ -1,4 +1,5 @@
-import type { ConfigChange, KafkaCluster, KafkaTopic, TopicConfig } from '../ports.js';
+import type { ConfigChange, StreamTopic, TopicConfig } from '../../../broker/streams/ports.js';
+import type { KafkaCluster } from '../ports.js';
 import { CONFIG_TYPE, defaultOf, splitList, TOPIC_SETTINGS } from './topic-setting-table.js';
 
 /*
@@ -14,7 +15,7 @@ const VALUE_LENGTH_MAX = 4096;
 /** Characters of a client's text that an error message repeats. */
 const QUOTED_LENGTH_MAX = 100;
 
-type ConfiguredTopic = Pick<KafkaTopic, 'settings' | 'topicConfigs'>;
+type ConfiguredTopic = Pick<StreamTopic, 'settings' | 'topicConfigs'>;
 type Values = ReadonlyMap<string, string>;
 
 /** The settings of a stream that follow from those of its topic. */

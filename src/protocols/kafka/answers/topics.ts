@@ -1,9 +1,10 @@
 import { assert } from '../../../base/assert.js';
+import type { ConfigChange, TopicAllowance } from '../../../broker/streams/ports.js';
 import { mayCreate, mayDescribe, mayManage } from '../../../broker/streams/rights.js';
 import { isStreamName } from '../../../broker/streams/topic-name.js';
 import { ERROR } from '../error-codes.js';
 import { CREATE_PARTITIONS, CREATE_TOPICS, DELETE_TOPICS } from '../messages/topics.js';
-import { type ConfigChange, type KafkaCluster, NO_TOPIC_ID, type TopicAllowance } from '../ports.js';
+import { type KafkaCluster, NO_TOPIC_ID } from '../ports.js';
 import { type Exchange, type Route, route } from '../route.js';
 import { answerInSlices, encodedList, type Sliced } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';

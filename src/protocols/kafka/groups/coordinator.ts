@@ -4,9 +4,9 @@ import { GroupOffsets } from '../../../broker/groups/group-offsets.js';
 import type { GroupView } from '../../../broker/groups/ports.js';
 import { StagedOffsets } from '../../../broker/groups/staged-offsets.js';
 import type { GroupRole } from '../../../broker/leadership/ports.js';
+import type { Streams } from '../../../broker/streams/ports.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
-import type { KafkaTopics } from '../ports.js';
 import { type ClassicGroup, type MemberPlace, refused, type SyncPlace, unsynced } from './classic-group.js';
 import { ClassicGroups } from './classic-groups.js';
 import { heartbeatAsClassic, joinAsClassic, type NamedTopics, syncAsClassic } from './classic-members.js';
@@ -30,7 +30,7 @@ export class Coordinator implements GroupRole {
   readonly groups: ClassicGroups;
   readonly #context: ShardContext;
   readonly #home: GroupLog;
-  readonly #topics: KafkaTopics;
+  readonly #topics: Streams;
   readonly #admitGroup: () => boolean;
   #consumers: ConsumerGroups | null = null;
   #expireAtMs: number;
@@ -38,7 +38,7 @@ export class Coordinator implements GroupRole {
   readonly #returnUntilMs: number;
 
   /** @param admitGroup says whether the shard has room for one more group, and counts it. */
-  constructor(context: ShardContext, home: GroupLog, topics: KafkaTopics, admitGroup: () => boolean) {
+  constructor(context: ShardContext, home: GroupLog, topics: Streams, admitGroup: () => boolean) {
     this.#expireAtMs = context.clock.monotonicMs() + EXPIRY_EVERY_MS;
     this.#returnUntilMs = context.clock.monotonicMs() + RETURN_MS;
     this.#context = context;

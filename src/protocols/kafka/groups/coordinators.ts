@@ -2,8 +2,8 @@ import { assert } from '../../../base/assert.js';
 import type { ShardContext } from '../../../broker/context.js';
 import type { ConsumerGroups, GroupView, OffsetsOfShard } from '../../../broker/groups/ports.js';
 import { homeOf } from '../../../broker/leadership/ports.js';
+import type { Streams } from '../../../broker/streams/ports.js';
 import type { GroupId } from '../../../journal/ports.js';
-import type { KafkaTopics } from '../ports.js';
 import { Coordinator } from './coordinator.js';
 import { TopicPatterns } from './topic-patterns.js';
 
@@ -15,7 +15,7 @@ const RECOUNT_EVERY_MS = 1000;
 export class Coordinators implements ConsumerGroups {
   /** Set by the engine: transactional ids go with their tenant too. */
   onForgetTenants: (isGone: (tenant: string) => boolean) => void = () => {};
-  readonly topics: KafkaTopics;
+  readonly topics: Streams;
   readonly patterns: TopicPatterns;
   readonly offsets: OffsetsOfShard;
   readonly groupsMax: number;
@@ -25,7 +25,7 @@ export class Coordinators implements ConsumerGroups {
   #groupsAtMost = Number.POSITIVE_INFINITY;
   #recountAtMs = 0;
 
-  constructor(context: ShardContext, topics: KafkaTopics, groupsMax: number = GROUPS_MAX) {
+  constructor(context: ShardContext, topics: Streams, groupsMax: number = GROUPS_MAX) {
     const { journal, leadership } = context;
     this.#context = context;
     this.topics = topics;

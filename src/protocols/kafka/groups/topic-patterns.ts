@@ -1,6 +1,6 @@
 import { EXPRESSION_LENGTH_MAX, Expression } from '../../../broker/rewrite/expression.js';
 import { ExpressionFault } from '../../../broker/rewrite/expression-syntax.js';
-import type { KafkaTopic } from '../ports.js';
+import type { StreamTopic } from '../../../broker/streams/ports.js';
 
 /** Steps at a time: about a millisecond. The tick goes on with what is left. */
 const STEPS_MAX = 50_000;
@@ -8,7 +8,7 @@ const STEPS_MAX = 50_000;
 const UNUSED_MS = 60_000;
 const SEARCHES_MAX = 1000;
 
-type Topic = Pick<KafkaTopic, 'name' | 'isInternal' | 'filters'>;
+type Topic = Pick<StreamTopic, 'name' | 'isInternal' | 'filters'>;
 
 interface Topics {
   /** Of a tenant; the same list for as long as nothing changes. */

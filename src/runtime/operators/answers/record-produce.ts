@@ -3,13 +3,11 @@ import { BrokerError } from '../../../base/errors.js';
 import { APPENDED } from '../../../broker/publish/appended.js';
 import { checkBatch } from '../../../broker/publish/checked-batch.js';
 import type { StoredBatch } from '../../../broker/publish/ports.js';
+import { DefinedTopic } from '../../../broker/streams/defined-topic.js';
 import { partitionOfKey } from '../../../broker/streams/murmur2.js';
-import { BatchWriter } from '../../../journal/batch/batch-writer.js';
+import { batchOfRecords, type SingleRecord } from '../../../broker/streams/record-batch.js';
 import { rulesOf } from '../../../protocols/kafka/answers/topic-rules.js';
 import { NO_TOPIC_ID } from '../../../protocols/kafka/ports.js';
-import { VARINT_BYTES_MAX } from '../../../wire/varint.js';
-import { WireWriter } from '../../../wire/writer.js';
-import { StreamTopic } from '../../shard/kafka-topics.js';
 import { definitionOf } from '../../threads/thread-catalogue.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { bytesOfPayload } from './message-answers.js';
@@ -19,14 +17,14 @@ async function produce(node: AskedNode, ask: ProduceAsk): Promise<Produced> {
   const { name, tenant } = ask;
   const stream = node.catalogue.get('stream', { tenant, name });
   if (stream === null) throw new BrokerError('RMQ-1023', `(stream "${name}")`);
-  const topic = new StreamTopic(definitionOf(stream), NO_TOPIC_ID);
+  const topic = new DefinedTopic(definitionOf(stream), NO_TOPIC_ID);
   if (topic.isInternal) throw new BrokerError('RMQ-1036', `(only the broker writes to the stream "${name}")`);
   const nowMs = Math.floor(node.clock.nowMs());
   const key = ask.key === null ? null : bytesOfPayload(ask.key);
   const partition = ask.partition ?? (key === null ? nowMs % stream.partitions : partitionOfKey(key, stream.partitions));
   if (partition >= stream.partitions)
     throw new BrokerError('RMQ-1036', `(partition: the stream "${name}" has partitions 0 to ${stream.partitions - 1})`);
-  const checked = await checkBatch(batchOf(nowMs, key, ask), rulesOf(topic), nowMs);
+  const checked = await checkBatch(batchOfRecords([recordOf(key, ask)], nowMs), rulesOf(topic), nowMs);
   if (checked.fault !== null) throw new BrokerError('RMQ-1036', `(${checked.why})`);
   const { bytes, recordCount, maxTimestampMs, mayRetain } = checked;
   const batch = { tenant, name, stream: stream.id, partition, bytes, recordCount, maxTimestampMs, mayRetain, topics: topic.records };
@@ -34,27 +32,12 @@ async function produce(node: AskedNode, ask: ProduceAsk): Promise<Produced> {
   return { text: `produced a record to partition ${partition} of "${name}" at offset ${offset}`, partition, offset };
 }
 
-function batchOf(nowMs: number, key: Uint8Array | null, { payload, headers }: ProduceAsk): Uint8Array {
-  const value = payload === null ? null : bytesOfPayload(payload);
-  const encoded = encodeHeaders(headers);
-  const writer = new BatchWriter();
-  writer.begin(0, nowMs);
-  writer.append(nowMs, key, 0, key?.length ?? 0, value, 0, value?.length ?? 0, encoded, 0, encoded.length);
-  writer.finish();
-  return writer.bytes.slice(0, writer.length);
-}
-
-/** The count, then each name and value with its length. The numbers are zigzag varints: 2n for n, and 1 for the -1 of a null value. */
-function encodeHeaders(headers: ProduceAsk['headers']): Uint8Array {
-  const parts = headers.flat().map((part) => (part === null ? null : bytesOfPayload(part)));
-  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + VARINT_BYTES_MAX + (part?.length ?? 0), VARINT_BYTES_MAX));
-  const writer = new WireWriter(bytes);
-  writer.writeVarint(2 * headers.length);
-  for (const part of parts) {
-    writer.writeVarint(part === null ? 1 : 2 * part.length);
-    if (part !== null) writer.writeBytes(part, 0, part.length);
-  }
-  return bytes.subarray(0, writer.position);
+function recordOf(key: Uint8Array | null, { payload, headers }: ProduceAsk): SingleRecord {
+  return {
+    key,
+    value: payload === null ? null : bytesOfPayload(payload),
+    headers: headers.map(([name, value]) => [bytesOfPayload(name), value === null ? null : bytesOfPayload(value)]),
+  };
 }
 
 /** @throws BrokerError if the record was not stored, or if that is unknown. */

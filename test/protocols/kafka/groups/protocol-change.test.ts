@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../../../src/base/random.js';
+import type { Streams } from '../../../../src/broker/streams/ports.js';
 import { ERROR } from '../../../../src/protocols/kafka/error-codes.js';
 import { encodeAssignment, readAssignment } from '../../../../src/protocols/kafka/groups/classic-forms.js';
 import type { Coordinator } from '../../../../src/protocols/kafka/groups/coordinator.js';
 import { Coordinators } from '../../../../src/protocols/kafka/groups/coordinators.js';
 import { byTopic, topicPartition } from '../../../../src/protocols/kafka/groups/topic-partitions.js';
-import type { KafkaTopics } from '../../../../src/protocols/kafka/ports.js';
 import { ShardRig } from '../shard-rig.js';
 
 /* Clients of both protocols come and go in one group. No partition may ever have two owners, and in the end each has one. */
@@ -17,7 +17,7 @@ const TOPICS = {
   all: () => [TOPIC],
   find: (_: string, name: string) => (name === 't' ? TOPIC : null),
   findById: () => TOPIC,
-} as unknown as KafkaTopics;
+} as unknown as Streams;
 
 class Rig extends ShardRig {
   readonly coordinators: Coordinators = new Coordinators(this.context, TOPICS);
