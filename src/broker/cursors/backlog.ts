@@ -144,7 +144,10 @@ function onAllAnswered(context: ShardContext, session: Session, durable: Durable
     weighBacklog(context, session, durable);
     return;
   } else if (mayBeTooMuch) durable.room = new QueueRoom(false, queueMessagesMax, queueBytesMax);
-  pull(context, session);
+  // A backlog this short was just read for its sample. It leaves in the same write as CONNACK.
+  const isShort = backlog.messages > 0 && backlog.messages <= SAMPLE_RECORDS && backlog.bytes <= SAMPLE_BYTES_MAX;
+  if (isShort) context.pulls.atOnce(() => pull(context, session));
+  else pull(context, session);
 }
 
 /** Begins in each group with the newest stretches that the limits reach; the rest of what is too much goes one by one. */

@@ -50,6 +50,14 @@ export class Pulls {
     else sendHere();
   }
 
+  /** What `ask` sends within `run` does not wait for a later turn, even if `run` is part of an answer. */
+  atOnce(run: () => void): void {
+    const wasAskingHere = this.#isAskingHere;
+    this.#isAskingHere = false;
+    run();
+    this.#isAskingHere = wasAskingHere;
+  }
+
   /** The answers that the session waits for are no longer wanted. */
   forget(durable: DurableSession): void {
     for (const { ticket } of durable.pulls.values()) this.#context.peers.forget(ticket);

@@ -23,6 +23,17 @@ export function publishDue(context: ShardContext): void {
   for (const group of context.delayed.groups()) publishDueOf(context, group);
 }
 
+/** Calls back when the messages that are being published now have reached the logs of their topics. */
+export function whenDuePublished({ delayed, leadership, outbox }: ShardContext, done: () => void): void {
+  const logs = [...delayed.groups()].filter(({ isUnderWay }) => isUnderWay).map(({ log }) => log);
+  const awaitNext = (): void => {
+    const log = logs.pop();
+    if (log === undefined) done();
+    else leadership.whenCommitted(log, () => outbox.whenSettled(log, awaitNext), awaitNext);
+  };
+  awaitNext();
+}
+
 function publishDueOf(context: ShardContext, group: DueMessages): void {
   if (context.journal.state !== 'writable' || !group.hasDue(context.nowMs) || !context.outbox.hasRoom(group.log)) return;
   const due = takeDue(context, group);

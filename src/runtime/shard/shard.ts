@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.js';
 import type { Timer } from '../../base/event-loop.js';
+import { whenDuePublished } from '../../broker/delayed/publish-due.js';
 import type { GroupId } from '../../journal/ports.js';
 import type { Settings } from '../../settings/schema.js';
 import { COUNTER, type ConnectionId } from '../../transport/ports.js';
@@ -136,7 +137,7 @@ export class Shard {
     if (!streamChanges.isFirstStart || delayed.count === 0) return;
     // Converted data takes a few commits before it can publish. What became due meanwhile should be there when the node is ready.
     await new Promise<void>((resolve) => {
-      streamChanges.whenActive(resolve);
+      streamChanges.whenActive(() => whenDuePublished(engine.context, resolve));
       platform.loop.after(CONVERSION_MS_MAX, resolve);
     });
   }
