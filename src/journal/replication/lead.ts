@@ -23,6 +23,8 @@ const TRANSFER_MS_MAX = 2000;
 const FIRST_COPIES_MS_MAX = 10_000;
 /** A damaged copy waits so long for another one that can take the lead. */
 const SUCCESSOR_MS_MAX = 10_000;
+/** A leader that is partly cut off hands over after this time. Nodes notice a dead or a new one up to 1.5 s apart. */
+const CUT_OFF_MS_MAX = 2500;
 /** Lanes are balanced one after another, so far apart. */
 const BALANCE_STEP_MS = 200;
 /** A journal that could not be opened for lack of room or descriptors is tried again after so long. */
@@ -56,6 +58,8 @@ export class Lead {
   #phase: Phase = { kind: 'waiting' };
   #phaseMs: number;
   #notBeforeMs = 0;
+  /** When this node was last not partly cut off. */
+  #wellLinkedMs: number;
 
   constructor(parts: LeadParts) {
     this.#parts = parts;
@@ -63,6 +67,7 @@ export class Lead {
     this.followers = new Followers(parts.host, parts.node);
     this.#beganMs = parts.host.clock.monotonicMs();
     this.#phaseMs = this.#beganMs;
+    this.#wellLinkedMs = this.#beganMs;
     parts.damage.onElected();
     this.followers.look();
   }
@@ -175,7 +180,7 @@ export class Lead {
     const placement = host.placement();
     const step = nextMemberStep(self, this.followers.copies, placement, (other) => network.isReachable(other));
     const mustGo = network.isStopping(self) || damage.isBlocking || applier.isStalled || step?.kind === 'hand-over';
-    const to = mustGo ? this.#successor() : this.#plannedSuccessor();
+    const to = mustGo ? this.#successor() : (this.#betterLinkedSuccessor() ?? this.#plannedSuccessor());
     if (to === null) {
       if (step?.kind !== 'change') return false;
       const changes = [{ type: step.type, node: step.node }];
@@ -197,19 +202,30 @@ export class Lead {
   #successor(): NodeId | null {
     const { host } = this.#parts;
     const { leader, replicas } = host.placement();
-    const able = this.followers.copies
+    const inSync = this.followers.copies
       .filter(({ node, isVoter, state }) => node !== host.self && isVoter && state === 'in-sync' && !host.network.isStopping(node))
       .map(({ node }) => node);
+    const wellLinked = inSync.filter((node) => !host.network.isPartlyCutOff(node));
+    const able = wellLinked.length > 0 ? wellLinked : inSync;
     const planned = able.filter((node) => replicas.includes(node));
     const choice = planned.length > 0 ? planned : able;
     return able.includes(leader) ? leader : (choice[host.lane % choice.length] ?? null);
+  }
+
+  /** Lanes work for each other, so their leaders gather on the nodes that reach each other. */
+  #betterLinkedSuccessor(): NodeId | null {
+    const { self, network, clock } = this.#parts.host;
+    const nowMs = clock.monotonicMs();
+    if (!network.isPartlyCutOff(self)) this.#wellLinkedMs = nowMs;
+    const to = nowMs - this.#wellLinkedMs >= CUT_OFF_MS_MAX ? this.#successor() : null;
+    return to === null || network.isPartlyCutOff(to) ? null : to;
   }
 
   #plannedSuccessor(): NodeId | null {
     const { host } = this.#parts;
     const { leader } = host.placement();
     const isSteady = this.followers.inSyncMs(leader) >= host.limits.balanceAfterMs + host.lane * BALANCE_STEP_MS;
-    return isSteady && this.#successor() === leader ? leader : null;
+    return isSteady && this.#successor() === leader && !host.network.isPartlyCutOff(leader) ? leader : null;
   }
 
   #transfer(to: NodeId): void {

@@ -53,6 +53,8 @@ export interface ReplicaNetwork {
   isReachable(node: NodeId): boolean;
   /** The node is shutting down, and wants no lead. */
   isStopping(node: NodeId): boolean;
+  /** The node cannot reach some node with lanes, and another one reaches both. */
+  isPartlyCutOff(node: NodeId): boolean;
 }
 
 /** Where the copies of a lane should be, and which of them should lead. */

@@ -27,6 +27,8 @@ export interface ThreadState {
   readonly threads: number;
   readonly isStopping: boolean;
   readonly takesClients: boolean;
+  /** The nodes that its node is linked to, with itself. */
+  readonly linked: readonly number[];
   readonly addresses: readonly ListenerAddress[];
   readonly lanes: readonly LaneAnnouncement[];
   /** The thread's arrival clock. */
@@ -76,6 +78,7 @@ const STATE = objectOf({
   threads: isCount,
   isStopping: isFlag,
   takesClients: isFlag,
+  linked: listOf(isCount),
   addresses: listOf(tupleOf(isText, isText, isCount)),
   lanes: listOf(LANE),
   clockUs: isCount,

@@ -16,6 +16,7 @@ import type { Directory } from './directory.js';
 import { readNote } from './forms.js';
 import { FRAME, type Frame, packValue } from './frames.js';
 import type { LaneDisks } from './lane-disks.js';
+import { isPartlyCutOff } from './partial-cuts.js';
 
 /** A copy that could not be opened or written is opened again after so long. */
 const REOPEN_MS = 1000;
@@ -253,6 +254,10 @@ export class LaneCopies {
       tell: (node, note) => send(node, FRAME.note, () => packValue(note)),
       isReachable: (node) => directory.threadOfCopy(node, lane) >= 0,
       isStopping: (node) => (node === plan().self ? isStopping() : directory.threadsOf(node).some(([, state]) => state.isStopping)),
+      isPartlyCutOff: (node) => {
+        const journalNodes = plan().nodes.flatMap(({ id, roles }) => (roles.includes('journal') ? [id] : []));
+        return isPartlyCutOff(node, journalNodes, (other) => directory.threadsOf(other).at(0)?.[1].linked ?? null);
+      },
     };
   }
 

@@ -63,7 +63,16 @@ export class MainView implements ClusterView {
     this.plan = plan;
     const incarnation = this.#incarnation;
     this.#directory = new Directory(this.#channel, plan.lanes.length, {
-      ownState: () => ({ incarnation, threads: 0, isStopping: false, takesClients: false, addresses: [], lanes: [], clockUs: 0 }),
+      ownState: () => ({
+        incarnation,
+        threads: 0,
+        isStopping: false,
+        takesClients: false,
+        linked: [],
+        addresses: [],
+        lanes: [],
+        clockUs: 0,
+      }),
       onShard: (shard) => this.#giveUp((asked) => asked.shard === shard),
       onThreadGone: (node, thread) => this.#giveUp((asked) => asked.node === node && asked.thread === thread),
       onClock: () => {},

@@ -266,6 +266,7 @@ export class Member implements ClusterDirectory {
       threads: peers.length,
       isStopping: this.#isStopping,
       takesClients: settings.roles.includes('broker') && this.#availability.reason === null && !this.#isStopping,
+      linked: this.#channel.nodes.sort((left, right) => left - right),
       addresses: this.#front?.parts.kafkaNode.addresses() ?? [],
       lanes: Array.from(this.#lanes, ([lane, shard]) => this.#announcementOf(lane, shard)),
     };

@@ -28,11 +28,13 @@ test('cluster checks: a message that overtakes an earlier one is found, in a ses
   for (const [arrived, count] of [[['m0', 'm1', 'm2'], 0] as const, [['m0', 'm2', 'm1'], 1] as const]) {
     const history = historyOf('publish', 10, 11, 12);
     history.subscriptions.push({
-      ...{ client: 'reader', key: 'reader', filter: 't', qos: 1, receiver: 'session', askedMs: 0, fromMs: 0, isEnded: false },
+      ...{ client: 'reader', key: 'reader', filter: 't', qos: 1, receiver: 'session', askedMs: -2, fromMs: -1, isEnded: false },
       received: new Map(arrived.map((name) => [name, [20]])),
     });
     history.produced.push(...history.messages.map((message) => ({ message, partition: 0, offset: -1 })));
     history.finalLog = arrived.map((value, offset) => ({ partition: 0, offset, value, atMs: 20 }));
     assert.deepEqual([checkSessionOrder(history).length, checkLogOrder(history).length], [count, count]);
+    history.subscriptions[0].fromMs = 1.5;
+    assert.deepEqual(checkSessionOrder(history), [], 'm1 was sent before SUBACK, and may come as a duplicate');
   }
 });

@@ -28,13 +28,21 @@ export function checkMinority({ messages }: History, isolations: readonly Isolat
   );
 }
 
-/** A persistent session first gets the acknowledged messages of one publisher, topic and QoS in the order in which they were sent. */
+/**
+ * A persistent session first gets the acknowledged messages of one publisher, topic and QoS in the order in which they were sent. That leaves
+ * out those sent before its SUBACK: it may miss such a message, and still get the duplicate that the publisher sends later.
+ */
 export function checkSessionOrder({ messages, subscriptions }: History): Finding[] {
   const published = messages.filter(({ source, acknowledgedMs }) => source === 'publish' && acknowledgedMs !== NEVER);
   return subscriptions
     .filter(({ receiver }) => receiver === 'session')
-    .flatMap(({ key, received }) =>
-      overtaken(key, published, [...received.keys()], ({ client, topic, qos }) => `${client} ${topic} ${qos}`),
+    .flatMap(({ key, received, fromMs }) =>
+      overtaken(
+        key,
+        published.filter(({ sentMs }) => sentMs > fromMs),
+        [...received.keys()],
+        ({ client, topic, qos }) => `${client} ${topic} ${qos}`,
+      ),
     );
 }
 

@@ -1,6 +1,6 @@
 import type { TestContext } from 'node:test';
 import { countOf, seededRandom } from '../../durability/run-options.js';
-import { pass } from '../../resilience/deadline.js';
+import { eventually, pass } from '../../resilience/deadline.js';
 import { BrokerCluster } from './broker-cluster.js';
 import type { BrokerNode } from './broker-node.js';
 import { Load } from './load.js';
@@ -9,6 +9,7 @@ import { Load } from './load.js';
 const FAULTS_PER_HISTORY = 6;
 /** Long enough for an election, and for the isolated node to be watched after its 2 s. */
 const CUT_MS = 4000;
+const GATHERING_MS_MAX = 60_000;
 /** The MQTT clients of a paused node give up after so long. */
 const KEEP_ALIVE_MS = 2000;
 const SLOW_LINK = { delayMs: 40, jitterMs: 20, lossPercent: 3 } as const;
@@ -75,16 +76,27 @@ export function cutOff(load: Load, turn: number): Promise<void> {
   return whileIsolated(load, node);
 }
 
-/** In turn: a node hears no other, no other hears it, or it does not hear one other while the third hears both. */
+/** In turn: a node does not hear one other while the third hears both, it hears no other, or no other hears it. */
 export async function cutOneWay(load: Load, turn: number): Promise<void> {
   const { members, network } = load.cluster;
   const node = await anyLeader(load);
   const others = members.filter((other) => other !== node).map(({ number }) => number);
-  if (turn % 3 === 0) network.deafen(node.number, ...others);
-  else if (turn % 3 === 1) for (const other of others) network.deafen(other, node.number);
-  else network.deafen(node.number, others[load.random.below(others.length)]);
-  if (turn % 3 < 2) return await whileIsolated(load, node);
-  await Promise.all([pass(CUT_MS), load.progress()]);
+  if (turn % 3 === 0) return await cutPair(load, node);
+  if (turn % 3 === 1) network.deafen(node.number, ...others);
+  else for (const other of others) network.deafen(other, node.number);
+  await whileIsolated(load, node);
+}
+
+/** The third node must come to lead all lanes, or a transaction that spans lanes of the two could never end. */
+async function cutPair(load: Load, node: BrokerNode): Promise<void> {
+  const { members, network } = load.cluster;
+  const others = members.filter((other) => other !== node);
+  const [unheard] = others.splice(load.random.below(others.length), 1);
+  const [third] = others;
+  network.deafen(node.number, unheard.number);
+  const leadsAll = async (): Promise<boolean> => (await third.lanes()).lanes.every(({ leader }) => leader === third.name);
+  await eventually(`${third.name} leads all lanes`, () => leadsAll().catch(() => false), GATHERING_MS_MAX);
+  await load.progress();
   network.heal();
 }
 

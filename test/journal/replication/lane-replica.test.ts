@@ -35,7 +35,13 @@ async function grantsVote(logDisk: MemoryDisk): Promise<boolean> {
     {
       self: SELF,
       lane: 0,
-      network: { send: (_to, messages) => sent.push(...messages), tell: () => {}, isReachable: () => false, isStopping: () => false },
+      network: {
+        send: (_to, messages) => sent.push(...messages),
+        tell: () => {},
+        isReachable: () => false,
+        isStopping: () => false,
+        isPartlyCutOff: () => false,
+      },
       limits: REPLICA_LIMITS,
       clock: new SystemClock(),
       loop: SYSTEM_LOOP,
