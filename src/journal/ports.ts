@@ -53,6 +53,14 @@ export interface CleaningPace {
   readonly dirtyShare: number;
 }
 
+/** Records go to the remote store, and stay on the local disk only within these limits. 0 means no limit. */
+export interface TierSettings {
+  /** behind: records are uploaded after their commit. direct: whole batches are uploaded first, and the log gets references to them. */
+  readonly mode: 'behind' | 'direct';
+  readonly localTimeMs: number;
+  readonly localBytes: number;
+}
+
 export interface PartitionSettings {
   readonly flush: FlushPolicy;
   readonly retention: RetentionLimits;
@@ -61,6 +69,8 @@ export interface PartitionSettings {
   readonly tombstoneMs: number;
   /** Undefined: nothing is said of it. */
   readonly pace?: CleaningPace | undefined;
+  /** Undefined: new records stay on the local disk. Compacted streams and those in memory have none. */
+  readonly tier?: TierSettings | undefined;
 }
 
 /** The records that this turn appends to one partition: one record batch of the commit. */

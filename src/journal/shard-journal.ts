@@ -2,6 +2,7 @@ import { assert } from '../base/assert.js';
 import type { Clock } from '../base/clock.js';
 import { type EventLoop, SYSTEM_LOOP, type Timer } from '../base/event-loop.js';
 import type { Logger } from '../base/logger.js';
+import type { RemoteStorage } from '../storage/objects/ports.js';
 import type { SegmentStore, StoreError } from '../storage/ports.js';
 import { Compaction } from './log/compaction.js';
 import { DeletedStreams } from './log/deleted-streams.js';
@@ -14,6 +15,7 @@ import { Retention } from './log/retention.js';
 import { partitionOf, streamOf } from './partition-key.js';
 import { groupOf, isMemoryGroup, type JournalShape, recordGroupsOf, shardOf } from './placement.js';
 import type { CommitNumber, GroupId, Journal, JournalState, Loan, Offset, PartitionKey, PartitionSettings, StreamId } from './ports.js';
+import type { Tiering, TieringLimits } from './tiering/ports.js';
 
 /** A second commit may be under way only when so much waits: below, waiting for the first costs less than a flush of its own. */
 const OVERLAP_BYTES = 128 * 1024;
@@ -36,6 +38,7 @@ export interface JournalLimits {
   /** Of lanes on a disk. */
   readonly segmentBytes: number;
   readonly segmentAgeMs: number;
+  readonly tiering?: TieringLimits | undefined;
 }
 
 export interface ShardJournalOptions {
@@ -47,6 +50,9 @@ export interface ShardJournalOptions {
   readonly intervalFlushMs: number;
   /** With less the journal is full. */
   readonly freeSpaceMin: number;
+  readonly tiering?: TieringLimits | undefined;
+  /** Where tiered records go. Without it nothing is uploaded, and readers of evicted records wait. */
+  readonly remote?: RemoteStorage | undefined;
   /** For good: its number is never used again. Without it, none is. */
   readonly isDeleted?: (stream: StreamId) => boolean;
   readonly clock: Clock;
@@ -73,6 +79,7 @@ export class ShardJournal implements Journal {
   readonly shape: JournalShape;
   readonly groups: readonly Group[];
   readonly allGroups: readonly GroupId[];
+  readonly tiering!: Tiering;
   openCommit: CommitNumber = 1;
   closedCommit: CommitNumber = 0;
   state: JournalState = 'writable';
