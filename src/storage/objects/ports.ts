@@ -72,6 +72,8 @@ export interface ObjectStore {
   list(folder: string, next: string | null, signal: AbortSignal): Promise<ObjectPage>;
   /** An object that does not exist counts as deleted. */
   delete(name: string, signal: AbortSignal): Promise<void>;
+  /** For the probe, in engines that send checksums: writes a small object with a wrong one. If that is not refused, the object exists. */
+  refusesWrongChecksum?(name: string, signal: AbortSignal): Promise<boolean>;
   /** Ends its connections. */
   close(): void;
 }

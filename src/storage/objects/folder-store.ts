@@ -1,0 +1,190 @@
+import { type FileHandle, link, mkdir, open, readdir, rename, stat, unlink } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { assertFolderName, assertObjectName, isObjectName, temporaryNameOf } from './object-names.js';
+import { type ByteRange, ObjectError, type ObjectListing, type ObjectPage, type ObjectStore } from './ports.js';
+
+/*
+  The engine for file:///path: each object is a file below a folder, which is usually a network share.
+
+  The root folder is never created. If it is absent, the share is probably not mounted, and every call fails with `no-bucket` instead of
+  reporting an empty store. A system call cannot be interrupted, so the signal is checked between calls.
+*/
+
+const PIECE_BYTES = 1024 * 1024;
+const PAGE_OBJECTS_MAX = 1000;
+
+export class FolderStore implements ObjectStore {
+  readonly engine = 'file';
+  readonly settleMs = 0;
+  readonly #root: string;
+
+  constructor(root: string) {
+    this.#root = root;
+  }
+
+  async put(name: string, pieces: readonly Uint8Array[], signal: AbortSignal): Promise<void> {
+    await this.#write(name, pieces, rename, signal);
+  }
+
+  /** A hard link fails if its name is taken, also on NFS. */
+  create(name: string, bytes: Uint8Array, signal: AbortSignal): Promise<boolean> {
+    return this.#write(name, [bytes], link, signal);
+  }
+
+  async get(name: string, range: ByteRange | null, take: (piece: Uint8Array) => void, signal: AbortSignal): Promise<void> {
+    assertObjectName(name);
+    await this.#attempt(`read ${name}`, signal, async () => {
+      const file = await this.#unlessAbsent(open(join(this.#root, name), 'r'));
+      if (file === null) throw new ObjectError('missing', `The object ${name} does not exist in ${this.#root}.`);
+      await closeAfter(file, async () => {
+        const end = range === null ? (await file.stat()).size : range.offset + range.length;
+        for (let position = range?.offset ?? 0; position < end; ) {
+          signal.throwIfAborted();
+          const piece = Buffer.allocUnsafeSlow(Math.min(PIECE_BYTES, end - position));
+          const { bytesRead } = await file.read(piece, 0, piece.length, position);
+          if (bytesRead === 0) throw new ObjectError('damaged', `The object ${name} ends before byte ${end}.`);
+          take(piece.subarray(0, bytesRead));
+          position += bytesRead;
+        }
+      });
+    });
+  }
+
+  async head(name: string, signal: AbortSignal): Promise<ObjectListing | null> {
+    assertObjectName(name);
+    return this.#attempt(`look up ${name}`, signal, () => this.#listingOf(name));
+  }
+
+  async list(folder: string, next: string | null, signal: AbortSignal): Promise<ObjectPage> {
+    assertFolderName(folder);
+    return this.#attempt(`list ${folder}`, signal, async () => {
+      const files = (await this.#unlessAbsent(readdir(join(this.#root, folder)))) ?? [];
+      const rest = files.filter((file) => isObjectName(file) && (next === null || file > next)).sort();
+      const page = rest.slice(0, PAGE_OBJECTS_MAX);
+      const objects: ObjectListing[] = [];
+      for (const file of page) {
+        signal.throwIfAborted();
+        const listing = await this.#listingOf(folder + file);
+        if (listing !== null) objects.push(listing);
+      }
+      return { objects, next: rest.length > page.length ? page[page.length - 1] : null };
+    });
+  }
+
+  async delete(name: string, signal: AbortSignal): Promise<void> {
+    assertObjectName(name);
+    await this.#attempt(`delete ${name}`, signal, () => this.#unlessAbsent(unlink(join(this.#root, name))));
+  }
+
+  close(): void {
+    // Each call closes the files that it opened.
+  }
+
+  /** @returns false if `publish` found the name taken. */
+  async #write(
+    name: string,
+    pieces: readonly Uint8Array[],
+    publish: (from: string, to: string) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    assertObjectName(name);
+    return this.#attempt(`write ${name}`, signal, async () => {
+      const path = join(this.#root, name);
+      const temporary = join(this.#root, temporaryNameOf(name));
+      await this.#requireRoot();
+      await this.#makeFoldersOf(name);
+      let isPublished: boolean;
+      try {
+        const file = await open(temporary, 'wx');
+        await closeAfter(file, async () => {
+          for (const piece of pieces) await file.writeFile(piece, { signal });
+          await file.sync();
+        });
+        signal.throwIfAborted();
+        isPublished = await unlessTaken(publish(temporary, path));
+      } finally {
+        await unlink(temporary).catch(() => undefined); // A rename has removed it already. Otherwise it is collected as an orphan.
+      }
+      // Another writer may have created a folder on the way without flushing it yet, so all of them are flushed.
+      for (let folder = dirname(name); ; folder = dirname(folder)) {
+        const handle = await open(join(this.#root, folder), 'r');
+        await closeAfter(handle, () => handle.sync());
+        if (folder === '.') return isPublished;
+      }
+    });
+  }
+
+  /** It creates one folder at a time, because a recursive mkdir would also create the root. */
+  async #makeFoldersOf(name: string): Promise<void> {
+    let path = this.#root;
+    for (const folder of name.split('/').slice(0, -1)) {
+      path = join(path, folder);
+      await unlessTaken(mkdir(path));
+    }
+  }
+
+  async #listingOf(name: string): Promise<ObjectListing | null> {
+    const found = await this.#unlessAbsent(stat(join(this.#root, name)));
+    return found?.isFile() ? { name, bytes: found.size, modifiedMs: Math.floor(found.mtimeMs) } : null;
+  }
+
+  /** @returns null if the file is absent although the root folder is present. */
+  async #unlessAbsent<Result>(call: Promise<Result>): Promise<Result | null> {
+    try {
+      return await call;
+    } catch (error) {
+      if (!isAbsence(error)) throw error;
+      await this.#requireRoot();
+      return null;
+    }
+  }
+
+  async #requireRoot(): Promise<void> {
+    try {
+      if ((await stat(this.#root)).isDirectory()) return;
+    } catch (error) {
+      if (!isAbsence(error)) throw error;
+    }
+    throw new ObjectError('no-bucket', `The folder ${this.#root} does not exist. Create it, or mount its file system.`);
+  }
+
+  async #attempt<Result>(action: string, signal: AbortSignal, work: () => Promise<Result>): Promise<Result> {
+    try {
+      signal.throwIfAborted();
+      return await work();
+    } catch (cause) {
+      if (cause instanceof ObjectError) throw cause;
+      const failure = `Could not ${action} in ${this.#root}`;
+      if (signal.aborted) throw new ObjectError('timeout', `${failure} in time.`, { cause });
+      const fault = ['EACCES', 'EPERM', 'EROFS'].includes(codeOf(cause)) ? 'denied' : 'unavailable';
+      throw new ObjectError(fault, `${failure}: ${cause instanceof Error ? cause.message : String(cause)}.`, { cause });
+    }
+  }
+}
+
+async function closeAfter(file: FileHandle, work: () => Promise<void>): Promise<void> {
+  try {
+    await work();
+  } finally {
+    await file.close();
+  }
+}
+
+/** @returns false if the call failed because the name exists. */
+async function unlessTaken(call: Promise<unknown>): Promise<boolean> {
+  try {
+    await call;
+    return true;
+  } catch (error) {
+    if (codeOf(error) === 'EEXIST') return false;
+    throw error;
+  }
+}
+
+function isAbsence(error: unknown): boolean {
+  return codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR';
+}
+
+function codeOf(error: unknown): string {
+  return error instanceof Error && 'code' in error ? String(error.code) : '';
+}
