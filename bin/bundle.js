@@ -28,6 +28,7 @@ const ENTRIES = [
   'workers/auth.ts',
   'workers/hash.ts',
   'workers/hub.ts',
+  'workers/storage.ts',
   'bench/robust-bench/main.ts',
   'bench/robust-bench/load-worker.ts',
 ];

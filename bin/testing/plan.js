@@ -85,6 +85,7 @@ const SLOW = [
   'test/runtime/listeners/http-port.test.ts',
   'test/runtime/process-end.test.ts',
   'test/runtime/replacement.test.ts',
+  'test/runtime/storage/storage-node.test.ts',
   'test/runtime/tls/tls-keys.test.ts',
   'test/runtime/tls/tls-node.test.ts',
   'test/runtime/watch/listener-samples.test.ts',

@@ -233,6 +233,11 @@ export const ERROR_TABLE = {
       'The role or the tenant of an operator or token does not allow the request, or it was a cross-origin request with the cookie of a signed-in operator.',
     cure: 'Ask an admin for another role: `robust-ctl operator list` shows the role of each operator',
   },
+  'RMQ-1041': {
+    title: 'the storage thread failed',
+    cause: 'A bug crashed the thread that talks to the remote store. It is restarted within 2 s, and uploads and reads are tried again.',
+    cure: 'Please report this as a bug, with the preceding log lines',
+  },
 } as const;
 
 export type ErrorCode = keyof typeof ERROR_TABLE;

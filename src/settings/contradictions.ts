@@ -7,6 +7,7 @@ import { faultsOfListeners } from './listener-schema.js';
 import { listenerNamesOf, listenersOf } from './listeners.js';
 import { faultsOfMetadata } from './metadata-schema.js';
 import type { Settings } from './schema.js';
+import { faultsOfStorage } from './storage-schema.js';
 import { doubtsOfFilters, faultsOfFilters } from './topic-filters.js';
 
 /** What each value may be alone, but not together. */
@@ -32,6 +33,7 @@ export function contradictionsIn(settings: Settings): (readonly [path: string, w
   faults.push(...faultsOfAuth(settings.auth, listenerNamesOf(settings)));
   faults.push(...faultsOfBridges(mqtt.bridges));
   faults.push(...faultsOfFilters(settings));
+  faults.push(...faultsOfStorage(settings.storage));
   if ((http.tls.cert === '') !== (http.tls.key === '')) report('http.tls.cert', 'and key must be set together');
   return faults;
 }

@@ -63,6 +63,12 @@ export function setForLibrary(name: string, value: string): void {
   process.env[name] ??= value;
 }
 
+/** The variables from which the engines of the remote store take credentials. */
+export function environmentOfStore(): Record<string, string> {
+  const isForStore = (name: string): boolean => name.startsWith('AWS_') || name === 'HOME';
+  return Object.fromEntries(Object.entries(process.env).flatMap(([name, value = '']) => (isForStore(name) ? [[name, value]] : [])));
+}
+
 const DEFAULT_SOURCE: SettingSource = { kind: 'default', where: '' };
 
 /** Reads every layer, checks the whole, and throws RMQ-1001, RMQ-1002 or RMQ-1012 with all problems at once. */

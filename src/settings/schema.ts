@@ -18,6 +18,7 @@ import { DATA_PATH_DEFAULT } from './places.js';
 import { SHARDS_MAX, shardsFor } from './shards-default.js';
 import { SHARED_GROUPS_SCHEMA, SHARED_STRATEGY_SCHEMA, type SharedGroupSettings, type SharedStrategySetting } from './shared-schema.js';
 import { SLOW_SCHEMA, type SlowSubscriptionSettings } from './slow-schema.js';
+import { STORAGE_SCHEMA, type StorageSettings } from './storage-schema.js';
 import { ALARMS_SCHEMA, type AlarmSettings, SYS_SHAPE, type SysSettings } from './watch-schema.js';
 
 /*
@@ -76,6 +77,7 @@ export interface Settings {
   readonly journal: JournalSettings;
   /** Streams that are there in any case, and the topics that are bound to them. */
   readonly streams: readonly StreamSettings[];
+  readonly storage: StorageSettings;
   readonly metadata: MetadataSettings;
   readonly grpc: GrpcSettings;
   readonly cluster: ClusterSettings;
@@ -190,6 +192,7 @@ export const SETTINGS_SCHEMA: z.ZodType<Settings> = z.strictObject({
     .prefault({}),
   journal: JOURNAL_SCHEMA.prefault({}),
   streams: STREAMS_SCHEMA,
+  storage: STORAGE_SCHEMA.prefault({}),
   metadata: METADATA_SCHEMA.prefault({}),
   grpc: GRPC_SCHEMA.prefault({}),
   cluster: CLUSTER_SCHEMA.prefault({}),

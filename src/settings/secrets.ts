@@ -1,7 +1,7 @@
 /* What of the settings nobody is shown: those of SECRET_PATHS, and parts of tables. */
 
 /** Settings that nobody is shown. */
-const SECRET_PATHS: readonly string[] = ['metadata.token', 'http.token'];
+const SECRET_PATHS: readonly string[] = ['metadata.token', 'http.token', 'storage.remote.secret_access_key', 'storage.remote.token'];
 
 const HIDDEN = '(secret)';
 

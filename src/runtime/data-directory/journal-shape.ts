@@ -23,6 +23,8 @@ const LANE = /^lane-\d+$/;
 const FORMAT = 9;
 /** Format 9 with the Raft logs of a cluster. Only a member has it, so an older version still opens the directory of a node that is alone. */
 const FORMAT_OF_MEMBER = 10;
+/** Format 9 or 10 whose history may be in a remote store. A directory gets it when it is opened with `storage.remote.url`, and keeps it. */
+const FORMAT_WITH_REMOTE = 11;
 const FORMAT_WITH_LANE_GROUPS = 8;
 /** The first that said its number. */
 const FORMAT_SAID_FIRST = 7;
@@ -30,13 +32,13 @@ const FORMAT_SAID_FIRST = 7;
 const COUNT = z.int().min(1);
 const SHAPE = z
   .strictObject({
-    format: z.int().min(FORMAT_SAID_FIRST).max(FORMAT_OF_MEMBER).optional(),
+    format: z.int().min(FORMAT_SAID_FIRST).max(FORMAT_WITH_REMOTE).optional(),
     groups: COUNT,
     groupLanes: COUNT,
     lanes: COUNT,
     member: z.strictObject({ cluster: z.string(), node: z.string() }).optional(),
   })
-  .refine(({ format, member }) => (format === FORMAT_OF_MEMBER) === (member !== undefined));
+  .refine(({ format, member }) => format === FORMAT_WITH_REMOTE || (format === FORMAT_OF_MEMBER) === (member !== undefined));
 
 /** The id of the cluster whose copies a journal has, and the UUID of the node in it. */
 export interface MemberMark {
@@ -55,13 +57,13 @@ export function shapeOfSettings({ journal, runtime }: Settings): JournalShape {
 }
 
 /** @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk. */
-export function markMember(dataPath: string, shape: JournalShape, member: MemberMark): void {
-  writeShape(dataPath, FORMAT_OF_MEMBER, { ...shape, member });
+export function markMember(settings: Settings, shape: JournalShape, member: MemberMark): void {
+  writeShape(settings.data_path, formatOf(settings, FORMAT_OF_MEMBER), { ...shape, member });
 }
 
 /** @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk. */
-export function markAlone(dataPath: string, shape: JournalShape): void {
-  writeShape(dataPath, FORMAT, shape);
+export function markAlone(settings: Settings, shape: JournalShape): void {
+  writeShape(settings.data_path, formatOf(settings, FORMAT), shape);
 }
 
 /**
@@ -73,25 +75,35 @@ export function openShape(settings: Settings, legacy: JournalShape | null): Jour
   const { data_path, runtime } = settings;
   const stored = readJsonFile(pathOf(data_path), SHAPE);
   const { groups, groupLanes, lanes } = stored ?? legacy ?? shapeOfSettings(settings);
-  if (stored?.member !== undefined) return { groups, groupLanes, lanes };
+  if (stored?.member !== undefined) {
+    if (stored.format !== formatOf(settings, FORMAT_OF_MEMBER)) markMember(settings, { groups, groupLanes, lanes }, stored.member);
+    return { groups, groupLanes, lanes };
+  }
   const shape = { groups, groupLanes, lanes: Math.max(lanes, runtime.shards) };
-  const isOld = stored === null ? legacy !== null && hasLanes(data_path) : stored.format !== FORMAT;
-  const format = isOld ? FORMAT_WITH_LANE_GROUPS : FORMAT;
+  const isOld = stored === null ? legacy !== null && hasLanes(data_path) : (stored.format ?? 0) < FORMAT;
+  const format = isOld ? FORMAT_WITH_LANE_GROUPS : formatOf(settings, FORMAT);
   if (stored?.format !== format || shape.lanes !== lanes) writeShape(data_path, format, shape);
   return shape;
 }
 
 /** Converts a directory of an older format. No shard may have started. @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk. */
-export async function migrateJournal({ data_path, journal }: Settings, shape: JournalShape, log: Logger): Promise<void> {
+export async function migrateJournal(settings: Settings, shape: JournalShape, log: Logger): Promise<void> {
+  const { data_path, journal } = settings;
   if ((readJsonFile(pathOf(data_path), SHAPE)?.format ?? 0) >= FORMAT) return;
   const { migrateLanes, openLaneStore } = await import('./lane-migration.js');
   await migrateLanes({
     shape,
     openStore: (lane) => openLaneStore(join(data_path, 'journal', `lane-${lane}`), journal.flush_deadline, log),
     segmentBytes: journal.segment_bytes,
-    noteFormat: () => writeShape(data_path, FORMAT, shape),
+    noteFormat: () => markAlone(settings, shape),
     log,
   });
+}
+
+/** @param local the format of a directory that never had a remote store. */
+function formatOf({ data_path, storage }: Settings, local: number): number {
+  const mayBeRemote = storage.remote.url !== '' || readJsonFile(pathOf(data_path), SHAPE)?.format === FORMAT_WITH_REMOTE;
+  return mayBeRemote ? FORMAT_WITH_REMOTE : local;
 }
 
 function pathOf(dataPath: string): string {

@@ -53,10 +53,10 @@ export class JournalPreparation {
     if (isFounder && state === 'own') await this.#release();
     else if (hasLanes(dataPath)) this.#setAside();
     if (isFounder) {
-      if (!hasLanes(dataPath)) markAlone(dataPath, shape);
+      if (!hasLanes(dataPath)) markAlone(settings, shape);
       await (await this.#conversion()).foundLanes(settings, lanes, identity.nodeId, this.#log);
     }
-    if (roles.includes('journal')) markMember(dataPath, shape, { cluster: identity.clusterId, node: identity.uuid });
+    if (roles.includes('journal')) markMember(settings, shape, { cluster: identity.clusterId, node: identity.uuid });
     return shape;
   }
 
@@ -67,7 +67,7 @@ export class JournalPreparation {
     if (stored?.member === undefined) return;
     const { groups, groupLanes, lanes } = stored;
     const missing = await (await this.#conversion()).releaseLanes(settings, lanes, this.#log);
-    markAlone(settings.data_path, { groups, groupLanes, lanes });
+    markAlone(settings, { groups, groupLanes, lanes });
     this.loss = 'the latest messages are missing if the copies on this node were behind';
     if (missing.length > 0)
       this.loss += `; it had no whole copy of ${missing.length} of ${lanes} lanes (${missing.join(', ')}), whose messages and sessions are lost`;

@@ -11,6 +11,7 @@ import { Listeners, type OpenListener } from '../listeners/listeners.js';
 import type { NodeQuestion } from '../operators/questions.js';
 import { memoryMaxBytes } from '../shard/memory-budgets.js';
 import type { ShardFailure } from '../shard/orders.js';
+import { storageConfigOf } from '../storage/config.js';
 import { levelIndexOf } from '../threads/port-logger.js';
 import { ThreadCells } from '../threads/thread-cells.js';
 import type { TlsFiles } from '../tls/tls-files.js';
@@ -144,6 +145,11 @@ export class RunningNode {
     this.#parts.auth.failThread();
   }
 
+  /** The remote store; null without `storage.remote.url`. */
+  get storage(): NodeParts['storage'] {
+    return this.#parts.storage;
+  }
+
   /** Whether a shard serves. For tests. */
   isServing(shard: ShardId): boolean {
     return this.#parts.supervisor.isServing(shard);
@@ -156,9 +162,10 @@ export class RunningNode {
   }
 
   async #stop(): Promise<void> {
-    const { shards, listeners, auth, accounts, metadata, audit, bans, watch } = this.#parts;
+    const { shards, listeners, auth, accounts, metadata, audit, bans, watch, storage } = this.#parts;
     listeners.close();
     await shards.stop();
+    await storage?.stop();
     await listeners.http?.close(); // Until now it says that the node is not ready.
     await accounts.close();
     await auth.stop();
@@ -197,6 +204,7 @@ export class RunningNode {
     shards.tick();
     membership.tick();
     auth.tick();
+    this.#parts.storage?.tick();
     watch.tick();
   }
 
@@ -214,6 +222,7 @@ export class RunningNode {
 async function open(given: Settings, log: Logger): Promise<OpenedParts> {
   const transportKind = chooseTransport(given, log);
   const settings = withConnectionsThatFit(given, log);
+  const storageConfig = storageConfigOf(settings);
   const cells = ThreadCells.create(settings.runtime.shards);
   cells.logLevel = levelIndexOf(log);
   const hasJournal = hasLanes(settings.data_path);
@@ -227,7 +236,7 @@ async function open(given: Settings, log: Logger): Promise<OpenedParts> {
   try {
     const listeners = await Listeners.open(settings, transportKind, log);
     const inForce = new SettingsInForce(settings, given.mqtt.connections_max);
-    return { settings: inForce, log, transportKind, cells, shape, metadata, listeners };
+    return { settings: inForce, log, transportKind, cells, shape, metadata, listeners, storageConfig };
   } catch (error) {
     await metadata.stop();
     throw error;

@@ -1,6 +1,6 @@
 import { closeSync } from 'node:fs';
 import { anchorClock } from '../../base/arrival-clock.js';
-import { SystemClock } from '../../base/clock.js';
+import { type Clock, SystemClock } from '../../base/clock.js';
 import { SYSTEM_LOOP } from '../../base/event-loop.js';
 import type { Logger } from '../../base/logger.js';
 import { SystemRandom } from '../../base/random.js';
@@ -20,6 +20,9 @@ import { OperatorAccounts } from '../operators/operator-accounts.js';
 import { SignInLinks } from '../operators/sign-in-links.js';
 import type { Propose, StreamCatalogue } from '../operators/stream-catalogue.js';
 import { type SpawnShard, spawnShard } from '../shard/spawn.js';
+import type { StorageConfig } from '../storage/orders.js';
+import { spawnStorage } from '../storage/spawn.js';
+import { StorageSupervisor } from '../storage/storage-supervisor.js';
 import type { ShardCounters } from '../threads/shard-counters.js';
 import type { ThreadCells } from '../threads/thread-cells.js';
 import { NodeWatch } from '../watch/node-watch.js';
@@ -50,6 +53,8 @@ export interface OpenedParts {
   readonly shape: JournalShape;
   readonly metadata: MetadataLink;
   readonly listeners: Listeners;
+  /** The configuration at the start; null without `storage.remote.url`. */
+  readonly storageConfig: StorageConfig | null;
 }
 
 /** What the main thread of a node is made of, built and wired, and not yet running. */
@@ -59,6 +64,8 @@ export interface NodeParts extends OpenedParts {
   readonly counters: ShardCounters;
   readonly supervisor: Supervisor;
   readonly auth: AuthSupervisor;
+  /** Null without `storage.remote.url`. */
+  readonly storage: StorageSupervisor | null;
   readonly audit: AuditTrail;
   readonly bans: FlappingBans;
   readonly catalogue: StreamCatalogue;
@@ -114,6 +121,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     isServing: (shard) => supervisor.isServing(shard),
     postToShard: (shard, order, ports) => supervisor.post(shard, order, ports),
   });
+  const storage = startStorage(opened, supervisor, membership, clock);
   const descriptors = new DescriptorWatch(log, shardCount);
   const watch = new NodeWatch({
     settings: inForce,
@@ -137,6 +145,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
   const enquiries: Enquiries = new Enquiries(supervisor, ANSWER_MS_MAX, cluster);
   const links = new SignInLinks(clock);
   const answers = new NodeAnswers({
+    storage,
     watch,
     dashboardLink: () => dashboardLink(listeners.http, links),
     shardCount,
@@ -166,6 +175,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     counters,
     supervisor,
     auth,
+    storage,
     audit,
     bans: new FlappingBans({ settings: inForce, catalogue: metadata.catalogue, propose, clock, log }),
     catalogue,
@@ -180,6 +190,26 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
   wireThreads(parts);
   wireShards(parts);
   return parts;
+}
+
+function startStorage(opened: OpenedParts, supervisor: Supervisor, membership: Membership, clock: Clock): StorageSupervisor | null {
+  const { storageConfig, settings, cells, metadata, log } = opened;
+  if (storageConfig === null) return null;
+  return new StorageSupervisor({
+    config: storageConfig,
+    dataPath: settings.inForce.data_path,
+    cells: cells.memory,
+    spawn: spawnStorage,
+    // While a node joins a cluster, its catalogue and its identity change one after the other.
+    clusterId: () => {
+      const id = metadata.catalogue.reader.get('cluster', {})?.id;
+      return id !== undefined && id === metadata.identity?.clusterId && membership.formation.mode.kind !== 'waiting' ? id : null;
+    },
+    isServing: (shard) => supervisor.isServing(shard),
+    connectShard: (shard, port) => supervisor.post(shard, { kind: 'storage', port }, port === null ? [] : [port]),
+    clock,
+    log,
+  });
 }
 
 /** What the metadata thread and the files of certificates say goes to the other threads. */
@@ -218,6 +248,7 @@ function wireShards(parts: NodeParts): void {
   };
   supervisor.onShardServing = (shard) => {
     auth.onShardServing(shard);
+    parts.storage?.onShardServing(shard);
     watch.onShardServing(shard);
     if (descriptors.isShort) supervisor.post(shard, { kind: 'pause-accepting' }); // It came after the others were told.
   };

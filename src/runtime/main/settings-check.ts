@@ -12,6 +12,7 @@ import { isLoopback } from '../../settings/contradictions.js';
 import { httpTlsOf, isTlsKind, type ListenerDefinition, listenersOf, pathOfListener } from '../../settings/listeners.js';
 import { namedFilesIn } from '../../settings/named-files.js';
 import type { Settings } from '../../settings/schema.js';
+import { faultOfStoreUrl } from '../../storage/objects/store-url.js';
 import { isPortTaken, portOwner } from '../../transport/port-owner.js';
 import { TlsFiles } from '../tls/tls-files.js';
 
@@ -26,7 +27,7 @@ export type WorldFault = readonly [path: string, what: string];
 /** @param running pid of the broker that has the data directory: its ports are its own. Null: none runs. */
 export async function faultsOfWorld(settings: Settings, running: number | null): Promise<WorldFault[]> {
   const faults = [...faultsOfFiles(settings), ...faultsOfData(settings.data_path), ...faultsOfPorts(settings, running)];
-  faults.push(...faultsOfKeyTemplates(settings));
+  faults.push(...faultsOfKeyTemplates(settings), ...faultsOfStore(settings));
   const missing = new Set(faults.map(([path]) => path));
   for (const fault of [...faultsOfTls(settings, missing), ...(await faultsOfPasswordFiles(settings, missing))]) faults.push(fault);
   return faults;
@@ -50,6 +51,11 @@ function faultsOfKeyTemplates({ streams }: Settings): WorldFault[] {
     const fault = faultOfTemplate(key);
     return fault === null ? [] : [[`streams.${index}.key`, `streams.${index}.key: ${fault}`]];
   });
+}
+
+function faultsOfStore({ storage: { remote } }: Settings): WorldFault[] {
+  const fault = remote.url === '' ? null : faultOfStoreUrl(remote.url);
+  return fault === null ? [] : [['storage.remote.url', `storage.remote.url: ${fault}`]];
 }
 
 function faultsOfData(dataPath: string): WorldFault[] {

@@ -8,6 +8,8 @@ import { withConnectionsThatFit } from '../listeners/descriptor-share.js';
 import { HttpPort } from '../listeners/http-port.js';
 import type { Listeners } from '../listeners/listeners.js';
 import type { StreamCatalogue } from '../operators/stream-catalogue.js';
+import { storageConfigOf } from '../storage/config.js';
+import type { StorageSupervisor } from '../storage/storage-supervisor.js';
 import type { NodeWatch } from '../watch/node-watch.js';
 import type { AuthSupervisor } from './auth-supervisor.js';
 import type { Supervisor } from './supervisor.js';
@@ -18,6 +20,7 @@ export interface SettingsTakers {
   readonly auth: AuthSupervisor;
   readonly catalogue: StreamCatalogue;
   readonly listeners: Listeners;
+  readonly storage: StorageSupervisor | null;
   readonly supervisor: Supervisor;
   readonly watch: NodeWatch;
   readonly log: Logger;
@@ -44,10 +47,11 @@ export class SettingsInForce {
    * @throws BrokerError: then all is as it was.
    */
   async take(given: Settings, threads: ReadonlySet<SettingsThread>, takers: SettingsTakers, access: AdminAccess): Promise<void> {
-    const { audit, auth, catalogue, listeners, supervisor, watch, log } = takers;
+    const { audit, auth, catalogue, listeners, storage, supervisor, watch, log } = takers;
     const settings = withConnectionsThatFit(given, this.#wanted === given.mqtt.connections_max ? SILENT_LOGGER : log);
     const before = this.inForce;
     // What can fail comes first, and is taken back if something after it does.
+    const storageConfig = storageConfigOf(settings);
     const ports = await listeners.prepare(settings);
     try {
       if (threads.has('authentication')) await auth.takeSettings(settings);
@@ -69,6 +73,7 @@ export class SettingsInForce {
     ports.commit();
     const { listeners: handOvers, tls } = listeners.handOver();
     supervisor.postToAll({ kind: 'settings', settings, listeners: handOvers, tls });
+    if (storageConfig !== null) storage?.takeConfig(storageConfig);
     watch.onSettings();
     listeners.certificates.provideDevelopment(Date.now());
   }

@@ -46,6 +46,7 @@ export interface AnsweringNode {
   readonly enquiries: Enquiries;
   /** Absent on a node that has only the role meta. */
   readonly cluster?: ClusterView;
+  readonly storage?: AskedNode['storage'];
   readonly reader: CatalogueReader;
   readonly clock: Clock;
   readonly watch: AskedNode['watch'];
@@ -73,6 +74,7 @@ export class NodeAnswers {
       shards,
       cluster,
       others: new OtherNodes(cluster, shards),
+      storage: node.storage ?? null,
       clock: node.clock,
       catalogue: node.reader,
       shardOfGroup: (group) => shards.ownerOf(group),

@@ -12,7 +12,6 @@ import { groupsOfLane, lanesOf, memoryGroupsOf } from '../../journal/placement.j
 import type { GroupId, StreamId } from '../../journal/ports.js';
 import type { JournalLimits } from '../../journal/shard-journal.js';
 import { type LaneParts, ShardJournal } from '../../journal/shard-journal.js';
-import type { JournalSettings } from '../../settings/journal-schema.js';
 import type { Settings } from '../../settings/schema.js';
 import { MemoryDisk } from '../../storage/memory-disk.js';
 import { openMemoryStore } from '../../storage/memory-store.js';
@@ -52,7 +51,8 @@ export function openJournal(
     });
     lanes.push(...memoryLanes(memoryGroupsOf(shard, shape, shardCount), limits, platform));
     return new ShardJournal({
-      ...journalLimits(journal),
+      ...journalLimits(settings),
+      remote: platform.remote,
       lanes,
       shape,
       shardCount,
@@ -85,7 +85,8 @@ export function openLaneJournal(
           ...memoryLanes(memoryGroupsOf(led.lane, shape, shardCount), limits, platform),
         ];
   return new ShardJournal({
-    ...journalLimits(settings.journal),
+    ...journalLimits(settings),
+    remote: platform.remote,
     lanes,
     shape,
     shardCount,
@@ -96,12 +97,19 @@ export function openLaneJournal(
   });
 }
 
-export function journalLimits(journal: JournalSettings): JournalLimits {
+export function journalLimits({ journal, storage: { remote } }: Settings): JournalLimits {
   return {
     intervalFlushMs: journal.interval_flush,
     freeSpaceMin: journal.free_space_min,
     segmentBytes: journal.segment_bytes,
     segmentAgeMs: journal.segment_age,
+    tiering: {
+      objectBytes: remote.object_bytes,
+      uploadIntervalMs: remote.upload_interval,
+      deleteGraceMs: remote.delete_grace,
+      orphanGraceMs: remote.orphan_grace,
+      evictBelowBytes: remote.evict_below,
+    },
   };
 }
 

@@ -107,6 +107,8 @@ export type ShardOrder =
   | { readonly kind: 'catalogue-changed'; readonly ticket: number; readonly faults: readonly (string | null)[] }
   /** The way to authentication; null: its thread died, and is started again. */
   | { readonly kind: 'auth'; readonly port: MessagePort | null }
+  /** The port to the storage thread; null if that thread has died and is started again. */
+  | { readonly kind: 'storage'; readonly port: MessagePort | null }
   /** What the server itself says under `$SYS`. `areCurrent`: the numbers as they are now, kept for later subscribers. */
   | {
       readonly kind: 'server-messages';

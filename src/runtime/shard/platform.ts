@@ -8,6 +8,7 @@ import { REPLICA_LIMITS, type ReplicaLimits } from '../../journal/replication/li
 import { type CellWaits, SYSTEM_WAITS } from '../../ring/doorbell.js';
 import type { Settings } from '../../settings/schema.js';
 import { type LmdbStoreOptions, openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
+import type { RemoteStorage } from '../../storage/objects/ports.js';
 import type { SegmentStore } from '../../storage/ports.js';
 import { NativeTransport } from '../../transport/native/native-transport.js';
 import { NodeTransport, type NodeTransportOptions } from '../../transport/node/node-transport.js';
@@ -16,6 +17,7 @@ import { type LaneDisks, openLaneDisks } from '../cluster/lane-disks.js';
 import { hubPortOf } from '../hub/message-port.js';
 import type { HubPort } from '../hub/ports.js';
 import { LINK_LIMITS_DEFAULT, type LinkLimits } from '../links/outbound-link.js';
+import { RemoteLink } from '../storage/remote-link.js';
 import { GarbageWatch } from './garbage-watch.js';
 import type { ShardHandOver } from './orders.js';
 
@@ -30,6 +32,10 @@ export interface ShardPlatform {
   openArrivals(anchor: ClockAnchor): ArrivalClock;
   /** Opens the store of one lane of the journal. @throws StoreError. */
   openStore(options: LmdbStoreOptions): SegmentStore;
+  /** Serves all journals of the thread. Undefined on a node without `storage.remote.url`. */
+  readonly remote: RemoteStorage | undefined;
+  /** Gives `remote` its port to the storage thread, or null when that thread has died. */
+  connectRemote(port: MessagePort | null): void;
   openTransport(options: NodeTransportOptions): Transport;
   /** A transport that never gets a connection. */
   openBareTransport(options: NodeTransportOptions): Transport;
@@ -42,7 +48,8 @@ export interface ShardPlatform {
 }
 
 /** The platform of the calling thread. */
-export function systemPlatform({ transportKind, peers }: ShardHandOver): ShardPlatform {
+export function systemPlatform({ transportKind, peers, settings }: ShardHandOver): ShardPlatform {
+  const remote = settings.storage.remote.url === '' ? undefined : new RemoteLink();
   return {
     clock: new SystemClock(),
     random: new SystemRandom(),
@@ -52,6 +59,8 @@ export function systemPlatform({ transportKind, peers }: ShardHandOver): ShardPl
     garbage: new GarbageWatch(peers.length),
     openArrivals: (anchor) => new ArrivalClock(anchor),
     openStore: openLmdbStore,
+    remote,
+    connectRemote: (port) => remote?.connect(port),
     openTransport: (options) => (transportKind === 'native' ? NativeTransport.open(options) : NodeTransport.open(options)),
     openBareTransport: (options) => NodeTransport.open(options),
     replicaLimits: REPLICA_LIMITS,

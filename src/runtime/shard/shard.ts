@@ -264,6 +264,9 @@ export class Shard {
         if (order.port === null) this.#parts.auth.disconnect();
         else this.#parts.auth.connect(order.port);
         return;
+      case 'storage':
+        this.#parts.platform.connectRemote(order.port);
+        return;
       case 'traces':
         this.#tellTraced();
         this.#turns.run(() => mqtt.setTraces(order.specs));

@@ -8,6 +8,8 @@ export const AUTH_THREAD: ThreadKind = { entry: new URL('../../../workers/auth.j
 
 export const HUB_THREAD: ThreadKind = { entry: new URL('../../../workers/hub.js', import.meta.url), name: 'hub' };
 
+export const STORAGE_THREAD: ThreadKind = { entry: new URL('../../../workers/storage.js', import.meta.url), name: 'storage' };
+
 /**
  * Three semi-spaces of 4 MiB: a shard makes little garbage, and with V8's own 16 MiB a storm of connections leaves memory behind that counts as
  * a kilobyte for each of 10,000 of them. This bounds no heap, so it cannot end a thread.

@@ -8,6 +8,7 @@ import type { Command, CommandOutcome } from '../../../metadata/catalogue/comman
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { ClusterView } from '../../cluster/ports.js';
 import type { ShardAnswers, ShardQuestion } from '../../shard/questions.js';
+import type { NodeStorage } from '../../storage/storage-supervisor.js';
 import type { NodeWatch } from '../../watch/node-watch.js';
 import type { AboutNode } from '../about-node.js';
 import type { BrokerShards } from '../broker-shards.js';
@@ -21,6 +22,8 @@ export interface AskedNode {
   /** Null on a node that has only the role meta. */
   readonly cluster: ClusterView | null;
   readonly others: OtherNodes;
+  /** This node's remote store; null without `storage.remote.url`. */
+  readonly storage: NodeStorage | null;
   readonly clock: Clock;
   readonly catalogue: CatalogueReader;
   /** The shard that leads a log group, and the one that has a partition. */

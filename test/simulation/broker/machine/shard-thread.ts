@@ -133,6 +133,8 @@ export class ShardThread implements Thread<ShardOrder> {
       garbage: { look: () => {} },
       openArrivals: (anchor) => new ArrivalClock(anchor, actor.scheduler, 0),
       openStore: ({ directory }) => open(basename(directory)),
+      remote: undefined,
+      connectRemote: () => {},
       openTransport: (options) => {
         this.transport = new SimulatedTransport(options, actor);
         return this.transport;

@@ -1,0 +1,188 @@
+import type { Clock } from '../../base/clock.js';
+import type { Logger } from '../../base/logger.js';
+import type { Random } from '../../base/random.js';
+import { checksum } from '../../storage/checksum.js';
+import {
+  ObjectError,
+  type ObjectPage,
+  type ObjectRange,
+  type ObjectStore,
+  type RemoteStorage,
+  type StoredObject,
+} from '../../storage/objects/ports.js';
+import { lengthOf } from './counted-store.js';
+import { DiskCache } from './disk-cache.js';
+import { Gate } from './gate.js';
+import type { StorageConfig } from './orders.js';
+import { Ownership } from './ownership.js';
+import { RangeLoader } from './range-loader.js';
+import type { StorageStatus } from './status.js';
+import { StoreHealth } from './store-health.js';
+import { type Call, isFaultOfObject, StoreRequests } from './store-requests.js';
+
+const UPLOADS_MAX = 8;
+const UPLOAD_BYTES_MAX = 128 * 2 ** 20;
+/** An upload that has waited this long is refused, because too little of its call's time is left to finish it. */
+const UPLOAD_WAIT_MS_MAX = 60_000;
+/** Whole objects that are verified or read at once, and lists and removals. */
+const WHOLE_READS_MAX = 4;
+const SMALL_REQUESTS_MAX = 8;
+const READ_BYTES_MAX = 256 * 2 ** 20;
+
+export interface GuardedStorageOptions {
+  /** The engine in force. It rejects with an ObjectError if it cannot be opened. */
+  readonly store: () => Promise<ObjectStore>;
+  readonly limits: () => Omit<StorageConfig, 'store'>;
+  readonly cacheDirectory: string;
+  readonly freeBytes: () => number | null;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+}
+
+/** The remote storage of a node, on the storage thread: an engine with limits, deadlines, verification, a cache and the check of its owner. */
+export class GuardedStorage implements Omit<RemoteStorage, 'settleMs'> {
+  readonly ownership: Ownership;
+  readonly #health: StoreHealth;
+  readonly #requests: StoreRequests;
+  readonly #cache: DiskCache;
+  readonly #loader: RangeLoader;
+  readonly #uploads = new Gate(UPLOADS_MAX, UPLOAD_BYTES_MAX);
+  readonly #wholeReads = new Gate(WHOLE_READS_MAX);
+  readonly #small = new Gate(SMALL_REQUESTS_MAX);
+
+  constructor({ store, limits, cacheDirectory, freeBytes, clock, random, log }: GuardedStorageOptions) {
+    this.#health = new StoreHealth(clock, log);
+    this.#requests = new StoreRequests({ store, timeoutMs: () => limits().requestTimeoutMs, health: this.#health, clock, random });
+    this.#cache = new DiskCache({ directory: cacheDirectory, limits, freeBytes, clock, log });
+    this.#loader = new RangeLoader(this.#requests, this.#health, this.#cache);
+    this.ownership = new Ownership(this.#requests, clock, log);
+  }
+
+  status(): Omit<StorageStatus, 'url' | 'engine'> {
+    const { failure, lastFault, badObjects } = this.#health;
+    const { foreign, hasChecked } = this.ownership;
+    return {
+      state: failure !== null ? 'failing' : foreign !== null ? 'foreign' : hasChecked ? 'ok' : 'starting',
+      lastFault: failure ?? foreign ?? lastFault,
+      badObjects,
+      ...this.#requests.counts,
+      cacheBytes: this.#cache.bytes,
+      cacheHits: this.#loader.hits,
+      cacheMisses: this.#loader.misses,
+    };
+  }
+
+  /** Call it once a second. */
+  tick(): void {
+    this.#health.tick();
+    this.#requests.tick();
+    this.#cache.tick();
+    this.ownership.tick();
+  }
+
+  upload(name: string, pieces: readonly Uint8Array[]): Promise<StoredObject> {
+    const call = this.#requests.begin('upload');
+    const bytes = lengthOf(pieces);
+    return this.#uploads.run(bytes, UPLOAD_WAIT_MS_MAX, async () => {
+      await this.ownership.confirm();
+      const object = { name, bytes, checksum: pieces.reduce((sum, piece) => checksum(piece, 0, piece.length, sum), 0) };
+      await this.#requests.once(call, (store, signal) => store.put(name, pieces, signal), bytes);
+      await this.#compare(call, object, (why) => new ObjectError('damaged', `an upload did not read back as written: ${why}`));
+      this.#requests.succeed(call);
+      return object;
+    });
+  }
+
+  async load(range: ObjectRange): Promise<Uint8Array> {
+    try {
+      const bytes = await this.#loader.load(range);
+      this.#health.onRangeLoaded(range.name, range.offset);
+      return bytes;
+    } catch (error) {
+      if (isFaultOfObject(error)) this.#health.onBadObject(range.name, range.offset, error);
+      throw error;
+    }
+  }
+
+  async verify(object: StoredObject): Promise<void> {
+    try {
+      await this.#run(this.#wholeReads, 'read', (call) => this.#compare(call, object, (why, fault) => new ObjectError(fault, why)));
+      this.#health.forget(object.name);
+    } catch (error) {
+      if (isFaultOfObject(error)) this.#health.onBadObject(object.name, null, error);
+      throw error;
+    }
+  }
+
+  read(name: string): Promise<Uint8Array | null> {
+    return this.#run(this.#wholeReads, 'read', (call) =>
+      this.#requests.retrying(call, async (store, signal) => {
+        const pieces: Uint8Array[] = [];
+        let length = 0;
+        const take = (piece: Uint8Array): void => {
+          length += piece.length;
+          if (length <= READ_BYTES_MAX) pieces.push(piece);
+        };
+        if (!(await getIfThere(store, name, take, signal))) return null;
+        if (length > READ_BYTES_MAX) throw new ObjectError('damaged', `the object ${name} is too long to be read whole`);
+        const bytes = new Uint8Array(length);
+        let filled = 0;
+        for (const piece of pieces) {
+          bytes.set(piece, filled);
+          filled += piece.length;
+        }
+        return bytes;
+      }),
+    );
+  }
+
+  list(folder: string, next: string | null): Promise<ObjectPage> {
+    return this.#run(this.#small, 'list', (call) => this.#requests.retrying(call, (store, signal) => store.list(folder, next, signal)));
+  }
+
+  remove(name: string): Promise<void> {
+    return this.#run(this.#small, 'remove', async (call) => {
+      await this.ownership.confirm();
+      await this.#requests.once(call, (store, signal) => store.delete(name, signal));
+      this.#cache.dropObject(name);
+      this.#health.forget(name);
+    });
+  }
+
+  #run<Result>(gate: Gate, activity: Call['activity'], task: (call: Call) => Promise<Result>): Promise<Result> {
+    const call = this.#requests.begin(activity);
+    return gate.run(0, this.#requests.timeLeftMs(call), async () => {
+      const result = await task(call);
+      this.#requests.succeed(call);
+      return result;
+    });
+  }
+
+  /** Streams the whole object from the store, and rejects unless it has the given length and checksum. */
+  #compare(call: Call, object: StoredObject, errorOf: (why: string, fault: 'missing' | 'damaged') => ObjectError): Promise<void> {
+    const { name } = object;
+    return this.#requests.retrying(call, async (store, signal) => {
+      let bytes = 0;
+      let sum = 0;
+      const take = (piece: Uint8Array): void => {
+        bytes += piece.length;
+        sum = checksum(piece, 0, piece.length, sum);
+      };
+      if (!(await getIfThere(store, name, take, signal))) throw errorOf(`the object ${name} does not exist`, 'missing');
+      if (bytes !== object.bytes) throw errorOf(`the object ${name} has ${bytes} bytes instead of ${object.bytes}`, 'damaged');
+      if (sum !== object.checksum >>> 0) throw errorOf(`the object ${name} does not match its checksum`, 'damaged');
+    });
+  }
+}
+
+/** @returns false if the object does not exist. */
+async function getIfThere(store: ObjectStore, name: string, take: (piece: Uint8Array) => void, signal: AbortSignal): Promise<boolean> {
+  try {
+    await store.get(name, null, take, signal);
+    return true;
+  } catch (error) {
+    if (error instanceof ObjectError && error.fault === 'missing') return false;
+    throw error;
+  }
+}

@@ -1,0 +1,76 @@
+import { z } from 'zod';
+import { DAY, duration, file, MIB, SECOND, secretFile, size } from './forms.js';
+
+/* Settings of the remote store that tiered streams use. Durations are milliseconds, sizes bytes. */
+
+export interface RemoteSettings {
+  /** Empty if the node has no remote store. */
+  readonly url: string;
+  readonly endpoint: string;
+  readonly region: string;
+  readonly access_key_id: string;
+  readonly secret_access_key: string;
+  readonly instance_credentials: boolean;
+  readonly user: string;
+  readonly token: string;
+  readonly ca_file: string;
+  readonly cache_bytes: number;
+  readonly request_timeout: number;
+  readonly object_bytes: number;
+  readonly upload_interval: number;
+  readonly delete_grace: number;
+  readonly orphan_grace: number;
+  readonly evict_below: number;
+  readonly checkpoint_interval: number;
+}
+
+export interface StorageSettings {
+  readonly remote: RemoteSettings;
+}
+
+const MINUTE = 60 * SECOND;
+const GIB = 1024 * MIB;
+const CREDENTIALS_IN_URL = /^[^/]*\/\/[^/]*@/;
+
+function text(meaning: string): z.ZodDefault<z.ZodString> {
+  return z.string().default('').describe(meaning);
+}
+
+const REMOTE_SCHEMA = z.strictObject({
+  url: text('Store for the history of tiered streams (s3://bucket/prefix, webhdfs://host:port/path or file:///path); empty: none'),
+  endpoint: text('Address of an S3-compatible server, such as https://s3.example.com; empty: AWS'),
+  region: text('Region of the S3 bucket; empty: taken from the AWS variables and files'),
+  access_key_id: text('S3 access key; empty: credentials are taken from the AWS variables and files'),
+  secret_access_key: text('Secret of the S3 access key'),
+  secret_access_key_file: secretFile('secret_access_key'),
+  instance_credentials: z.boolean().default(false).describe('Ask the metadata address of the instance or container for S3 credentials'),
+  user: text('User name for HDFS'),
+  token: text('Delegation token for HDFS'),
+  token_file: secretFile('token'),
+  ca_file: file('PEM file of the certificate authorities that are trusted for the store; empty: those of Node.js'),
+  cache_bytes: size(GIB, 0, 2 ** 44, 'Disk space in data_path for records that were read back from the store; 0: no cache'),
+  request_timeout: duration(30 * SECOND, SECOND, 90 * SECOND, 'Time without progress after which a request to the store is given up'),
+  object_bytes: size(32 * MIB, MIB, 64 * MIB, 'Waiting bytes at which a log group uploads an object'),
+  upload_interval: duration(15 * MINUTE, SECOND, 7 * DAY, 'Longest time that a record of a tiered stream waits for its upload'),
+  delete_grace: duration(60 * MINUTE, SECOND, 365 * DAY, 'Time that an object is kept after all its records have expired'),
+  orphan_grace: duration(DAY, SECOND, 365 * DAY, 'Age at which an object that no manifest names is deleted'),
+  evict_below: size(GIB, 0, 2 ** 50, 'Free disk space below which uploaded records are evicted, whatever their local retention is'),
+  checkpoint_interval: duration(MINUTE, SECOND, DAY, 'Interval at which checkpoints for a restore are written to the store'),
+});
+
+export const STORAGE_SCHEMA: z.ZodType<StorageSettings, Partial<Record<keyof StorageSettings, unknown>>> = z.strictObject({
+  remote: REMOTE_SCHEMA.prefault({}),
+});
+
+/** The messages never repeat a value, because a wrong one may contain a secret. The engine checks the rest of the URL. */
+export function faultsOfStorage({ remote }: StorageSettings): (readonly [path: string, what: string])[] {
+  const faults: (readonly [string, string])[] = [];
+  for (const key of ['url', 'endpoint'] as const)
+    if (CREDENTIALS_IN_URL.test(remote[key]) || remote[key].includes('?'))
+      faults.push([`storage.remote.${key}`, 'must have no credentials and no query; credentials have settings of their own']);
+  if (remote.endpoint !== '' && !(/^https?:\/\//.test(remote.endpoint) && URL.canParse(remote.endpoint)))
+    faults.push(['storage.remote.endpoint', 'must be a URL that begins with http:// or https://']);
+  if ((remote.access_key_id === '') !== (remote.secret_access_key === ''))
+    faults.push(['storage.remote.access_key_id', 'and secret_access_key must be set together']);
+  return faults;
+}

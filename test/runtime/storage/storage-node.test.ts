@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { SILENT_LOGGER } from '../../../src/base/logger.js';
+import { startNode } from '../../../src/runtime/main/node.js';
+import type { Settings } from '../../../src/settings/schema.js';
+import type { RemoteSettings } from '../../../src/settings/storage-schema.js';
+import { eventually } from '../../resilience/deadline.js';
+import { DEADLINE_MS, settingsFor, TRANSPORTS, withNode } from '../running-node.js';
+
+function withRemote(settings: Settings, changes: Partial<RemoteSettings>): Settings {
+  return { ...settings, storage: { remote: { ...settings.storage.remote, ...changes } } };
+}
+
+function formatOf({ data_path }: Settings): number {
+  return JSON.parse(readFileSync(join(data_path, 'journal', 'shape.json'), 'utf8')).format;
+}
+
+test('storage thread: it serves a folder, is replaced when it dies, and marks the data directory for good', {
+  timeout: DEADLINE_MS,
+}, async () => {
+  const local = settingsFor(TRANSPORTS[0], 3);
+  const folder = join(local.data_path, 'store');
+  mkdirSync(folder);
+  await withNode(withRemote(local, { url: `file://${folder}` }), async ({ storage }, log) => {
+    assert.ok(storage !== null);
+    const piece = new Uint8Array(100_000).fill(7);
+    const object = await storage.remote.upload('test/a', [piece]);
+    assert.equal(piece.length, 0, 'the memory was transferred');
+    assert.equal(storage.remote.settleMs, 0);
+    assert.match(readFileSync(join(folder, 'identity/00000001'), 'utf8'), /^\{"format":1,"cluster":"[0-9a-f-]{36}"\}$/);
+    const range = { name: 'test/a', offset: 0, length: object.bytes, checksum: object.checksum, aheadTo: 0 };
+    assert.deepEqual(await storage.remote.load(range), new Uint8Array(100_000).fill(7));
+    await assert.rejects(storage.remote.load({ ...range, name: 'test/b' }), { name: 'ObjectError', fault: 'missing' });
+    assert.deepEqual(new Set((await storage.probe()).map(({ outcome }) => outcome)), new Set(['ok']));
+    await eventually('the status has the upload', () => storage.status.state === 'ok' && storage.status.requests.put > 0);
+
+    storage.failThread();
+    await eventually('the death is noticed', () => log.records.some(({ event }) => event === 'storage.died'));
+    await storage.remote.verify(object);
+    await storage.remote.remove('test/a');
+    assert.equal(await storage.remote.read('test/a'), null);
+  });
+  assert.equal(formatOf(local), 11);
+  await withNode(local, async ({ storage }) => assert.equal(storage, null));
+  assert.equal(formatOf(local), 11);
+});
+
+test('storage thread: a URL or a file of authorities that cannot be used stops the start with its reason', async () => {
+  const local = settingsFor(TRANSPORTS[0], 3);
+  await assert.rejects(startNode(withRemote(local, { url: 'ftp://host/a' }), SILENT_LOGGER), /RMQ-1002 .*storage\.remote\.url: .*s3:\/\//);
+  const lacking = withRemote(local, { url: `file://${local.data_path}`, ca_file: join(local.data_path, 'none.pem') });
+  await assert.rejects(startNode(lacking, SILENT_LOGGER), /RMQ-1002 .*ca_file: cannot read/);
+});
