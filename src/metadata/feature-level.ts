@@ -1,4 +1,6 @@
 import type { Command } from './catalogue/commands.js';
+import { RECORDS_MAX } from './catalogue/limits.js';
+import { wasEverTiered } from './catalogue/stream-tier.js';
 import { LEVEL_KEY, liveNodes } from './cluster-records.js';
 import type { CatalogueReader } from './ports.js';
 
@@ -8,12 +10,17 @@ import type { CatalogueReader } from './ports.js';
 
     0   nodes share the catalogue, and each is a separate broker
     1   nodes form one broker, with copies of its lanes
+    2   streams may be tiered: lanes have manifests, and records that are only in the remote store
 */
 
 /** The first version of each level from 1 on, as major and minor number. */
-const FIRST_VERSIONS: readonly (readonly [major: number, minor: number])[] = [[0, 4]];
+const FIRST_VERSIONS: readonly (readonly [major: number, minor: number])[] = [
+  [0, 4],
+  [0, 5],
+];
 
 export const LEVEL_ONE_BROKER = 1;
+export const LEVEL_TIERING = 2;
 /** The highest level that this build can do. */
 export const LEVEL_MAX: number = FIRST_VERSIONS.length;
 
@@ -39,7 +46,10 @@ export function raiseOfLevel(reader: CatalogueReader): Command | null {
 
 /** Why a node of this version cannot be in the cluster, in words. Null if it can. */
 export function faultOfVersion(reader: CatalogueReader, version: string): string | null {
-  const [needed, known] = [levelOf(reader), levelOfVersion(version)];
+  const known = levelOfVersion(version);
+  // A node that is alone may have tiered streams without a recorded level.
+  const lacksTiering = known < LEVEL_TIERING && reader.list('stream', { limit: RECORDS_MAX.stream }).some(wasEverTiered);
+  const needed = Math.max(levelOf(reader), lacksTiering ? LEVEL_TIERING : 0);
   if (known >= needed) return null;
   return `the cluster is at feature level ${needed}, and version ${version} supports only level ${known}; upgrade the node`;
 }

@@ -25,6 +25,8 @@ export function contradictionsIn(settings: Settings): (readonly [path: string, w
     if (names.has(name)) report(`streams.${index}`, `"${name}" is defined twice`);
     names.add(name);
     for (const fault of faultsOfStream(stream)) report(`streams.${index}`, `"${name}": ${fault}`);
+    if (stream.tier !== 'off' && settings.storage.remote.url === '')
+      report(`streams.${index}`, `"${name}": a tier needs storage.remote.url`);
   }
   if (new Set(settings.roles).size < settings.roles.length) report('roles', 'contains the same role twice');
   if (grpc.enabled && grpc.port !== 0 && settings.cluster.port === grpc.port) report('cluster.port', 'must differ from grpc.port');

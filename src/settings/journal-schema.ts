@@ -1,5 +1,7 @@
 import { z } from 'zod';
+import { LOCAL_RETENTION_BYTES_DEFAULT, LOCAL_RETENTION_TIME_DEFAULT } from '../base/local-retention.js';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
+import { formatSize } from './units.js';
 
 /* Settings of the journal, and of the streams in it. Durations are milliseconds, sizes bytes. */
 
@@ -32,6 +34,9 @@ export interface StreamSettings {
   readonly compact: boolean;
   readonly tombstone_time: number;
   readonly qos0: boolean;
+  readonly tier: 'off' | 'behind' | 'direct';
+  readonly local_retention_time: number;
+  readonly local_retention_bytes: number;
 }
 
 const TIB = 2 ** 40;
@@ -112,16 +117,42 @@ const stream = z.strictObject({
     RETENTION_BYTES_DEFAULT,
     0,
     1024 * TIB,
-    'Size of a partition above which its oldest records are deleted; 0: no limit',
+    'Size of a partition above which its oldest records are deleted; 0: no limit, which is the default with a tier',
   ),
   retention_records: count(0, 0, 2 ** 50, 'Records of a partition above which the oldest are deleted; 0: no limit'),
   compact: z.boolean().default(false).describe('Keep only the last record of each key (log compaction)'),
   tombstone_time: duration(DAY, 0, YEARS_100, 'Time that a compacted stream keeps a tombstone, a record without value'),
   qos0: z.boolean().default(true).describe('Store QoS 0 publishes too'),
+  tier: z
+    .enum(['off', 'behind', 'direct'])
+    .default('off')
+    .describe('Whether records go to the remote store; behind: after their commit, direct: before it'),
+  local_retention_time: duration(
+    LOCAL_RETENTION_TIME_DEFAULT,
+    0,
+    YEARS_100,
+    'With a tier, age at which uploaded records leave the local disk; 0: no limit',
+  ),
+  local_retention_bytes: size(
+    LOCAL_RETENTION_BYTES_DEFAULT,
+    0,
+    1024 * TIB,
+    'With a tier, local size of a partition above which uploaded records leave the local disk; 0: no limit',
+  ),
 });
 
+/** A tiered stream has no size limit unless one is given, because the usual limit would delete what the tier is meant to keep. */
+export function usualRetentionBytes(tier: StreamSettings['tier']): number {
+  return tier === 'off' ? RETENTION_BYTES_DEFAULT : 0;
+}
+
+function withTierDefaults(given: Readonly<Record<string, unknown>>): unknown {
+  const tier = stream.shape.tier.safeParse(given?.tier).data ?? 'off';
+  return tier === 'off' || given.retention_bytes !== undefined ? given : { ...given, retention_bytes: usualRetentionBytes(tier) };
+}
+
 /** What one stream may say: also what a command may. */
-export const STREAM_SCHEMA: z.ZodType<StreamSettings, Readonly<Record<string, unknown>>> = stream;
+export const STREAM_SCHEMA: z.ZodType<StreamSettings, Readonly<Record<string, unknown>>> = z.preprocess(withTierDefaults, stream);
 
 /** Its fields, each with its default. */
 export const STREAM_FIELDS: Readonly<Record<keyof StreamSettings, z.ZodType>> = stream.shape;
@@ -140,13 +171,24 @@ export function withoutDefault(field: z.ZodType): z.ZodType {
 }
 
 /** What each value may be alone, but not together. */
-export function faultsOfStream({ flush, storage, compact, key }: StreamSettings): string[] {
+export function faultsOfStream({ flush, storage, compact, key, tier }: StreamSettings): string[] {
   const faults: string[] = [];
   if (storage === 'memory' && flush === 'commit') faults.push('storage = "memory" has nothing to flush: write flush = "none"');
   if (storage === 'lmdb' && flush === 'none') faults.push('flush = "none" needs storage = "memory"');
   if (compact && !/\{/.test(key))
     faults.push('compact = true with a constant key would keep only one record: put {topic} or {level:N} in key');
+  if (tier !== 'off' && storage === 'memory') faults.push('a stream in memory cannot be tiered');
+  if (tier !== 'off' && compact) faults.push('a stream cannot be both compacted and tiered');
   return faults;
+}
+
+/** A warning if a tiered stream's size limit deletes records before they would leave the local disk; otherwise null. */
+export function doubtOfTier(retentionBytes: number, localBytes: number): string | null {
+  if (retentionBytes === 0 || (localBytes !== 0 && retentionBytes > localBytes)) return null;
+  return (
+    `the stream still deletes records above ${formatSize(retentionBytes)} per partition, also from the remote store; ` +
+    'to keep more than the local disk does, raise its retention bytes or set them to 0'
+  );
 }
 
 export const STREAMS_SCHEMA: z.ZodDefault<z.ZodArray<typeof STREAM_SCHEMA>> = z

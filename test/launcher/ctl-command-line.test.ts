@@ -63,6 +63,9 @@ test('ctl command line: a stream to create is checked and complete', async () =>
       compact: true,
       tombstone_time: 86_400_000,
       qos0: false,
+      tier: 'off',
+      local_retention_time: 86_400_000,
+      local_retention_bytes: 2 ** 30,
     },
     tenant: 'default',
   });

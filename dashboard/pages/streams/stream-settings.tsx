@@ -14,7 +14,8 @@ const PARTITIONS_MAX = 100_000;
 const LIMITS = ['retention_time', 'retention_bytes', 'retention_records'] as const;
 const words = t.streamSettings;
 
-type Editable = StreamRowSettings & Pick<StreamRow, 'partitions' | 'filters'>;
+type Editable = Omit<StreamRowSettings, 'tier' | 'local_retention_time' | 'local_retention_bytes'> &
+  Pick<StreamRow, 'partitions' | 'filters'>;
 type Retention = Pick<StreamRowSettings, 'retention_time' | 'retention_bytes'>;
 
 /** The limits of a stream, such as "7 d" and "1 GiB per partition". */

@@ -45,6 +45,9 @@ const row = {
   settings: z.looseObject({
     ...{ key: z.string(), flush: z.enum(['commit', 'interval', 'none']), compact: z.boolean(), qos0: z.boolean() },
     ...{ retention_time: z.int(), retention_bytes: z.int(), retention_records: z.int(), tombstone_time: z.int() },
+    tier: z.enum(['off', 'behind', 'direct']),
+    local_retention_time: z.int(),
+    local_retention_bytes: z.int(),
   }),
 };
 
@@ -142,13 +145,16 @@ export const STREAM_SHOW: Question<StreamAsk, StreamPage> = {
 /** As `[[streams]]` of the settings has them. The compiler does not follow a record of forms to the object that they make. */
 const createAsk: z.ZodType<unknown> = z.strictObject({
   ...{ name, tenant: tenantAsk, partitions, storage, filters },
-  ...formsOf(others, (field) => field),
+  ...formsOf(others, (field) => (field === others.retention_bytes ? z.optional(withoutDefault(field)) : field)),
 });
 
-export const STREAM_CREATE: Question<StreamSettings & StreamAsk, Done> = {
+/** The default of `retention_bytes` depends on the tier. */
+export type StreamCreateAsk = Omit<StreamSettings, 'retention_bytes'> & Pick<StreamChanges, 'retention_bytes'> & StreamAsk;
+
+export const STREAM_CREATE: Question<StreamCreateAsk, Done> = {
   name: 'stream-create',
   summary: 'Creates a stream and binds MQTT topic filters to it',
-  asks: createAsk as z.ZodType<StreamSettings & StreamAsk>,
+  asks: createAsk as z.ZodType<StreamCreateAsk>,
   answers: DONE,
   http: { method: 'POST', path: '/streams' },
 };

@@ -16,6 +16,7 @@ export interface StreamDefinition {
     readonly retention: { readonly timeMs: number; readonly bytes: number; readonly records: number };
     readonly isCompacted: boolean;
     readonly tombstoneMs: number;
+    readonly tier?: { readonly mode: string; readonly localTimeMs: number; readonly localBytes: number } | undefined;
   };
   readonly filters: readonly string[];
   readonly key: string;
@@ -34,6 +35,7 @@ const DEFINITION: z.ZodType<StreamDefinition> = z.looseObject({
     retention: z.looseObject({ timeMs: z.number(), bytes: z.number(), records: z.number() }),
     isCompacted: z.boolean(),
     tombstoneMs: z.number(),
+    tier: z.looseObject({ mode: z.string(), localTimeMs: z.number(), localBytes: z.number() }).optional(),
   }),
   filters: z.array(z.string()),
   key: z.string(),

@@ -43,6 +43,9 @@ interface SettingFlags extends TenantFlag {
   readonly tombstoneTime?: string;
   readonly compact?: boolean;
   readonly qos0?: string;
+  readonly tier?: string;
+  readonly localRetentionTime?: string;
+  readonly localRetentionBytes?: string;
 }
 
 interface TailFlags extends TenantFlag, WantedRecords {
@@ -101,7 +104,7 @@ export const STREAMS: VerbGroup = {
       examples: [
         'stream create orders --partitions 8 --filters "shop/+/orders,orders/#"',
         "stream create states --compact --key '{level:2}' --retention-time 0 --filters 'state/#'",
-        'stream create ticks --storage memory --retention-bytes 64MiB --qos0=false',
+        'stream create events --tier behind --retention-time 365d --local-retention-time 6h',
       ],
       covers: [STREAM_CREATE],
       faultOf: ([name], flags) => faultOf(newStream(name, flags)),
@@ -194,10 +197,17 @@ function settingOptions(isNew: boolean): Option[] {
     new Option('--key <template>', `record key, made of text, {topic} and {level:N}${usual('{topic}')}`),
     new Option('--flush <when>', `when a publish is acknowledged${usual('commit')}`).choices(['commit', 'interval', 'none']),
     new Option('--retention-time <duration>', `age at which records are deleted; 0: never${usual('7d')}`),
-    new Option('--retention-bytes <size>', `retention size per partition; 0: no limit${usual('1GiB')}`),
+    new Option('--retention-bytes <size>', `retention size per partition; 0: no limit${usual('1GiB; 0 with a tier')}`),
     new Option('--retention-records <count>', `maximum number of records per partition; 0: no limit${usual('0')}`).argParser(wholeNumber),
     new Option('--tombstone-time <duration>', `how long a compacted stream keeps tombstones${usual('1d')}`),
     new Option('--qos0 <boolean>', `store QoS 0 publishes too${usual('true')}`).choices(['true', 'false']),
+    new Option('--tier <mode>', `upload records to the remote store, after or before their commit${usual('off')}`).choices([
+      'off',
+      'behind',
+      'direct',
+    ]),
+    new Option('--local-retention-time <duration>', `with a tier, age at which records leave the local disk; 0: no limit${usual('1d')}`),
+    new Option('--local-retention-bytes <size>', `with a tier, local size per partition; 0: no limit${usual('1GiB')}`),
   ];
 }
 
@@ -210,6 +220,9 @@ function tableOf(name: string, flags: SettingFlags): Record<string, unknown> {
     retention_bytes: flags.retentionBytes,
     retention_records: flags.retentionRecords,
     tombstone_time: flags.tombstoneTime,
+    tier: flags.tier,
+    local_retention_time: flags.localRetentionTime,
+    local_retention_bytes: flags.localRetentionBytes,
     qos0: qos0 === undefined ? undefined : qos0 === 'true',
   };
   return Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
@@ -218,7 +231,7 @@ function tableOf(name: string, flags: SettingFlags): Record<string, unknown> {
 /** @returns why it cannot be, in words, or the values and what may surprise in them. */
 function checked<T>(schema: z.ZodType<T>, table: object): string | Checked<T> {
   const { value, remarks } = tableAsMeant(STREAM_SCHEMA, table);
-  const remarked = remarks.map(({ what }) => `--${what.replace(' = ', ' ').replace('_', '-')}`);
+  const remarked = remarks.map(({ what }) => `--${what.replace(' = ', ' ').replace(/^\w+/, (key) => key.replaceAll('_', '-'))}`);
   const unmeant = remarks.findIndex(({ isFault }) => isFault);
   if (unmeant !== -1) return remarked[unmeant];
   const { data, error } = schema.safeParse(value);

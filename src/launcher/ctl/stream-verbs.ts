@@ -1,7 +1,7 @@
 import { TENANTS } from '../../admin/questions/mqtt-rules.js';
 import { TRANSACTION_LIST } from '../../admin/questions/transactions.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
-import type { StreamChanges, StreamSettings } from '../../settings/journal-schema.js';
+import { doubtOfTier, type StreamChanges, type StreamSettings } from '../../settings/journal-schema.js';
 import { formatDuration, formatSize } from '../../settings/units.js';
 import { EXIT } from '../command-line.js';
 import { RemoteError } from '../control-client.js';
@@ -26,6 +26,7 @@ export interface NamedStream {
 export async function listStreams({ node, form, terminal }: RunCall, tenant: string | null, sort: StreamOrder): Promise<number> {
   const listed = await node.ask({ verb: 'stream-list', tenant }, STREAM_LIST);
   const answer = sort === 'name' ? listed : { ...listed, streams: [...listed.streams].sort((a, b) => b[sort] - a[sort]) };
+  const hasTiers = answer.streams.some(({ definition }) => definition.settings.tier !== undefined);
   const head = [
     ...(tenant === null ? ['TENANT'] : []),
     'NAME',
@@ -35,6 +36,7 @@ export async function listStreams({ node, form, terminal }: RunCall, tenant: str
     'STORAGE',
     'FLUSH',
     'RETENTION',
+    ...(hasTiers ? ['TIER'] : []),
     'FILTERS',
     'ORIGIN',
   ];
@@ -47,6 +49,7 @@ export async function listStreams({ node, form, terminal }: RunCall, tenant: str
     definition.storage,
     definition.settings.flush,
     retentionText(definition),
+    ...(hasTiers ? [definition.settings.tier?.mode ?? 'off'] : []),
     definition.filters.length === 0 ? '-' : definition.filters.join(','),
     definition.origin,
   ]);
@@ -99,6 +102,9 @@ export async function changeStream(
 ): Promise<number> {
   const { definition } = await node.ask({ verb: 'stream-change', name, tenant, changes }, STREAM_CHANGE);
   await terminal.out(form === 'json' ? json(definition) : `changed stream "${name}"\n`);
+  const { tier, retention } = definition.settings;
+  const doubt = changes.tier === undefined || tier === undefined ? null : doubtOfTier(retention.bytes, tier.localBytes);
+  if (doubt !== null) terminal.err(`${doubt}\n`);
   return EXIT.ok;
 }
 
@@ -141,6 +147,7 @@ function pageText({ definition, partitions }: StreamPage): string {
     ['Storage', storage],
     ['Flush', settings.flush],
     ['Retention', retentionText(definition)],
+    ...tierFacts(definition),
     ...(settings.isCompacted ? ([['Tombstones', `kept ${formatDuration(settings.tombstoneMs)}`]] as const) : []),
     ['Filters', filters.length === 0 ? '-' : filters.join(', ')],
     ['Key', key],
@@ -155,6 +162,18 @@ function pageText({ definition, partitions }: StreamPage): string {
 }
 
 const ORIGINS: Readonly<Record<string, string>> = { system: 'built in', settings: 'from the settings', command: 'created at run time' };
+
+function tierFacts({ settings: { tier } }: StreamDefinition): (readonly [string, string])[] {
+  if (tier === undefined) return [];
+  const limits = [
+    ...(tier.localTimeMs > 0 ? [formatDuration(tier.localTimeMs)] : []),
+    ...(tier.localBytes > 0 ? [formatSize(tier.localBytes)] : []),
+  ];
+  return [
+    ['Tier', tier.mode],
+    ['Local retention', limits.length === 0 ? 'unlimited' : limits.join(', ')],
+  ];
+}
 
 function retentionText({ settings }: StreamDefinition): string {
   const { timeMs, bytes, records } = settings.retention;

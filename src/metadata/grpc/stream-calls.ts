@@ -1,4 +1,5 @@
 import type { ResourceRecord, StreamWish } from '../catalogue/resources.js';
+import { tierOf, withTier } from '../catalogue/stream-tier.js';
 import { freshen, propose } from './answers.js';
 import type { CallGate } from './call-gate.js';
 import { envelopeOf } from './command-conversion.js';
@@ -7,7 +8,7 @@ import type { StreamRow, StreamsServer, StreamWish as WishMessage } from './gene
 import { readPage } from './pages.js';
 import type { MetadataAccess, StreamDefaults } from './ports.js';
 import { streamToWire, tenantOf } from './resource-conversion.js';
-import { STREAM_FLUSH, STREAM_STORAGE } from './wire-words.js';
+import { STREAM_FLUSH, STREAM_STORAGE, STREAM_TIER } from './wire-words.js';
 
 const ALL_TENANTS = '*';
 
@@ -21,7 +22,13 @@ export function streamCalls(access: MetadataAccess, gate: CallGate, defaults: St
     }),
     describe: gate.unary(async ({ tenant, name }, { deadlineMs }) => ({ stream: rowOf(await find(access, tenant, name, deadlineMs)) })),
     create: gate.unary(async ({ tenant, name, wish, requestId }, facts) => {
-      const stream: StreamWish = { tenant: tenantOf(tenant), name, origin: 'command', ...merge(defaults, wish) };
+      const isTiered = wish?.tier !== undefined && STREAM_TIER.fromWire(wish.tier) !== 'off';
+      const stream: StreamWish = {
+        tenant: tenantOf(tenant),
+        name,
+        origin: 'command',
+        ...merge(isTiered ? withoutSizeLimit(defaults) : defaults, wish),
+      };
       const { id, revision } = await propose(access, envelopeOf({ kind: 'create-stream', stream }, requestId), facts);
       return { stream: rowOf({ ...stream, id, revision }) };
     }),
@@ -50,14 +57,25 @@ async function find(access: MetadataAccess, tenant: string, name: string, deadli
 }
 
 function rowOf(stream: ResourceRecord<'stream'>): StreamRow {
-  return { stream: streamToWire(stream), revision: stream.revision };
+  const { mode, localTimeMs, localBytes } = tierOf(stream);
+  return {
+    stream: streamToWire(stream),
+    revision: stream.revision,
+    tier: STREAM_TIER.toWire(mode),
+    localRetentionTimeMs: localTimeMs,
+    localRetentionBytes: localBytes,
+  };
+}
+
+function withoutSizeLimit(stream: StreamDefaults): StreamDefaults {
+  return { ...stream, settings: { ...stream.settings, retention: { ...stream.settings.retention, bytes: 0 } } };
 }
 
 /** What is wished, and for the rest what it would be otherwise. */
 function merge(otherwise: StreamDefaults, wish: WishMessage | undefined): StreamDefaults {
   if (wish === undefined) throw invalidRequest('the stream definition (wish) is missing');
   const { retention, ...settings } = otherwise.settings;
-  return {
+  const merged: StreamDefaults = {
     partitions: wish.partitions ?? otherwise.partitions,
     storage: wish.storage === undefined ? otherwise.storage : STREAM_STORAGE.fromWire(wish.storage),
     settings: {
@@ -75,4 +93,6 @@ function merge(otherwise: StreamDefaults, wish: WishMessage | undefined): Stream
     takesQos0: wish.takesQos0 ?? otherwise.takesQos0,
     topicConfigs: otherwise.topicConfigs,
   };
+  const mode = wish.tier === undefined ? undefined : STREAM_TIER.fromWire(wish.tier);
+  return withTier(merged, { mode, localTimeMs: wish.localRetentionTimeMs, localBytes: wish.localRetentionBytes });
 }

@@ -10,6 +10,7 @@ import type {
   StreamWish,
   TopicRewriteValue,
 } from '../catalogue/resources.js';
+import type { TierMode } from '../catalogue/stream-tier.js';
 import { invalidRequest } from './error-status.js';
 import * as cluster from './generated/robustmq/v1/cluster.js';
 import * as resources from './generated/robustmq/v1/resources.js';
@@ -113,6 +114,12 @@ export const STREAM_FLUSH: Words<StreamWish['settings']['flush'], streams.Stream
   commit: streams.StreamFlush.COMMIT,
   interval: streams.StreamFlush.INTERVAL,
   none: streams.StreamFlush.NONE,
+});
+
+export const STREAM_TIER: Words<TierMode, streams.StreamTier> = words('the tier of a stream', {
+  off: streams.StreamTier.OFF,
+  behind: streams.StreamTier.BEHIND,
+  direct: streams.StreamTier.DIRECT,
 });
 
 export const STREAM_ORIGIN: Words<StreamWish['origin'], streams.StreamOrigin> = words('the origin of a stream', {

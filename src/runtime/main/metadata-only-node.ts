@@ -80,7 +80,7 @@ export class MetadataOnlyNode {
     certificates: TlsFiles,
   ) {
     this.#settings = settings;
-    this.#answers = answersWithoutShards(metadata, () => this.#about());
+    this.#answers = answersWithoutShards(metadata, () => this.#about(), settings.storage.remote.url);
     this.certificates = certificates;
     certificates.onChanged = (_tag, material) => this.#http?.secure(material);
     certificates.onPeersChanged = (files) => metadata.renew(files);
@@ -203,11 +203,11 @@ function isOfCluster(question: NodeQuestion): question is ClusterQuestion {
 }
 
 /** Questions that need a shard are refused. */
-function answersWithoutShards(metadata: MetadataLink, about: () => AboutNode): NodeAnswers {
+function answersWithoutShards(metadata: MetadataLink, about: () => AboutNode, remoteUrl: string): NodeAnswers {
   const propose: Propose = (commands) => metadata.propose(commands);
   return new NodeAnswers({
     ...{ shardCount: 0, shape: { groups: 0, groupLanes: 0, lanes: 0 }, clock: new SystemClock(), about, propose },
-    catalogue: new StreamCatalogue(metadata.catalogue, propose),
+    catalogue: new StreamCatalogue(metadata.catalogue, propose, undefined, () => remoteUrl),
     reader: metadata.catalogue.reader,
     enquiries: new Enquiries({ isServing: () => false, post: () => {} }),
     watch: {

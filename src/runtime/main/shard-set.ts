@@ -118,7 +118,12 @@ export class ShardSet {
       handOver: (shard, replacesDead) => this.#handOver(shard, replacesDead),
     });
     this.supervisor = supervisor;
-    this.catalogue = new StreamCatalogue(metadata.catalogue, propose, () => settings().journal);
+    this.catalogue = new StreamCatalogue(
+      metadata.catalogue,
+      propose,
+      () => settings().journal,
+      () => settings().storage.remote.url,
+    );
     this.tenantStreams = new TenantStreams(metadata.catalogue, propose, log);
     this.catalogueOrders = new HeldOrders((order) => supervisor.postToAll(order));
     const streamChanges = new StreamChangeQueue(this.catalogue, propose, audit);

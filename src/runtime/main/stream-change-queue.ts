@@ -3,6 +3,7 @@ import type { ConfigChange, TopicChange, TopicFault } from '../../broker/streams
 import { streamIdOf } from '../../broker/streams/topic-id.js';
 import type { Command, CommandOutcome, RefusalCode } from '../../metadata/catalogue/commands.js';
 import type { StreamWish } from '../../metadata/catalogue/resources.js';
+import { withModeOf } from '../../metadata/catalogue/stream-tier.js';
 import { applyConfigChanges } from '../../protocols/kafka/answers/topic-settings.js';
 import type { AuditTrail } from '../audit/audit-trail.js';
 import { changedByCommand } from '../audit/audited-changes.js';
@@ -100,7 +101,7 @@ export class StreamChangeQueue {
       const exceeded = allowance.take(tenant, 0, change.partitionCount);
       if (exceeded !== null) return { kind: 'limit', message: exceeded };
       const plain: StreamWish = { ...this.#defaults, tenant, name, partitions: change.partitionCount, origin: 'command' };
-      const stream = configured(plain, change.configs, true);
+      const stream = this.#configured(plain, change.configs, true);
       return 'message' in stream ? stream : { kind: 'create-stream', stream };
     }
     if (current === undefined || current.id !== streamIdOf(change.topicId)) return { kind: 'missing', message: 'the topic does not exist' };
@@ -109,8 +110,14 @@ export class StreamChangeQueue {
       return { kind: 'invalid', message: `topic ${name} is defined in the settings file; change it there` };
     const { id: _, ...wish } = current;
     const stream =
-      change.kind === 'grow' ? grown(wish, change.partitionCount, allowance) : configured(wish, change.configs, change.replacesAll);
+      change.kind === 'grow' ? grown(wish, change.partitionCount, allowance) : this.#configured(wish, change.configs, change.replacesAll);
     return 'message' in stream ? stream : { kind: 'change-stream', stream, expected: null };
+  }
+
+  #configured(before: StreamWish, changes: readonly ConfigChange[], replacesAll: boolean): StreamWish | TopicFault {
+    const stream = configured(before, changes, replacesAll);
+    const fault = 'message' in stream ? null : this.#streams.faultOfTier(stream);
+    return fault === null ? stream : { kind: 'invalid', message: fault };
   }
 }
 
@@ -126,7 +133,7 @@ function configured(stream: StreamWish, changes: readonly ConfigChange[], replac
   const { isCompacted, retentionMs, retentionBytes, tombstoneMs, topicConfigs } = configuration;
   const { flush, retention } = stream.settings;
   const limits = { timeMs: retentionMs, bytes: retentionBytes, records: retention.records };
-  return { ...stream, settings: { flush, retention: limits, isCompacted, tombstoneMs }, topicConfigs };
+  return { ...stream, settings: { flush, retention: limits, isCompacted, tombstoneMs }, topicConfigs: withModeOf(stream, topicConfigs) };
 }
 
 function faultOf(outcome: CommandOutcome): TopicFault | null {

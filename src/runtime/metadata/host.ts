@@ -53,7 +53,12 @@ export class MetadataHost {
       const access = new NodeAccess(buildNode(parts, handOver, firstPeersOf(handOver.settings.metadata)));
       const calls = new OutsideCalls(post);
       const isAudited = handOver.settings.roles.some((role) => role !== 'meta'); // Others have no audit log. Whether it is written now main knows.
-      const witnessed = new WitnessedAccess(access, parts.clock, isAudited ? (changes) => post({ kind: 'changed', changes }) : null);
+      const witnessed = new WitnessedAccess(
+        access,
+        parts.clock,
+        isAudited ? (changes) => post({ kind: 'changed', changes }) : null,
+        handOver.settings.storage.remote.url,
+      );
       const grpc = await openGrpcPort(handOver, parts.tls, { access: witnessed, peerExchange: access.peerExchange, mqtt: calls }, parts);
       const host = new MetadataHost(handOver, post, parts, access, grpc, calls);
       host.#begin();

@@ -5,6 +5,7 @@ import type { ClusterAnswer, JoinAnswer, JoiningNode, MetadataAccess } from '../
 import type { MemberRow, NodeStatus } from '../../metadata/node-status.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
 import type { ProposeAnswer, ReadAnswer } from '../../metadata/requests.js';
+import { faultOfTier } from '../../metadata/tier-rules.js';
 import { changedByCommand, type WitnessedChange } from '../audit/audited-changes.js';
 import { faultOfCommand } from './command-faults.js';
 
@@ -13,9 +14,11 @@ export class WitnessedAccess implements MetadataAccess {
   readonly #access: MetadataAccess;
   readonly #clock: Clock;
   readonly #note: ((changes: readonly WitnessedChange[]) => void) | null;
+  readonly #remoteUrl: string;
 
   /** @param note null: there is no audit log. */
-  constructor(access: MetadataAccess, clock: Clock, note: ((changes: readonly WitnessedChange[]) => void) | null) {
+  constructor(access: MetadataAccess, clock: Clock, note: ((changes: readonly WitnessedChange[]) => void) | null, remoteUrl = '') {
+    this.#remoteUrl = remoteUrl;
     this.#access = access;
     this.#clock = clock;
     this.#note = note;
@@ -35,7 +38,9 @@ export class WitnessedAccess implements MetadataAccess {
       done(answer);
     };
     for (const { command } of envelopes) {
-      const why = faultOfCommand(command, this.#clock.nowMs());
+      const isOfStream = command.kind === 'create-stream' || command.kind === 'change-stream';
+      const why =
+        faultOfCommand(command, this.#clock.nowMs()) ?? (isOfStream ? faultOfTier(this.reader, command.stream, this.#remoteUrl) : null);
       if (why === null) continue;
       tell({ kind: 'invalid', why });
       return;

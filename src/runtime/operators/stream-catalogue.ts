@@ -6,7 +6,9 @@ import { isStreamName } from '../../broker/streams/topic-name.js';
 import { checkFilter } from '../../broker/topics/topic-syntax.js';
 import type { Command, CommandOutcome } from '../../metadata/catalogue/commands.js';
 import { type StreamWish, TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
+import { type TierChange, tierOf, withModeOf, withTier } from '../../metadata/catalogue/stream-tier.js';
 import type { StreamDefaults } from '../../metadata/grpc/ports.js';
+import { faultOfTier } from '../../metadata/tier-rules.js';
 import {
   faultsOfStream,
   STREAM_LIMITS_DEFAULT,
@@ -28,9 +30,16 @@ export class StreamCatalogue {
   readonly #catalogue: ThreadCatalogue;
   readonly #propose: Propose;
   readonly #limits: () => StreamLimits;
+  readonly #remoteUrl: () => string;
   #lastChange: Promise<unknown> = Promise.resolve();
 
-  constructor(catalogue: ThreadCatalogue, propose: Propose, limits: () => StreamLimits = () => STREAM_LIMITS_DEFAULT) {
+  constructor(
+    catalogue: ThreadCatalogue,
+    propose: Propose,
+    limits: () => StreamLimits = () => STREAM_LIMITS_DEFAULT,
+    remoteUrl: () => string = () => '',
+  ) {
+    this.#remoteUrl = remoteUrl;
     this.#limits = limits;
     this.#catalogue = catalogue;
     this.#propose = propose;
@@ -64,7 +73,8 @@ export class StreamCatalogue {
     if (wanted.name === RETAINED) throw refusal(wanted.name, 'the name is reserved');
     const exceeded = this.allowance().take(tenant, 0, wanted.partitions);
     if (exceeded !== null) throw refusal(wanted.name, exceeded);
-    await this.#change({ kind: 'create-stream', stream: wishOf(wanted, 'command', tenant) }, wanted.name);
+    const wish = this.#tiered(wishOf(wanted, 'command', tenant), wanted);
+    await this.#change({ kind: 'create-stream', stream: wish }, wanted.name);
     const stream = this.find(wanted.name, tenant);
     if (stream === undefined) throw new BrokerError('RMQ-1023', `(stream "${wanted.name}", which was deleted at the same time)`);
     return stream;
@@ -94,6 +104,19 @@ export class StreamCatalogue {
     return new StreamAllowance(this.#catalogue, this.#limits());
   }
 
+  /** Why this node refuses the tier of a new or changed stream, or null. */
+  faultOfTier(stream: StreamWish): string | null {
+    return faultOfTier(this.#catalogue.reader, stream, this.#remoteUrl());
+  }
+
+  /** @throws BrokerError RMQ-1022. */
+  #tiered(stream: StreamWish, changes: StreamChanges): StreamWish {
+    const wish = withTier(stream, tierChangeOf(changes));
+    const fault = this.faultOfTier(wish);
+    if (fault !== null) throw refusal(stream.name, fault);
+    return wish;
+  }
+
   async #alter(name: string, changes: StreamChanges, tenant: string): Promise<StreamDefinition> {
     const stream = this.find(name, tenant);
     if (stream === undefined) throw new BrokerError('RMQ-1023', `(stream "${name}")`);
@@ -103,7 +126,7 @@ export class StreamCatalogue {
     const fault = faultsOfStream(wanted).at(0) ?? this.allowance().take(tenant, stream.partitions, wanted.partitions);
     if (fault !== null) throw refusal(name, fault);
     checkBindings(wanted);
-    const wish = { ...wishOf(wanted, stream.origin, tenant), topicConfigs: stream.topicConfigs };
+    const wish = this.#tiered({ ...wishOf(wanted, stream.origin, tenant), topicConfigs: stream.topicConfigs }, changes);
     await this.#change({ kind: 'change-stream', stream: wish, expected: null }, name);
     return this.find(name, tenant) ?? stream;
   }
@@ -133,9 +156,10 @@ export class StreamCatalogue {
   #commandOf(wanted: StreamSettings): Command | null {
     checkBindings(wanted);
     const known = this.find(wanted.name);
-    const wish = wishOf(wanted, known?.origin === 'system' ? 'system' : 'settings');
-    if (known === undefined) return { kind: 'create-stream', stream: wish };
+    const plain = wishOf(wanted, known?.origin === 'system' ? 'system' : 'settings');
+    if (known === undefined) return { kind: 'create-stream', stream: this.#tiered(plain, wanted) };
     if (known.name === RETAINED && !wanted.compact) throw refusal(wanted.name, 'the stream is compacted; set compact = true');
+    const wish = this.#tiered({ ...plain, topicConfigs: withModeOf(known, []) }, wanted);
     const { id: _, ...current } = known;
     if (isSame(current, wish)) return null;
     return { kind: 'change-stream', stream: wish, expected: null };
@@ -172,15 +196,35 @@ function wishOf(wanted: StreamSettings, origin: StreamWish['origin'], tenant: st
   };
 }
 
+function tierChangeOf(changes: StreamChanges): TierChange {
+  return { mode: changes.tier, localTimeMs: changes.local_retention_time, localBytes: changes.local_retention_bytes };
+}
+
 /** As somebody would have written it. */
-export function settingsOf({ name, partitions, storage, filters, key, takesQos0, settings }: StreamDefinition): StreamSettings {
+export function settingsOf(stream: StreamDefinition): StreamSettings {
+  const { name, partitions, storage, filters, key, takesQos0, settings } = stream;
+  const { mode, localTimeMs, localBytes } = tierOf(stream);
   const { flush, retention, isCompacted, tombstoneMs } = settings;
   const limits = { retention_time: retention.timeMs, retention_bytes: retention.bytes, retention_records: retention.records };
-  return { name, partitions, storage, filters, key, flush, ...limits, compact: isCompacted, tombstone_time: tombstoneMs, qos0: takesQos0 };
+  return {
+    name,
+    partitions,
+    storage,
+    filters,
+    key,
+    flush,
+    ...limits,
+    compact: isCompacted,
+    tombstone_time: tombstoneMs,
+    qos0: takesQos0,
+    tier: mode,
+    local_retention_time: localTimeMs,
+    local_retention_bytes: localBytes,
+  };
 }
 
 function isSame(a: StreamWish, b: StreamWish): boolean {
-  const parts = ({ name, partitions, storage, settings, filters, key, takesQos0, origin }: StreamWish): string => {
+  const parts = ({ name, partitions, storage, settings, filters, key, takesQos0, origin, topicConfigs }: StreamWish): string => {
     const { flush, retention, isCompacted, tombstoneMs } = settings;
     const { timeMs, bytes, records } = retention;
     return JSON.stringify([
@@ -197,6 +241,7 @@ function isSame(a: StreamWish, b: StreamWish): boolean {
       key,
       takesQos0,
       origin,
+      tierOf({ settings, topicConfigs }),
     ]);
   };
   return parts(a) === parts(b);

@@ -2,6 +2,7 @@ import { CATCH_ALL, type StreamDefinition } from '../../broker/streams/definitio
 import type { StreamId } from '../../journal/ports.js';
 import type { ResourceKind, ResourceRecord } from '../../metadata/catalogue/resources.js';
 import { TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
+import { tierOf } from '../../metadata/catalogue/stream-tier.js';
 import { CatalogueView, type ViewListener } from '../../metadata/catalogue/view.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
 import { paceOf } from '../../protocols/kafka/topic-pace.js';
@@ -182,5 +183,7 @@ function laterRevision(revision: number, record: { readonly revision: number } |
 
 export function definitionOf({ revision: _revision, ...stream }: ResourceRecord<'stream'>): StreamDefinition {
   const pace = paceOf(stream.topicConfigs);
-  return pace === undefined ? stream : { ...stream, settings: { ...stream.settings, pace } };
+  const { mode, ...local } = tierOf(stream);
+  const paced = pace === undefined ? stream.settings : { ...stream.settings, pace };
+  return { ...stream, settings: mode === 'off' ? paced : { ...paced, tier: { mode, ...local } } };
 }

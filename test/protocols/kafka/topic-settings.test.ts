@@ -71,7 +71,7 @@ test('kafka topic settings: an invalid value is refused with a short message tha
     ['leader.replication.throttled.replicas', '0:1,'.repeat(10_000)],
     ['min.cleanable.dirty.ratio', 'NaN'],
     ['min.insync.replicas', '0'],
-    ['remote.storage.enable', 'true'],
+    ['remote.storage.enable', 'yes'],
     ['retention.ms', ''],
     ['retention.ms', '-2'],
     ['retention.ms', '9223372036854775808'],

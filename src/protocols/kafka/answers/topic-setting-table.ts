@@ -1,8 +1,9 @@
 /*
   The settings of Kafka topics: their types, defaults and valid values, as in Apache Kafka 4.4.
 
-    honoured    size, timestamps and compression of batches (topic-rules.ts), retention and compaction (topic-settings.ts, topic-pace.ts)
-    only kept   settings of Kafka's files, replicas and tiered storage, which change nothing for the clients of one node
+    honoured    size, timestamps and compression of batches (topic-rules.ts), retention and compaction (topic-settings.ts, topic-pace.ts),
+                tiered storage (metadata/catalogue/stream-tier.ts)
+    only kept   settings of Kafka's files and replicas, which change nothing for the clients of one node
 
   A value is stored in the spelling in which Kafka reports it, because tools such as Terraform compare it with what they read back.
 */
@@ -91,12 +92,6 @@ const GZIP_LEVEL: TopicSetting = {
   parse: (value) => (value === '-1' ? value : int(null, 1n, 9n).parse(value)),
 };
 
-const NO_REMOTE_STORAGE: TopicSetting = {
-  ...FLAG,
-  expected: 'false, because this broker has no tiered storage',
-  parse: (value) => (value.toLowerCase() === 'false' ? 'false' : null),
-};
-
 /** MirrorMaker copies this setting from clusters before Kafka 4. */
 const FORMAT_VERSION: TopicSetting = {
   type: CONFIG_TYPE.text,
@@ -139,7 +134,7 @@ export const TOPIC_SETTINGS: ReadonlyMap<string, TopicSetting> = new Map([
   ['remote.copy.lag.ms', long(0n, -1n)],
   ['remote.log.copy.disable', FLAG],
   ['remote.log.delete.on.disable', FLAG],
-  ['remote.storage.enable', NO_REMOTE_STORAGE],
+  ['remote.storage.enable', FLAG],
   ['retention.bytes', long(-1n, -LONG_MAX - 1n)],
   ['retention.ms', long(604_800_000n, -1n)],
   // Kafka 4 wants at least 1 MiB, but topics that come from Kafka 3 may have less.

@@ -61,7 +61,23 @@ export function applyConfigChanges(topic: ConfiguredTopic | null, changes: reado
   }
   if (Number(read(values, 'min.compaction.lag.ms')) > Number(read(values, 'max.compaction.lag.ms')))
     return 'min.compaction.lag.ms cannot be longer than max.compaction.lag.ms';
+  const tierFault = faultOfRemoteStorage(values, changes);
+  if (tierFault !== null) return tierFault;
   return { ...cleanupOf(values), topicConfigs: [...values].map(([name, value]) => ({ name, value })) };
+}
+
+/** Kafka's rules for tiered topics. An operator may set a local limit above the total one, so limits are compared only when they change. */
+function faultOfRemoteStorage(values: Values, changes: readonly ConfigChange[]): string | null {
+  if (read(values, 'remote.storage.enable') !== 'true') return null;
+  if (read(values, 'cleanup.policy').includes('compact')) return 'remote.storage.enable cannot be true for a compacted topic';
+  for (const total of ['retention.ms', 'retention.bytes']) {
+    const local = `local.${total}`;
+    if (!changes.some(({ name }) => name === total || name === local || name === 'remote.storage.enable')) continue;
+    const [totalLimit, localLimit] = [BigInt(read(values, total)), BigInt(read(values, local))];
+    if (totalLimit >= 0n && (localLimit === -1n || localLimit > totalLimit))
+      return `${local} is ${localLimit}, but must be -2 or from 0 to ${total}, which is ${totalLimit}`;
+  }
+  return null;
 }
 
 export function showSettings(topic: ConfiguredTopic): readonly ShownSetting[] {
@@ -96,6 +112,9 @@ export function deletesRecords(topic: ConfiguredTopic): boolean {
 function explicitValues({ settings, topicConfigs }: ConfiguredTopic): Map<string, string> {
   const { isCompacted, retention, tombstoneMs } = settings;
   const values = new Map(topicConfigs.map(({ name, value }) => [name, value]));
+  // A value that was stored before there were tiers has no effect, and must not gain one with the next change.
+  if (settings.tier === undefined && values.get('remote.storage.enable') === 'true' && values.get('remote.log.copy.disable') !== 'true')
+    values.delete('remote.storage.enable');
   const policy = read(values, 'cleanup.policy');
   const hasLimit = retention.timeMs > 0 || retention.bytes > 0;
   if (policy.includes('compact') !== isCompacted || (hasLimit && !policy.includes('delete')))

@@ -13,6 +13,7 @@ import {
 } from '../../../admin/questions/streams.js';
 import { matchesGlob } from '../../../base/glob.js';
 import type { StreamDefinition } from '../../../broker/streams/definition.js';
+import { doubtOfTier, usualRetentionBytes } from '../../../settings/journal-schema.js';
 import type { StreamTotals } from '../../shard/questions.js';
 import { settingsOf } from '../stream-catalogue.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
@@ -68,13 +69,17 @@ export const STREAM_ANSWERS: readonly Answerer[] = [
   ...TENANT_USAGE_ANSWERS,
   answerer(STREAM_LIST, listStreams),
   answerer(STREAM_SHOW, showStream),
-  answerer(STREAM_CREATE, async (node, { tenant, ...stream }): Promise<Done> => {
+  answerer(STREAM_CREATE, async (node, { tenant, ...given }): Promise<Done> => {
+    const stream = { ...given, retention_bytes: given.retention_bytes ?? usualRetentionBytes(given.tier) };
     await node.answer({ verb: 'stream-create', stream, tenant });
     return { text: `created ${named({ name: stream.name, tenant })}` };
   }),
   answerer(STREAM_CHANGE, async (node, { name, tenant, ...changes }): Promise<Done> => {
     await node.answer({ verb: 'stream-change', name, changes, tenant });
-    return { text: `changed ${named({ name, tenant })}` };
+    const settings = node.streams.all.find((stream) => stream.name === name && stream.tenant === tenant)?.settings;
+    const doubt =
+      changes.tier === undefined || settings?.tier === undefined ? null : doubtOfTier(settings.retention.bytes, settings.tier.localBytes);
+    return { text: `changed ${named({ name, tenant })}${doubt === null ? '' : `; ${doubt}`}` };
   }),
   answerer(STREAM_DELETE, async (node, { name, tenant }): Promise<Done> => {
     await node.answer({ verb: 'stream-delete', name, tenant });

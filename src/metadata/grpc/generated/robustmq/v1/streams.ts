@@ -57,6 +57,25 @@ export namespace StreamFlush {
   export type NONE = typeof StreamFlush.NONE;
 }
 
+/** Whether records go to the remote store. */
+export const StreamTier = {
+  UNSPECIFIED: 0,
+  OFF: 1,
+  /** BEHIND - Records are uploaded after their commit. */
+  BEHIND: 2,
+  /** DIRECT - Records are uploaded before their commit. */
+  DIRECT: 3,
+} as const;
+
+export type StreamTier = typeof StreamTier[keyof typeof StreamTier];
+
+export namespace StreamTier {
+  export type UNSPECIFIED = typeof StreamTier.UNSPECIFIED;
+  export type OFF = typeof StreamTier.OFF;
+  export type BEHIND = typeof StreamTier.BEHIND;
+  export type DIRECT = typeof StreamTier.DIRECT;
+}
+
 export const StreamOrigin = {
   UNSPECIFIED: 0,
   /** SYSTEM - Always there. */
@@ -122,6 +141,10 @@ export interface Stream {
 export interface StreamRow {
   readonly stream: Stream | undefined;
   readonly revision: number;
+  /** The tier and its limits, as they follow from topic_configs. A limit of 0 means no limit. */
+  readonly tier: StreamTier;
+  readonly localRetentionTimeMs: number;
+  readonly localRetentionBytes: number;
 }
 
 export interface ListStreamsRequest {
@@ -166,7 +189,13 @@ export interface StreamWish {
   readonly tombstoneMs?: number | undefined;
   readonly filters: StreamFilters | undefined;
   readonly key?: string | undefined;
-  readonly takesQos0?: boolean | undefined;
+  readonly takesQos0?:
+    | boolean
+    | undefined;
+  /** A stream that is created with a tier and without retention_bytes has no size limit. */
+  readonly tier?: StreamTier | undefined;
+  readonly localRetentionTimeMs?: number | undefined;
+  readonly localRetentionBytes?: number | undefined;
 }
 
 export interface CreateStreamRequest {
@@ -589,7 +618,7 @@ export const Stream: MessageFns<Stream> = {
 };
 
 function createBaseStreamRow(): StreamRow {
-  return { stream: undefined, revision: 0 };
+  return { stream: undefined, revision: 0, tier: 0, localRetentionTimeMs: 0, localRetentionBytes: 0 };
 }
 
 export const StreamRow: MessageFns<StreamRow> = {
@@ -599,6 +628,15 @@ export const StreamRow: MessageFns<StreamRow> = {
     }
     if (message.revision !== 0) {
       writer.uint32(16).uint64(message.revision);
+    }
+    if (message.tier !== 0) {
+      writer.uint32(24).int32(message.tier);
+    }
+    if (message.localRetentionTimeMs !== 0) {
+      writer.uint32(32).uint64(message.localRetentionTimeMs);
+    }
+    if (message.localRetentionBytes !== 0) {
+      writer.uint32(40).uint64(message.localRetentionBytes);
     }
     return writer;
   },
@@ -630,6 +668,30 @@ export const StreamRow: MessageFns<StreamRow> = {
             }
 
             message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.tier = reader.int32() as any;
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.localRetentionTimeMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.localRetentionBytes = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -943,6 +1005,9 @@ function createBaseStreamWish(): StreamWish {
     filters: undefined,
     key: undefined,
     takesQos0: undefined,
+    tier: undefined,
+    localRetentionTimeMs: undefined,
+    localRetentionBytes: undefined,
   };
 }
 
@@ -980,6 +1045,15 @@ export const StreamWish: MessageFns<StreamWish> = {
     }
     if (message.takesQos0 !== undefined) {
       writer.uint32(88).bool(message.takesQos0);
+    }
+    if (message.tier !== undefined) {
+      writer.uint32(96).int32(message.tier);
+    }
+    if (message.localRetentionTimeMs !== undefined) {
+      writer.uint32(104).uint64(message.localRetentionTimeMs);
+    }
+    if (message.localRetentionBytes !== undefined) {
+      writer.uint32(112).uint64(message.localRetentionBytes);
     }
     return writer;
   },
@@ -1083,6 +1157,30 @@ export const StreamWish: MessageFns<StreamWish> = {
             }
 
             message.takesQos0 = reader.bool();
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.tier = reader.int32() as any;
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.localRetentionTimeMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.localRetentionBytes = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -1,0 +1,35 @@
+import type { StreamWish } from './catalogue/resources.js';
+import { tierOf, wasEverTiered } from './catalogue/stream-tier.js';
+import { liveNodes } from './cluster-records.js';
+import { LEVEL_TIERING, levelOf, levelOfVersion } from './feature-level.js';
+import type { CatalogueReader } from './ports.js';
+
+/*
+  The rules for a stream's tier. A node checks them before it proposes a change. The catalogue does not check them when it applies one,
+  because they depend on a node's settings, and because all versions must apply a command alike.
+*/
+
+/** Why a stream cannot be created or changed like this, or null if it can. @param remoteUrl this node's `storage.remote.url`. */
+export function faultOfTier(reader: CatalogueReader, stream: StreamWish, remoteUrl: string): string | null {
+  const before = reader.get('stream', { tenant: stream.tenant, name: stream.name });
+  if (!wasEverTiered(stream)) return before !== null && wasEverTiered(before) ? 'the topic config robustmq.tier cannot be removed' : null;
+  const { mode } = tierOf(stream);
+  if (stream.storage === 'memory') return 'a stream in memory cannot be tiered';
+  if (stream.settings.isCompacted)
+    return mode === 'off'
+      ? 'a stream that has been tiered cannot be compacted, because its records may be in the remote store'
+      : 'a stream cannot be both compacted and tiered';
+  if (mode === 'off' || (before !== null && tierOf(before).mode === mode)) return null;
+  if (remoteUrl === '') return 'a tier needs a remote store; set storage.remote.url on every node';
+  if (mode === 'direct' && /^s?webhdfs:/i.test(remoteUrl))
+    return 'the tier "direct" does not work with HDFS, which does not make a new file durable at once; use "behind"';
+  return faultOfLevel(reader);
+}
+
+/** The level may not be recorded yet. Then the versions decide, and `faultOfVersion` keeps older nodes out from here on. */
+function faultOfLevel(reader: CatalogueReader): string | null {
+  const nodes = liveNodes(reader);
+  if (nodes.length < 2 || levelOf(reader) >= LEVEL_TIERING) return null;
+  const old = nodes.filter(({ version }) => levelOfVersion(version) < LEVEL_TIERING).map(({ name }) => name);
+  return old.length === 0 ? null : `a tier needs feature level ${LEVEL_TIERING}; upgrade these nodes first: ${old.join(', ')}`;
+}
