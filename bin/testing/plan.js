@@ -90,6 +90,8 @@ const SLOW = [
   'test/runtime/tls/tls-node.test.ts',
   'test/runtime/watch/listener-samples.test.ts',
   'test/simulation/broker/cluster/cluster.test.ts',
+  'test/storage/objects/engines.test.ts',
+  'test/storage/objects/faulty-proxy.test.ts',
 ];
 /** Each of these runs up to five brokers under load for minutes. They come last, one at a time, with nothing beside them. */
 const ALONE = SLOW.filter((test) => test.startsWith('test/cluster/faults/'));

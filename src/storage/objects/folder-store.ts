@@ -1,5 +1,6 @@
 import { type FileHandle, link, mkdir, open, readdir, rename, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { describeError, systemCodeOf } from '../../base/errors.js';
 import { assertFolderName, assertObjectName, isObjectName, temporaryNameOf } from './object-names.js';
 import { type ByteRange, ObjectError, type ObjectListing, type ObjectPage, type ObjectStore } from './ports.js';
 
@@ -156,8 +157,8 @@ export class FolderStore implements ObjectStore {
       if (cause instanceof ObjectError) throw cause;
       const failure = `Could not ${action} in ${this.#root}`;
       if (signal.aborted) throw new ObjectError('timeout', `${failure} in time.`, { cause });
-      const fault = ['EACCES', 'EPERM', 'EROFS'].includes(codeOf(cause)) ? 'denied' : 'unavailable';
-      throw new ObjectError(fault, `${failure}: ${cause instanceof Error ? cause.message : String(cause)}.`, { cause });
+      const fault = ['EACCES', 'EPERM', 'EROFS'].includes(systemCodeOf(cause)) ? 'denied' : 'unavailable';
+      throw new ObjectError(fault, `${failure}: ${describeError(cause)}.`, { cause });
     }
   }
 }
@@ -176,15 +177,11 @@ async function unlessTaken(call: Promise<unknown>): Promise<boolean> {
     await call;
     return true;
   } catch (error) {
-    if (codeOf(error) === 'EEXIST') return false;
+    if (systemCodeOf(error) === 'EEXIST') return false;
     throw error;
   }
 }
 
 function isAbsence(error: unknown): boolean {
-  return codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR';
-}
-
-function codeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : '';
+  return systemCodeOf(error) === 'ENOENT' || systemCodeOf(error) === 'ENOTDIR';
 }

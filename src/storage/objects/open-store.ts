@@ -11,7 +11,9 @@ export async function openObjectStore(options: ObjectStoreOptions): Promise<Obje
   switch (location.engine) {
     case 'file':
       return new (await import('./folder-store.js')).FolderStore(location.path);
-    default:
-      throw new ObjectError('not-configured', `This build has no ${location.engine} engine.`);
+    case 's3':
+      return new (await import('./s3/s3-store.js')).S3Store(location, options);
+    case 'webhdfs':
+      return new (await import('./webhdfs/webhdfs-store.js')).WebHdfsStore(location, options);
   }
 }

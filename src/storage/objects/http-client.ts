@@ -1,0 +1,165 @@
+import http, { type ClientRequest, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
+import https from 'node:https';
+import { describeError, systemCodeOf } from '../../base/errors.js';
+import { ObjectError } from './ports.js';
+
+/*
+  HTTP for the engines. It uses node:http, which costs a fifth of the CPU time of fetch for large bodies, and which accepts the
+  `100 Continue` that an HDFS data node sends without being asked. The caller limits how many requests are in flight.
+*/
+
+export interface HttpHead {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+}
+
+export interface HttpResponse extends HttpHead {
+  /** The body, unless it went to a sink. */
+  readonly text: string;
+}
+
+export type Sink = (piece: Uint8Array) => void;
+
+export interface HttpRequest {
+  readonly method: 'GET' | 'HEAD' | 'PUT' | 'DELETE';
+  readonly url: URL;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: readonly Uint8Array[] | undefined;
+  /** Chooses where the body goes; null collects it as text. It and the sink may throw an ObjectError to end the request. */
+  readonly sinkFor?: ((head: HttpHead) => Sink | null) | undefined;
+}
+
+/** A page of 1,000 objects with the longest names takes less than half of this. */
+const TEXT_BYTES_MAX = 4 * 1024 * 1024;
+/** Servers close idle connections after five seconds or more. Closing first avoids sending a request into a closing connection. */
+const IDLE_MS_MAX = 4000;
+const IDLE_CONNECTIONS_MAX = 64;
+/** From this size on, the server may refuse a body before it is sent. Otherwise its refusal can be lost in a connection reset. */
+const EXPECT_BYTES_MIN = 1024 * 1024;
+/** A server that ignores `Expect` gets the body after this time (RFC 9110, section 10.1.1). */
+const CONTINUE_MS_MAX = 1000;
+const QUOTED_LENGTH_MAX = 300;
+
+export class HttpClient {
+  readonly #plain: http.Agent;
+  readonly #secure: https.Agent;
+
+  /** @param authorities PEM text, or the empty text for Node's own authorities. */
+  constructor(authorities: string) {
+    const options = { keepAlive: true, timeout: IDLE_MS_MAX, maxFreeSockets: IDLE_CONNECTIONS_MAX };
+    this.#plain = new http.Agent(options);
+    this.#secure = new https.Agent(authorities === '' ? options : { ...options, ca: authorities });
+  }
+
+  /** Resolves with any complete response, and rejects with an ObjectError. It settles only when the body is no longer being sent. */
+  async send(request: HttpRequest, signal: AbortSignal): Promise<HttpResponse> {
+    const { method, url, body } = request;
+    try {
+      signal.throwIfAborted();
+      const bytes = body?.reduce((sum, piece) => sum + piece.length, 0) ?? 0;
+      const expects = bytes >= EXPECT_BYTES_MIN;
+      const headers = {
+        ...request.headers,
+        ...(method === 'PUT' && { 'content-length': bytes }),
+        ...(expects && { expect: '100-continue' }),
+      };
+      const outgoing =
+        url.protocol === 'https:'
+          ? https.request(url, { method, headers, agent: this.#secure })
+          : http.request(url, { method, headers, agent: this.#plain });
+      return await complete(outgoing, request, expects, signal);
+    } catch (cause) {
+      if (cause instanceof ObjectError) throw cause;
+      // Only the host is named, because the query may contain a token.
+      if (signal.aborted) throw new ObjectError('timeout', `The store at ${url.host} did not answer in time.`);
+      throw new ObjectError('unavailable', `The request to ${url.host} failed: ${describeError(cause) || systemCodeOf(cause)}.`, { cause });
+    }
+  }
+
+  close(): void {
+    this.#plain.destroy();
+    this.#secure.destroy();
+  }
+}
+
+function complete(outgoing: ClientRequest, request: HttpRequest, expects: boolean, signal: AbortSignal): Promise<HttpResponse> {
+  return new Promise((resolve, reject) => {
+    let response: HttpResponse | null = null;
+    let failure: unknown = null;
+    const fail = (error: unknown): void => {
+      failure ??= error;
+      outgoing.destroy();
+    };
+    const abort = (): void => fail(signal.reason);
+    const sendBody = (): void => {
+      clearTimeout(timer);
+      if (outgoing.writableEnded || outgoing.destroyed) return;
+      for (const piece of request.body ?? []) outgoing.write(piece);
+      outgoing.end();
+    };
+    const timer = expects ? setTimeout(sendBody, CONTINUE_MS_MAX) : undefined;
+    signal.addEventListener('abort', abort);
+    outgoing.on('error', (error) => {
+      failure ??= error;
+    });
+    const closed = new Promise((done) => outgoing.once('close', done));
+    let received: Promise<void> = Promise.resolve();
+    outgoing.once('response', (incoming) => {
+      clearTimeout(timer);
+      received = receive(incoming, request).then((whole) => {
+        response = whole;
+        if (!outgoing.writableFinished) outgoing.destroy(); // The server answered before it had the whole body.
+      }, fail);
+    });
+    void closed
+      .then(() => received)
+      .then(() => {
+        clearTimeout(timer);
+        signal.removeEventListener('abort', abort);
+        if (response !== null) resolve(response);
+        else reject(failure ?? new Error('the connection closed without an answer'));
+      });
+    if (expects) outgoing.on('continue', sendBody).flushHeaders();
+    else sendBody();
+  });
+}
+
+function receive(incoming: IncomingMessage, request: HttpRequest): Promise<HttpResponse> {
+  return new Promise((resolve, reject) => {
+    const head = { status: incoming.statusCode ?? 0, headers: incoming.headers };
+    const cutShort = (): void => reject(new Error('the answer was cut short'));
+    incoming.on('error', cutShort).on('close', cutShort);
+    const sink = request.sinkFor?.(head) ?? null;
+    if (sink !== null && head.headers['content-length'] === undefined && head.headers['transfer-encoding'] === undefined) {
+      throw new Error('the answer has no length, so it may be incomplete');
+    }
+    const pieces: Buffer[] = [];
+    let textBytes = 0;
+    const collect = (piece: Buffer): void => {
+      textBytes += piece.length;
+      if (textBytes > TEXT_BYTES_MAX) throw new Error(`the answer is longer than ${TEXT_BYTES_MAX} bytes`);
+      pieces.push(piece);
+    };
+    const take = sink ?? collect;
+    incoming.on('data', (piece: Buffer) => {
+      try {
+        if (!incoming.destroyed) take(piece);
+      } catch (error) {
+        reject(error);
+        incoming.destroy();
+      }
+    });
+    incoming.on('end', () => resolve({ ...head, text: Buffer.concat(pieces).toString() }));
+  });
+}
+
+/** Makes a server's text fit for a log: one short line without the given secrets. */
+export function quotable(text: string, secrets: readonly (string | undefined)[]): string {
+  let safe = text;
+  for (const secret of secrets) if (secret) safe = safe.replaceAll(secret, '[secret]');
+  const [line] = safe.trim().split('\n', 1);
+  return line
+    .slice(0, QUOTED_LENGTH_MAX)
+    .replace(/\p{Cc}/gu, ' ')
+    .replace(/[.\s]+$/, '');
+}
