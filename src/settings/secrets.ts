@@ -3,6 +3,9 @@
 /** Settings that nobody is shown. */
 const SECRET_PATHS: readonly string[] = ['metadata.token', 'http.token', 'storage.remote.secret_access_key', 'storage.remote.token'];
 
+/** URLs that must have no secret. One that has is refused, and the error must not repeat it. */
+const PLAIN_URL_PATHS: readonly string[] = ['storage.remote.url', 'storage.remote.endpoint'];
+
 const HIDDEN = '(secret)';
 
 /** Keys within tables whose values are secrets. */
@@ -14,7 +17,13 @@ const PASSWORD_IN_URL = /^([a-z+]+:\/\/[^/@:]*:)[^@]*@/i;
 /** The value of a setting as it may be shown. */
 export function shownSetting(path: string, value: unknown): unknown {
   if (SECRET_PATHS.includes(path)) return value === '' ? '' : HIDDEN;
+  if (PLAIN_URL_PATHS.includes(path) && mayHaveSecret(String(value))) return HIDDEN;
   return typeof value === 'object' ? shown(value) : value;
+}
+
+/** Whether a URL has a query, or what may be a user and a password. */
+export function mayHaveSecret(url: string): boolean {
+  return url.includes('?') || (url.includes('@') && !url.startsWith('file:///'));
 }
 
 function shown(value: unknown): unknown {

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { DAY, duration, file, MIB, SECOND, secretFile, size } from './forms.js';
+import { mayHaveSecret } from './secrets.js';
 
 /* Settings of the remote store that tiered streams use. Durations are milliseconds, sizes bytes. */
 
@@ -30,7 +31,6 @@ export interface StorageSettings {
 
 const MINUTE = 60 * SECOND;
 const GIB = 1024 * MIB;
-const CREDENTIALS_IN_URL = /^[^/]*\/\/[^/]*@/;
 
 function text(meaning: string): z.ZodDefault<z.ZodString> {
   return z.string().default('').describe(meaning);
@@ -66,7 +66,7 @@ export const STORAGE_SCHEMA: z.ZodType<StorageSettings, Partial<Record<keyof Sto
 export function faultsOfStorage({ remote }: StorageSettings): (readonly [path: string, what: string])[] {
   const faults: (readonly [string, string])[] = [];
   for (const key of ['url', 'endpoint'] as const)
-    if (CREDENTIALS_IN_URL.test(remote[key]) || remote[key].includes('?'))
+    if (mayHaveSecret(remote[key]))
       faults.push([`storage.remote.${key}`, 'must have no credentials and no query; credentials have settings of their own']);
   if (remote.endpoint !== '' && !(/^https?:\/\//.test(remote.endpoint) && URL.canParse(remote.endpoint)))
     faults.push(['storage.remote.endpoint', 'must be a URL that begins with http:// or https://']);

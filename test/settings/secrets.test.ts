@@ -20,6 +20,8 @@ const SQL = 'database = "d"\nquery = "q"';
 const SECRETS: readonly (readonly [path: string, table: string, value?: string])[] = [
   ['http.token', '[http]'],
   ['metadata.token', '[metadata]'],
+  ['storage.remote.secret_access_key', '[storage.remote]\naccess_key_id = "key"'],
+  ['storage.remote.token', '[storage.remote]'],
   ['mqtt.bridges.0.password', '[[mqtt.bridges]]\nname = "b"\nurl = "mqtt://b.example"\ntopics = [{ filter = "a" }]'],
   ['auth.sources.0.secret', `${SOURCE} "jwt"\nalgorithms = ["HS256"]`],
   ['auth.sources.0.bind_password', `${SOURCE} "ldap"\nurl = "ldap://l.example"\nuser_dn = "uid=a"`],
@@ -37,7 +39,7 @@ function load(toml: string, environment: Record<string, string> = {}, ...assignm
 
 /** `password` and `password_file`; `headers.authorization` and `headers_file.authorization`. */
 function keysOf(path: string): readonly [key: string, fileKey: string] {
-  const key = path.replace(/^.*\.0\.|^\w+\./, '');
+  const key = path.replace(/^.*\.0\.|^storage\.remote\.|^\w+\./, '');
   return [key, key.replace(/^\w+/, '$&_file')];
 }
 

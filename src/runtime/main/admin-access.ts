@@ -12,6 +12,7 @@ import type { NodeAnswers } from '../operators/node-answers.js';
 import type { OperatorAccounts } from '../operators/operator-accounts.js';
 import { PolledSamples } from '../operators/polled-samples.js';
 import type { SignInLinks } from '../operators/sign-in-links.js';
+import type { NodeStorage } from '../storage/storage-supervisor.js';
 import type { ShardCounters } from '../threads/shard-counters.js';
 import type { ThreadCells } from '../threads/thread-cells.js';
 import { certificateSamples } from '../tls/certificate-samples.js';
@@ -20,6 +21,7 @@ import { bridgeSamples } from '../watch/bridge-samples.js';
 import { listenerSamples } from '../watch/listener-samples.js';
 import type { NodeWatch } from '../watch/node-watch.js';
 import { buildInfo, leaderCheck, NONE, one, processSamples, raftSamples } from '../watch/process-samples.js';
+import { storeSamples, tieringSamples } from '../watch/store-samples.js';
 import { alarmSamples, diskSamples } from '../watch/watch-samples.js';
 import type { AuthSupervisor } from './auth-supervisor.js';
 import type { Membership } from './membership.js';
@@ -42,6 +44,7 @@ export interface NodeFacts {
   readonly metadata: MetadataLink;
   readonly membership: Pick<Membership, 'checks'>;
   readonly auth: AuthSupervisor;
+  readonly storage: NodeStorage | null;
   readonly listeners: Listeners;
   readonly answers: NodeAnswers;
   readonly links: SignInLinks;
@@ -122,6 +125,12 @@ export function checksOf(
   ];
 }
 
+function remoteSamples({ storage, watch, metadata }: NodeFacts): NodeSample[] {
+  if (storage === null) return [];
+  const { reader } = metadata.catalogue;
+  return [...storeSamples(storage.status), ...tieringSamples(watch.tieringSummaries(), (stream) => reader.streamOfId(stream))];
+}
+
 function samplesOf(node: NodeFacts): NodeSample[] {
   const shards = node.counters.metrics.map((_, shard) => shard);
   const byShard = (value: (shard: number) => number): NodeSample['samples'] =>
@@ -175,6 +184,7 @@ function samplesOf(node: NodeFacts): NodeSample[] {
     alarmSamples(node.watch.alarms.active),
     ...diskSamples(node.watch.disk),
     ...node.watch.clusterSamples(),
+    ...remoteSamples(node),
     ...raftSamples(node.metadata.status),
     ...authSamples(node.auth.status, node.auth.passwords),
     ...certificateSamples(node.listeners.certificates.expiries),

@@ -132,6 +132,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     shards: supervisor,
     cluster,
     descriptors,
+    storage,
     certificates: () => listeners.certificates.expiries,
     sources: () => auth.status?.sources ?? {},
   });

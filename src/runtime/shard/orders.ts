@@ -12,6 +12,7 @@ import type { Settings } from '../../settings/schema.js';
 import type { TlsMaterial } from '../../transport/tls/material.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import type { PeerRings } from '../links/links.js';
+import type { TieringSummary } from '../storage/tiering-summary.js';
 import type { ThreadNotice } from '../threads/worker.js';
 import type { ClientChanges } from './kafka-catalogue.js';
 import type { ShardAnswers, ShardQuestion } from './questions.js';
@@ -142,6 +143,8 @@ export interface ShardStatus {
   readonly isJournalFull: boolean;
   /** Those of this shard. */
   readonly bridges: readonly BridgeReport[];
+  /** Null on a node without a remote store, unless a stream needs one. */
+  readonly tiering: TieringSummary | null;
 }
 
 /** `fault`: what keeps the shard from answering, in words; null if nothing does. */

@@ -21,6 +21,7 @@ import type { ShardPlatform } from './platform.js';
 import type { ShardQuestion } from './questions.js';
 import { setBudgets, takeSettings } from './settings.js';
 import { shardStatus } from './status.js';
+import { TieringReport } from './tiering-report.js';
 import { Turns } from './turns.js';
 
 const TICK_MS = 100;
@@ -45,6 +46,7 @@ export class Shard {
   readonly #listeners: ShardListeners;
   readonly #bridges: ShardBridges;
   readonly #memoryWatch: MemoryWatch;
+  readonly #tiering = new TieringReport();
   /** Null unless the node is a member of a cluster. Then this shard is only a front. */
   readonly #member: Member | null;
   #timer: Timer | null = null;
@@ -191,6 +193,7 @@ export class Shard {
   /** Tells main each second how the shard is. */
   #report(): void {
     this.#memoryWatch.look();
+    this.#tiering.look(this.#allParts());
     this.#tellStatus();
     const report = this.#parts.accessEvents.take();
     if (report !== null) this.#post({ kind: 'access', report });
@@ -199,7 +202,8 @@ export class Shard {
   }
 
   #tellStatus(): void {
-    this.#post({ kind: 'status', status: shardStatus(this.#allParts(), this.#bridges.reports()) });
+    const status = { ...shardStatus(this.#allParts(), this.#bridges.reports()), tiering: this.#tiering.summary };
+    this.#post({ kind: 'status', status });
   }
 
   #beat(): void {

@@ -66,7 +66,7 @@ export class RangeLoader {
       isRead = await extent.read(position, bytes.subarray(position - offset, Math.min(end, extent.end) - offset));
     }
     if (isRead && isIntact(bytes, range)) {
-      if (used.length > 0) this.#maybeReadAhead(used[used.length - 1], end, aheadTo);
+      if (used.length > 0) this.#maybeReadAhead(used[used.length - 1], range);
       return bytes;
     }
     if (isRead) this.#requests.counts.failures.damaged += 1;
@@ -74,10 +74,12 @@ export class RangeLoader {
     return null;
   }
 
-  #maybeReadAhead({ name, offset, end }: Extent, position: number, aheadTo: number): void {
-    if (position * 2 <= offset + end || end >= aheadTo || this.#cache.find(name, end) !== null) return;
-    if (this.#downloads.hasRoom && !this.#health.isFailing('read'))
-      this.#startExtent(this.#requests.begin('read'), name, end, end, aheadTo);
+  /** Starts the next extent when the reader is past the middle of its own. An extent shorter than the reader's range would only add a request. */
+  #maybeReadAhead(extent: Extent, { name, offset, length, aheadTo }: ObjectRange): void {
+    const next = extent.end;
+    if ((offset + length) * 2 <= extent.offset + next || next >= aheadTo || this.#cache.find(name, next) !== null) return;
+    if (!this.#downloads.hasRoom || this.#health.isFailing('read')) return;
+    this.#startExtent(this.#requests.begin('read'), name, next, Math.min(aheadTo, next + length), aheadTo);
   }
 
   #startExtent(call: Call, name: string, offset: number, neededTo: number, aheadTo: number): Extent | null {

@@ -14,6 +14,11 @@ export type AlarmName =
   | 'certificate-expiring'
   | 'authentication-source-down'
   | 'shard-restarted'
+  | 'store-failing'
+  | 'store-foreign'
+  | 'store-not-configured'
+  | 'object-unreadable'
+  | 'upload-lagging'
   | 'lane-no-leader'
   | 'lane-under-replicated'
   | 'node-unreachable';
@@ -83,6 +88,32 @@ export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
   'shard-restarted': {
     summary: 'A shard thread crashed or hung and was replaced. Its clients had to reconnect.',
     advice: 'The log has the cause. Unless it is lack of memory, this is a bug: please report it with those log lines.',
+  },
+  'store-failing': {
+    summary: 'Requests to the remote store fail or take more than 10 seconds. Uploads and readers of evicted records wait.',
+    advice:
+      'The message names the fault. Run `robust-ctl storage probe`, and check the store, the network path and the credentials. ' +
+      'Work resumes by itself, but the disk fills meanwhile.',
+  },
+  'store-foreign': {
+    summary: 'The remote store belongs to another cluster, so this one uploads and deletes nothing.',
+    advice:
+      'Set `storage.remote.url` to a place that only this cluster uses, and restart. ' +
+      'If this cluster replaces the other for good, as after `robust-ctl cluster begin-anew`, add the object that the message describes.',
+  },
+  'store-not-configured': {
+    summary: 'Streams are tiered or have records in a remote store, but this node has none. Readers of evicted records wait.',
+    advice: 'Set `storage.remote.url` to the same value on every node, and restart.',
+  },
+  'object-unreadable': {
+    summary: 'An object in the remote store is missing or damaged. Readers that need its records wait.',
+    advice:
+      'Put the object back from a backup or an earlier version, and look for a lifecycle rule that deletes objects. ' +
+      '`robust-ctl storage verify` checks all of them. The alarm also ends when the object has not been asked for in 10 minutes.',
+  },
+  'upload-lagging': {
+    summary: 'Records wait for their upload much longer than `storage.remote.upload_interval`, or arrive faster than they are uploaded.',
+    advice: 'Run `robust-ctl storage status`, and check the bandwidth to the store. Records stay on the disk until they are uploaded.',
   },
   'lane-no-leader': {
     summary: 'A lane of the cluster has no leader that this node can reach. Its data is unavailable, and the node refuses clients.',

@@ -14,6 +14,8 @@ import type { ClusterView } from '../cluster/ports.js';
 import { diskOf } from '../data-directory/free-space.js';
 import type { DescriptorWatch } from '../listeners/descriptor-watch.js';
 import type { ShardOrder, ShardStatus } from '../shard/orders.js';
+import type { StorageStatus } from '../storage/status.js';
+import type { TieringSummary } from '../storage/tiering-summary.js';
 import type { LoopTime } from '../threads/busy-meter.js';
 import type { ShardCounters } from '../threads/shard-counters.js';
 import type { ThreadCells } from '../threads/thread-cells.js';
@@ -26,6 +28,7 @@ import type { MemberWatch } from './member-watch.js';
 import { nameOfNode } from './node-calls.js';
 import { NodeNumbers } from './node-numbers.js';
 import { publishCounts } from './publish-counts.js';
+import { StoreAlarms } from './store-alarms.js';
 import { SystemTree } from './system-tree.js';
 import type { NodeFigures } from './system-values.js';
 import { Traces } from './traces.js';
@@ -56,6 +59,8 @@ export interface WatchHost {
   sources(): Readonly<Record<string, { readonly isDown: boolean }>>;
   /** That listeners show. */
   certificates(): readonly CertificateTerm[];
+  /** Absent or null without `storage.remote.url`. */
+  readonly storage?: { readonly status: StorageStatus } | null;
 }
 
 /** What the node knows and says of itself: numbers under `$SYS`, and alarms. On the main thread; `tick` is called every 100 ms or so. */
@@ -74,6 +79,7 @@ export class NodeWatch {
   readonly #host: WatchHost;
   readonly #tree: SystemTree;
   readonly #alarmWatch: AlarmWatch;
+  readonly #storeAlarms: StoreAlarms;
   readonly #startedMs: number;
   readonly #counts = new Float64Array(COUNTS_COUNT);
   readonly #transport = new Float64Array(COUNTERS_COUNT);
@@ -93,6 +99,7 @@ export class NodeWatch {
     const alarmSettings = (): AlarmSettings => this.#host.settings().alarms;
     const facts = processFacts(settings.data_path, () => this.disk);
     this.#alarmWatch = new AlarmWatch(this.alarms, alarmSettings, facts, () => this.#watched());
+    this.#storeAlarms = new StoreAlarms(this.alarms);
     this.#measureDisk(this.#startedMs);
   }
 
@@ -110,7 +117,10 @@ export class NodeWatch {
     const { clock } = this.#host;
     const monotonicMs = clock.monotonicMs();
     this.numbers.tick();
-    if (monotonicMs - this.#diskMeasuredMs >= DISK_INTERVAL_MS) this.#measureDisk(monotonicMs);
+    if (monotonicMs - this.#diskMeasuredMs >= DISK_INTERVAL_MS) {
+      this.#measureDisk(monotonicMs);
+      this.#lookAtStore();
+    }
     this.#tree.tick(monotonicMs);
     this.#alarmWatch.tick(clock.nowMs(), monotonicMs);
     this.traces.tick(clock.nowMs());
@@ -137,6 +147,12 @@ export class NodeWatch {
   /** Returns the metrics of lanes and links; none outside a cluster. */
   clusterSamples(): NodeSample[] {
     return this.#member?.metrics.samples() ?? [];
+  }
+
+  /** What the shards have last said about tiering. */
+  tieringSummaries(): TieringSummary[] {
+    const { counters, shards } = this.#host;
+    return counters.metrics.flatMap((_, shard) => (shards.isServing(shard) ? (shards.statusOf(shard)?.tiering ?? []) : []));
   }
 
   /** A shard that came new knows nothing yet, and its first client may ask. */
@@ -200,6 +216,12 @@ export class NodeWatch {
     const space = diskOf(dataPath);
     this.disk = space === null ? null : this.#forecast.observe(space, journal.free_space_min, monotonicMs);
     this.#diskMeasuredMs = monotonicMs;
+  }
+
+  #lookAtStore(): void {
+    const { settings, storage, clock } = this.#host;
+    if (settings().alarms.enabled)
+      this.#storeAlarms.look(storage?.status ?? null, this.tieringSummaries(), settings().storage.remote, clock.nowMs());
   }
 
   #figures(): NodeFigures {

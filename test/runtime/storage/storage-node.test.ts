@@ -7,7 +7,7 @@ import { startNode } from '../../../src/runtime/main/node.js';
 import type { Settings } from '../../../src/settings/schema.js';
 import type { RemoteSettings } from '../../../src/settings/storage-schema.js';
 import { eventually } from '../../resilience/deadline.js';
-import { DEADLINE_MS, settingsFor, TRANSPORTS, withNode } from '../running-node.js';
+import { DEADLINE_MS, settingsFor, settingsWithAllPorts, TRANSPORTS, withNode } from '../running-node.js';
 
 function withRemote(settings: Settings, changes: Partial<RemoteSettings>): Settings {
   return { ...settings, storage: { remote: { ...settings.storage.remote, ...changes } } };
@@ -45,6 +45,29 @@ test('storage thread: it serves a folder, is replaced when it dies, and marks th
   assert.equal(formatOf(local), 11);
   await withNode(local, async ({ storage }) => assert.equal(storage, null));
   assert.equal(formatOf(local), 11);
+});
+
+test('storage thread: a store that is away raises an alarm, which ends by itself', { timeout: DEADLINE_MS }, async () => {
+  const local = settingsWithAllPorts(TRANSPORTS[0], 3);
+  const folder = join(local.data_path, 'store');
+  const settings = withRemote({ ...local, alarms: { ...local.alarms, hold: 0 } }, { url: `file://${folder}` });
+  await withNode(settings, async (node, log) => {
+    const serves = async (line: string): Promise<boolean> =>
+      (await (await fetch(`http://${node.httpAddress}/metrics`)).text()).includes(`\nrobustmq_${line}\n`);
+    await eventually('the alarm is raised', () => serves('alarms_active{alarm="store-failing"} 1'));
+    assert.ok(log.records.some(({ event, sentence }) => event === 'alarm.activated' && sentence.includes('(no-bucket)')));
+    assert.ok(await serves('store_up 0'));
+    mkdirSync(folder);
+    await eventually('the alarm has ended', () => serves('alarms_active{alarm="store-failing"} 0'));
+
+    const remote = node.storage?.remote ?? assert.fail('the node has a store');
+    const { name, bytes, checksum } = await remote.upload('test/a', [new Uint8Array(5000)]);
+    await remote.load({ name, offset: 0, length: bytes, checksum, aheadTo: bytes });
+    await eventually('the object is cached', () => serves('store_cache_bytes 5000'));
+    await node.takeSettings(withRemote(settings, { cache_bytes: 0, user: 'another' }), new Set(['main', 'shards']));
+    await eventually('the new limit holds', () => serves('store_cache_bytes 0'));
+    await remote.verify({ name, bytes, checksum });
+  });
 });
 
 test('storage thread: a URL or a file of authorities that cannot be used stops the start with its reason', async () => {
