@@ -39,11 +39,11 @@ function text(meaning: string): z.ZodDefault<z.ZodString> {
 const REMOTE_SCHEMA = z.strictObject({
   url: text('Store for the history of tiered streams (s3://bucket/prefix, webhdfs://host:port/path or file:///path); empty: none'),
   endpoint: text('Address of an S3-compatible server, such as https://s3.example.com; empty: AWS'),
-  region: text('Region of the S3 bucket; empty: taken from the AWS variables and files'),
+  region: text('Region of the S3 bucket; empty: taken from AWS_REGION, or us-east-1'),
   access_key_id: text('S3 access key; empty: credentials are taken from the AWS variables and files'),
   secret_access_key: text('Secret of the S3 access key'),
   secret_access_key_file: secretFile('secret_access_key'),
-  instance_credentials: z.boolean().default(false).describe('Ask the metadata address of the instance or container for S3 credentials'),
+  instance_credentials: z.boolean().default(false).describe('Ask the metadata address of the instance for S3 credentials'),
   user: text('User name for HDFS'),
   token: text('Delegation token for HDFS'),
   token_file: secretFile('token'),

@@ -70,11 +70,13 @@ export class WebHdfsStore implements ObjectStore {
 
   async list(folder: string, next: string | null, signal: AbortSignal): Promise<ObjectPage> {
     assertFolderName(folder);
-    const query = { op: 'LISTSTATUS_BATCH', ...(next !== null && { startAfter: next }) };
+    // Hadoop's manual writes `startAfter`, but version 3.5 ignores the parameter unless it is in lower case.
+    const query = { op: 'LISTSTATUS_BATCH', ...(next !== null && { startafter: next }) };
     const response = await this.#sendUnlessAbsent('list', folder, { method: 'GET', query }, signal);
     if (response === null) return { objects: [], next: null };
     const page = parseDirectoryPage(response.text);
-    if (page === null) throw this.#malformed('list', folder);
+    // A page that repeats the end of the previous one would make the caller list for ever.
+    if (page === null || page.entries.some(({ pathSuffix }) => pathSuffix === next)) throw this.#malformed('list', folder);
     const files = page.entries.filter(({ type, pathSuffix }) => type === 'FILE' && isObjectName(pathSuffix));
     return {
       objects: files.map((status) => listingOf(folder + status.pathSuffix, status)),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { test } from 'node:test';
-import { allCallsFailWith, failsWith, type MockServer, mockServer, openStore, patient, read } from '../store-calls.js';
+import { allCallsFailWith, failsWith, type MockServer, mockServer, namesIn, openStore, patient, read } from '../store-calls.js';
 
 /* Answers that the real HDFS of the tests gives only with more nodes or with security. */
 
@@ -21,7 +21,7 @@ test('WebHDFS: finds the active name node, and asks it first from then on', asyn
   const broken = await mockServer(t, (_, response) => response.destroy());
   const standby = await mockServer(t, (_, response) => refuse(response, 403, 'StandbyException'));
   const active = await mockServer(t, (_, response) => sendStatus(response, 'FILE', 7));
-  const store = await openStore(t, { url: `webhdfs://${broken.host},${standby.host},${active.host}/root` });
+  const store = await openStore(t, { url: `webhdfs://${broken.host},${standby.host},${active.host}/store` });
   await failsWith(store.head('a', patient()), 'unavailable');
   for (let round = 0; round < 2; round += 1) assert.equal((await store.head('a', patient()))?.bytes, 7);
   assert.deepEqual([broken.requests.length, standby.requests.length, active.requests.length], [1, 1, 2]);
@@ -35,15 +35,15 @@ test('WebHDFS: standby, safe mode and the 404 of a web server are unavailable', 
   ];
   for (const answer of answers) {
     const { host } = await mockServer(t, (_, response) => answer(response));
-    await allCallsFailWith(await openStore(t, { url: `webhdfs://${host}/root` }), 'unavailable');
+    await allCallsFailWith(await openStore(t, { url: `webhdfs://${host}/store` }), 'unavailable');
   }
 });
 
 test('WebHDFS: a token is sent instead of the user, and is not shown in errors', async (t) => {
   const { host, requests } = await mockServer(t, (_, response) => refuse(response, 403, 'InvalidToken', 'token hunter2 is expired'));
-  const store = await openStore(t, { url: `webhdfs://${host}/root`, user: 'ann', token: 'hunter2' });
+  const store = await openStore(t, { url: `webhdfs://${host}/store`, user: 'ann', token: 'hunter2' });
   await failsWith(read(store, 'a'), 'credentials', /token \[secret\] is expired/);
-  assert.equal(requests[0].url, '/webhdfs/v1/root/a?op=OPEN&delegation=hunter2');
+  assert.equal(requests[0].url, '/webhdfs/v1/store/a?op=OPEN&delegation=hunter2');
 });
 
 test('WebHDFS: a rename that did nothing is a failure, and the temporary file is deleted', async (t) => {
@@ -51,11 +51,11 @@ test('WebHDFS: a rename that did nothing is a failure, and the temporary file is
   const nameNode: MockServer = await mockServer(t, (request, response) => {
     if (operationOf(request) === 'CREATE') return response.writeHead(307, { location: dataNode.endpoint }).end();
     if (operationOf(request) !== 'GETFILESTATUS') return response.end('{"boolean":false}');
-    return request.url?.includes('/root/?') ? sendStatus(response, 'DIRECTORY') : refuse(response, 404, 'FileNotFoundException');
+    return request.url?.includes('/store/?') ? sendStatus(response, 'DIRECTORY') : refuse(response, 404, 'FileNotFoundException');
   });
-  const store = await openStore(t, { url: `webhdfs://${nameNode.host}/root` });
+  const store = await openStore(t, { url: `webhdfs://${nameNode.host}/store` });
   await failsWith(store.put('a', [Buffer.from('bytes')], patient()), 'unavailable', /did not rename/);
-  assert.match(nameNode.requests.at(-1)?.url ?? '', /\/root\/a\.\w+\.tmp\?op=DELETE/);
+  assert.match(nameNode.requests.at(-1)?.url ?? '', /\/store\/a\.\w+\.tmp\?op=DELETE/);
   assert.deepEqual([nameNode.requests[1].headers['content-length'], dataNode.requests[0].headers['content-length']], ['0', '5']);
 });
 
@@ -63,7 +63,14 @@ test('WebHDFS: a short answer for a file that is long enough is not damage', asy
   const { host } = await mockServer(t, (request, response) =>
     operationOf(request) === 'OPEN' ? response.end('half') : sendStatus(response, 'FILE', 8),
   );
-  const store = await openStore(t, { url: `webhdfs://${host}/root` });
+  const store = await openStore(t, { url: `webhdfs://${host}/store` });
   await failsWith(read(store, 'a', { offset: 0, length: 8 }), 'unavailable');
   await failsWith(read(store, 'a', { offset: 4, length: 8 }), 'damaged');
+});
+
+test('WebHDFS: a server that repeats its first page does not cause an endless list', async (t) => {
+  const FileStatus = [{ pathSuffix: 'a', type: 'FILE', length: 0, modificationTime: 1 }];
+  const page = { DirectoryListing: { partialListing: { FileStatuses: { FileStatus } }, remainingEntries: 1 } };
+  const { host } = await mockServer(t, (_, response) => response.end(JSON.stringify(page)));
+  await failsWith(namesIn(await openStore(t, { url: `webhdfs://${host}/store` }), ''), 'unavailable');
 });
