@@ -62,6 +62,8 @@ const SLOW = [
   'test/durability/mixed-crashes.test.ts',
   'test/durability/power-cut.test.ts',
   'test/durability/wills.test.ts',
+  'test/launcher/ctl-storage.test.ts',
+  'test/launcher/ctl-tier.test.ts',
   'test/launcher/ctl-all-protocols.test.ts',
   'test/launcher/ctl-users.test.ts',
   'test/protocols/kafka/crossing-faults.test.ts',

@@ -42,6 +42,7 @@ const ROWS: readonly (readonly string[])[] = [
   ['docs/running.md', 'docs/upgrades.md'],
   ['docs/kafka.md', 'docs/kafka-clients.md'],
   ['docs/cluster.md'],
+  ['docs/storage.md'],
 ];
 
 describe('docs', { concurrency: true }, () => {

@@ -22,6 +22,7 @@ import { keyOfConsumer, LAG_COLUMNS, lagText, NAME_COLUMN } from '../consumers/c
 import { TransactionNotices } from '../consumers/transactions.js';
 import { ProduceRecord } from './produce-record.js';
 import { Records } from './records.js';
+import { RemoteStorage } from './remote-storage.js';
 import { retentionOf, StreamSettings } from './stream-settings.js';
 import { StreamBadges } from './streams.js';
 
@@ -71,6 +72,7 @@ export function StreamPage({ rest, query }: PlaceProps): JSX.Element {
         <>
           <TransactionNotices of={stream.transactions} />
           <Figures of={stream} readers={readers} />
+          <RemoteStorage of={{ stream: name, tenant }} />
           <Tabs
             label={t.stream.sections}
             current={tab}

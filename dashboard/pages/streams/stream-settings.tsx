@@ -9,14 +9,15 @@ import { count, duration, size } from '../../parts/numbers.js';
 import { Box, Facts } from '../../parts/page.js';
 import { isAdmin } from '../../shell/operator.js';
 import { t } from '../../texts/texts.js';
+import { useOffersTier } from './remote-storage.js';
 
 const PARTITIONS_MAX = 100_000;
 const LIMITS = ['retention_time', 'retention_bytes', 'retention_records'] as const;
 const words = t.streamSettings;
 
-type Editable = Omit<StreamRowSettings, 'tier' | 'local_retention_time' | 'local_retention_bytes'> &
-  Pick<StreamRow, 'partitions' | 'filters'>;
+type Editable = StreamRowSettings & Pick<StreamRow, 'partitions' | 'filters'>;
 type Retention = Pick<StreamRowSettings, 'retention_time' | 'retention_bytes'>;
+type Tier = Pick<StreamRowSettings, 'tier' | 'local_retention_time' | 'local_retention_bytes'>;
 
 /** The limits of a stream, such as "7 d" and "1 GiB per partition". */
 export function retentionOf({ retention_time: timeMs, retention_bytes: bytes, retention_records: records }: StreamRowSettings): string[] {
@@ -40,6 +41,7 @@ export function RetentionFields({ of }: { readonly of: Retention }): JSX.Element
         placeholder={noLimit}
       />
       <Amount
+        key={of.retention_bytes}
         name="retention_bytes"
         kind="size"
         label={words.retentionBytes}
@@ -48,6 +50,47 @@ export function RetentionFields({ of }: { readonly of: Retention }): JSX.Element
       />
     </>
   );
+}
+
+/** The local limits are shown only with a tier, and nothing is shown where there is no remote store. */
+export function TierFields({ of, onChange }: { readonly of: Tier; readonly onChange?: (tier: string) => void }): JSX.Element | null {
+  const [tier, setTier] = useState<string>(of.tier);
+  if (!useOffersTier() && of.tier === 'off') return null;
+  const onChoose = (chosen: string): void => {
+    setTier(chosen);
+    onChange?.(chosen);
+  };
+  const { noLimit } = t.words;
+  return (
+    <>
+      <Choice name="tier" label={words.tier} hint={words.tierHint} value={tier} options={Object.entries(words.tiers)} onChange={onChoose} />
+      {tier !== 'off' && (
+        <>
+          <Amount
+            name="local_retention_time"
+            kind="duration"
+            label={words.localTime}
+            defaultValue={of.local_retention_time || null}
+            placeholder={noLimit}
+          />
+          <Amount
+            name="local_retention_bytes"
+            kind="size"
+            label={words.localBytes}
+            defaultValue={of.local_retention_bytes || null}
+            placeholder={noLimit}
+          />
+        </>
+      )}
+    </>
+  );
+}
+
+/** Fields that the form does not show keep the values of `before`. */
+export function tierOf(fields: FormData, before: Tier): Tier {
+  const tier = (textOf(fields, 'tier') || before.tier) as Tier['tier'];
+  const limitOf = (name: Exclude<keyof Tier, 'tier'>): number => (tier === 'off' ? before[name] : (amountOf(fields, name) ?? 0));
+  return { tier, local_retention_time: limitOf('local_retention_time'), local_retention_bytes: limitOf('local_retention_bytes') };
 }
 
 export function FiltersField({ of }: { readonly of: readonly string[] }): JSX.Element {
@@ -74,8 +117,9 @@ export function withUnits(settings: Partial<Editable>): Record<string, unknown> 
   return Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, unitOf(name) ? `${value}${unitOf(name)}` : value]));
 }
 
-function editedOf(fields: FormData): Editable {
+function editedOf(fields: FormData, before: Editable): Editable {
   return {
+    ...tierOf(fields, before),
     ...basicsOf(fields),
     retention_records: Number(textOf(fields, 'retention_records')),
     tombstone_time: amountOf(fields, 'tombstone_time') ?? 0,
@@ -92,11 +136,11 @@ export function StreamSettings({ of: stream, onSaved }: { readonly of: StreamRow
   const [isLower, setIsLower] = useState(false);
   if (stream.origin === 'settings' || !isAdmin()) return <FixedSettings of={stream} />;
   const onEdit = (fields: FormData): void => {
-    const edited = editedOf(fields);
+    const edited = editedOf(fields, saved);
     setIsLower(LIMITS.some((limit) => (edited[limit] || Number.POSITIVE_INFINITY) < (saved[limit] || Number.POSITIVE_INFINITY)));
   };
   const onSubmit = async (fields: FormData): Promise<string> => {
-    const edited = editedOf(fields);
+    const edited = editedOf(fields, saved);
     const changes = Object.entries(edited).filter(([field, value]) => String(value) !== String(saved[field as keyof Editable]));
     if (changes.length === 0) return words.unchanged;
     await change('PUT', `/streams/${part(name)}`, { ...withUnits(Object.fromEntries(changes)), tenant });
@@ -131,6 +175,7 @@ function SettingFields({ of, isInMemory }: { readonly of: Editable; readonly isI
         defaultValue={first.retention_records || ''}
         placeholder={t.words.noLimit}
       />
+      {!isInMemory && <TierFields of={first} />}
       <Tick name="compact" label={words.compact} defaultChecked={first.compact} />
       <Amount
         name="tombstone_time"
@@ -164,6 +209,15 @@ export function PartitionsField({ least, value }: { readonly least: number; read
   );
 }
 
+function tierFacts({ tier, local_retention_time: timeMs, local_retention_bytes: bytes }: Tier): [string, string][] {
+  if (tier === 'off') return [];
+  return [
+    [words.tier, words.tiers[tier]],
+    [words.localTime, timeMs > 0 ? duration(timeMs) : t.words.noLimit],
+    [words.localBytes, bytes > 0 ? size(bytes) : t.words.noLimit],
+  ];
+}
+
 function FixedSettings({ of: { origin, filters, settings } }: { readonly of: StreamRow }): JSX.Element {
   const yesOrNo = (isSo: boolean): string => (isSo ? t.parts.yes : t.parts.no);
   return (
@@ -172,6 +226,7 @@ function FixedSettings({ of: { origin, filters, settings } }: { readonly of: Str
       <Facts
         facts={[
           [t.streams.retention, retentionOf(settings).join(', ')],
+          ...tierFacts(settings),
           [t.streams.compacted, yesOrNo(settings.compact)],
           [words.tombstoneTime, duration(settings.tombstone_time)],
           [words.flush, words.flushes[settings.flush]],

@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
 import type { STORAGE_SHOW } from '../../../src/admin/questions/stream-storage.js';
 import type { STREAM_CREATE, StreamListRow, StreamRow } from '../../../src/admin/questions/streams.js';
 import { change } from '../../api/ask.js';
@@ -16,13 +17,15 @@ import { isOfAll, ownTenant } from '../../shell/operator.js';
 import { type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
+import { RemoteStorage } from './remote-storage.js';
 import { GroupLink, StreamLink } from './stream-link.js';
-import { basicsOf, FiltersField, PartitionsField, RetentionFields, retentionOf, withUnits } from './stream-settings.js';
+import { basicsOf, FiltersField, PartitionsField, RetentionFields, retentionOf, TierFields, tierOf, withUnits } from './stream-settings.js';
 
 const AGAIN_MS = 5000;
 const STORAGE_AGAIN_MS = 15_000;
 /** The defaults of `[[streams]]`, so that the dialog shows what a new stream gets. */
 const DEFAULTS = { partitions: 16, retention_time: 7 * 86_400_000, retention_bytes: 2 ** 30 };
+const NO_TIER = { tier: 'off', local_retention_time: 86_400_000, local_retention_bytes: 2 ** 30 } as const;
 
 const COLUMNS: readonly Column<StreamListRow>[] = [
   {
@@ -64,6 +67,7 @@ export function StreamsPage({ query }: PlaceProps): JSX.Element {
         columns={COLUMNS}
       />
       {isOfAll() && <Storage />}
+      <RemoteStorage />
     </Page>
   );
 }
@@ -72,6 +76,7 @@ export function StreamBadges({ of: { storage, settings } }: { readonly of: Strea
   return (
     <>
       {settings.compact && <Badge>{t.streams.compacted}</Badge>} {storage === 'memory' && <Badge>{t.streams.inMemory}</Badge>}
+      {settings.tier !== 'off' && <Badge>{t.streams.tiered}</Badge>}
     </>
   );
 }
@@ -93,7 +98,11 @@ function readersOf({ tenant, activity }: StreamListRow): JSX.Element | null {
 
 function NewStream({ onDone }: { readonly onDone: () => void }): JSX.Element {
   const onDo = async (fields: FormData): Promise<string> => {
-    const stream = { ...withUnits(basicsOf(fields)), name: textOf(fields, 'name'), tenant: textOf(fields, 'tenant') || ownTenant() };
+    const stream = {
+      ...withUnits({ ...basicsOf(fields), ...tierOf(fields, NO_TIER) }),
+      name: textOf(fields, 'name'),
+      tenant: textOf(fields, 'tenant') || ownTenant(),
+    };
     await change<typeof STREAM_CREATE>('POST', '/streams', stream);
     onDone();
     return t.streams.created(stream.name);
@@ -103,10 +112,21 @@ function NewStream({ onDone }: { readonly onDone: () => void }): JSX.Element {
       <Field name="name" label={t.words.name} hint={t.streams.nameHint} required maxLength={249} />
       {isOfAll() && <TenantField />}
       <PartitionsField least={1} value={DEFAULTS.partitions} />
-      <RetentionFields of={DEFAULTS} />
+      <NewRetention />
       <Tick name="compact" label={t.streamSettings.compact} />
       <FiltersField of={[]} />
     </AskFirst>
+  );
+}
+
+/** Choosing a tier removes the usual size limit, as it does in the API. */
+function NewRetention(): JSX.Element {
+  const [tier, setTier] = useState('off');
+  return (
+    <>
+      <TierFields of={NO_TIER} onChange={setTier} />
+      <RetentionFields of={tier === 'off' ? DEFAULTS : { ...DEFAULTS, retention_bytes: 0 }} />
+    </>
   );
 }
 

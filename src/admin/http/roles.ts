@@ -49,6 +49,10 @@ const OF_ALL_TENANTS: ReadonlySet<string> = new Set([
   'token-add',
   'mqtt-trace-start',
   'auth-source-test',
+  'storage-status',
+  'storage-upload',
+  'storage-evict',
+  'storage-verify',
 ]);
 /** Of the default tenant, and has the retained messages of all. */
 const RETAINED_STREAM = 'mqtt.retained';

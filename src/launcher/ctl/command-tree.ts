@@ -29,6 +29,7 @@ import { OPERATORS, TOKENS } from './operators.js';
 import { OVERVIEW_VERB } from './overview.js';
 import { derivedVerb, questionVerb } from './question-verb.js';
 import { SESSIONS } from './session-verbs.js';
+import { STORAGE } from './storage-verbs.js';
 import { STREAMS } from './stream-group.js';
 import type { Verb, VerbGroup } from './verb.js';
 
@@ -85,6 +86,7 @@ export const COMMANDS: VerbGroup = {
     NODE,
     CLUSTER,
     JOURNAL,
+    STORAGE,
     AUDIT,
     OPERATORS,
     TOKENS,

@@ -62,7 +62,7 @@ export function recordOf<K extends AuditedKind>({ kind, key, record }: ChangeOf<
 }
 
 /** Names of questions that only look. */
-const LOOKS = /(?:^|-)(?:list|show|get|status|explain|test|read|overview|rates)$/;
+const LOOKS = /(?:^|-)(?:list|show|get|status|explain|test|read|overview|rates|verify)$/;
 const OLDER_CHANGES: ReadonlySet<string> = new Set([
   'stream-create',
   'stream-change',

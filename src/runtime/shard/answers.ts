@@ -21,6 +21,7 @@ import type {
 } from './questions.js';
 import { isOfTheDisk, readPages } from './record-page.js';
 import { recordTimes } from './record-times.js';
+import { pollCollection } from './remote-collection.js';
 
 /** What a shard needs to answer. */
 export interface AskedShard {
@@ -69,6 +70,19 @@ export async function answerOf(asked: AskedShard, question: ShardQuestion): Prom
       return recordTimes(journal, question.places);
     case 'transactions':
       return openTransactions(journal, engine.context.openTransactions?.() ?? []);
+    case 'tier-status':
+      return journal.tiering.status();
+    case 'tier-upload':
+      asked.inTurn(() => journal.tiering.hurry(question.stream));
+      return null;
+    case 'tier-evict':
+      return await new Promise<number>((resolve) => {
+        asked.inTurn(() => resolve(journal.tiering.evict(question.stream, question.isDryRun)));
+      });
+    case 'tier-objects':
+      return journal.tiering.objects(question.stream, question.after, question.countMax);
+    case 'tier-collect':
+      return await pollCollection(journal.tiering, question.job, question.isDryRun);
     case 'mqtt':
       if (!isOperatorQuestion(question.name)) throw new UnknownQuestion();
       return await new Promise<unknown>((resolve) => {

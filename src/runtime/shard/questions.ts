@@ -2,6 +2,9 @@ import type { CoordinatedTransaction } from '../../broker/groups/ports.js';
 import type { Backlog, SessionDetails, SessionPosition, SessionsAsk, SessionsFound } from '../../broker/operator/inspection.js';
 import type { OperatorQuestionName } from '../../broker/operator/questions.js';
 import type { GroupId, JournalState, Offset, StreamId } from '../../journal/ports.js';
+import type { TieringStatus } from '../../journal/tiering/ports.js';
+import type { StoredObject } from '../../storage/objects/ports.js';
+import type { CollectionOutcome } from './remote-collection.js';
 
 /*
   What an operator asks while the node runs. Main asks the shards that know, and puts their answers together:
@@ -35,6 +38,12 @@ export type ShardQuestion =
   /** `places` has three numbers for each record: stream, partition and offset. */
   | { readonly kind: 'record-times'; readonly places: Float64Array }
   | { readonly kind: 'transactions' }
+  /** The calls of the journal's `Tiering`. A stream of null means all streams. */
+  | { readonly kind: 'tier-status' }
+  | { readonly kind: 'tier-upload'; readonly stream: StreamId | null }
+  | { readonly kind: 'tier-evict'; readonly stream: StreamId | null; readonly isDryRun: boolean }
+  | { readonly kind: 'tier-objects'; readonly stream: StreamId | null; readonly after: string; readonly countMax: number }
+  | { readonly kind: 'tier-collect'; readonly job: string; readonly isDryRun: boolean }
   /** To the broker engine: broker/operator/questions.ts. */
   | { readonly kind: 'mqtt'; readonly name: OperatorQuestionName; readonly ask: unknown }
   /** Where partitions begin and end, in the order in which they are asked for. `timestampMs`: and where that time is; null: nowhere. */
@@ -77,6 +86,13 @@ export interface ShardAnswers {
   /** Milliseconds since the epoch, for each place; NaN if the record is not on this shard. */
   readonly 'record-times': Float64Array;
   readonly transactions: ShardTransactions;
+  readonly 'tier-status': TieringStatus;
+  readonly 'tier-upload': null;
+  /** Bytes. */
+  readonly 'tier-evict': number;
+  readonly 'tier-objects': readonly StoredObject[];
+  /** Null while the job runs. */
+  readonly 'tier-collect': CollectionOutcome | null;
   /** In the form of the name. */
   readonly mqtt: unknown;
   readonly spans: readonly PartitionSpan[];

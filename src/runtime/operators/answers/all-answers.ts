@@ -21,6 +21,8 @@ import { MESSAGE_ANSWERS } from './message-answers.js';
 import { OPERATOR_ANSWERS } from './operator-answers.js';
 import { OVERVIEW_ANSWERS } from './overview-answers.js';
 import { RECORD_ANSWERS } from './record-answers.js';
+import { REMOTE_STATUS_ANSWER } from './remote-status-answers.js';
+import { REMOTE_WORK_ANSWERS } from './remote-work-answers.js';
 import { RESOURCE_ANSWERS } from './resource-answers.js';
 import { RETAINED_ANSWERS } from './retained-answers.js';
 import { RULE_TEST_ANSWERS } from './rule-test-answers.js';
@@ -68,6 +70,8 @@ const ANSWERS: readonly Answerer[] = [
   ...DASHBOARD_ANSWERS,
   ...STREAM_ANSWERS,
   ...RECORD_ANSWERS,
+  REMOTE_STATUS_ANSWER,
+  ...REMOTE_WORK_ANSWERS,
   ...OPERATOR_ANSWERS,
 ];
 

@@ -7,6 +7,8 @@ import { OWN_ALARM_ANSWERS } from './alarm-answers.js';
 import type { Answerer, AskedNode } from './answerer.js';
 import { OWN_BRIDGE_ANSWERS } from './bridge-answers.js';
 import { OWN_OVERVIEW_ANSWERS } from './overview-answers.js';
+import { OWN_REMOTE_STATUS_ANSWER } from './remote-status-answers.js';
+import { OWN_PROBE_ANSWER } from './remote-work-answers.js';
 import { OWN_TRACE_ANSWERS } from './trace-answers.js';
 
 /*
@@ -30,7 +32,14 @@ const REQUEST = z.discriminatedUnion('kind', [
 ]);
 
 /** Other nodes can ask nothing else. None of these passes the question on, so a request cannot circle. */
-const OWN_ANSWERS: readonly Answerer[] = [...OWN_OVERVIEW_ANSWERS, ...OWN_ALARM_ANSWERS, ...OWN_BRIDGE_ANSWERS, ...OWN_TRACE_ANSWERS];
+const OWN_ANSWERS: readonly Answerer[] = [
+  ...OWN_OVERVIEW_ANSWERS,
+  ...OWN_ALARM_ANSWERS,
+  ...OWN_BRIDGE_ANSWERS,
+  ...OWN_TRACE_ANSWERS,
+  OWN_REMOTE_STATUS_ANSWER,
+  OWN_PROBE_ANSWER,
+];
 
 type ThreadsDone = () => Promise<readonly ShardId[]>;
 
