@@ -4,7 +4,7 @@ import type { CommitNumber, GroupLog } from '../journal/ports.js';
 import { CAUSE } from './cause.js';
 import type { Protocol } from './clients/protocol.js';
 import { type BrokerParts, type ContextFeatures, ShardContext } from './context.js';
-import { CursorServer } from './cursors/cursor-server.js';
+import { serveCursors } from './cursors/cursor-server.js';
 import { pullAfterGaps } from './cursors/push-gaps.js';
 import { serveReleases } from './cursors/received-ids.js';
 import { serveRepeated } from './cursors/repeated-ids.js';
@@ -107,7 +107,6 @@ export class BrokerEngine {
   /** There is more to do at once, and nothing that will bring a turn. */
   wantsTurn = false;
   #ticks = 0;
-  readonly #cursors: CursorServer;
   readonly #replays: ReplayServer;
   readonly #pushes: LivePushes;
   readonly #forwarded: ForwardedRuns;
@@ -138,7 +137,7 @@ export class BrokerEngine {
     serveReleases(context);
     pullAfterGaps(context);
     serveHomes(context);
-    this.#cursors = new CursorServer(context);
+    serveCursors(context);
     this.#replays = new ReplayServer(context, parts.replayLogs);
     this.#pushes = new LivePushes(context);
     this.#forwarded = new ForwardedRuns(context, this.#pushes);
@@ -375,7 +374,6 @@ export class BrokerEngine {
     answerLate(context);
     releaseMetered(context);
     writeLateProgress(context);
-    this.#cursors.onTick();
     this.#pushes.onTick();
     this.#marks.onTick();
     context.outbox.onTick();

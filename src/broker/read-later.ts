@@ -1,8 +1,6 @@
 import type { ShardContext } from './context.js';
 
-const RETRY_MS = 100;
-
-/** Runs `read` again after a pause, because the process has no file descriptor left to open a segment. Retrying at once would spin. */
-export function readLater(context: Pick<ShardContext, 'later'>, read: () => void): void {
-  setTimeout(() => context.later(read), RETRY_MS).unref();
+/** Runs `read` again in a later turn, when the records that it missed may be there. Retrying at once would spin. */
+export function readLater(context: Pick<ShardContext, 'later' | 'journal'>, read: () => void): void {
+  context.journal.whenReadable(() => context.later(read));
 }

@@ -55,8 +55,8 @@ export interface CleaningPace {
 
 /** Records go to the remote store, and stay on the local disk only within these limits. 0 means no limit. */
 export interface TierSettings {
-  /** behind: records are uploaded after their commit. direct: whole batches are uploaded first, and the log gets references to them. */
-  readonly mode: 'behind' | 'direct';
+  /** Records are uploaded after their commit. */
+  readonly mode: 'behind';
   readonly localTimeMs: number;
   readonly localBytes: number;
 }
@@ -127,6 +127,9 @@ export interface PartitionLog {
   readonly settings: PartitionSettings;
   /** First offset that can be read. */
   readonly logStart: Offset;
+  /** Records below it are only in the remote store, and those below `uploadedEnd` are there too. */
+  readonly localStart: Offset;
+  readonly uploadedEnd: Offset;
   /** Readers see records below it: the end of what is committed. */
   readonly highWatermark: Offset;
   /** Records from here on may be of transactions that are not over: who wants certain ones ends here, and passes over those that were aborted. */
@@ -153,10 +156,10 @@ export interface PartitionLog {
   /**
    * Committed batches from the one that contains `offset` on, whole, until `bytesMax` is passed (the first comes in any case) or `visit`
    * returns false. The view is valid during the call of `visit`, which also gets the sequence of the batch's base offset.
-   * @throws StoreError busy: ask again later.
+   * @throws StoreError busy, also after some batches were visited: ask again later. Remote records are being loaded by then.
    */
   read(offset: Offset, bytesMax: number, visit: (batch: BatchView, baseSequence: Sequence) => boolean): ReadStatus;
-  /** Brings what `read` would read into memory without blocking the thread. Never rejects. */
+  /** Brings what `read` would read from the local disk into memory without blocking the thread. Never rejects. */
   prefetch(offset: Offset, bytesMax: number): Promise<void>;
   /** The first record with this timestamp or a later one; null if there is none. @throws StoreError busy. */
   offsetForTimestamp(timestampMs: number): { readonly offset: Offset; readonly timestampMs: number } | null;
@@ -229,9 +232,14 @@ export interface GroupLog {
   /**
    * The records of `sequences[from..to)`, rising. `batch` is positioned at the record and valid during the call. Records that are gone (retention,
    * corruption) are skipped: the caller sees which did not come. Ends when `visit` returns false or after about `bytesMax` of batches were
-   * read. @returns how many of the sequences were dealt with. @throws StoreError busy: ask again later.
+   * read. It also ends before an evicted record that is not loaded yet, and throws if that is the first.
+   * @returns how many of the sequences were dealt with. @throws StoreError busy: ask again later.
    */
   readRecords(sequences: Float64Array, from: number, to: number, bytesMax: number, visit: RecordVisitor): number;
+  /** Like `readRecords`, but it skips evicted records. It is for estimates, which must not wait for the remote store. */
+  sampleRecords(sequences: Float64Array, from: number, to: number, bytesMax: number, visit: RecordVisitor): void;
+  /** If the record may have been evicted, a timestamp that is not much later than its own. */
+  evictedTimeOf(sequence: Sequence): number | null;
   /** Brings the records into memory in the background. Never rejects. */
   prefetchRecords(sequences: Float64Array, from: number, to: number): Promise<void>;
 }
@@ -249,7 +257,10 @@ export interface Loan {
 }
 
 /** What all parts of the broker may know of the journal. It gives no access to a log: the services and roles of a group are handed theirs. */
-export type JournalView = Pick<Journal, 'state' | 'hasReserve' | 'pendingBytes' | 'allGroups' | 'isVolatile' | 'groupOf' | 'lend'>;
+export type JournalView = Pick<
+  Journal,
+  'state' | 'hasReserve' | 'pendingBytes' | 'allGroups' | 'isVolatile' | 'groupOf' | 'lend' | 'whenReadable'
+>;
 
 export interface Journal {
   readonly state: JournalState;
@@ -276,6 +287,8 @@ export interface Journal {
    * @param mayWait false: where the store can tell that a read would wait for the disk, it is `busy`. After a `prefetch` it would not.
    */
   lend(use: (loan: Loan) => void, mayWait?: boolean): void;
+  /** Calls back once, when a read that was `busy` is worth another try. That is within a tick, and may be outside a turn. */
+  whenReadable(done: () => void): void;
   /** Records before `below`, which is not behind the end, are gone for all readers, durably with the open commit. */
   truncate(key: PartitionKey, below: Offset): void;
   /** Records before `below` are not wanted by anybody: segments of the partition that have no others may go. */

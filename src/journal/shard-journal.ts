@@ -1,21 +1,22 @@
 import { assert } from '../base/assert.js';
-import type { Clock } from '../base/clock.js';
-import { type EventLoop, SYSTEM_LOOP, type Timer } from '../base/event-loop.js';
-import type { Logger } from '../base/logger.js';
-import type { RemoteStorage } from '../storage/objects/ports.js';
-import type { SegmentStore, StoreError } from '../storage/ports.js';
+import { SYSTEM_LOOP, type Timer } from '../base/event-loop.js';
+import { SystemRandom } from '../base/random.js';
+import type { StoreError } from '../storage/ports.js';
+import type { JournalLimits, ShardJournalOptions } from './journal-options.js';
 import { Compaction } from './log/compaction.js';
 import { DeletedStreams } from './log/deleted-streams.js';
 import { EarlyClosing } from './log/early-closing.js';
 import type { Group } from './log/group.js';
-import { Lane, type LaneLimits } from './log/lane.js';
+import { Lane } from './log/lane.js';
 import type { Partition } from './log/partition.js';
 import type { PendingBytes } from './log/pending-batch.js';
 import { Retention } from './log/retention.js';
 import { partitionOf, streamOf } from './partition-key.js';
 import { groupOf, isMemoryGroup, type JournalShape, recordGroupsOf, shardOf } from './placement.js';
 import type { CommitNumber, GroupId, Journal, JournalState, Loan, Offset, PartitionKey, PartitionSettings, StreamId } from './ports.js';
-import type { Tiering, TieringLimits } from './tiering/ports.js';
+import { RemoteReader } from './remote/remote-reader.js';
+import { JournalTiering } from './tiering/journal-tiering.js';
+import { TIERING_LIMITS_DEFAULT } from './tiering/ports.js';
 
 /** A second commit may be under way only when so much waits: below, waiting for the first costs less than a flush of its own. */
 const OVERLAP_BYTES = 128 * 1024;
@@ -24,48 +25,13 @@ const FLIGHTS_MAX = 4;
 const INTERVAL_BYTES_MAX = 1024 * 1024;
 /** Memory of the entries that one loan brings from the store: some milliseconds of the thread. */
 const LOAN_BYTES = 16 * 1024 * 1024;
+/** The memory for pages of remote objects. They go half a minute after their last use. */
+const REMOTE_CACHE_BYTES = 48 * 1024 * 1024;
 const FREE_SPACE_MS = 1000;
 /** And each time that a fast disk has taken such a part of the least: what is left must be enough to go on as a full one. */
 const FREE_SPACE_PART = 8;
 /** A full disk is in use again when so much more than the least is free. */
 const FREE_SPACE_MARGIN = 1.1;
-
-/** What may be other while it is open. */
-export interface JournalLimits {
-  readonly intervalFlushMs: number;
-  /** With less the journal is full. */
-  readonly freeSpaceMin: number;
-  /** Of lanes on a disk. */
-  readonly segmentBytes: number;
-  readonly segmentAgeMs: number;
-  readonly tiering?: TieringLimits | undefined;
-}
-
-export interface ShardJournalOptions {
-  /** The lanes of this shard. */
-  readonly lanes: readonly LaneParts[];
-  /** Of the node. */
-  readonly shape: JournalShape;
-  readonly shardCount: number;
-  readonly intervalFlushMs: number;
-  /** With less the journal is full. */
-  readonly freeSpaceMin: number;
-  readonly tiering?: TieringLimits | undefined;
-  /** Where tiered records go. Without it nothing is uploaded, and readers of evicted records wait. */
-  readonly remote?: RemoteStorage | undefined;
-  /** For good: its number is never used again. Without it, none is. */
-  readonly isDeleted?: (stream: StreamId) => boolean;
-  readonly clock: Clock;
-  /** The event loop of Node.js if not given. */
-  readonly loop?: EventLoop;
-  readonly log: Logger;
-}
-
-export interface LaneParts {
-  readonly store: SegmentStore;
-  readonly groups: readonly GroupId[];
-  readonly limits: LaneLimits;
-}
 
 interface Commit {
   readonly number: CommitNumber;
@@ -79,7 +45,8 @@ export class ShardJournal implements Journal {
   readonly shape: JournalShape;
   readonly groups: readonly Group[];
   readonly allGroups: readonly GroupId[];
-  readonly tiering!: Tiering;
+  readonly tiering: JournalTiering;
+  readonly remoteReader: RemoteReader;
   openCommit: CommitNumber = 1;
   closedCommit: CommitNumber = 0;
   state: JournalState = 'writable';
@@ -117,6 +84,7 @@ export class ShardJournal implements Journal {
     this.#options = options;
     this.shape = shape;
     this.allGroups = recordGroupsOf(shape);
+    this.remoteReader = new RemoteReader(options.remote ?? null, REMOTE_CACHE_BYTES);
     this.#lanes = lanes.map(({ store, groups, limits }) => {
       return new Lane({
         journal: this,
@@ -127,6 +95,7 @@ export class ShardJournal implements Journal {
         log,
         pending: this.#pending,
         openCommit: () => this.openCommit,
+        isNeeded: (lane, segment) => this.tiering.isNeeded(lane, segment),
         onDone: (commit, error) => this.#onDone(commit, error),
         onRecordsLost: (lost, error) => this.#onRecordsLost(lost, error),
         onFault: (error) => this.#onFault(error),
@@ -137,6 +106,15 @@ export class ShardJournal implements Journal {
     this.#earlyClosing = new EarlyClosing(this.#lanes);
     this.#retention = new Retention(this.#lanes, log);
     this.#compaction = new Compaction(this.#lanes, () => clock.nowMs(), log, undefined, options.loop);
+    this.tiering = new JournalTiering(
+      {
+        ...{ journal: this, clock, log, loop: options.loop ?? SYSTEM_LOOP, random: options.random ?? new SystemRandom() },
+        lanes: this.#lanes.filter(({ groups }) => groups.some(({ id }) => !isMemoryGroup(id))),
+        limits: () => this.#options.tiering ?? TIERING_LIMITS_DEFAULT,
+        isClosed: () => this.#isClosed || this.state === 'failed',
+      },
+      options.remote ?? null,
+    );
     this.#deleted = new DeletedStreams(this.groups, isDeleted);
     this.#deleted.sweep();
   }
@@ -213,6 +191,10 @@ export class ShardJournal implements Journal {
     } finally {
       for (const { segments } of lanes) segments.letGo();
     }
+  }
+
+  whenReadable(done: () => void): void {
+    this.remoteReader.whenReadable(done);
   }
 
   /**
@@ -298,9 +280,11 @@ export class ShardJournal implements Journal {
     for (const lane of this.#lanes) lane.onTick(nowMs);
     this.#deleted.onTick();
     this.#retention.onTick(nowMs);
-    if (this.state !== 'writable') return;
-    this.#earlyClosing.onTick(nowMs);
-    this.#compaction.onTick(nowMs);
+    this.remoteReader.onTick();
+    this.tiering.onTick();
+    if (this.state === 'writable') this.#earlyClosing.onTick(nowMs);
+    // Some segments give the room of evicted records back only when they are rewritten, and the reserve is enough for that.
+    if (this.state === 'writable' || (this.hasReserve && this.tiering.isInUse)) this.#compaction.onTick(nowMs);
   }
 
   /** What was appended is flushed before the stores close. */
@@ -314,6 +298,7 @@ export class ShardJournal implements Journal {
     }
     this.#isClosed = true;
     this.#intervalTimer?.cancel();
+    this.remoteReader.close();
     await this.#compaction.close();
     for (const { segments } of this.#lanes) segments.close();
     for (const { store } of this.#lanes) await store.close();

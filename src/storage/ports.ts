@@ -1,5 +1,5 @@
 /*
-  The storage port: where a lane of the journal keeps its segments. Backends: memory, LMDB; S3 and HDFS for sealed segments later.
+  The storage port: where a lane of the journal keeps its segments. Backends: memory and LMDB. Remote stores have objects/ports.ts.
 
   A lane is one writer: all calls come from its shard's thread. Bytes are opaque here; what an entry holds, and its checksum, is the
   journal's affair.
@@ -24,7 +24,7 @@ export interface SegmentEntry {
 /**
  * disk-full: nothing was written, the segment is still usable; reads go on. io-error: what was written is not known; never try again.
  * too-slow: no answer within the deadline, which is treated like io-error. corrupt: the file cannot be read. busy: the process has no descriptor
- * left to open it: try again later. closed: our own doing.
+ * left to open it, or see NOT_LOADED: try again later. closed: our own doing.
  */
 export type StoreFault = 'disk-full' | 'io-error' | 'too-slow' | 'corrupt' | 'busy' | 'closed';
 
@@ -38,7 +38,14 @@ export class StoreError extends Error {
   }
 }
 
-/** The store cannot open a file now, and later it can. */
+/** The records are in the remote store and are being loaded. That can take as long as the store is away. */
+export const NOT_LOADED: StoreError = new StoreError('busy', 'the records are not loaded from the remote store yet');
+
+export function isNotLoaded(error: unknown): boolean {
+  return error === NOT_LOADED;
+}
+
+/** The records cannot be read now, and later they can. */
 export function isBusy(error: unknown): boolean {
   return error instanceof StoreError && error.fault === 'busy';
 }
@@ -49,6 +56,16 @@ export function unlessBusy<Found, Otherwise>(read: () => Found, otherwise: Other
     return read();
   } catch (error) {
     if (!isBusy(error)) throw error;
+    return otherwise;
+  }
+}
+
+/** What `read` finds; `otherwise` if it needs remote records that are not loaded yet. */
+export function unlessNotLoaded<Found, Otherwise>(read: () => Found, otherwise: Otherwise): Found | Otherwise {
+  try {
+    return read();
+  } catch (error) {
+    if (!isNotLoaded(error)) throw error;
     return otherwise;
   }
 }

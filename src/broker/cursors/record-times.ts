@@ -43,8 +43,8 @@ export class RecordTimes {
         return before;
       }
     }
-    let readMs = before ?? nowMs; // It is gone.
-    log.readRecords(Float64Array.of(sequence), 0, 1, 1, (_sequence, _partition, { timestamp }) => {
+    let readMs = log.evictedTimeOf(sequence) ?? before ?? nowMs; // It is gone.
+    log.sampleRecords(Float64Array.of(sequence), 0, 1, 1, (_sequence, _partition, { timestamp }) => {
       readMs = timestamp;
       return false;
     });

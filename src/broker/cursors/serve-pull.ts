@@ -1,34 +1,54 @@
-import type { GroupLog, RecordBatch, Sequence } from '../../journal/ports.js';
+import type { GroupLog, RecordBatch, RecordVisitor, Sequence } from '../../journal/ports.js';
+import { NOT_LOADED, unlessNotLoaded } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
 import { addPlainRecord, isPlainRecord, messageOf, orderOf } from '../messages/record.js';
 import type { Call } from '../peers/ports.js';
 import type { FilterPositions } from '../ports.js';
-import type { PullAnswer } from './pull-answer.js';
+import { PullAnswer } from './pull-answer.js';
 import type { Pulled, PullRequest } from './requests.js';
 
 /** No session has this number. */
 const NOBODY = 0;
 
-/** Reads what the indexes of a session's filters have. @throws StoreError busy. */
+/** Reads what the indexes of a session's filters have. A group whose records are not loaded gives none. @throws StoreError busy. */
 export function readPulled(context: ShardContext, call: Call<unknown>, answer: PullAnswer, message: PullRequest): Pulled {
   const visit = collect(context, answer, message.session);
+  let isWaiting = false;
+  let hasProgress = false;
   for (const [id, start] of message.from) {
     const log = call.logOf(id);
     if (log === undefined) continue;
     const before = answer.count;
     const wanted = wantedOf(log, message.filters, start, message.messagesMax);
-    const taken = log.readRecords(wanted.sequences, 0, wanted.count, message.bytesMax, visit);
+    const taken = unlessNotLoaded(() => log.readRecords(wanted.sequences, 0, wanted.count, message.bytesMax, visit), 0);
     const isCaughtUp = taken === wanted.count && !wanted.isCut;
     const next = isCaughtUp ? Math.max(start, log.nextSequence) : taken === 0 ? start : wanted.sequences[taken - 1] + 1;
+    isWaiting ||= taken === 0 && wanted.count > 0;
+    hasProgress ||= taken > 0 || isCaughtUp;
     answer.groups.push([id, answer.count - before, next, isCaughtUp]);
   }
+  // An answer without anything would be followed by the same request at once.
+  if (isWaiting && !hasProgress) throw NOT_LOADED;
   return answer.take();
 }
 
-/** Reads exactly these records, as far as they are there. @throws StoreError busy. */
-export function readExactly(context: ShardContext, answer: PullAnswer, log: GroupLog, sequences: readonly Sequence[]): Pulled {
-  log.readRecords(Float64Array.from(sequences), 0, sequences.length, Number.POSITIVE_INFINITY, collect(context, answer, NOBODY));
-  return answer.take();
+/** Reads exactly these records, as far as they are there. The function that it returns goes on where it was stopped by StoreError busy. */
+export function exactReader(context: ShardContext, log: GroupLog, wanted: readonly Sequence[]): () => Pulled {
+  const sequences = Float64Array.from(wanted);
+  const answer = new PullAnswer();
+  const add = collect(context, answer, NOBODY);
+  let at = 0;
+  const visit: RecordVisitor = (sequence, partition, batch) => {
+    while (sequences[at] <= sequence) at += 1;
+    return add(sequence, partition, batch);
+  };
+  return () => {
+    while (at < sequences.length) {
+      const from = at;
+      at = from + log.readRecords(sequences, from, sequences.length, Number.POSITIVE_INFINITY, visit);
+    }
+    return answer.take();
+  };
 }
 
 /** @param session for which they are. */

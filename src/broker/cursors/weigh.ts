@@ -1,4 +1,4 @@
-import type { GroupLog, RecordBatch, Sequence } from '../../journal/ports.js';
+import type { GroupLog, RecordBatch, RecordVisitor, Sequence } from '../../journal/ports.js';
 import { isBusy } from '../../storage/ports.js';
 import { contentLength } from '../../wire/frame/frame.js';
 import type { ShardContext } from '../context.js';
@@ -45,6 +45,9 @@ export function onWeighWaiting(context: ShardContext, question: WeighRequest, ca
   step();
 }
 
+/** A stretch that is weighed up to the sequence at `at`. */
+type OpenStretch = { -readonly [Name in keyof WeighedStretch]: number } & { readonly wanted: Float64Array; at: number };
+
 class Weighing {
   readonly #context: ShardContext;
   readonly #log: GroupLog;
@@ -56,6 +59,7 @@ class Weighing {
   #count = 0;
   #areAllFound = false;
   readonly #stretches: WeighedStretch[] = [];
+  #open: OpenStretch | null = null;
   #messages = 0;
   #bytes = 0;
 
@@ -95,32 +99,32 @@ class Weighing {
     if (surplus >= SEQUENCES_STEP || (this.#areAllFound && surplus > 0)) this.#found.splice(0, surplus);
   }
 
-  /** The newest stretch that was not weighed yet. */
+  /** The newest stretch that was not weighed yet. It goes on where a read had to wait. */
   #weigh(): void {
-    const from = Math.max(0, this.#found.length - STRETCH_RECORDS);
-    const wanted = Float64Array.from(this.#found.slice(from));
-    let first = 0;
-    let order = 0;
-    let messages = 0;
-    let bytes = 0;
-    let skipped = 0;
-    for (let at = 0; at < wanted.length; ) {
-      at += this.#log.readRecords(wanted, at, wanted.length, STRETCH_BYTES, (sequence, _partition, batch) => {
-        const weight = this.#weightOf(batch);
-        if (weight === 0) skipped += 1;
-        else {
-          if (messages === 0) {
-            first = sequence;
-            order = orderOf(batch);
-          }
-          messages += 1;
-          bytes += weight;
+    this.#open ??= { wanted: Float64Array.from(this.#found.slice(-STRETCH_RECORDS)), at: 0, first: 0, order: 0, messages: 0, bytes: 0 };
+    const stretch = this.#open;
+    const { wanted } = stretch;
+    const visit: RecordVisitor = (sequence, _partition, batch) => {
+      while (wanted[stretch.at] <= sequence) stretch.at += 1;
+      const weight = this.#weightOf(batch);
+      if (weight === 0) this.#count -= 1;
+      else {
+        if (stretch.messages === 0) {
+          stretch.first = sequence;
+          stretch.order = orderOf(batch);
         }
-        return true;
-      });
+        stretch.messages += 1;
+        stretch.bytes += weight;
+      }
+      return true;
+    };
+    while (stretch.at < wanted.length) {
+      const from = stretch.at;
+      stretch.at = from + this.#log.readRecords(wanted, from, wanted.length, STRETCH_BYTES, visit);
     }
-    this.#found.length = from;
-    this.#count -= skipped;
+    this.#open = null;
+    this.#found.length -= wanted.length;
+    const { first, order, messages, bytes } = stretch;
     if (messages === 0) return;
     this.#messages += messages;
     this.#bytes += bytes;

@@ -1,5 +1,6 @@
 import { pack, unpack } from 'msgpackr';
 import type { Offset, OpenBatch, PartitionLog, RecordBatch, StateTable } from '../../journal/ports.js';
+import { unlessNotLoaded } from '../../storage/ports.js';
 import type { KnownProducer } from './ports.js';
 
 /*
@@ -92,17 +93,18 @@ export function noteEpoch(log: PartitionLog, producerId: number, epoch: number, 
 
 /**
  * Whether the log has a batch that its producer's row tells of, once all that was appended is durable or lost. The row may have reached the disk with a
- * commit that followed a lost one, and the process may have ended before it was corrected. What was deleted or compacted since is believed.
+ * commit that followed a lost one, and the process may have ended before it was corrected. What was deleted, compacted or evicted since is believed.
  * @throws StoreError busy.
  */
 export function isInLog(log: PartitionLog, producerId: number, baseOffset: Offset): boolean {
   if (baseOffset < log.logStart) return true;
   let isThere = false;
-  log.read(baseOffset, 1, (batch) => {
+  const look = (batch: RecordBatch): boolean => {
     isThere = batch.baseOffset === baseOffset && batch.producerId === producerId;
     return false;
-  });
-  return isThere || (log.settings.isCompacted && baseOffset < log.sealedEnd);
+  };
+  const isRemote = unlessNotLoaded(() => log.read(baseOffset, 1, look), null) === null;
+  return isThere || isRemote || (log.settings.isCompacted && baseOffset < log.sealedEnd);
 }
 
 /** Its commit was lost, and so are those of the batches behind it: it is the next that is heard. */

@@ -24,6 +24,8 @@ interface OpenReplay {
   readonly places: Map<PartitionKey, Offset>;
   /** For `latest`: the last record of each topic, oldest first. */
   readonly latest: Map<string, { readonly place: readonly [PartitionKey, Offset]; readonly timestampMs: number }>;
+  /** For `chosen`: what each of the places that were read so far had. */
+  readonly chosen: Pick<Replayed, 'frames' | 'streamIds'>[];
   /** It is at the end, and goes on after a commit. */
   isAtEnd: boolean;
 }
@@ -53,7 +55,7 @@ export class ReplayServer {
     this.#logsOf = logsOf;
     context.peers.serve(READ_REPLAY, (question, call) => {
       const places = new Map(question.wants === 'chosen' ? [] : question.places);
-      const open: OpenReplay = { call, question, places, latest: new Map(), isAtEnd: false };
+      const open: OpenReplay = { call, question, places, latest: new Map(), chosen: [], isAtEnd: false };
       this.#open.set(keyOf(call.from, question.id), open);
       context.later(() => this.#serve(open));
     });
@@ -78,10 +80,7 @@ export class ReplayServer {
     const { call, question } = open;
     if (!call.isOpen) return;
     const logs = this.#logsOf(question.tenant, question.filter).filter(({ log }) => question.groups.includes(log.group.id));
-    const outcome = unlessBusy(
-      () => (question.wants === 'chosen' ? readChosen(context, logs, question) : scan(context, logs, open)),
-      'busy',
-    );
+    const outcome = unlessBusy(() => (question.wants === 'chosen' ? readChosen(context, logs, open) : scan(context, logs, open)), 'busy');
     const isAtEnd = outcome === 'end';
     if (question.wants === 'all' ? frames.length > 0 : isAtEnd) {
       const latest = [...open.latest.values()].map(({ place }) => place).sort(([a, at], [b, other]) => a - b || at - other);
@@ -110,13 +109,18 @@ function scan(context: ShardContext, sources: readonly ReplayLog[], { question, 
   return 'end';
 }
 
-/** Collects the records at the places, as far as they still exist. @throws StoreError busy. */
-function readChosen(context: ShardContext, logs: readonly ReplayLog[], question: ReplayRequest): 'end' {
+/** Collects the records at the places, as far as they still exist. @throws StoreError busy; the next call goes on there. */
+function readChosen(context: ShardContext, logs: readonly ReplayLog[], { question, chosen }: OpenReplay): 'end' {
   const piece = new Piece(context, question, null);
   const sources = new Map(logs.map((source) => [source.log.key, source]));
-  for (const [key, offset] of question.places) {
+  for (const [key, offset] of question.places.slice(chosen.length)) {
     const source = sources.get(key);
     if (source !== undefined && offset >= source.log.logStart) piece.readOne(source, offset);
+    chosen.push({ frames: new Uint8Array(frames.cut()), streamIds: streamIds.splice(0) });
+  }
+  for (const one of chosen) {
+    frames.add(one.frames);
+    streamIds.push(...one.streamIds);
   }
   return 'end';
 }

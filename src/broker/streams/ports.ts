@@ -107,13 +107,24 @@ export interface Streams extends Pick<StreamRegistry, 'allowanceOf' | 'change'> 
    * @param mayWait false: a read of records that are not in memory yet throws `busy` instead of waiting for the disk. `prefetch` loads them.
    */
   lend(use: (loan: Loan) => void, mayWait: boolean): void;
+  /** Runs `read` in a later turn, when records that were not loaded from the remote store may be there. */
+  readLater(read: () => void): void;
 }
 
 /** A partition as readers see it. They can neither write to it nor reach its group. */
 export interface PartitionReader
   extends Pick<
     PartitionLog,
-    'logStart' | 'highWatermark' | 'stableEnd' | 'bytes' | 'read' | 'prefetch' | 'offsetForTimestamp' | 'whenPast'
+    | 'logStart'
+    | 'localStart'
+    | 'uploadedEnd'
+    | 'highWatermark'
+    | 'stableEnd'
+    | 'bytes'
+    | 'read'
+    | 'prefetch'
+    | 'offsetForTimestamp'
+    | 'whenPast'
   > {
   readonly transactions: Pick<PartitionTransactions, 'open' | 'abortedIn'>;
 }

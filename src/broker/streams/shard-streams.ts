@@ -5,6 +5,7 @@ import type { ShardContext } from '../context.js';
 import type { LogTarget } from '../model.js';
 import type { BatchRequest, StoredBatch } from '../publish/ports.js';
 import { publishBatch } from '../publish/publish-batch.js';
+import { readLater } from '../read-later.js';
 import { DefinedTopic } from './defined-topic.js';
 import type { StreamDefinition } from './definition.js';
 import { topicsOfName } from './held-topics.js';
@@ -95,6 +96,10 @@ export class ShardStreams implements Streams {
 
   lend(use: (loan: Loan) => void, mayWait: boolean): void {
     this.#context.journal.lend(use, mayWait);
+  }
+
+  readLater(read: () => void): void {
+    readLater(this.#context, read);
   }
 
   #streamsOf(tenant: string): StreamDefinition[] {

@@ -98,6 +98,11 @@ export class SequenceIndexes implements BlockKeeper, PendingIndexes {
     this.#definitions.delete(key);
   }
 
+  /** Whether the index with this number in a footer still exists. */
+  hasNumber(number: number): boolean {
+    return this.#parts.has(number);
+  }
+
   keys(): IterableIterator<string> {
     return this.#byKey.keys();
   }

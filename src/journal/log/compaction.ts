@@ -94,7 +94,7 @@ export class Compaction {
     const nowMs = this.#nowMs();
     const latest = new LatestKeys(nowMs, this.#keysBytesMax);
     const chosen = new Map<Partition, Offset>();
-    const all = lane.groups.flatMap((group) => [...group.partitions()].filter(({ settings }) => settings.isCompacted));
+    const all = lane.groups.flatMap((group) => [...group.partitions()].filter(isCompactable));
     const first = all.findIndex(({ key }) => key === this.#filledBy.get(lane)) + 1;
     for (const partition of [...all.slice(first), ...all.slice(0, first)]) {
       if (latest.isFull || this.#isClosed) break;
@@ -135,7 +135,7 @@ export class Compaction {
         for (const { segment, bytes } of sealed) live.set(segment, (live.get(segment) ?? 0) + bytes);
     for (const { id, isSealed, isQuarantined } of lane.store.list()) {
       const rest = live.get(id) ?? 0;
-      if (!isSealed || isQuarantined || rest === 0 || this.#givenUp.has(id)) continue;
+      if (!isSealed || isQuarantined || this.#givenUp.has(id) || (rest === 0 && !(lane.isSealed(id) && lane.isNeeded(id)))) continue;
       if (rest < this.#bytesAtSeal(lane, id) * LIVE_SHARE_MIN) await this.#rewrite(lane, id, new LatestKeys(this.#nowMs()));
     }
   }
@@ -195,6 +195,11 @@ export class Compaction {
     });
     return true;
   }
+}
+
+/** Remote records cannot be compacted, and a tombstone must outlive what it replaces. So compaction waits until they have expired. */
+function isCompactable({ settings, remote }: Partition): boolean {
+  return settings.isCompacted && remote === null;
 }
 
 /** On the disk; 0 if retention was faster, and it is gone. */

@@ -1,9 +1,7 @@
 import { assert } from '../../base/assert.js';
 import type { Clock } from '../../base/clock.js';
 import type { SegmentId, SegmentStore, StateTableStore } from '../../storage/ports.js';
-import { BatchView } from '../batch/batch-view.js';
 import type { BatchWriter } from '../batch/batch-writer.js';
-import { CODEC } from '../batch/layout.js';
 import { SequenceIndexes } from '../index/sequence-indexes.js';
 import type { BlockKeeper, EntryPlace } from '../keeper.js';
 import { partitionKeyOf } from '../partition-key.js';
@@ -22,6 +20,8 @@ import type {
   StateTable,
   StreamId,
 } from '../ports.js';
+import { Manifest } from '../remote/manifest.js';
+import type { RemoteReader } from '../remote/remote-reader.js';
 import { StateTables } from '../state/state-tables.js';
 import { ENTRY_HEAD_BYTES, forEachBlock } from './entry.js';
 import type { InflatedBatches } from './inflated-batches.js';
@@ -29,13 +29,16 @@ import { HOUSEKEEPING_TABLES, LEAD_TABLE } from './own-tables.js';
 import { Partition, type RowVisitor, WHOLE_TABLE } from './partition.js';
 import type { PendingBatch, PendingBytes, Writers } from './pending-batch.js';
 import { type Footers, readBatches } from './record-footers.js';
-import { BlockFinder, type EntryLocation, Records, type RecordsOwner } from './records.js';
+import { BlockFinder, Records, type RecordsOwner } from './records.js';
+import { restoreRemote } from './remote-parts.js';
 import type { Segments } from './segments.js';
 import { SequenceMark } from './sequence-mark.js';
+import { SequenceReader } from './sequence-reader.js';
 import { restoreTransactions } from './transactions.js';
 
 /** What a group needs of the journal of its shard. */
 export interface GroupJournal extends Pick<Journal, 'group' | 'groupOf' | 'truncate' | 'trim'> {
+  readonly remoteReader: RemoteReader;
   onOpened(partition: Partition): void;
 }
 
@@ -68,6 +71,7 @@ export class Group implements GroupLog, RecordsOwner {
   readonly records: Records;
   readonly indexes: SequenceIndexes;
   readonly tables: StateTables;
+  readonly manifest: Manifest;
   /** In the order of their blocks in an entry. */
   readonly keepers: readonly BlockKeeper[];
   /** Of the entry that the next commit will write. */
@@ -83,8 +87,7 @@ export class Group implements GroupLog, RecordsOwner {
   #lostOffsets = 0;
   readonly #sequenceMark: SequenceMark;
   readonly #finder = new BlockFinder();
-  readonly #view = new BatchView();
-  readonly #location: EntryLocation = { segment: 0, index: 0, first: 0, end: 0 };
+  readonly #reader: SequenceReader;
 
   /** Loads the checkpoint of its tables. @throws StoreError. */
   constructor(id: GroupId, table: StateTableStore, host: GroupHost) {
@@ -94,7 +97,9 @@ export class Group implements GroupLog, RecordsOwner {
     this.tables = new StateTables(id, table, host.clock);
     this.tables.loadCheckpoint();
     this.#sequenceMark = new SequenceMark(this.tables);
-    this.indexes = new SequenceIndexes(id, this.tables, (segment) => this.#guardedFooters(segment));
+    this.indexes = new SequenceIndexes(id, this.tables, (segment) => this.guardedFooters(segment));
+    this.manifest = new Manifest(this.tables);
+    this.#reader = new SequenceReader(this, host.inflated);
     this.keepers = [this.records, this.indexes, this.tables];
   }
 
@@ -110,8 +115,16 @@ export class Group implements GroupLog, RecordsOwner {
     return this.#host.openCommit;
   }
 
+  get nowMs(): number {
+    return this.#host.clock.nowMs();
+  }
+
   get segments(): Segments {
     return this.#host.segments;
+  }
+
+  get remoteReader(): RemoteReader {
+    return this.#host.journal.remoteReader;
   }
 
   get writers(): Writers {
@@ -259,11 +272,6 @@ export class Group implements GroupLog, RecordsOwner {
     restoreTransactions(this, (key) => this.partitionFor(key).transactions);
   }
 
-  /** Where the entry with the sequence is. @returns false if there is none, or nobody can tell any more. @throws StoreError busy. */
-  #locate(sequence: Sequence, into: EntryLocation): boolean {
-    return this.segments.guarded(this.records.segmentOf(sequence), this.id, () => this.records.locate(sequence, into), false);
-  }
-
   #sibling(id: GroupId): GroupLog {
     const group = id === this.id ? this : this.#host.journal.group(id);
     assert(group !== undefined, 'siblings have one leader');
@@ -271,7 +279,7 @@ export class Group implements GroupLog, RecordsOwner {
   }
 
   /** What cannot be read is not there. */
-  #guardedFooters(segment: SegmentId): Footers {
+  guardedFooters(segment: SegmentId): Footers {
     const { id, segments } = this;
     return {
       footerAtOrBefore: (key, prefixLength) =>
@@ -299,66 +307,19 @@ export class Group implements GroupLog, RecordsOwner {
   }
 
   readRecords(sequences: Float64Array, from: number, to: number, bytesMax: number, visit: RecordVisitor): number {
-    const location = this.#location;
-    const finder = this.#finder;
-    let view = this.#view;
-    location.end = 0;
-    let entry: Uint8Array | null = null;
-    let blockEnd = 0;
-    let isInBlock = false;
-    let rest = bytesMax;
-    let inflatedBytes = 0; // They end the call before the next batch: what is inflated is worth reading.
-    for (let i = from; i < to; i += 1) {
-      const sequence = sequences[i];
-      if (sequence >= location.end || sequence < location.first) {
-        if (rest <= 0) return i - from;
-        isInBlock = false;
-        entry = this.#locate(sequence, location) ? this.entryAt(location.segment, location.index) : null;
-        blockEnd = 0;
-        if (entry === null) continue;
-      }
-      if (entry === null) continue;
-      if (!isInBlock || sequence >= blockEnd) {
-        if (inflatedBytes > bytesMax) return i - from;
-        isInBlock = finder.findSequence(entry, isInBlock ? finder.to : ENTRY_HEAD_BYTES, sequence);
-        if (!isInBlock) continue;
-        view = this.#view;
-        view.reset(entry, finder.at, finder.to);
-        if (view.codec === CODEC.none) rest -= finder.to - finder.at;
-        else view = this.#host.inflated.viewOf(finder.key, view);
-        blockEnd = finder.firstSequence + view.lastOffsetDelta + 1;
-      }
-      const { firstSequence, at, to: end, key } = finder;
-      const partition = this.#partitions.get(key);
-      const offset = view.baseOffset + (sequence - firstSequence);
-      if (partition === undefined || offset < partition.logStart) continue;
-      const isInflated = view.codec !== CODEC.none;
-      const isFresh = view.index < 0;
-      const isThere = view.seekOffset(offset);
-      if (isInflated && isFresh) inflatedBytes += view.recordsBytes.length;
-      if (!isThere) continue;
-      if (isInflated) rest -= view.headersOffset + view.headersLength - view.keyOffset;
-      if (!visit(sequence, key, view) || (isInflated && rest <= 0)) return i - from + 1;
-      // The visitor may have looked for something else meanwhile.
-      finder.firstSequence = firstSequence;
-      finder.at = at;
-      finder.to = end;
-      finder.key = key;
-    }
-    return to - from;
+    return this.#reader.read(sequences, from, to, bytesMax, visit, false);
+  }
+
+  sampleRecords(sequences: Float64Array, from: number, to: number, bytesMax: number, visit: RecordVisitor): void {
+    this.#reader.read(sequences, from, to, bytesMax, visit, true);
+  }
+
+  evictedTimeOf(sequence: Sequence): number | null {
+    return this.manifest.evictedAround(sequence).at(0)?.maxTimestamp ?? null;
   }
 
   prefetchRecords(sequences: Float64Array, from: number, to: number): Promise<void> {
-    return this.segments.prefetch(() => {
-      const wanted: EntryPlace[] = [];
-      const location: EntryLocation = { segment: 0, index: 0, first: 0, end: 0 };
-      for (const sequence of sequences.subarray(from, to)) {
-        if (sequence >= location.first && sequence < location.end) continue;
-        if (this.#locate(sequence, location)) wanted.push({ segment: location.segment, group: this.id, index: location.index });
-        else location.end = 0;
-      }
-      return wanted;
-    });
+    return this.#reader.prefetch(sequences.subarray(from, to));
   }
 
   /** The end of the start. @param lost how many indexes, sequences and offsets may have been in segments that were set aside, at most. */
@@ -368,6 +329,7 @@ export class Group implements GroupLog, RecordsOwner {
     this.tables.onReplayed(this.nextIndex - 1);
     this.nextIndex += lost;
     this.records.skipTo(this.#sequenceMark.next);
+    restoreRemote(this);
     if (lost > 0) {
       this.records.skipTo(this.records.nextAssigned + lost);
       for (const partition of this.#partitions.values()) partition.nextOffset += lost;

@@ -47,6 +47,7 @@ export interface LaneOptions {
   readonly log: Logger;
   readonly pending: PendingBytes;
   readonly openCommit: () => CommitNumber;
+  readonly isNeeded: (lane: Lane, segment: SegmentId) => boolean;
   /** What `send` sent is durable, or lost. In order. */
   readonly onDone: (commit: CommitNumber, error: StoreError | null) => void;
   /** These groups have to be reopened now. This comes before the `onDone` of the last lost commit. */
@@ -220,6 +221,11 @@ export class Lane implements GroupHost {
     for (const { tables } of waiting) tables.requestCheckpoint();
     const unmarked = this.groups.filter((group) => !group.isMarked(id));
     return waiting.length === 0 && unmarked.length === 0;
+  }
+
+  /** Whether a segment without local records must stay for evicted ones. @throws StoreError busy. */
+  isNeeded(id: SegmentId): boolean {
+    return this.#options.isNeeded(this, id);
   }
 
   isSealed(id: SegmentId): boolean {

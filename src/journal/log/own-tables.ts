@@ -1,11 +1,12 @@
 import { INDEX_NUMBERS_TABLE, INDEX_TABLE } from '../index/definitions.js';
+import { MANIFEST_TABLE } from '../remote/manifest.js';
 import { WHOLE_TABLE } from './partition.js';
 import { STARTS_TABLE } from './retention.js';
 import { SEQUENCE_TABLE } from './sequence-mark.js';
 
 /**
  * These tables describe what the journal has already done to its memory and its segments, so they keep their changes when a group is
- * reopened. That is safe: none of them says that a record exists.
+ * reopened. That is safe: none of them says that a record exists which was not committed before.
  */
 export const HOUSEKEEPING_TABLES: ReadonlySet<string> = new Set([
   SEQUENCE_TABLE,
@@ -13,6 +14,7 @@ export const HOUSEKEEPING_TABLES: ReadonlySet<string> = new Set([
   WHOLE_TABLE,
   INDEX_TABLE,
   INDEX_NUMBERS_TABLE,
+  ...Object.values(MANIFEST_TABLE),
 ]);
 
 /** Its one row says nothing. Writing it makes an entry. */

@@ -1,13 +1,14 @@
 import { assert } from '../../base/assert.js';
 import { BatchView } from '../batch/batch-view.js';
-import { eachRecord } from '../batch/each-record.js';
 import { AT, setBaseOffset, setLeaderEpoch, writeI64 } from '../batch/layout.js';
 import { sealBatch } from '../batch/seal.js';
-import type { EntryPlace } from '../keeper.js';
 import type { Offset, PartitionKey, PartitionLog, PartitionSettings, ReadStatus, Sequence } from '../ports.js';
+import type { RemoteLog } from '../remote/remote-log.js';
 import { BatchRows, type SealedPart } from './batch-rows.js';
 import type { Group } from './group.js';
+import { findByTime, prefetchPartition, readPartition, type TimedOffset } from './partition-reader.js';
 import { PendingBatch } from './pending-batch.js';
+import { forgetExpiredParts } from './remote-parts.js';
 import { Transactions } from './transactions.js';
 
 /** Visits rows of a segment from `offset` on. @returns false if the visitor ended it, or an entry could not be read. */
@@ -20,8 +21,6 @@ interface Waiter {
 
 /** Keys of the partitions that were ever given a whole batch. */
 export const WHOLE_TABLE = 'whole-batches';
-/** More are short, and lie together: the system reads on by itself. */
-const PREFETCH_ENTRIES_MAX = 256;
 const NO_PARTS: SealedPart[] = [];
 const NO_ROWS: BatchRows[] = [];
 const view = new BatchView();
@@ -29,20 +28,23 @@ const view = new BatchView();
 /*
   The batches of a partition, by offset:
 
-    logStart                                       highWatermark   nextOffset
-    | sealed parts: rows in footers | unsealed: rows in memory | under way |
+    logStart                localStart                                     highWatermark   nextOffset
+    | in the remote store   | sealed parts: rows in footers | unsealed: rows in memory | under way |
 */
 export class Partition implements PartitionLog {
   readonly key: PartitionKey;
   readonly group: Group;
   settings: PartitionSettings;
   logStart: Offset = 0;
-  /** What ends before it may go from the disk: a crash would not bring it back. At most `logStart`. */
+  /** What ends before it may go from the disk: a crash would not bring it back. At most `logStart` or `localStart`. */
   keptFrom: Offset = 0;
   highWatermark: Offset = 0;
   nextOffset: Offset = 0;
-  bytes = 0;
-  records = 0;
+  /** The batches on the local disk. */
+  localBytes = 0;
+  localRecords = 0;
+  /** Null: it has nothing in the remote store. */
+  remote: RemoteLog | null = null;
   hasWholeBatches = false;
   /** Of the open commit; records go to it. */
   batch: PendingBatch | null = null;
@@ -62,6 +64,35 @@ export class Partition implements PartitionLog {
     if (this.#transactions === null) return this.highWatermark;
     // Records of an open transaction may have been deleted: the last stable offset never falls below the start of the log.
     return Math.max(this.logStart, Math.min(this.#transactions.firstOpen, this.highWatermark));
+  }
+
+  get localStart(): Offset {
+    return Math.max(this.logStart, this.remote?.localStart ?? 0);
+  }
+
+  get uploadedEnd(): Offset {
+    return this.remote?.end ?? 0;
+  }
+
+  get uploadFrom(): Offset {
+    return Math.max(this.logStart, this.uploadedEnd);
+  }
+
+  get isTiered(): boolean {
+    return this.settings.tier !== undefined && !this.settings.isCompacted;
+  }
+
+  get bytes(): number {
+    return this.remote === null ? this.localBytes : this.remote.bytes + this.lagBytes;
+  }
+
+  get records(): number {
+    return this.remote === null ? this.localRecords : this.remote.records + this.#shareToUpload('records');
+  }
+
+  /** About how many bytes are not uploaded. It is 0 only if all are. */
+  get lagBytes(): number {
+    return this.#shareToUpload('bytes');
   }
 
   get sealedEnd(): Offset {
@@ -111,59 +142,15 @@ export class Partition implements PartitionLog {
   }
 
   read(offset: Offset, bytesMax: number, visit: (batch: BatchView, baseSequence: Sequence) => boolean): ReadStatus {
-    if (offset < this.logStart || offset > this.highWatermark) return 'out-of-range';
-    let rest = bytesMax;
-    let status: ReadStatus = 'ok';
-    let [entryBefore, to] = [0, 0];
-    const isWhole = this.#rowsFrom(offset, (segment, baseOffset, _end, entry) => {
-      const bytes = this.group.entryAt(segment, entry);
-      const at = bytes === null ? -1 : this.group.findBatch(bytes, this.key, baseOffset, entry === entryBefore ? to : undefined);
-      if (bytes === null || at < 0) {
-        status = 'corrupt';
-        return false;
-      }
-      entryBefore = entry;
-      to = at + this.group.foundLength;
-      view.reset(bytes, at, to);
-      rest -= to - at;
-      return visit(view, this.group.foundSequence) && rest > 0;
-    });
-    return isWhole ? status : 'corrupt';
+    return readPartition(this, offset, bytesMax, visit);
   }
 
   prefetch(offset: Offset, bytesMax: number): Promise<void> {
-    const { id: group, segments } = this.group;
-    return segments.prefetch(() => {
-      const wanted: EntryPlace[] = [];
-      const end = offset + (bytesMax * this.records) / this.bytes; // If they are of average length.
-      this.#rowsFrom(offset, (segment, _baseOffset, rowEnd, index) => {
-        if (wanted.at(-1)?.index !== index) wanted.push({ segment, group, index });
-        return rowEnd < end && wanted.length < PREFETCH_ENTRIES_MAX;
-      });
-      return wanted;
-    });
+    return prefetchPartition(this, offset, bytesMax);
   }
 
-  offsetForTimestamp(timestampMs: number): { readonly offset: Offset; readonly timestampMs: number } | null {
-    let found: { offset: Offset; timestampMs: number } | null = null;
-    let from = this.logStart;
-    for (const part of this.sealed) {
-      if (part.maxTimestamp >= timestampMs) break;
-      from = Math.max(from, part.end);
-    }
-    this.#rowsFrom(from, (segment, baseOffset, _end, entry, maxTimestamp) => {
-      if (maxTimestamp < timestampMs) return true;
-      const bytes = this.group.entryAt(segment, entry);
-      const at = bytes === null ? -1 : this.group.findBatch(bytes, this.key, baseOffset);
-      if (bytes === null || at < 0) return true;
-      view.reset(bytes, at, at + this.group.foundLength);
-      eachRecord(view, () => {
-        if (view.timestamp >= timestampMs && view.offset >= this.logStart) found = { offset: view.offset, timestampMs: view.timestamp };
-        return found === null;
-      });
-      return found === null;
-    });
-    return found;
+  offsetForTimestamp(timestampMs: number): TimedOffset | null {
+    return findByTime(this, timestampMs);
   }
 
   whenPast(offset: Offset, done: () => void): () => void {
@@ -186,8 +173,8 @@ export class Partition implements PartitionLog {
     }
     assert(baseOffset >= rows.end, 'offsets of a partition rise');
     rows.add(baseOffset, end, entry, this.group.rowTimeOf(maxTimestamp), records, bytes);
-    this.bytes += bytes;
-    this.records += records;
+    this.localBytes += bytes;
+    this.localRecords += records;
     this.highWatermark = Math.max(this.highWatermark, end); // Less if it was deleted while it was under way.
     if (this.#waiters !== null) this.#wake();
   }
@@ -203,18 +190,18 @@ export class Partition implements PartitionLog {
 
   /** That the partition begins at `logStart` is on the disk: what ends before it goes. */
   forgetDeleted(): void {
-    const offset = this.logStart;
-    this.keptFrom = offset;
-    while (this.sealed.length > 0 && this.sealed[0].end <= offset) {
-      const part = this.sealed.shift() as SealedPart;
-      this.group.records.countAlive(part.segment, -1);
-      this.#forget(part);
-    }
+    this.#forgetLocal(this.logStart);
     this.unsealed = this.unsealed.filter((rows) => {
-      if (rows.end > offset) return true;
+      if (rows.end > this.logStart) return true;
       this.#forget(rows);
       return false;
     });
+    forgetExpiredParts(this);
+  }
+
+  /** That its records below `localStart` are in the remote store is on the disk: their local copies go. */
+  forgetEvicted(): void {
+    this.#forgetLocal(this.remote?.localStart ?? 0);
   }
 
   /** The group is reopened, and reads its transactions from its tables again. */
@@ -255,8 +242,8 @@ export class Partition implements PartitionLog {
     if (part === null) return;
     this.sealed.splice(at, 0, part);
     this.group.records.countAlive(part.segment, 1);
-    this.bytes += part.bytes;
-    this.records += part.records;
+    this.localBytes += part.bytes;
+    this.localRecords += part.records;
   }
 
   rowsOf(segment: number): BatchRows | undefined {
@@ -264,28 +251,30 @@ export class Partition implements PartitionLog {
   }
 
   #forget(part: { readonly bytes: number; readonly records: number }): void {
-    this.bytes -= part.bytes;
-    this.records -= part.records;
+    this.localBytes -= part.bytes;
+    this.localRecords -= part.records;
   }
 
-  /** @returns false if a segment could not be read. */
-  #rowsFrom(
-    offset: Offset,
-    visit: (segment: number, baseOffset: Offset, end: Offset, entry: number, maxTimestamp: number) => boolean,
-  ): boolean {
-    for (const part of this.sealed) {
-      if (part.end <= offset) continue;
-      const goesOn = this.group.sealedRows(part.segment, this.key, Math.max(offset, part.first), (baseOffset, end, entry, maxTimestamp) =>
-        visit(part.segment, baseOffset, end, entry, maxTimestamp),
-      );
-      if (goesOn === 'corrupt') return false;
-      if (!goesOn) return true;
+  #forgetLocal(offset: Offset): void {
+    this.keptFrom = Math.max(this.keptFrom, offset);
+    while (this.sealed.length > 0 && this.sealed[0].end <= offset) {
+      const part = this.sealed.shift() as SealedPart;
+      this.group.records.countAlive(part.segment, -1);
+      this.#forget(part);
     }
-    for (const rows of this.unsealed)
-      for (let row = rows.rowAfter(offset); row < rows.length; row += 1)
-        if (!visit(rows.segment, rows.baseOffsets.get(row), rows.ends.get(row), rows.entries.get(row), rows.maxTimestamps.get(row)))
-          return true;
-    return true;
+  }
+
+  /** The segment in which the uploaded records end counts as if its records were of equal length. */
+  #shareToUpload(measure: 'bytes' | 'records'): number {
+    const from = this.uploadFrom;
+    const shareOf = (first: Offset, end: Offset, whole: number): number =>
+      end <= from ? 0 : Math.ceil(whole * Math.min(1, (end - from) / (end - first)));
+    let sum = 0;
+    for (const rows of this.unsealed) sum += shareOf(rows.baseOffsets.get(0), rows.end, rows[measure]);
+    const { sealed } = this;
+    for (let at = sealed.length - 1; at >= 0 && sealed[at].end > from; at -= 1)
+      sum += shareOf(sealed[at].first, sealed[at].end, sealed[at][measure]);
+    return sum;
   }
 
   #wake(): void {

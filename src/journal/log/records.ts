@@ -224,8 +224,8 @@ export class Records implements BlockKeeper {
     readParts(footers, id, (key, part) => {
       const partition = this.#owner.partitionFor(key);
       partition.addSealed({ segment, ...part });
-      partition.bytes += part.bytes;
-      partition.records += part.records;
+      partition.localBytes += part.bytes;
+      partition.localRecords += part.records;
       partition.highWatermark = Math.max(partition.highWatermark, part.end);
       partition.nextOffset = partition.highWatermark;
     });

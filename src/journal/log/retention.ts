@@ -1,6 +1,7 @@
 import type { Logger } from '../../base/logger.js';
 import { isBusy } from '../../storage/ports.js';
 import type { Offset } from '../ports.js';
+import type { BatchRows, SealedPart } from './batch-rows.js';
 import { readU48, writeU48 } from './entry.js';
 import type { Lane } from './lane.js';
 import type { Partition } from './partition.js';
@@ -55,7 +56,8 @@ export class Retention {
       if (this.#seesOpen || this.#nextOpenRoundMs === 0) this.#nextOpenRoundMs = nowMs + OPEN_ROUND_MS;
       for (const { groups } of this.#lanes)
         for (const group of groups)
-          for (const partition of group.partitions()) if (partition.sealed.length > 0 || this.#seesOpen) this.#queue.push(partition);
+          for (const partition of group.partitions())
+            if (partition.sealed.length > 0 || partition.remote !== null || this.#seesOpen) this.#queue.push(partition);
     }
     for (let i = 0; i < PARTITIONS_PER_TICK; i += 1) {
       const partition = this.#queue.pop();
@@ -90,7 +92,7 @@ export class Retention {
       for (const { id, isSealed, isQuarantined } of segments) {
         if (id === idLast) continue; // The next start counts from there.
         if (!isSealed || isQuarantined || !lane.isSealed(id) || lane.groups.some(({ records }) => records.isAlive(id))) continue;
-        if (id === lane.rewriting || !lane.isCheckpointed(id)) continue;
+        if (id === lane.rewriting || lane.isNeeded(id) || !lane.isCheckpointed(id)) continue;
         for (const { keepers } of lane.groups) for (const keeper of keepers) keeper.onRemoved(id);
         lane.segments.remove(id);
         lane.segmentsRemoved += 1;
@@ -105,11 +107,20 @@ export function forgetStart({ group, key }: Partition): void {
   group.table(STARTS_TABLE).delete(String(key));
 }
 
-/** Where the partition begins by its limits: behind whole segments. @param seesOpen those that are not sealed count too, if all there has expired. */
+function firstOfRows({ baseOffsets, bytes, records }: BatchRows): Pick<SealedPart, 'first' | 'bytes' | 'records'> {
+  return { first: baseOffsets.get(0), bytes, records };
+}
+
+/** Where the partition begins by its limits: behind whole remote parts and segments. @param seesOpen those that are not sealed count too, if all there has expired. */
 function startOf(partition: Partition, nowMs: number, seesOpen: boolean): Offset {
   const { timeMs, bytes: bytesMax, records: recordsMax } = partition.settings.retention;
-  let { bytes, records, logStart: start } = partition;
-  for (const part of partition.sealed) {
+  const { remote, sealed, unsealed, uploadedEnd } = partition;
+  let start = partition.logStart;
+  // A segment that is partly uploaded is not counted twice. Its rest is left out, which errs towards keeping records.
+  const local = remote === null ? [] : [...sealed, ...unsealed.map(firstOfRows)].filter(({ first }) => first >= uploadedEnd);
+  let bytes = local.reduce((sum, part) => sum + part.bytes, remote?.bytes ?? partition.localBytes);
+  let records = local.reduce((sum, part) => sum + part.records, remote?.records ?? partition.localRecords);
+  for (const part of remote === null ? sealed : [...remote.parts, ...sealed.filter(({ end }) => end > uploadedEnd)]) {
     const isOld = timeMs > 0 && part.maxTimestamp < nowMs - timeMs;
     const isTooMuch = (bytesMax > 0 && bytes - part.bytes >= bytesMax) || (recordsMax > 0 && records - part.records >= recordsMax);
     if (!isOld && !isTooMuch) return start;
@@ -118,7 +129,7 @@ function startOf(partition: Partition, nowMs: number, seesOpen: boolean): Offset
     records -= part.records;
   }
   if (!seesOpen || timeMs === 0) return start;
-  for (const rows of partition.unsealed) {
+  for (const rows of unsealed) {
     if (rows.maxTimestamps.get(rows.length - 1) >= nowMs - timeMs || rows.summary().maxTimestamp >= nowMs - timeMs) return start;
     start = rows.end;
   }

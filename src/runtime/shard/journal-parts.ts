@@ -5,13 +5,13 @@ import type { StorageUse } from '../../broker/context.js';
 import { isOfCopies, settingsOfCopies } from '../../broker/publish/copies.js';
 import { RETAINED, type StreamDefinition } from '../../broker/streams/definition.js';
 import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
+import type { JournalLimits, LaneParts } from '../../journal/journal-options.js';
 import { checkEntry } from '../../journal/log/entry.js';
 import type { LaneLimits } from '../../journal/log/lane.js';
 import { partitionOf, streamOf } from '../../journal/partition-key.js';
 import { groupsOfLane, lanesOf, memoryGroupsOf } from '../../journal/placement.js';
 import type { GroupId, StreamId } from '../../journal/ports.js';
-import type { JournalLimits } from '../../journal/shard-journal.js';
-import { type LaneParts, ShardJournal } from '../../journal/shard-journal.js';
+import { ShardJournal } from '../../journal/shard-journal.js';
 import type { Settings } from '../../settings/schema.js';
 import { MemoryDisk } from '../../storage/memory-disk.js';
 import { openMemoryStore } from '../../storage/memory-store.js';
@@ -53,6 +53,7 @@ export function openJournal(
     return new ShardJournal({
       ...journalLimits(settings),
       remote: platform.remote,
+      random: platform.random,
       lanes,
       shape,
       shardCount,
@@ -87,6 +88,7 @@ export function openLaneJournal(
   return new ShardJournal({
     ...journalLimits(settings),
     remote: platform.remote,
+    random: platform.random,
     lanes,
     shape,
     shardCount,

@@ -4,7 +4,7 @@ import type { Partition } from '../../journal/log/partition.js';
 import { partitionKeyOf } from '../../journal/partition-key.js';
 import type { Offset, StreamId } from '../../journal/ports.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
-import { isBusy, StoreError } from '../../storage/ports.js';
+import { isBusy, isNotLoaded, StoreError } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import type { PageRecord, PartitionPage, PartitionPlace, RecordLook } from './questions.js';
 import { recordOf } from './record-fields.js';
@@ -90,6 +90,8 @@ class Page {
       // Records at the end may be gone, although their offsets were given.
       if (this.#status === 'ok' && !hasMore) this.#next = Math.max(this.#next, partition.highWatermark);
     } catch (error) {
+      // The page ends where remote records are not loaded yet. Without a record the request is tried again.
+      if (isNotLoaded(error) && this.#scanned > 0) return bytesMax - rest;
       // Without a free descriptor the request fails. Treating that as damage would skip sound records.
       if (!isOfTheDisk(error) || isBusy(error)) throw error;
       this.#status = 'corrupt';

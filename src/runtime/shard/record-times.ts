@@ -18,6 +18,9 @@ export function recordTimes(journal: ShardJournal, places: Float64Array): Float6
  */
 export function batchTimeAt(partition: Partition, wanted: Offset): number | null {
   const offset = Math.max(wanted, partition.logStart);
+  const { remote } = partition;
+  // The manifest has only the newest timestamp of a part.
+  if (remote !== null && offset < partition.localStart) return remote.parts.at(remote.placeOf(offset))?.maxTimestamp ?? null;
   let timeMs: number | null = null;
   for (const { segment, first, end } of partition.sealed) {
     if (end <= offset) continue;

@@ -15,7 +15,7 @@ export class TieringReport {
     const hasStore = all[0].platform.remote !== undefined;
     this.#looks += 1;
     if (!hasStore && this.#looks % LOOKS_WITHOUT_STORE !== 0) return;
-    const journals = all.map(({ journal }) => journal).filter(({ tiering }) => tiering !== undefined);
+    const journals = all.map(({ journal }) => journal);
     const summary = joinSummaries(journals.map(({ tiering, groups }) => summaryOf(tiering.status(), groups.length)));
     this.summary = hasStore || summary.streams.length > 0 ? summary : null;
   }

@@ -3,6 +3,8 @@ import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { groupsOfLane } from '../../../src/journal/placement.js';
 import type { PartitionSettings } from '../../../src/journal/ports.js';
 import { ShardJournal } from '../../../src/journal/shard-journal.js';
+import type { TieringLimits } from '../../../src/journal/tiering/ports.js';
+import type { RemoteStorage } from '../../../src/storage/objects/ports.js';
 import type { SegmentStore } from '../../../src/storage/ports.js';
 
 export const SETTINGS: PartitionSettings = {
@@ -19,6 +21,8 @@ export interface JournalRigOptions {
   readonly tailBytes?: number;
   readonly cacheBytes?: number;
   readonly freeSpaceMin?: number;
+  readonly remote?: RemoteStorage;
+  readonly tiering?: TieringLimits;
   /** Streams. */
   readonly deleted?: ReadonlySet<number>;
   /** Groups beside those of the shape. */
@@ -43,6 +47,8 @@ export class JournalRig {
     freeSpaceMin = 0,
     deleted = new Set(),
     moreGroups = [],
+    remote,
+    tiering,
   }: JournalRigOptions) {
     const shape = { groups: groupCount, groupLanes: 1, lanes: 1 };
     this.journal = new ShardJournal({
@@ -51,6 +57,8 @@ export class JournalRig {
       ],
       shape,
       shardCount: 1,
+      remote,
+      tiering,
       intervalFlushMs: 50,
       freeSpaceMin,
       isDeleted: (stream) => deleted.has(stream),

@@ -4,7 +4,7 @@ import { LEADER_EPOCH } from '../../../broker/streams/ports.js';
 import { mayRead } from '../../../broker/streams/rights.js';
 import { isTurnSpent } from '../../../broker/turn-budget.js';
 import type { Loan, RecordBatch } from '../../../journal/ports.js';
-import { unlessBusy } from '../../../storage/ports.js';
+import { unlessBusy, unlessNotLoaded } from '../../../storage/ports.js';
 import { ERROR } from '../error-codes.js';
 import { FETCH_PART } from '../messages/shards.js';
 import { type Exchange, type Route, route } from '../route.js';
@@ -76,6 +76,8 @@ class Pass {
   /** The response takes no further batch. */
   isFull = false;
   hasError = false;
+  /** A partition has more in the remote store, which is being loaded. */
+  isLoading = false;
 
   /** Copies the batches, so that they outlast the loan. */
   keep(buffers: BufferPool): void {
@@ -87,6 +89,7 @@ class Pass {
   One request, answered when there is enough, something is wrong, or its time is over.
 
   A consumer that is far behind waits for the disk alone, not with all clients of its shard: what the first try does not find in memory is prefetched for the second.
+  Records in the remote store are waited for like new ones. When the time is over their partition is answered empty, and loading goes on.
 */
 class Fetch {
   untilMs: number;
@@ -95,6 +98,7 @@ class Fetch {
   readonly #exchange: Exchange<Response>;
   readonly #waiting: WaitingFetches;
   #isPrefetched = false;
+  #awaitsLoad = false;
   /** What takes its waiters away. */
   readonly #unwait: (() => void)[] = [];
 
@@ -168,6 +172,13 @@ class Fetch {
     }
     this.#waiting.add(this);
     const wake = (): void => this.wake();
+    if (pass.isLoading && !this.#awaitsLoad) {
+      this.#awaitsLoad = true;
+      this.#exchange.kafka.topics.readLater(() => {
+        this.#awaitsLoad = false;
+        wake();
+      });
+    }
     for (const [log, highWatermark] of pass.logs) {
       if (log.highWatermark > highWatermark) wake();
       else this.#unwait.push(log.whenPast(highWatermark, wake));
@@ -203,7 +214,8 @@ class Fetch {
       return !loan.isSpent;
     };
     const isSkipped = pass.isFull || fetchOffset >= visibleEnd;
-    const status = isSkipped ? 'ok' : unlessBusy(() => log.read(fetchOffset, bytesMax, gather), 'busy');
+    const status = isSkipped ? 'ok' : unlessBusy(() => unlessNotLoaded(() => log.read(fetchOffset, bytesMax, gather), 'remote'), 'busy');
+    pass.isLoading ||= status === 'remote';
     if (status === 'busy' && !this.#isPrefetched) {
       pass.prefetches.push(log.prefetch(end, bytesBefore + bytesMax - pass.bytes));
       pass.bytes = Math.max(bytesBefore + bytesMax, pass.bytes + PREFETCH_BYTES_MIN);
@@ -211,8 +223,8 @@ class Fetch {
       return { partitionIndex: partition, errorCode: ERROR.none, highWatermark: NONE, records: NO_BYTES }; // Nobody gets it.
     }
     const hasRecords = batches.length > 0;
-    if (status !== 'ok' && !hasRecords) return refuse(pass, partition, ERROR.kafkaStorageError);
-    const isCut = !isSkipped && end < visibleEnd && pass.bytes > 0;
+    if (status !== 'ok' && status !== 'remote' && !hasRecords) return refuse(pass, partition, ERROR.kafkaStorageError);
+    const isCut = !isSkipped && status !== 'remote' && end < visibleEnd && pass.bytes > 0;
     pass.availableBytes += Math.max(pass.bytes - bytesBefore, isCut ? bytesMax : 0);
     pass.isFull ||= pass.bytes > 0 && (loan.isSpent || pass.bytes >= this.#request.maxBytes || (isCut && rest <= partitionMaxBytes));
     if (!pass.logs.has(log)) pass.logs.set(log, highWatermark);

@@ -1,10 +1,10 @@
 import type { PartitionReader } from '../../../broker/streams/ports.js';
 import { LEADER_EPOCH } from '../../../broker/streams/ports.js';
 import { mayDescribe } from '../../../broker/streams/rights.js';
-import { unlessBusy } from '../../../storage/ports.js';
+import { unlessBusy, unlessNotLoaded } from '../../../storage/ports.js';
 import { ERROR } from '../error-codes.js';
 import { LIST_OFFSETS } from '../messages/records.js';
-import { type Exchange, type Route, route, type Spread } from '../route.js';
+import { type Exchange, type KafkaContext, type Route, route, type Spread } from '../route.js';
 import { answerInSlices, type Sliced } from '../slices.js';
 import { toPartitions } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
@@ -13,7 +13,7 @@ import { localLog } from './local-log.js';
 
 const LATEST = -1;
 const EARLIEST = -2;
-/** Where what this node has itself begins: all of it. */
+/** Where the records on the local disk begin. */
 const EARLIEST_LOCAL = -4;
 /** The newest record by its timestamp, which need not be the last. */
 const NEWEST = -3;
@@ -27,12 +27,15 @@ const SINCE: ReadonlyMap<number, number> = new Map([
   [LATEST_TIERED, 9],
 ]);
 const NONE = -1;
+/** A search waits this long for records in the remote store, and then gives a retriable error. Clients give up a request after 30 s. */
+const REMOTE_WAIT_MS = 20_000;
 
 type Request = RequestOf<typeof LIST_OFFSETS>;
 type Response = ResponseOf<typeof LIST_OFFSETS>;
 type Wanted = Request['topics'][number]['partitions'][number];
 type Answer = Response['topics'][number]['partitions'][number];
 type Found = ReturnType<PartitionReader['offsetForTimestamp']>;
+type Search = (log: PartitionReader, timestampMs: number) => Sliced<Found | 'busy'>;
 
 const SPREAD: Spread<Request, Response> = toPartitions(
   ({ name }) => name,
@@ -55,12 +58,13 @@ function* listOffsets(request: Request, exchange: Exchange<Response>): Sliced<Re
     for (const wanted of partitions) named.set(wanted.partitionIndex, named.has(wanted.partitionIndex) ? null : wanted);
     yield;
   }
+  const search = searchUntil(exchange.kafka, exchange.kafka.broker.clock.monotonicMs() + REMOTE_WAIT_MS);
   const topics: Response['topics'][number][] = [];
   for (const [name, named] of byTopic) {
     const partitions: Answer[] = [];
     for (const [partitionIndex, wanted] of named) {
       if (wanted === null) partitions.push({ partitionIndex, errorCode: ERROR.invalidRequest });
-      else partitions.push(yield* answerOf(exchange, name, wanted, request.isolationLevel === COMMITTED));
+      else partitions.push(yield* answerOf(exchange, name, wanted, request.isolationLevel === COMMITTED, search));
       yield;
     }
     topics.push({ name, partitions });
@@ -68,7 +72,13 @@ function* listOffsets(request: Request, exchange: Exchange<Response>): Sliced<Re
   return { throttleTimeMs: 0, topics };
 }
 
-function* answerOf({ kafka, client, version }: Exchange<Response>, name: string, wanted: Wanted, isCommitted: boolean): Sliced<Answer> {
+function* answerOf(
+  { kafka, client, version }: Exchange<Response>,
+  name: string,
+  wanted: Wanted,
+  isCommitted: boolean,
+  search: Search,
+): Sliced<Answer> {
   const { partitionIndex, timestamp, currentLeaderEpoch } = wanted;
   if (timestamp < 0 && version < (SINCE.get(timestamp) ?? Number.POSITIVE_INFINITY))
     return { partitionIndex, errorCode: ERROR.unsupportedVersion };
@@ -76,28 +86,41 @@ function* answerOf({ kafka, client, version }: Exchange<Response>, name: string,
   if (typeof log === 'number') return { partitionIndex, errorCode: log };
   if (currentLeaderEpoch > LEADER_EPOCH) return { partitionIndex, errorCode: ERROR.unknownLeaderEpoch };
   const end = isCommitted ? log.stableEnd : log.highWatermark;
-  if (timestamp === LATEST || timestamp === EARLIEST || timestamp === EARLIEST_LOCAL) {
-    const offset = timestamp === LATEST ? end : log.logStart;
-    return { partitionIndex, errorCode: ERROR.none, offset, timestamp: NONE, leaderEpoch: LEADER_EPOCH };
-  }
-  const found = timestamp === NEWEST ? yield* newestOf(log) : timestamp < 0 ? null : search(log, timestamp);
+  const edge = edgeOf(log, timestamp, end);
+  if (edge !== null) return { partitionIndex, errorCode: ERROR.none, offset: edge, timestamp: NONE, leaderEpoch: LEADER_EPOCH };
+  const found = timestamp === NEWEST ? yield* newestOf(log, search) : timestamp < 0 ? null : yield* search(log, timestamp);
   if (found === 'busy') return { partitionIndex, errorCode: ERROR.kafkaStorageError };
   if (found === null || found.offset >= end) return { partitionIndex, errorCode: ERROR.none };
   return { partitionIndex, errorCode: ERROR.none, offset: found.offset, timestamp: found.timestampMs, leaderEpoch: LEADER_EPOCH };
 }
 
-function search(log: PartitionReader, timestampMs: number): Found | 'busy' {
-  return unlessBusy(() => log.offsetForTimestamp(timestampMs), 'busy');
+/** The offset that a special timestamp stands for, if it needs no search. */
+function edgeOf(log: PartitionReader, timestamp: number, end: number): number | null {
+  if (timestamp === LATEST) return end;
+  if (timestamp === EARLIEST) return log.logStart;
+  if (timestamp === EARLIEST_LOCAL) return log.localStart;
+  return timestamp === LATEST_TIERED && log.uploadedEnd > log.logStart ? log.uploadedEnd - 1 : null;
+}
+
+function searchUntil({ broker, topics }: KafkaContext, untilMs: number): Search {
+  return function* search(log, timestampMs) {
+    for (;;) {
+      const found = unlessBusy(() => unlessNotLoaded(() => log.offsetForTimestamp(timestampMs), 'remote' as const), 'busy' as const);
+      if (found !== 'remote') return found;
+      if (broker.clock.monotonicMs() >= untilMs) return 'busy';
+      yield (resume) => topics.readLater(resume);
+    }
+  };
 }
 
 /** The first of those with the highest timestamp. Each step halves what is left of the time in question. */
-function* newestOf(log: PartitionReader): Sliced<Found | 'busy'> {
-  let newest = search(log, 0);
+function* newestOf(log: PartitionReader, search: Search): Sliced<Found | 'busy'> {
+  let newest = yield* search(log, 0);
   let above = Number.MAX_SAFE_INTEGER;
   while (newest !== null && newest !== 'busy' && newest.timestampMs + 1 < above) {
     yield;
     const middle = newest.timestampMs + Math.ceil((above - newest.timestampMs) / 2);
-    const found = search(log, middle);
+    const found = yield* search(log, middle);
     if (found === null) above = middle;
     else newest = found;
   }

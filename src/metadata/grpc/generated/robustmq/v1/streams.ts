@@ -63,8 +63,6 @@ export const StreamTier = {
   OFF: 1,
   /** BEHIND - Records are uploaded after their commit. */
   BEHIND: 2,
-  /** DIRECT - Records are uploaded before their commit. */
-  DIRECT: 3,
 } as const;
 
 export type StreamTier = typeof StreamTier[keyof typeof StreamTier];
@@ -73,7 +71,6 @@ export namespace StreamTier {
   export type UNSPECIFIED = typeof StreamTier.UNSPECIFIED;
   export type OFF = typeof StreamTier.OFF;
   export type BEHIND = typeof StreamTier.BEHIND;
-  export type DIRECT = typeof StreamTier.DIRECT;
 }
 
 export const StreamOrigin = {

@@ -1,0 +1,128 @@
+import { BatchView } from '../batch/batch-view.js';
+import { eachRecord } from '../batch/each-record.js';
+import type { EntryPlace } from '../keeper.js';
+import type { Offset, ReadStatus } from '../ports.js';
+import type { BatchVisitor } from '../remote/remote-reader.js';
+import type { Partition } from './partition.js';
+
+/* Reads a partition by offset or by time. Records below its local start come from the remote store, and the others from its entries. */
+
+/** More are short, and lie together: the system reads on by itself. */
+const PREFETCH_ENTRIES_MAX = 256;
+const view = new BatchView();
+
+export interface TimedOffset {
+  readonly offset: Offset;
+  readonly timestampMs: number;
+}
+
+/** See `PartitionLog.read`. */
+export function readPartition(partition: Partition, offset: Offset, bytesMax: number, visit: BatchVisitor): ReadStatus {
+  if (offset < partition.logStart || offset > partition.highWatermark) return 'out-of-range';
+  let rest = bytesMax;
+  const take: BatchVisitor = (batch, baseSequence) => {
+    rest -= batch.byteLength;
+    return visit(batch, baseSequence) && rest > 0;
+  };
+  if (!readRemote(partition, offset, partition.localStart, bytesMax, take)) return 'ok';
+  const { group, key } = partition;
+  let status: ReadStatus = 'ok';
+  let [entryBefore, to] = [0, 0];
+  const isWhole = eachRow(partition, Math.max(offset, partition.localStart), (segment, baseOffset, _end, entry) => {
+    const bytes = group.entryAt(segment, entry);
+    const at = bytes === null ? -1 : group.findBatch(bytes, key, baseOffset, entry === entryBefore ? to : undefined);
+    if (bytes === null || at < 0) {
+      status = 'corrupt';
+      return false;
+    }
+    entryBefore = entry;
+    to = at + group.foundLength;
+    view.reset(bytes, at, to);
+    return take(view, group.foundSequence);
+  });
+  return isWhole ? status : 'corrupt';
+}
+
+/** Brings local entries into memory. Remote pages are loaded by the read that misses them. */
+export function prefetchPartition(partition: Partition, offset: Offset, bytesMax: number): Promise<void> {
+  const { id: group, segments } = partition.group;
+  return segments.prefetch(() => {
+    const wanted: EntryPlace[] = [];
+    const end = offset + (bytesMax * partition.localRecords) / partition.localBytes; // If they are of average length.
+    if (end < partition.localStart) return wanted;
+    eachRow(partition, Math.max(offset, partition.localStart), (segment, _baseOffset, rowEnd, index) => {
+      if (wanted.at(-1)?.index !== index) wanted.push({ segment, group, index });
+      return rowEnd < end && wanted.length < PREFETCH_ENTRIES_MAX;
+    });
+    return wanted;
+  });
+}
+
+/** See `PartitionLog.offsetForTimestamp`. */
+export function findByTime(partition: Partition, timestampMs: number): TimedOffset | null {
+  const { group, key, logStart, localStart } = partition;
+  let found: TimedOffset | null = null;
+  const search = (batch: BatchView): boolean => {
+    if (batch.maxTimestamp >= 0 && batch.maxTimestamp < timestampMs) return true;
+    eachRecord(batch, () => {
+      if (batch.timestamp >= timestampMs && batch.offset >= logStart) found = { offset: batch.offset, timestampMs: batch.timestamp };
+      return found === null;
+    });
+    return found === null;
+  };
+  for (const part of partition.remote?.parts ?? []) {
+    if (part.first >= localStart) break;
+    if (part.end > logStart && part.maxTimestamp >= timestampMs && !group.remoteReader.readSince(part, logStart, timestampMs, search))
+      return found;
+  }
+  let from = Math.max(logStart, localStart);
+  for (const part of partition.sealed) {
+    if (part.maxTimestamp >= timestampMs) break;
+    from = Math.max(from, part.end);
+  }
+  eachRow(partition, from, (segment, baseOffset, _end, entry, maxTimestamp) => {
+    if (maxTimestamp < timestampMs) return true;
+    const bytes = group.entryAt(segment, entry);
+    const at = bytes === null ? -1 : group.findBatch(bytes, key, baseOffset);
+    if (bytes === null || at < 0) return true;
+    view.reset(bytes, at, at + group.foundLength);
+    return search(view);
+  });
+  return found;
+}
+
+/** Visits the remote batches from the one with `offset` to before `end`. @returns false if the visitor ended it. @throws NOT_LOADED. */
+function readRemote({ remote, group }: Partition, offset: Offset, end: Offset, aheadBytes: number, visit: BatchVisitor): boolean {
+  if (remote === null || offset >= end) return true;
+  let goesOn = true;
+  const take: BatchVisitor = (batch, baseSequence) => {
+    const isLast = batch.lastOffset + 1 >= end;
+    if (batch.baseOffset < end) goesOn = visit(batch, baseSequence);
+    return goesOn && !isLast;
+  };
+  const { parts } = remote;
+  for (let at = remote.placeOf(offset); at < parts.length && parts[at].first < end; at += 1)
+    if (!group.remoteReader.read(parts[at], parts.at(at + 1), offset, aheadBytes, take)) break;
+  return goesOn;
+}
+
+/** Visits the rows of the local batches that end after the offset. @returns false if a segment could not be read. */
+function eachRow(
+  { sealed, unsealed, group, key }: Partition,
+  offset: Offset,
+  visit: (segment: number, baseOffset: Offset, end: Offset, entry: number, maxTimestamp: number) => boolean,
+): boolean {
+  for (const part of sealed) {
+    if (part.end <= offset) continue;
+    const goesOn = group.sealedRows(part.segment, key, Math.max(offset, part.first), (baseOffset, end, entry, maxTimestamp) =>
+      visit(part.segment, baseOffset, end, entry, maxTimestamp),
+    );
+    if (goesOn === 'corrupt') return false;
+    if (!goesOn) return true;
+  }
+  for (const rows of unsealed)
+    for (let row = rows.rowAfter(offset); row < rows.length; row += 1)
+      if (!visit(rows.segment, rows.baseOffsets.get(row), rows.ends.get(row), rows.entries.get(row), rows.maxTimestamps.get(row)))
+        return true;
+  return true;
+}

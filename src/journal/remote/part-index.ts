@@ -1,0 +1,70 @@
+import type { ObjectRange } from '../../storage/objects/ports.js';
+import { AT, LENGTH_EXCLUDES, readI32 } from '../batch/layout.js';
+import { RunReader } from '../index/run-codec.js';
+import type { Offset, Sequence } from '../ports.js';
+import type { IntegerWriter } from './integer-writer.js';
+import { type RemotePart, SEQUENCE_BYTES } from './remote-object.js';
+
+/*
+  The index of a part says what each of its pages has. The pages follow one another in the object.
+
+    index => (length | CRC-32C | end offset | newest timestamp | first sequence | sequences | length of the runs | runs)*
+
+  The runs are the sequences of the page's batches, with gaps that count from before its first sequence. So a reader finds the partition of a
+  sequence without loading pages.
+*/
+
+export interface PageFacts {
+  readonly length: number;
+  readonly checksum: number;
+  readonly end: Offset;
+  readonly maxTimestamp: number;
+  readonly firstSequence: Sequence;
+  readonly endSequence: Sequence;
+  readonly runs: Uint8Array;
+}
+
+export type Page = PageFacts & ObjectRange;
+
+const runs = new RunReader();
+
+export function writePageFacts(writer: IntegerWriter, page: PageFacts): void {
+  writer.write(page.length, page.checksum, page.end, page.maxTimestamp, page.firstSequence, page.endSequence - page.firstSequence);
+  writer.writeBytes(page.runs);
+}
+
+/** @param index has passed its checksum. */
+export function readIndex({ object, pagesAt }: RemotePart, index: Uint8Array): readonly Page[] {
+  const reader = new RunReader();
+  reader.reset(index, 0, index.length, 0);
+  const pages: (Omit<Page, 'aheadTo'> & { aheadTo: number })[] = [];
+  let offset = pagesAt;
+  while (!reader.isAtEnd) {
+    const [length, checksum, end, maxTimestamp, firstSequence, sequences, runBytes] = Array.from({ length: 7 }, () => reader.readInteger());
+    const runs = index.subarray(reader.position, reader.position + runBytes);
+    reader.position += runBytes;
+    const endSequence = firstSequence + sequences;
+    pages.push({ name: object.name, offset, length, checksum, aheadTo: 0, end, maxTimestamp, firstSequence, endSequence, runs });
+    offset += length;
+  }
+  for (const page of pages) page.aheadTo = offset;
+  return pages;
+}
+
+export function hasSequence(page: PageFacts, sequence: Sequence): boolean {
+  if (sequence < page.firstSequence || sequence >= page.endSequence) return false;
+  runs.reset(page.runs, 0, page.runs.length, page.firstSequence - 1);
+  while (runs.next()) if (sequence < runs.first + runs.count) return sequence >= runs.first;
+  return false;
+}
+
+/** Visits the batches of a page until `visit` returns false. @returns false if it did. */
+export function eachBatch(page: Uint8Array, visit: (from: number, to: number, firstSequence: Sequence) => boolean): boolean {
+  for (let at = 0; at < page.length; ) {
+    const from = at + SEQUENCE_BYTES;
+    const to = from + LENGTH_EXCLUDES + readI32(page, from + AT.batchLength);
+    if (!visit(from, to, ((page[at] << 8) | page[at + 1]) * 2 ** 32 + (readI32(page, at + 2) >>> 0))) return false;
+    at = to;
+  }
+  return true;
+}

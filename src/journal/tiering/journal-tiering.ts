@@ -1,0 +1,116 @@
+import { ObjectError, type RemoteStorage, type StoredObject } from '../../storage/objects/ports.js';
+import type { SegmentId } from '../../storage/ports.js';
+import type { Group } from '../log/group.js';
+import type { Lane } from '../log/lane.js';
+import type { Partition } from '../log/partition.js';
+import { streamOf } from '../partition-key.js';
+import type { StreamId } from '../ports.js';
+import { MANIFEST_TABLE } from '../remote/manifest.js';
+import { Collector } from './collector.js';
+import { Eviction } from './eviction.js';
+import type { Collected, StreamTierStatus, Tiering, TieringStatus } from './ports.js';
+import type { TieringTools } from './tools.js';
+import { Uploader } from './uploader.js';
+
+const ROUND_MS = 1000;
+
+/** Moves the records of tiered streams to the remote store, and off the local disk. See README.md. */
+export class JournalTiering implements Tiering {
+  readonly #tools: TieringTools;
+  readonly #groups: readonly Group[];
+  readonly #uploader: Uploader;
+  readonly #eviction: Eviction;
+  /** Null on a node without a store. */
+  readonly #collector: Collector | null;
+  #roundMs = Number.NEGATIVE_INFINITY;
+
+  constructor(tools: TieringTools, remote: RemoteStorage | null) {
+    this.#tools = tools;
+    this.#groups = tools.lanes.flatMap(({ groups }) => groups);
+    this.#uploader = new Uploader(tools, remote);
+    this.#eviction = new Eviction(tools, () => remote?.settleMs ?? 0);
+    this.#collector = remote && new Collector(tools, remote, this.#uploader.names);
+  }
+
+  /** Whether some group has records in the store. */
+  get isInUse(): boolean {
+    return this.#groups.some(({ manifest }) => manifest.objects.size > 0);
+  }
+
+  onTick(): void {
+    if (this.#collector === null) return;
+    this.#eviction.onTick();
+    const { clock, lanes, limits } = this.#tools;
+    if (clock.monotonicMs() - this.#roundMs < ROUND_MS) return;
+    this.#roundMs = clock.monotonicMs();
+    const tiered = this.#partitionsOf(null).filter(({ isTiered }) => isTiered);
+    const missingBytes = tiered.length === 0 ? 0 : limits().evictBelowBytes - Math.min(...lanes.map(({ store }) => store.freeBytes()));
+    this.#uploader.isPressed = missingBytes > 0;
+    this.#uploader.round(tiered);
+    this.#eviction.round(tiered, missingBytes);
+    this.#collector.round();
+  }
+
+  /** See `Eviction.isNeeded`. */
+  isNeeded(lane: Lane, segment: SegmentId): boolean {
+    return this.#eviction.isNeeded(lane, segment);
+  }
+
+  status(): TieringStatus {
+    const nowMs = this.#tools.clock.monotonicMs();
+    const streams = new Map<StreamId, StreamTierStatus>();
+    for (const partition of this.#partitionsOf(null)) {
+      const stream = streamOf(partition.key);
+      const sum = streams.get(stream) ?? { stream, localBytes: 0, remoteBytes: 0, lagBytes: 0, lagMs: 0 };
+      const waitedMs = nowMs - (this.#uploader.backlogs.get(partition)?.sinceMs ?? nowMs);
+      streams.set(stream, {
+        stream,
+        localBytes: sum.localBytes + partition.localBytes,
+        remoteBytes: sum.remoteBytes + (partition.remote?.bytes ?? 0),
+        lagBytes: sum.lagBytes + (partition.isTiered ? partition.lagBytes : 0),
+        lagMs: Math.max(sum.lagMs, waitedMs),
+      });
+    }
+    const sumOf = (count: (group: Group) => number): number => this.#groups.reduce((sum, group) => sum + count(group), 0);
+    return {
+      streams: [...streams.values()],
+      objects: sumOf(({ manifest }) => manifest.objects.size),
+      expiredObjects: sumOf((group) => group.table(MANIFEST_TABLE.expired).size),
+      uploadedBytes: this.#uploader.uploadedBytes,
+      evictedBytes: this.#eviction.evictedBytes,
+      deletedObjects: this.#collector?.deletedObjects ?? 0,
+      uploadFault: this.#uploader.fault,
+    };
+  }
+
+  hurry(stream: StreamId | null): void {
+    this.#uploader.hurry(this.#partitionsOf(stream).filter(({ isTiered }) => isTiered));
+  }
+
+  evict(stream: StreamId | null, isDryRun: boolean): number {
+    return this.#collector === null ? 0 : this.#eviction.evictAll(this.#partitionsOf(stream), isDryRun);
+  }
+
+  objects(stream: StreamId | null, after: string, countMax: number): readonly StoredObject[] {
+    return this.#groups
+      .flatMap(({ manifest }) => [...manifest.objects.values()])
+      .filter(({ name, parts }) => name > after && (stream === null || parts.some(({ key }) => streamOf(key) === stream)))
+      .sort((a, b) => (a.name < b.name ? -1 : 1))
+      .slice(0, countMax)
+      .map(({ name, bytes, checksum }) => ({ name, bytes, checksum }));
+  }
+
+  collect(isDryRun: boolean): Promise<Collected> {
+    return this.#collector?.collect(isDryRun, true) ?? Promise.reject(new ObjectError('not-configured', 'storage.remote.url is not set'));
+  }
+
+  /** The partitions that are tiered, or have records in the store. */
+  #partitionsOf(stream: StreamId | null): Partition[] {
+    const found: Partition[] = [];
+    for (const group of this.#groups)
+      for (const partition of group.partitions())
+        if ((partition.isTiered || partition.remote !== null) && (stream === null || streamOf(partition.key) === stream))
+          found.push(partition);
+    return found;
+  }
+}

@@ -1,0 +1,16 @@
+import type { Clock } from '../../base/clock.js';
+import type { Logger } from '../../base/logger.js';
+import type { Random } from '../../base/random.js';
+import type { Lane } from '../log/lane.js';
+import type { PackTools } from './pack-object.js';
+import type { TieringLimits } from './ports.js';
+
+/** What all parts of tiering work with. */
+export interface TieringTools extends PackTools {
+  /** The lanes on the disk. */
+  readonly lanes: readonly Lane[];
+  readonly limits: () => TieringLimits;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+}
