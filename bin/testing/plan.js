@@ -61,6 +61,8 @@ const SLOW = [
   'test/durability/lane-groups.test.ts',
   'test/durability/mixed-crashes.test.ts',
   'test/durability/power-cut.test.ts',
+  'test/durability/tiering-faults.test.ts',
+  'test/durability/tiering.test.ts',
   'test/durability/wills.test.ts',
   'test/launcher/ctl-storage.test.ts',
   'test/launcher/ctl-tier.test.ts',

@@ -7,9 +7,9 @@ import { pack, unpack } from 'msgpackr';
 const FOLDERS: readonly string[] = ['journal', 'metadata'];
 
 /** Files of a data directory, whose broker does not run, as one file. */
-export function packData(dataPath: string): Uint8Array {
+export function packData(dataPath: string, moreFolders: readonly string[] = []): Uint8Array {
   const files: [path: string, bytes: Uint8Array][] = [];
-  for (const folder of FOLDERS)
+  for (const folder of [...FOLDERS, ...moreFolders])
     for (const entry of readdirSync(join(dataPath, folder), { recursive: true, withFileTypes: true })) {
       const path = join(entry.parentPath ?? entry.path, entry.name); // Node 20.12 and later, and before.
       if (entry.isFile() && !entry.name.endsWith('-lock')) files.push([relative(dataPath, path), readFileSync(path)]);
