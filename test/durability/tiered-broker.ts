@@ -22,7 +22,7 @@ export const numbersBelow = (end: number): number[] => Array.from({ length: end 
 
 /** Creates the stream `history`, which evicts whatever it can. */
 export async function createHistory(broker: DurableBroker): Promise<void> {
-  const limits = ['--retention-time', '0', '--local-retention-bytes', '1'];
+  const limits = ['--retention-time', '0', '--local-retention-bytes', '1B'];
   await said(broker, 'stream', 'create', 'history', '--filters', 'history/#', '--partitions', '1', '--tier', 'behind', ...limits);
 }
 
