@@ -72,11 +72,13 @@ test('tiering: after a kill at each step of an upload and of a deletion, the man
   const [broker, proxy] = await startBehindProxy(context);
   const stored = new Set<string>();
   let awaited: { readonly step: string; readonly onKilled: (ending: Promise<unknown>) => void } | null = null;
+  let losesAnswers = false;
   const onStep = async (when: string, { method, path }: ProxiedRequest): Promise<unknown> => {
     const step = `${when} ${method}`;
     if (!path.includes('/parts/')) return null;
     if (step === 'after PUT') stored.add(path);
     if (step === 'after DELETE') stored.delete(path);
+    if (step === 'after PUT' && losesAnswers) return 'drop';
     if (awaited?.step.startsWith(step) !== true) return null;
     const { step: wanted, onKilled } = awaited;
     awaited = null;
@@ -93,16 +95,24 @@ test('tiering: after a kill at each step of an upload and of a deletion, the man
     for (const step of ['before PUT', 'after PUT', 'after GET', 'after GET later', 'before DELETE', 'after DELETE']) {
       // Uploads fail until all messages are acknowledged. With lost answers they leave orphans to delete.
       proxy.affects = ({ path }) => path.includes('/parts/');
-      proxy.mode = step.endsWith('DELETE') ? 'truncated-get' : 'unavailable';
+      losesAnswers = step.endsWith('DELETE');
+      proxy.mode = losesAnswers ? 'pass' : 'unavailable';
       const before = new Set(stored);
       await publish(broker, count, count + STEP);
       count += STEP;
-      if (step.endsWith('DELETE')) await eventually('an orphan', () => [...stored].some((path) => !before.has(path)), WAIT_MS);
-      const killed = new Promise((onKilled) => {
-        awaited = { step, onKilled };
-      });
+      if (losesAnswers) await eventually('an orphan', () => [...stored].some((path) => !before.has(path)), WAIT_MS);
+      let isKilled = false;
+      awaited = {
+        step,
+        onKilled: async (ending) => {
+          await ending;
+          isKilled = true;
+        },
+      };
+      // Answers stay lost until the kill, so there is always an orphan to delete.
       proxy.mode = 'pass';
-      await killed;
+      await eventually(`a kill ${step}`, () => isKilled, WAIT_MS);
+      losesAnswers = false;
       await broker.start();
     }
   await untilEvicted(broker);

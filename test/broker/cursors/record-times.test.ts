@@ -10,12 +10,12 @@ const timeOf = (sequence: number): number => NOW_MS - (RECORDS - sequence) * 100
 
 test('record times: as exact as a twentieth of the age, and few records are read for many sequences', () => {
   let reads = 0;
-  const readRecords = ((sequences: Float64Array, _from: number, _to: number, _max: number, visit: (...given: unknown[]) => boolean) => {
+  const sampleRecords = ((sequences: Float64Array, _from: number, _to: number, _max: number, visit: (...given: unknown[]) => boolean) => {
     reads += 1;
     visit(sequences[0], 0, { timestamp: timeOf(sequences[0]) });
     return 1;
-  }) as GroupLog['readRecords'];
-  const log = { id: 3, nextSequence: RECORDS + 1, readRecords } as GroupLog; // All that is looked at.
+  }) as GroupLog['sampleRecords'];
+  const log = { id: 3, nextSequence: RECORDS + 1, sampleRecords, evictedTimeOf: (_: number) => null } as GroupLog; // All that is looked at.
   const times = new RecordTimes();
   for (let i = 0; i < 100_000; i += 1) {
     const sequence = 1 + ((i * 7919) % RECORDS);
@@ -27,11 +27,11 @@ test('record times: as exact as a twentieth of the age, and few records are read
 });
 
 test('record times: the time of a record stays the same when it is asked for again later', () => {
-  const readRecords = ((sequences: Float64Array, _from: number, _to: number, _max: number, visit: (...given: unknown[]) => boolean) => {
+  const sampleRecords = ((sequences: Float64Array, _from: number, _to: number, _max: number, visit: (...given: unknown[]) => boolean) => {
     visit(sequences[0], 0, { timestamp: NOW_MS + sequences[0] * 100 });
     return 1;
-  }) as GroupLog['readRecords'];
-  const log = { id: 3, nextSequence: 6, readRecords } as GroupLog;
+  }) as GroupLog['sampleRecords'];
+  const log = { id: 3, nextSequence: 6, sampleRecords, evictedTimeOf: (_: number) => null } as GroupLog;
   for (const sequence of [3, 5]) {
     const times = new RecordTimes();
     times.of(log, 1, NOW_MS + 600);

@@ -161,6 +161,14 @@ export class FakeGroupLog implements GroupLog {
     return table;
   }
 
+  sampleRecords(sequences: Float64Array, from: number, to: number, bytesMax: number, visit: RecordVisitor): void {
+    this.readRecords(sequences, from, to, bytesMax, visit);
+  }
+
+  evictedTimeOf(): null {
+    return null;
+  }
+
   readRecords(sequences: Float64Array, from: number, to: number, _bytesMax: number, visit: RecordVisitor): number {
     for (let i = from; i < to; i += 1) {
       const record = this.records.get(sequences[i]);
