@@ -60,6 +60,9 @@ async function bundle() {
       plugins: [TEXTS],
       alias: { 'readable-stream': 'node:stream' }, // A copy of what Node has: much to load, for one class.
       banner: { js: "'use strict';" },
+      // Whitespace and comments are a quarter of a bundle. Lines stay short, because Node prints the line of an uncaught error.
+      minifyWhitespace: true,
+      lineLimit: 200,
       sourcemap: 'external',
       sourcesContent: false,
       metafile: true,
