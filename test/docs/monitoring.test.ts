@@ -46,6 +46,7 @@ before(async () => {
   await beginTransaction(client, 'payment-service', 'payments', [1, 2]);
   // A scrape does not wait long for the shards, so a first one on a busy machine may lack their samples.
   const awaited = ['robustmq_kafka_group_lag', 'robustmq_stream_bytes', 'robustmq_tenant_usage', 'robustmq_kafka_open_transactions'];
+  awaited.push('robustmq_raft_has_leader'); // It comes with the first report of the metadata thread.
   await eventually('the shards have answered and the alarm is raised', async () => {
     samples = await scrape();
     return awaited.every((name) => samplesOf(name).length > 0) && valueFor('robustmq_alarms_active', { alarm: 'disk-low' }) === 1;

@@ -39,9 +39,10 @@ test('roles: a node with meta alone keeps the metadata, and serves no clients', 
 
     const get = (path: string): Promise<Response> => fetch(`http://${node.httpAddress}${path}`);
     await eventually('it is ready', () => get('/health/ready').then(({ ok }) => ok), READY_MS_MAX);
-    const metrics = await (await get('/metrics')).text();
-    assert.match(metrics, /^robustmq_raft_is_leader\{group="metadata"\} 1$/m);
-    assert.match(metrics, /^process_resident_memory_bytes \d+$/m);
+    const scrape = async (): Promise<string> => (await get('/metrics')).text();
+    const leads = async (): Promise<boolean> => /^robustmq_raft_is_leader\{group="metadata"\} 1$/m.test(await scrape());
+    await eventually('the metadata thread has reported that it leads', leads, READY_MS_MAX);
+    assert.match(await scrape(), /^process_resident_memory_bytes \d+$/m);
     assert.equal((await get('/api/v1/mqtt/clients')).status, 401);
   } finally {
     await node.stop();
