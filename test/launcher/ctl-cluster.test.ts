@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { BrokerError } from '../../src/base/errors.js';
 import type { ClusterHealth, Membership } from '../../src/launcher/ctl/cluster-health.js';
-import { joinProgress, leaveProgress } from '../../src/launcher/ctl/cluster-progress.js';
+import { follow, joinProgress, leaveProgress } from '../../src/launcher/ctl/cluster-progress.js';
 import { problemsOf } from '../../src/launcher/ctl/cluster-status.js';
+import type { RunCall } from '../../src/launcher/ctl/verb.js';
 import type { ClusterView, LaneReport } from '../../src/runtime/cluster/ports.js';
 import { describeLanes } from '../../src/runtime/operators/answers/lane-answers.js';
 import { reportOf } from '../runtime/formation/lane-reports.js';
@@ -56,4 +58,11 @@ test('ctl cluster leave: it says what blocks, and ends when the node is removed 
   });
   assert.deepEqual(leaveProgress(healthOf(null, { nodes: [] }), 4, 'n4'), { isDone: true, text: 'node n4 (4) has left' });
   assert.match(leaveProgress(healthOf(null), 4, 'n4').text, /was cancelled/);
+});
+
+test('cluster leave: a node whose metadata thread ends before its process counts as stopped', async () => {
+  const errors = [new BrokerError('RMQ-1029', ''), new BrokerError('RMQ-1009', '')];
+  const node = { ask: () => Promise.reject(errors.shift()) };
+  const call = { node, terminal: { signal: new AbortController().signal, hasProgress: false } } as unknown as RunCall;
+  assert.equal(await follow(call, () => assert.fail('it gives no answer'), 'it has stopped'), 'it has stopped');
 });

@@ -10,6 +10,10 @@ import type { RunCall } from './verb.js';
 const LOOK_MS = 200;
 /** Without a terminal each report is a line of its own, so there are fewer. */
 const LINE_MS = 5000;
+/** A node whose metadata thread or shards do not answer is asked again for this long. */
+const UNAVAILABLE_MS_MAX = 30_000;
+/** The node does not run, or is ending because its cluster has removed it. */
+const STOPPED_CODES: readonly string[] = ['RMQ-1009', 'RMQ-1015', 'RMQ-1028'];
 
 export interface Progress {
   readonly isDone: boolean;
@@ -19,11 +23,11 @@ export interface Progress {
 
 /** @param ifStopped how it ended if the node that is asked stops; null if that is a failure. @returns the last text. */
 export async function follow(call: RunCall, judge: (health: ClusterHealth) => Progress, ifStopped: string | null = null): Promise<string> {
-  const { node, terminal } = call;
+  const { terminal } = call;
   let shownAtMs = performance.now();
   try {
     while (!terminal.signal.aborted) {
-      const { isDone, text } = judge(await askHealth(node));
+      const { isDone, text } = judge(await askPatiently(call));
       if (isDone) return text;
       if (terminal.hasProgress) terminal.err(`\r\x1b[K${text}`);
       else if (performance.now() - shownAtMs >= LINE_MS) {
@@ -34,10 +38,24 @@ export async function follow(call: RunCall, judge: (health: ClusterHealth) => Pr
     }
     return 'the change goes on in the background; `robust-ctl cluster status` shows it';
   } catch (error) {
-    if (ifStopped !== null && error instanceof BrokerError && (error.code === 'RMQ-1009' || error.code === 'RMQ-1015')) return ifStopped;
+    if (ifStopped !== null && error instanceof BrokerError && STOPPED_CODES.includes(error.code)) return ifStopped;
     throw error;
   } finally {
     if (terminal.hasProgress) terminal.err('\r\x1b[K');
+  }
+}
+
+/** The threads of a node restart when it joins, and end one after another when it is removed. */
+async function askPatiently({ node, terminal }: RunCall): Promise<ClusterHealth> {
+  const untilMs = performance.now() + UNAVAILABLE_MS_MAX;
+  for (;;) {
+    try {
+      return await askHealth(node);
+    } catch (error) {
+      const isUnavailable = error instanceof BrokerError && (error.code === 'RMQ-1029' || error.code === 'RMQ-1024');
+      if (!isUnavailable || terminal.signal.aborted || performance.now() >= untilMs) throw error;
+    }
+    await pause(LOOK_MS, terminal.signal);
   }
 }
 
