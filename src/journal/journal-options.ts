@@ -9,32 +9,28 @@ import type { JournalShape } from './placement.js';
 import type { GroupId, StreamId } from './ports.js';
 import type { TieringLimits } from './tiering/ports.js';
 
-/** What may be other while it is open. */
+/** The limits that can change while the journal is open. */
 export interface JournalLimits {
   readonly intervalFlushMs: number;
-  /** With less the journal is full. */
+  /** With less free disk space the journal is full. */
   readonly freeSpaceMin: number;
-  /** Of lanes on a disk. */
+  /** The size at which a segment on the disk is closed. */
   readonly segmentBytes: number;
   readonly segmentAgeMs: number;
   readonly tiering?: TieringLimits | undefined;
 }
 
-export interface ShardJournalOptions {
+export interface ShardJournalOptions extends Pick<JournalLimits, 'intervalFlushMs' | 'freeSpaceMin' | 'tiering'> {
   /** The lanes of this shard. */
   readonly lanes: readonly LaneParts[];
-  /** Of the node. */
+  /** The log groups and lanes of the whole node. */
   readonly shape: JournalShape;
   readonly shardCount: number;
-  readonly intervalFlushMs: number;
-  /** With less the journal is full. */
-  readonly freeSpaceMin: number;
-  readonly tiering?: TieringLimits | undefined;
   /** Where tiered records go. Without it nothing is uploaded, and readers of evicted records wait. */
   readonly remote?: RemoteStorage | undefined;
   /** Names objects. */
   readonly random?: Random;
-  /** For good: its number is never used again. Without it, none is. */
+  /** Whether a stream was deleted; its id is never reused. By default no stream is. */
   readonly isDeleted?: (stream: StreamId) => boolean;
   readonly clock: Clock;
   /** The event loop of Node.js if not given. */

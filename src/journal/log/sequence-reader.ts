@@ -96,7 +96,7 @@ export class SequenceReader {
     });
   }
 
-  /** Where the entry with the sequence is. @returns false if there is none, or nobody can tell any more. @throws StoreError busy. */
+  /** Finds the entry of a sequence. @returns false if there is none, or its segment is damaged. @throws StoreError busy. */
   #locate(sequence: Sequence, into: EntryLocation): boolean {
     const { id, segments, records } = this.#group;
     return segments.guarded(records.segmentOf(sequence), id, () => records.locate(sequence, into), false);

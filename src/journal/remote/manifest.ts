@@ -21,7 +21,7 @@ export const MANIFEST_TABLE = {
   own: 'remote-own',
 } as const;
 
-/** What a manifest needs of its group. */
+/** The state tables of the manifest's log group. */
 export interface ManifestTables {
   table(name: string): StateTable;
   isSaved(table: string, key: string): boolean;

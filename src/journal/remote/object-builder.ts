@@ -1,3 +1,4 @@
+import { lengthOf } from '../../base/byte-pieces.js';
 import { checksum } from '../../storage/checksum.js';
 import type { BatchView } from '../batch/batch-view.js';
 import { writeI16, writeI32 } from '../batch/layout.js';
@@ -108,8 +109,4 @@ export function buildObject(parts: readonly PartBuilder[]): BuiltObject {
     return { key, first, end, firstSequence, endSequence, records, bytes, maxTimestamp, ...position };
   });
   return { pieces: [...pages, ...indexes, encodeEnd(places)], places };
-}
-
-function lengthOf(pieces: readonly Uint8Array[]): number {
-  return pieces.reduce((sum, { length }) => sum + length, 0);
 }

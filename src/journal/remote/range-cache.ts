@@ -1,17 +1,17 @@
 import { ObjectError, type ObjectRange, type RemoteStorage } from '../../storage/objects/ports.js';
 
-/** A range that nobody has read yet stays for this many ticks, so that the reader that waits for it gets on. */
+/** A loaded range is pinned until its first read, for about this many ticks, so that its reader makes progress. */
 const FRESH_TICKS = 10;
 /** A range that could not be loaded is asked for again after this many ticks. */
 const RETRY_TICKS = 10;
-/** A range that nobody reads goes after this many ticks. */
+/** An unused range is evicted after this many ticks. */
 const IDLE_TICKS = 300;
-/** A range that waits for its turn is forgotten if nobody has asked for it for this many ticks. */
+/** A queued load is cancelled if no reader has requested it for this many ticks. */
 const UNWANTED_TICKS = 20;
 /** Readers ask again, so more than this need not be remembered. */
 const QUEUED_MAX = 4096;
 const LOADS_MAX = 128;
-/** What a range takes beside its bytes. */
+/** The memory overhead of one cache entry. */
 const EXTRA_BYTES = 512;
 
 interface Cached<Value> {
@@ -29,7 +29,7 @@ interface Wanted<Value> {
 
 /**
  * Ranges of objects in memory, by last use. Room for a range is reserved before it is loaded, and kept until its reader has come back. So many
- * readers wait in line instead of throwing out each other's ranges. Values are never reused, and stay valid for whoever has them.
+ * readers queue instead of evicting each other's ranges. Buffers are never reused, so a value stays valid after its eviction.
  */
 export class RangeCache<Value> {
   readonly #remote: RemoteStorage | null;

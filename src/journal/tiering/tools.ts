@@ -5,7 +5,7 @@ import type { Lane } from '../log/lane.js';
 import type { PackTools } from './pack-object.js';
 import type { TieringLimits } from './ports.js';
 
-/** What all parts of tiering work with. */
+/** The dependencies that upload, eviction and collection share. */
 export interface TieringTools extends PackTools {
   /** The lanes on the disk. */
   readonly lanes: readonly Lane[];

@@ -2,14 +2,13 @@ import type { LaneRow } from '../../admin/questions/cluster-lanes.js';
 import { BrokerError } from '../../base/errors.js';
 import { askHealth, type ClusterHealth, lanesText } from './cluster-health.js';
 import { bytesText } from './columns.js';
+import { ProgressLine } from './progress-line.js';
 import { pause } from './terminal.js';
 import type { RunCall } from './verb.js';
 
 /* Follows a change of the cluster, which goes on in the background whether or not anybody waits. Progress goes to standard error. */
 
 const LOOK_MS = 200;
-/** Without a terminal each report is a line of its own, so there are fewer. */
-const LINE_MS = 5000;
 /** A node whose metadata thread or shards do not answer is asked again for this long. */
 const UNAVAILABLE_MS_MAX = 30_000;
 /** The node does not run, or is ending because its cluster has removed it. */
@@ -24,16 +23,12 @@ export interface Progress {
 /** @param ifStopped how it ended if the node that is asked stops; null if that is a failure. @returns the last text. */
 export async function follow(call: RunCall, judge: (health: ClusterHealth) => Progress, ifStopped: string | null = null): Promise<string> {
   const { terminal } = call;
-  let shownAtMs = performance.now();
+  const line = new ProgressLine(terminal);
   try {
     while (!terminal.signal.aborted) {
       const { isDone, text } = judge(await askPatiently(call));
       if (isDone) return text;
-      if (terminal.hasProgress) terminal.err(`\r\x1b[K${text}`);
-      else if (performance.now() - shownAtMs >= LINE_MS) {
-        shownAtMs = performance.now();
-        terminal.err(`${text}\n`);
-      }
+      line.show(text);
       await pause(LOOK_MS, terminal.signal);
     }
     return 'the change goes on in the background; `robust-ctl cluster status` shows it';
@@ -41,7 +36,7 @@ export async function follow(call: RunCall, judge: (health: ClusterHealth) => Pr
     if (ifStopped !== null && error instanceof BrokerError && STOPPED_CODES.includes(error.code)) return ifStopped;
     throw error;
   } finally {
-    if (terminal.hasProgress) terminal.err('\r\x1b[K');
+    line.clear();
   }
 }
 

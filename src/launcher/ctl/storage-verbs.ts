@@ -14,6 +14,7 @@ import {
 import { EXIT } from '../command-line.js';
 import { bytesText, columns, counted, durationText, json, printable } from './columns.js';
 import { joinSilence, silenceText, warnOfSilence } from './node-client.js';
+import { ProgressLine } from './progress-line.js';
 import { problemsOf, storageStatusText } from './storage-status.js';
 import { pause, type Terminal } from './terminal.js';
 import { type RunCall, type TenantFlag, tenant as tenantOption, type VerbGroup, verb } from './verb.js';
@@ -21,8 +22,6 @@ import { type RunCall, type TenantFlag, tenant as tenantOption, type VerbGroup, 
 /* `robust-ctl storage`. Long work is a series of short requests, and its progress goes to standard error. */
 
 const LOOK_MS = 200;
-/** Without a terminal each report is a line of its own, so there are fewer. */
-const LINE_MS = 5000;
 /** A log group's new leader does not know that an upload was asked for, so the request is repeated. */
 const UPLOAD_AGAIN_MS = 10_000;
 
@@ -196,21 +195,16 @@ async function repeat<S extends Step>(
   step: (after: string) => Promise<S>,
   progressOf: (answer: S) => string,
 ): Promise<S> {
-  let shownAtMs = performance.now();
+  const line = new ProgressLine(terminal);
   try {
     let answer = await step('');
     while (answer.next !== null && !terminal.signal.aborted) {
-      const progress = printable(progressOf(answer));
-      if (terminal.hasProgress) terminal.err(`\r\x1b[K${progress}`);
-      else if (performance.now() - shownAtMs >= LINE_MS) {
-        shownAtMs = performance.now();
-        terminal.err(`${progress}\n`);
-      }
+      line.show(printable(progressOf(answer)));
       answer = await step(answer.next);
     }
     return answer;
   } finally {
-    if (terminal.hasProgress) terminal.err('\r\x1b[K');
+    line.clear();
   }
 }
 

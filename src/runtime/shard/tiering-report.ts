@@ -4,7 +4,7 @@ import type { ShardParts } from './parts.js';
 /** A node without a store looks only to raise an alarm about tiered streams, so it does that rarely. */
 const LOOKS_WITHOUT_STORE = 10;
 
-/** What the journals of a shard's thread say about tiering, for metrics and alarms. */
+/** The tiering status of all journals on a shard's thread, for metrics and alarms. */
 export class TieringReport {
   /** Null on a node without a store, unless a stream needs one. */
   summary: TieringSummary | null = null;

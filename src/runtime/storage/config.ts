@@ -7,7 +7,7 @@ import type { ObjectStoreOptions } from '../../storage/objects/ports.js';
 import { faultOfStoreUrl } from '../../storage/objects/store-url.js';
 import type { StorageConfig } from './orders.js';
 
-/** What the settings mean for the storage thread. Null without a URL. It asks no store. @throws BrokerError RMQ-1002. */
+/** Derives the storage thread's configuration without contacting the store. Null without a URL. @throws BrokerError RMQ-1002. */
 export function storageConfigOf({ storage: { remote }, journal }: Settings): StorageConfig | null {
   if (remote.url === '') return null;
   return {

@@ -1,3 +1,4 @@
+import { lengthOf } from '../../base/byte-pieces.js';
 import type { ObjectStore } from '../../storage/objects/ports.js';
 import type { RequestKind, StoreCounts } from './status.js';
 
@@ -28,8 +29,4 @@ export function countedStore(store: ObjectStore, counts: StoreCounts, onProgress
     delete: (name, signal) => counted('delete', 0, store.delete(name, signal)),
     close: () => store.close(),
   };
-}
-
-export function lengthOf(pieces: readonly Uint8Array[]): number {
-  return pieces.reduce((sum, { length }) => sum + length, 0);
 }

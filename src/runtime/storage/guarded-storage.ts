@@ -1,3 +1,4 @@
+import { lengthOf } from '../../base/byte-pieces.js';
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
@@ -10,7 +11,6 @@ import {
   type RemoteStorage,
   type StoredObject,
 } from '../../storage/objects/ports.js';
-import { lengthOf } from './counted-store.js';
 import { DiskCache } from './disk-cache.js';
 import { Gate } from './gate.js';
 import type { StorageConfig } from './orders.js';

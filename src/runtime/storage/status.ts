@@ -30,7 +30,7 @@ export interface CacheCounts {
   readonly cacheMisses: number;
 }
 
-/** What one node knows about its remote store. It is plain data, at most a second old, and has no secrets. */
+/** The status of the remote store on one node. It is plain data, at most a second old, and has no secrets. */
 export interface StorageStatus extends Readonly<StoreCounts>, CacheCounts {
   readonly url: string;
   readonly engine: ObjectStore['engine'];
