@@ -15,12 +15,12 @@ import {
 
 /** Has the groups of this shard answer the requests of homes. Called once, before the shard starts. */
 export function serveWatches(context: ShardContext): void {
-  const { peers, leadership, broker } = context;
+  const { peers, leadership, broker, nowMs: leadBeganMs } = context;
   leadership.add((log) => {
     broker.filters.indexed.load(log);
     return { end: () => {} };
   });
-  peers.serve(WATCH, (request, call) => onWatch(context, request, call));
+  peers.serve(WATCH, (request, call) => onWatch(context, request, call, leadBeganMs));
   peers.serve(UNWATCH, ({ home, filters }, call) => {
     for (const filter of filters) broker.filters.indexed.unwatch(call.log, filter, home);
     leadership.whenCommitted(call.log, () => call.answer(true), askedAgain);
@@ -28,7 +28,7 @@ export function serveWatches(context: ShardContext): void {
   peers.serve(LIST_WATCHED, ({ home, skip }, call) => call.answer(pageOf(call.log, home, skip)));
 }
 
-function onWatch({ broker, leadership }: ShardContext, request: Watch, call: Call<Watched>): void {
+function onWatch({ broker, leadership }: ShardContext, request: Watch, call: Call<Watched>, leadBeganMs: number): void {
   const { home, filters, formerFilters, queues, awaitsCommit } = request;
   const { indexed } = broker.filters;
   const { log } = call;
@@ -39,13 +39,14 @@ function onWatch({ broker, leadership }: ShardContext, request: Watch, call: Cal
   const logs = indexed.withSibling(log);
   const positions = logs.map(({ id, nextSequence }) => [id, nextSequence] as const);
   if (!awaitsCommit) {
-    call.answer({ positions, kept, isCommitted: queues.length === 0 && watched.every((filter) => isFilterRowSaved(log, filter)) });
+    const isCommitted = queues.length === 0 && watched.every((filter) => isFilterRowSaved(log, filter));
+    call.answer({ positions, kept, isCommitted, leadBeganMs });
     return;
   }
   let open = logs.length;
   const settle = (): void => {
     open -= 1;
-    if (open === 0) call.answer({ positions, kept, isCommitted: true });
+    if (open === 0) call.answer({ positions, kept, isCommitted: true, leadBeganMs });
   };
   // Only the loss of the group on disk repeats the request. Nothing of its sibling is promised to last.
   for (const one of logs) leadership.whenCommitted(one, settle, one === log ? askedAgain : settle);

@@ -26,6 +26,8 @@ export interface Watched {
   /** The former filters that the group has indexes of. */
   readonly kept: readonly string[];
   readonly isCommitted: boolean;
+  /** When the leader began, and with it the sequences of the sibling in memory. Milliseconds since the epoch. */
+  readonly leadBeganMs: number;
 }
 
 interface Unwatch {

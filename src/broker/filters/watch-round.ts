@@ -1,6 +1,6 @@
 import type { GroupId, Sequence } from '../../journal/ports.js';
 import type { GroupRequests } from '../peers/ports.js';
-import { PAGE_CHARACTERS_MAX, PAGE_FILTERS_MAX, WATCH, type Watch } from './watch-requests.js';
+import { PAGE_CHARACTERS_MAX, PAGE_FILTERS_MAX, WATCH, type Watch, type Watched } from './watch-requests.js';
 
 /** What a round asks of one group for one home. */
 interface Wishes {
@@ -20,6 +20,9 @@ export class WatchRound {
   readonly onPlaced: (() => void)[] = [];
   /** Called after those, when every group has committed its rows. */
   readonly onCommitted: (() => void)[] = [];
+  /** The time at which the newest of all leaders began. */
+  newestLeadMs = 0;
+  readonly #leadsBeganMs = new Map<GroupId, number>();
   readonly #byHome = new Map<GroupId, Map<GroupId, Wishes>>();
   readonly #positions = new Map<GroupId, Sequence>();
   readonly #kept = new Map<GroupId, Set<string>>();
@@ -39,6 +42,11 @@ export class WatchRound {
 
   positionOf(group: GroupId): Sequence | undefined {
     return this.#positions.get(group);
+  }
+
+  /** See `Watched.leadBeganMs`. */
+  leadBeganMsOf(group: GroupId): number {
+    return this.#leadsBeganMs.get(group) ?? 0;
   }
 
   /** Whether the group has kept the index of a former filter. */
@@ -63,7 +71,7 @@ export class WatchRound {
   #ask(peers: GroupRequests, group: GroupId, request: Watch): void {
     this.#unplaced += 1;
     peers.ask(WATCH, group, request, (watched) => {
-      for (const [id, next] of watched?.positions ?? []) if (!this.#positions.has(id)) this.#positions.set(id, next);
+      if (watched !== null) this.#notePositions(watched);
       for (const filter of watched?.kept ?? []) this.#kept.set(group, (this.#kept.get(group) ?? new Set<string>()).add(filter));
       if (watched?.isCommitted !== true) {
         // The whole request is repeated, because the group's lead may end before the commit and take the rows with it.
@@ -72,6 +80,15 @@ export class WatchRound {
       }
       this.#onePlaced();
     });
+  }
+
+  #notePositions({ positions, leadBeganMs }: Watched): void {
+    this.newestLeadMs = Math.max(this.newestLeadMs, leadBeganMs);
+    for (const [id, next] of positions) {
+      if (this.#positions.has(id)) continue;
+      this.#positions.set(id, next);
+      this.#leadsBeganMs.set(id, leadBeganMs);
+    }
   }
 
   #onePlaced(): void {

@@ -82,7 +82,7 @@ export class Watches {
    * @param read the groups that the session reads. Those that still have an index of the filter keep it for the session.
    * @param placed gets the next sequences of the groups that have the filter.
    */
-  watch(home: GroupLog, filter: string, read: readonly GroupId[], placed: (positions: GroupPositions) => void): void {
+  watch(home: GroupLog, filter: string, read: readonly GroupId[], placed: (positions: GroupPositions, round: WatchRound) => void): void {
     const want = this.#wantOf(home, filter);
     const round = this.#round();
     const groups = this.#host.broker.filters.versions.groupsOf(filter);
@@ -99,7 +99,7 @@ export class Watches {
         const next = round.positionOf(group);
         if (next !== undefined) positions.push([group, next]);
       }
-      placed(positions);
+      placed(positions, round);
     });
   }
 

@@ -1,6 +1,7 @@
 import { groupBy } from '../../base/group-by.js';
+import { isMemoryGroup } from '../../journal/placement.js';
 import type { GroupId, GroupLog, Sequence } from '../../journal/ports.js';
-import { pagesOf } from '../filters/watch-round.js';
+import { pagesOf, type WatchRound } from '../filters/watch-round.js';
 import type { Watches } from '../filters/watches.js';
 import type { Leads } from '../leadership/ports.js';
 import type { GroupPositions } from '../model.js';
@@ -19,6 +20,7 @@ export interface HomeFiltersParts {
 }
 
 const NO_STARTS: GroupPositions = [];
+const FIRST_SEQUENCE: Sequence = 1;
 
 /**
  * The filters of the sessions of one home. The home has them watched, whoever holds the sessions. When a change of streams brings a filter's
@@ -68,17 +70,26 @@ export class HomeFilters {
     else this.#whenTold.push(done);
   }
 
-  follow({ key, filters, read, when }: Follow, answer: (followed: Followed) => void): void {
+  follow({ key, filters, read, when, newestLeadMs: knownMs }: Follow, answer: (followed: Followed) => void): void {
     const { log, watches } = this.#parts;
     const added = this.#add(key, filters);
     const groups = this.#withStarts(key, read);
     const positions: GroupPositions[] = [];
-    for (const filter of when === 'committed' ? added : filters) watches.watch(log, filter, groups, (placed) => positions.push(placed));
+    const begunAnew = new Map<GroupId, Sequence>();
+    let newestLeadMs = 0;
+    const placed = (found: GroupPositions, round: WatchRound): void => {
+      positions.push(found);
+      newestLeadMs = round.newestLeadMs;
+      // Such a group has indexed the filter from its first record on, and may have acknowledged publishes before this request came.
+      for (const [group] of when === 'soon' ? found : [])
+        if (isMemoryGroup(group) && round.leadBeganMsOf(group) > knownMs) begunAnew.set(group, FIRST_SEQUENCE);
+    };
+    for (const filter of when === 'committed' ? added : filters) watches.watch(log, filter, groups, placed);
     if (when === 'committed') {
-      watches.whenAllCommitted(() => answer({ positions: [], starts: NO_STARTS }));
+      watches.whenAllCommitted(() => answer({ positions: [], starts: NO_STARTS, newestLeadMs: 0 }));
       return;
     }
-    watches.whenPlaced(() => answer({ positions, starts: this.#starts.get(key) ?? NO_STARTS }));
+    watches.whenPlaced(() => answer({ positions, starts: [...begunAnew, ...(this.#starts.get(key) ?? NO_STARTS)], newestLeadMs }));
     if (when === 'now') watches.send();
   }
 

@@ -82,13 +82,17 @@ export interface Follow extends Hold {
   readonly read: readonly GroupId[];
   /** `soon` and `now` ask for the positions. `committed` is answered without them, when the groups have committed their rows. */
   readonly when: 'soon' | 'now' | 'committed';
+  /** See `DurableSession.newestLeadMs`. */
+  readonly newestLeadMs: number;
 }
 
 export interface Followed {
   /** For each filter, the next sequences of the groups that index it. */
   readonly positions: readonly GroupPositions[];
-  /** See `PLACE`. */
+  /** See `PLACE`. For `soon` they include the first sequences of the groups in memory that have begun since the session last asked. */
   readonly starts: GroupPositions;
+  /** See `DurableSession.newestLeadMs`. */
+  readonly newestLeadMs: number;
 }
 
 export interface Restore extends Hold {

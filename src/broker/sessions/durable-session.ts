@@ -28,6 +28,11 @@ export class DurableSession {
   readonly opening: Set<string> = new Set();
   /** How often filters have left `opening`. A pull that was asked before does not cover them. */
   openedCount = 0;
+  /**
+   * When the newest leader began that the session has had positions from. A group in memory that began later has only records that the
+   * session has not seen, so the session reads it from its first record. In an older one that would repeat messages.
+   */
+  newestLeadMs = 0;
   /** Those of `filters` whose subscriptions have QoS 0 by now (cursors/downgraded.ts); null: none. */
   downgraded: Set<string> | null = null;
   /** Filters of a session that has just moved here, until their logs are asked: it may be taken further before that. */

@@ -86,9 +86,10 @@ function place(
   context: ShardContext,
   session: Session,
   durable: DurableSession,
-  { positions, starts }: Followed,
+  { positions, starts, newestLeadMs }: Followed,
   sinceOf: (at: number) => Map<GroupId, Sequence> | undefined,
 ): void {
+  durable.newestLeadMs = Math.max(durable.newestLeadMs, newestLeadMs); // It is saved with the first change of a cursor.
   // The sequences of a group in memory may have begun anew since the start was stored.
   const nextOf = new Map(starts.length === 0 ? [] : positions.flat());
   const reachable = starts.map(([group, first]) => [group, Math.min(first, nextOf.get(group) ?? first)] as const);
@@ -122,7 +123,8 @@ function ask(
     return;
   }
   const { key, epoch, home } = holding;
-  context.peers.ask(FOLLOW, home, { key, epoch, filters, read: [...durable.cursors.keys()], when }, (followed) => {
+  const { cursors, newestLeadMs } = durable;
+  context.peers.ask(FOLLOW, home, { key, epoch, filters, read: [...cursors.keys()], when, newestLeadMs }, (followed) => {
     if (followed === REFUSED) context.holder.fence(holding);
     done(followed === REFUSED || session.holding === null ? null : followed);
   });

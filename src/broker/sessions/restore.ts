@@ -72,6 +72,7 @@ function restoreDurable(context: ShardContext, key: string, row: SessionRow, sto
   const progress = stored === null ? null : progressRowOf(stored);
   // Sequences of groups in memory began anew with this process: what is said of them is about other records.
   const lasts = (group: GroupId): boolean => !context.journal.isVolatile(group);
+  durable.newestLeadMs = progress?.newestLeadMs ?? 0;
   const since = new Map(progress?.since.map(([filter, places]) => [filter, places.filter(([group]) => lasts(group))]));
   for (const [group, floor, settled, stretches = []] of progress?.cursors ?? []) {
     if (!lasts(group)) continue;

@@ -47,6 +47,8 @@ export interface ProgressRow {
   readonly since: readonly (readonly [filter: string, readonly (readonly [GroupId, Sequence])[]])[];
   readonly flights: readonly RestoredFlight[];
   readonly nextPacketId: number;
+  /** See `DurableSession.newestLeadMs`. Versions before 0.5 neither write nor read it. */
+  readonly newestLeadMs?: number;
 }
 
 /** Filters whose messages are kept while the client is away. */
@@ -106,6 +108,7 @@ export function encodeProgress(session: Session, durable: DurableSession): Uint8
     since: [...durable.positions(), ...durable.coming].filter(([, since]) => since.length > 0),
     flights,
     nextPacketId: durable.restored?.nextPacketId ?? session.outbound?.nextPacketId ?? 1,
+    newestLeadMs: durable.newestLeadMs,
   };
   return pack(row);
 }

@@ -48,6 +48,7 @@ interface DurableState {
   readonly since: readonly (readonly [string, readonly (readonly [GroupId, Sequence])[]])[];
   readonly restored: DurableSession['restored'];
   readonly receivedGroups: readonly (readonly [number, GroupId])[];
+  readonly newestLeadMs: number;
 }
 
 export function encodeSessionState(context: ShardContext, session: Session): Uint8Array {
@@ -97,6 +98,7 @@ function encodeDurable(durable: DurableSession): DurableState {
     since: [...durable.filters].map(([filter, since]): DurableState['since'][number] => [filter, [...since]]).concat(durable.coming),
     restored: durable.restored,
     receivedGroups: [...durable.receivedGroups],
+    newestLeadMs: durable.newestLeadMs,
   };
 }
 
@@ -109,6 +111,7 @@ function decodeDurable(state: DurableState): DurableSession {
   }
   durable.coming = state.since;
   durable.restored = state.restored;
+  durable.newestLeadMs = state.newestLeadMs;
   for (const [packetId, group] of state.receivedGroups) durable.receivedGroups.set(packetId, group);
   return durable;
 }
