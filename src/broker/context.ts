@@ -17,6 +17,7 @@ import type { Session } from './clients/session.js';
 import { Pulls } from './cursors/pulls.js';
 import { BacklogSurvey } from './cursors/survey.js';
 import type { Delayed } from './delayed/ports.js';
+import type { DirectAppends } from './direct/ports.js';
 import { StreamChanges } from './filters/stream-changes.js';
 import { Watches } from './filters/watches.js';
 import { Overload, type OverloadLimits } from './flow/overload.js';
@@ -106,7 +107,7 @@ export interface LedGroup {
 }
 
 /** The parts of the context that need the context themselves. The engine makes them. */
-export type ContextFeatures = Pick<ShardContext, 'homes' | 'holder' | 'led' | 'remoteAppends' | 'linkWaiters'>;
+export type ContextFeatures = Pick<ShardContext, 'homes' | 'holder' | 'led' | 'remoteAppends' | 'linkWaiters' | 'direct'>;
 
 /** The state of the broker of one shard, handed to each of its parts. Protocols have it too. */
 export class ShardContext {
@@ -182,6 +183,7 @@ export class ShardContext {
   /** Sessions whose publishers are held back. */
   readonly throttling: Set<Session> = new Set();
   readonly linkWaiters: LinkThrottle;
+  readonly direct: DirectAppends;
   /** Connections held back by their rates, and when they are read again. */
   readonly meterWaiters: DeadlineHeap<Connection> = new DeadlineHeap();
   /** Sessions whose queue waits for their rate. */
@@ -275,6 +277,7 @@ export class ShardContext {
     this.led = features.led;
     this.remoteAppends = features.remoteAppends;
     this.linkWaiters = features.linkWaiters;
+    this.direct = features.direct;
     this.streamChanges = new StreamChanges(this);
   }
 

@@ -11,6 +11,7 @@ import { serveRepeated } from './cursors/repeated-ids.js';
 import { writeLateProgress } from './cursors/turn.js';
 import { publishDue } from './delayed/publish-due.js';
 import { serveDelays } from './delayed/serve-delay.js';
+import { DirectLine } from './direct/direct-line.js';
 import { serveWatches } from './filters/serve-watches.js';
 import { ClusterStorage } from './flow/cluster-storage.js';
 import { countInTenant, countTenant, releaseTenants } from './flow/entry.js';
@@ -89,6 +90,7 @@ function openFeatures(context: ShardContext, { journal }: BrokerParts): ContextF
     holder: new SessionHolder(context),
     remoteAppends: new RemoteAppends(context, (group) => journal.ownerOf(group)),
     linkWaiters: new LinkWaiters(context),
+    direct: new DirectLine(context),
     led: context.leadership.addLasting((log) => ({
       appends: new GroupAppends(context, log),
       storeBatch: (request, done) => storeBatch(context, log, request, done),

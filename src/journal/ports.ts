@@ -1,5 +1,6 @@
 import type { BatchView } from './batch/batch-view.js';
 import type { BatchWriter } from './batch/batch-writer.js';
+import type { DirectUploads, UploadedBatch } from './direct/ports.js';
 
 /*
   What the broker, the protocols and the runtime see of the journal. One journal per shard, called on its shard's thread only.
@@ -55,8 +56,8 @@ export interface CleaningPace {
 
 /** Records go to the remote store, and stay on the local disk only within these limits. 0 means no limit. */
 export interface TierSettings {
-  /** Records are uploaded after their commit. */
-  readonly mode: 'behind';
+  /** behind: records are uploaded after their commit. direct: they are uploaded before it, and the log has references (direct/README.md). */
+  readonly mode: 'behind' | 'direct';
   readonly localTimeMs: number;
   readonly localBytes: number;
 }
@@ -154,6 +155,11 @@ export interface PartitionLog {
    */
   appendBatch(bytes: Uint8Array, from: number, to: number, recordCount: number, maxTimestampMs?: number): OpenBatch;
   /**
+   * Appends a reference to a batch in the remote store, which `directUploads.isKept` has just confirmed. Readers get the batch itself.
+   * @param isWhole a producer sent it, and the broker has not written it.
+   */
+  appendReference(uploaded: UploadedBatch, isWhole: boolean): OpenBatch;
+  /**
    * Committed batches from the one that contains `offset` on, whole, until `bytesMax` is passed (the first comes in any case) or `visit`
    * returns false. The view is valid during the call of `visit`, which also gets the sequence of the batch's base offset.
    * @throws StoreError busy, also after some batches were visited: ask again later. Remote records are being loaded by then.
@@ -206,6 +212,8 @@ export interface GroupLog {
   readonly durableCommit: CommitNumber;
   /** This group, or for one in memory its sibling on the disk, which has the same leader and keeps its rows and its outbox. */
   readonly onDisk: GroupLog;
+  /** Only a group on the disk has them. */
+  readonly directUploads: DirectUploads;
   /** This group or its sibling, depending on whether the stream is on the disk or in memory. */
   holderOf(stream: StreamId): GroupLog;
   /** Opens a partition of this group at first use. The settings of an open partition are replaced. */

@@ -2,6 +2,7 @@ import { assert } from '../base/assert.js';
 import { SYSTEM_LOOP, type Timer } from '../base/event-loop.js';
 import { SystemRandom } from '../base/random.js';
 import type { StoreError } from '../storage/ports.js';
+import type { DirectUploads } from './direct/ports.js';
 import type { JournalLimits, ShardJournalOptions } from './journal-options.js';
 import { Compaction } from './log/compaction.js';
 import { DeletedStreams } from './log/deleted-streams.js';
@@ -167,6 +168,10 @@ export class ShardJournal implements Journal {
     const group = this.#byId.get(this.groupOf(stream, partition));
     assert(group !== undefined, 'a partition is opened on the shard that owns its group');
     return group.partition(stream, partition, settings);
+  }
+
+  directUploadsOf(group: Group): DirectUploads {
+    return this.tiering.directUploadsOf(group);
   }
 
   onOpened(partition: Partition): void {

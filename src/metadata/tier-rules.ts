@@ -21,6 +21,8 @@ export function faultOfTier(reader: CatalogueReader, stream: StreamWish, remoteU
       : 'a stream cannot be both compacted and tiered';
   if (mode === 'off' || (before !== null && tierOf(before).mode === mode)) return null;
   if (remoteUrl === '') return 'a tier needs a remote store; set storage.remote.url on every node';
+  if (mode === 'direct' && /^s?webhdfs:/i.test(remoteUrl))
+    return 'the tier "direct" does not work with HDFS, which does not make a new file durable at once; use "behind"';
   return faultOfLevel(reader);
 }
 

@@ -34,7 +34,7 @@ export interface StreamSettings {
   readonly compact: boolean;
   readonly tombstone_time: number;
   readonly qos0: boolean;
-  readonly tier: 'off' | 'behind';
+  readonly tier: 'off' | 'behind' | 'direct';
   readonly local_retention_time: number;
   readonly local_retention_bytes: number;
 }
@@ -123,7 +123,10 @@ const stream = z.strictObject({
   compact: z.boolean().default(false).describe('Keep only the last record of each key (log compaction)'),
   tombstone_time: duration(DAY, 0, YEARS_100, 'Time that a compacted stream keeps a tombstone, a record without value'),
   qos0: z.boolean().default(true).describe('Store QoS 0 publishes too'),
-  tier: z.enum(['off', 'behind']).default('off').describe('Whether records go to the remote store; behind: after their commit'),
+  tier: z
+    .enum(['off', 'behind', 'direct'])
+    .default('off')
+    .describe('Whether records go to the remote store; behind: after their commit, direct: before it'),
   local_retention_time: duration(
     LOCAL_RETENTION_TIME_DEFAULT,
     0,

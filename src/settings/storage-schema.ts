@@ -19,6 +19,7 @@ export interface RemoteSettings {
   readonly request_timeout: number;
   readonly object_bytes: number;
   readonly upload_interval: number;
+  readonly direct_interval: number;
   readonly delete_grace: number;
   readonly orphan_grace: number;
   readonly evict_below: number;
@@ -51,6 +52,7 @@ const REMOTE_SCHEMA = z.strictObject({
   request_timeout: duration(30 * SECOND, SECOND, 90 * SECOND, 'Time without progress after which a request to the store is given up'),
   object_bytes: size(32 * MIB, MIB, 64 * MIB, 'Waiting bytes at which a log group uploads an object'),
   upload_interval: duration(15 * MINUTE, SECOND, 7 * DAY, 'Longest time that a record of a tiered stream waits for its upload'),
+  direct_interval: duration(200, 10, 5 * SECOND, 'Time for which a lane collects the records of direct streams into one object'),
   delete_grace: duration(60 * MINUTE, SECOND, 365 * DAY, 'Time that an object is kept after all its records have expired'),
   orphan_grace: duration(DAY, SECOND, 365 * DAY, 'Age at which an object that no manifest names is deleted'),
   evict_below: size(GIB, 0, 2 ** 50, 'Free disk space below which uploaded records are evicted, whatever their local retention is'),

@@ -64,7 +64,7 @@ test('tier: the topic settings of Kafka are the same values', async (context) =>
   assert.match((await set({ 'local.retention.ms': '-1' })) ?? '', /must be -2 or from 0 to retention\.ms/);
   assert.match((await set({ 'cleanup.policy': 'compact' })) ?? '', /compacted topic/);
 
-  await change(node, { name: 'k', tier: 'behind', local_retention_time: '1h', local_retention_bytes: 0 });
+  await change(node, { name: 'k', tier: 'direct', local_retention_time: '1h', local_retention_bytes: 0 });
   const resources = [{ ...resource, configurationKeys: null }];
   const { results } = await client.ask(DESCRIBE_CONFIGS, 4, { resources, includeSynonyms: false, includeDocumentation: false });
   const shown = results[0].configs.filter(({ name }) => /^(local\.|remote\.storage|robustmq)/.test(name)).map(({ value }) => value);
@@ -72,7 +72,7 @@ test('tier: the topic settings of Kafka are the same values', async (context) =>
   assert.equal(await set({ 'remote.log.copy.disable': 'true' }), null);
   assert.equal((await tierOf(node, 'k'))[0], 'off');
   assert.equal(await set({ 'remote.log.copy.disable': 'false' }), null);
-  assert.equal((await tierOf(node, 'k'))[0], 'behind');
+  assert.equal((await tierOf(node, 'k'))[0], 'direct');
 
   await client.ask(ALTER_CONFIGS, 2, { resources: [{ ...resource, configs: [] }], validateOnly: false });
   assert.equal((await tierOf(node, 'k'))[0], 'off');

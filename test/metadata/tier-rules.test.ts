@@ -19,6 +19,7 @@ test('tier rules: a tier waits for old nodes, and keeps them out before any leve
   const alone = new FormingCluster(context);
   alone.add({ version: '0.5.1' });
   assert.deepEqual([faultOfTier(alone.reader, TIERED, 's3://b'), faultOfVersion(alone.reader, '0.4.0')], [null, null]);
+  assert.match(faultOfTier(alone.reader, withTier(PLAIN, { mode: 'direct' }), 'webhdfs://h:1/p') ?? '', /does not work with HDFS/);
   assert.ok(alone.apply({ kind: 'create-stream', stream: TIERED })[0].isOk);
   assert.match(faultOfVersion(alone.reader, '0.4.0') ?? '', /feature level 2/);
   assert.match(faultOfTier(alone.reader, PLAIN, 's3://b') ?? '', /cannot be removed/);

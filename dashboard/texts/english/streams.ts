@@ -75,7 +75,7 @@ export const STREAMS = {
     retentionRecords: 'Retention records per partition',
     tier: 'Remote storage',
     tierHint: 'Retention covers local and remote records together.',
-    tiers: { off: 'Off', behind: 'Behind: upload after the commit' },
+    tiers: { off: 'Off', behind: 'Behind: upload after the commit', direct: 'Direct: upload before the commit' },
     localTime: 'Local retention time',
     localBytes: 'Local retention size per partition',
     recordsUnit: 'records',

@@ -45,7 +45,7 @@ const row = {
   settings: z.looseObject({
     ...{ key: z.string(), flush: z.enum(['commit', 'interval', 'none']), compact: z.boolean(), qos0: z.boolean() },
     ...{ retention_time: z.int(), retention_bytes: z.int(), retention_records: z.int(), tombstone_time: z.int() },
-    tier: z.enum(['off', 'behind']),
+    tier: z.enum(['off', 'behind', 'direct']),
     local_retention_time: z.int(),
     local_retention_bytes: z.int(),
   }),

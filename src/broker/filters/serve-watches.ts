@@ -20,7 +20,10 @@ export function serveWatches(context: ShardContext): void {
     broker.filters.indexed.load(log);
     return { end: () => {} };
   });
-  peers.serve(WATCH, (request, call) => onWatch(context, request, call, leadBeganMs));
+  peers.serve(WATCH, (request, call) => {
+    if (request.awaitsUploads === true) context.direct.whenPassed(() => onWatch(context, request, call, leadBeganMs));
+    else onWatch(context, request, call, leadBeganMs);
+  });
   peers.serve(UNWATCH, ({ home, filters }, call) => {
     for (const filter of filters) broker.filters.indexed.unwatch(call.log, filter, home);
     leadership.whenCommitted(call.log, () => call.answer(true), askedAgain);

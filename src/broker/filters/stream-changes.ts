@@ -150,7 +150,7 @@ export class StreamChanges {
       this.#flushedRevision = Math.max(this.#flushedRevision, revision);
       for (const waiting of this.#unflushed.splice(0)) this.#whenFlushed(waiting.revision, waiting.run);
     };
-    const nothing = { home: 0, filters: [], formerFilters: [], queues: [], awaitsCommit: true };
+    const nothing = { home: 0, filters: [], formerFilters: [], queues: [], awaitsCommit: true, awaitsUploads: true };
     askAll(groupsOnDisk, (group, settle) => peers.ask(WATCH, group, nothing, settle), onFlushed);
   }
 

@@ -18,6 +18,8 @@ export interface Watch {
   readonly queues: readonly (readonly [key: string, group: GroupId])[];
   /** The answer waits until the group has committed this and everything before it. */
   readonly awaitsCommit: boolean;
+  /** It also waits for what the leader holds for direct streams. Only a change of streams asks for that. */
+  readonly awaitsUploads?: boolean;
 }
 
 export interface Watched {

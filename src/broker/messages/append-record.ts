@@ -33,11 +33,14 @@ export interface Arrival {
   readonly isForOwn: boolean;
 }
 
+/** The batch that records are written to. */
+export type RecordSink = Pick<OpenBatch, 'writer' | 'added'>;
+
 const UNTOLD: Arrival = { orderUs: 0, own: 0, isForOwn: false };
 
 /** Appends the frames of a run without properties. No object is made per message. */
 export function appendPlainRun(
-  batch: OpenBatch,
+  batch: RecordSink,
   target: LogTarget,
   bytes: Uint8Array,
   offset: number,
@@ -91,7 +94,7 @@ function addressOf({ key, keyIsTopic }: LogTarget, bytes: Uint8Array, offset: nu
 
 /** Appends one frame of MQTT 5 with whatever properties it has. */
 export function appendFrame(
-  batch: OpenBatch,
+  batch: RecordSink,
   target: LogTarget,
   bytes: Uint8Array,
   offset: number,

@@ -1,12 +1,14 @@
 import { assert } from '../../base/assert.js';
-import type { GroupLog } from '../../journal/ports.js';
+import type { GroupLog, OpenBatch } from '../../journal/ports.js';
 import { PUBLISH_RETAIN } from '../../wire/frame/constants.js';
-import { packetIdOf, qosOf } from '../../wire/frame/frame.js';
+import { packetIdOf, qosOf, topicBytesOf } from '../../wire/frame/frame.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { ShardContext } from '../context.js';
 import { answerRepetition, isReceived, receive } from '../cursors/received-ids.js';
+import { isDirect } from '../direct/ports.js';
+import { type HeldRun, RunBatch } from '../direct/run-batch.js';
 import { throttleByJournal } from '../flow/throttle.js';
-import { type Arrival, appendFrame, appendPlainRun } from '../messages/append-record.js';
+import { type Arrival, appendFrame, appendPlainRun, type RecordSink } from '../messages/append-record.js';
 import type { LogTarget } from '../model.js';
 import { APPENDED } from './appended.js';
 import { deliverPending } from './committed-runs.js';
@@ -31,11 +33,46 @@ export class GroupAppends implements RunAppends {
   }
 
   offer(pending: PendingRun, target: LogTarget, hasProperties: boolean): void {
+    pending.users += 1;
+    if (this.#context.direct.concerns(target)) this.#hold(pending, target, hasProperties);
+    else this.#take(pending, target, hasProperties, null);
+  }
+
+  /** The run waits in the line of a direct stream. Its records are written now, for the upload. */
+  #hold(pending: PendingRun, target: LogTarget, hasProperties: boolean): void {
+    const context = this.#context;
+    const { direct } = context;
+    const { slab, offset, length, sessionUid } = pending;
+    assert(slab !== null, 'the frames are staged');
+    if (!direct.hasRoom) {
+      // An earlier try of a QoS 2 message may be in the line. Its publisher must not be refused if that is stored.
+      if (sessionUid === 0) finish(context, pending, APPENDED.full);
+      else direct.follow(target, length, () => this.#take(pending, target, hasProperties, 'refused'));
+    } else if (!isDirect(target) || (qosOf(slab.bytes[offset]) === 0 && !target.takesQos0)) {
+      direct.follow(target, length, () => this.#take(withCurrentTopic(context, pending), target, hasProperties, null));
+    } else {
+      const isShared = sessionUid === 0 && (slab.bytes[offset] & PUBLISH_RETAIN) === 0;
+      const last = isShared ? direct.lastOf(target) : null;
+      const batch = last instanceof RunBatch && last.takesMore ? last : new RunBatch(context.nowMs, isShared, this.#onUploaded);
+      if (batch !== last) direct.add(this.#log, target, batch);
+      const isIndexed = this.#filtersOf(pending, target).length > 0;
+      const bytes = batch.add(pending, target, (sink) => this.#write(sink, pending, target, hasProperties, isIndexed));
+      direct.grow(this.#log, target, bytes, 2);
+    }
+  }
+
+  readonly #onUploaded = (run: HeldRun): void => {
+    const { uploaded } = run.batch;
+    const isStored = uploaded !== null && this.#log.directUploads.isKept(uploaded);
+    this.#take(withCurrentTopic(this.#context, run.pending), run.target, false, isStored ? run : 'refused');
+  };
+
+  /** @param held where its records are in the remote store, or that they have not got there. Null if they go to the log itself. */
+  #take(pending: PendingRun, target: LogTarget, hasProperties: boolean, held: HeldRun | 'refused' | null): void {
     const context = this.#context;
     const { journal } = context;
     const { slab, offset } = pending;
     assert(slab !== null, 'the frames are staged');
-    pending.users += 1;
     if (qosOf(slab.bytes[offset]) === 0 && !target.takesQos0) {
       this.#passBehind(pending);
       return;
@@ -45,7 +82,7 @@ export class GroupAppends implements RunAppends {
       answerRepetition(context, id, (isStored) => finish(context, pending, isStored ? APPENDED.durable : APPENDED.full));
       return;
     }
-    if (journal.state !== 'writable') {
+    if (journal.state !== 'writable' || held === 'refused') {
       finish(context, pending, journal.state === 'full' ? APPENDED.full : APPENDED.failed);
       return;
     }
@@ -54,7 +91,8 @@ export class GroupAppends implements RunAppends {
       return;
     }
     if (id !== null) receive(id);
-    this.append(pending, target, hasProperties);
+    if (held === null) this.append(pending, target, hasProperties);
+    else this.#appendHeld(held);
   }
 
   /** Delivers a run without a record, behind those that wait for the group's commit. A full disk must not hold it up. */
@@ -72,25 +110,46 @@ export class GroupAppends implements RunAppends {
   }
 
   append(pending: PendingRun, target: LogTarget, hasProperties: boolean): void {
-    const context = this.#context;
-    const { journal } = context;
-    const { slab, offset, length, count, version } = pending;
-    assert(slab !== null, 'the frames are staged');
-    // QoS 0 waits for nobody, and must not take the room of what does.
-    const route = pending.tenant === null || qosOf(slab.bytes[offset]) === 0 ? null : routeOf(context, pending.tenant, pending.topic);
-    const durable = route === null ? NO_FILTERS : filtersIn(context, route, target.group);
+    const durable = this.#filtersOf(pending, target);
     const partition = this.#log.partition(target.stream, target.partition, target.settings);
-    const batch = partition.open(context.nowMs, durable.length > 0); // A session takes a lower sequence than its last for one that it had.
-    pending.batch = batch;
+    const batch = partition.open(this.#context.nowMs, durable.length > 0); // A session takes a lower sequence than its last for one that it had.
     pending.recordIndex = batch.count;
-    context.commitTimes.note(batch.commit);
-    arrival.orderUs = durable.length === 0 ? 0 : pending.orderUs;
+    this.#write(batch, pending, target, hasProperties, durable.length > 0);
+    this.#awaitCommit(pending, target, batch, durable);
+  }
+
+  #appendHeld({ pending, target, recordIndex, batch }: HeldRun): void {
+    assert(batch.uploaded !== null, 'the batch is in the remote store');
+    batch.appended ??= this.#log.partition(target.stream, target.partition, target.settings).appendReference(batch.uploaded, false);
+    pending.recordIndex = recordIndex;
+    this.#awaitCommit(pending, target, batch.appended, this.#filtersOf(pending, target));
+  }
+
+  /** The filters that index the run. QoS 0 waits for nobody, and must not take the room of what does. */
+  #filtersOf({ tenant, topic, slab, offset }: PendingRun, target: LogTarget): readonly string[] {
+    if (tenant === null || slab === null || qosOf(slab.bytes[offset]) === 0) return NO_FILTERS;
+    return filtersIn(this.#context, routeOf(this.#context, tenant, topic), target.group);
+  }
+
+  #write(sink: RecordSink, pending: PendingRun, target: LogTarget, hasProperties: boolean, isIndexed: boolean): void {
+    const { slab, offset, length, count, version } = pending;
+    const { nowMs } = this.#context;
+    assert(slab !== null, 'the frames are staged');
+    arrival.orderUs = isIndexed ? pending.orderUs : 0;
     arrival.own = pending.own;
     arrival.isForOwn = pending.isForOwn;
-    if (hasProperties) appendFrame(batch, target, slab.bytes, offset, length, version, context.nowMs, arrival);
-    else appendPlainRun(batch, target, slab.bytes, offset, count, version, context.nowMs, arrival);
+    if (hasProperties) appendFrame(sink, target, slab.bytes, offset, length, version, nowMs, arrival);
+    else appendPlainRun(sink, target, slab.bytes, offset, count, version, nowMs, arrival);
+  }
+
+  /** The run's records are in the batch, from `pending.recordIndex` on. */
+  #awaitCommit(pending: PendingRun, target: LogTarget, batch: OpenBatch, durable: readonly string[]): void {
+    const context = this.#context;
+    const { journal } = context;
+    pending.batch = batch;
+    context.commitTimes.note(batch.commit);
     // Filters of durable sessions that match get the records in their indexes.
-    for (const filter of durable) partition.group.openIndex(filter).add(batch, pending.recordIndex, count);
+    for (const filter of durable) this.#log.openIndex(filter).add(batch, pending.recordIndex, pending.count);
     context.pending.push(pending, batch);
     if (target.settings.flush === 'interval' || context.limits.acknowledgesBeforeFlush) {
       // The stream's owner chose to lose the last milliseconds in a crash rather than to wait for the disk.
@@ -100,4 +159,12 @@ export class GroupAppends implements RunAppends {
     if (pending.connection !== null && journal.pendingBytes > context.limits.journalPendingBytesMax)
       throttleByJournal(context, pending.connection);
   }
+}
+
+/** The number of the run's topic may have been given to another topic while the run was held. */
+function withCurrentTopic({ transport }: ShardContext, pending: PendingRun): PendingRun {
+  if (pending.slab === null || transport.topicGenerations[pending.topic] === pending.generation) return pending;
+  pending.topic = transport.internTopic(topicBytesOf(pending.slab.bytes, pending.offset));
+  pending.generation = transport.topicGenerations[pending.topic];
+  return pending;
 }

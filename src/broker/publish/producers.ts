@@ -51,6 +51,20 @@ export function judgeProducer(log: PartitionLog, batch: RecordBatch, nowMs: numb
   return { kind: 'again', baseOffset: same[2] };
 }
 
+/**
+ * The batch is judged later, and may fail before that. If the partition would accept any sequence of its producer, it accepts only this one
+ * from now on. Otherwise a later batch could be the first to be stored, and this one would be refused for good.
+ */
+export function expectSequence(log: PartitionLog, { producerId, producerEpoch, baseSequence }: RecordBatch, nowMs: number): void {
+  const table = log.group.table(TABLE);
+  const key = keyOf(log, producerId);
+  const stored = table.get(key);
+  const [epoch, , batches]: Row = stored === undefined ? [producerEpoch, nowMs, []] : (unpack(stored) as Row);
+  if (epoch !== producerEpoch || batches.length > 0) return;
+  table.put(key, pack([epoch, nowMs, [[-1, baseSequence - 1, -1]]] satisfies Row));
+  if (stored === undefined) forgetSilent(table, nowMs);
+}
+
 /** The batch was appended, in the commit that is open. */
 export function noteProducer(log: PartitionLog, batch: RecordBatch, { baseOffset }: Pick<OpenBatch, 'baseOffset'>, nowMs: number): void {
   const table = log.group.table(TABLE);

@@ -1,21 +1,26 @@
 import { BatchView } from '../../journal/batch/batch-view.js';
+import { normalizeHead } from '../../journal/batch/seal.js';
+import type { UploadedBatch } from '../../journal/direct/ports.js';
 import type { GroupLog, Offset, PartitionLog } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
 import type { Connection } from '../clients/connection.js';
 import type { ShardContext } from '../context.js';
+import { isDirect } from '../direct/ports.js';
 import type { Call, RequestKind } from '../peers/ports.js';
 import { PacedQueue } from '../turn-budget.js';
 import { APPENDED } from './appended.js';
 import { HandOut, mayBeHeard, mayConcern } from './hand-out.js';
 import { BATCH_RECORDS_MAX, gateOf, type HandOutTime, openGate } from './hand-out-pace.js';
 import type { BatchRequest, StoredBatch } from './ports.js';
-import { forgetBatch, isInLog, judgeProducer, noteProducer } from './producers.js';
+import { expectSequence, forgetBatch, isInLog, judgeProducer, noteProducer } from './producers.js';
 import { RemoteBatches } from './remote-batches.js';
 import { drop, settle } from './settle.js';
 
 /* Whole batches, as producers of other protocols send them: stored untouched but for their offsets, then indexed and delivered like any publish (hand-out.ts). */
 
 type Done = (stored: StoredBatch) => void;
+/** A batch of a direct stream is in the remote store when it is judged. */
+type ArrivedBatch = BatchRequest & { readonly uploaded?: UploadedBatch };
 
 const STORE_BATCH: RequestKind<BatchRequest, StoredBatch> = { name: 'store-batch', whenLeadEnds: 'unknown', isBulk: true };
 const NOT_STORED: StoredBatch = { outcome: APPENDED.failed, baseOffset: -1 };
@@ -73,8 +78,38 @@ function isIdempotent({ bytes }: BatchRequest): boolean {
   return view.producerId >= 0;
 }
 
-/** At the leader of the batch's group. @param hasWaited the batch has passed the gate. */
-export function storeBatch(context: ShardContext, log: GroupLog, request: BatchRequest, done: Done, hasWaited = false): void {
+/** At the leader of the batch's group. */
+export function storeBatch(context: ShardContext, log: GroupLog, request: BatchRequest, done: Done): void {
+  if (context.direct.concerns(request.target) && context.journal.state === 'writable') hold(context, log, request, done);
+  else judge(context, log, request, done, false);
+}
+
+/** The batch waits in the line of a direct stream. It is judged after its upload, so a batch that is refused then is never referred to. */
+function hold(context: ShardContext, log: GroupLog, request: BatchRequest, done: Done): void {
+  const { direct } = context;
+  const { target } = request;
+  view.reset(request.bytes, 0, request.bytes.length);
+  if (view.producerId >= 0) expectSequence(log.partition(target.stream, target.partition, target.settings), view, context.nowMs);
+  if (!direct.hasRoom) {
+    done(NO_ROOM);
+    return;
+  }
+  const bytes = new Uint8Array(request.bytes);
+  if (!isDirect(target)) {
+    direct.follow(target, bytes.length, () => judge(context, log, { ...request, bytes }, done, false));
+    return;
+  }
+  normalizeHead(bytes, bytes.length, request.maxTimestampMs);
+  const append = (uploaded: UploadedBatch | null): void => {
+    if (uploaded === null) done(NOT_STORED);
+    else judge(context, log, { ...request, bytes, uploaded }, done, false);
+  };
+  direct.add(log, target, { close: () => bytes, append });
+  direct.grow(log, target, bytes.length);
+}
+
+/** Appends the batch, refuses it, or has it wait at the gate. @param hasWaited the batch has passed the gate. */
+function judge(context: ShardContext, log: GroupLog, request: ArrivedBatch, done: Done, hasWaited: boolean): void {
   const { journal } = context;
   const { target, bytes, mayRetain } = request;
   if (journal.state !== 'writable') {
@@ -91,7 +126,7 @@ export function storeBatch(context: ShardContext, log: GroupLog, request: BatchR
     const kept = { ...request, bytes: new Uint8Array(bytes) };
     // The gate may stay closed until another disk has room.
     if (isHeldUp) done(NO_ROOM);
-    else gate.wait(partition, time, () => storeBatch(context, log, kept, done, true));
+    else gate.wait(partition, time, () => judge(context, log, kept, done, true));
     return;
   }
   const verdict = view.producerId >= 0 ? judgeProducer(partition, view, context.nowMs) : null;
@@ -102,6 +137,7 @@ export function storeBatch(context: ShardContext, log: GroupLog, request: BatchR
   const refusal = verdict !== null && verdict.kind !== 'next' ? verdict.kind : refusalOf(context, request, partition);
   if (refusal !== null) done({ ...NOT_STORED, refusal });
   else if (isHeldUp) done(NO_ROOM);
+  else if (request.uploaded !== undefined && !log.directUploads.isKept(request.uploaded)) done(NOT_STORED);
   else append(context, request, partition, time, done);
 }
 
@@ -127,10 +163,13 @@ function refusalOf(context: ShardContext, { tenant }: BatchRequest, partition: P
 }
 
 /** Appends the batch in `view`. It is answered when it is durable, and the outbox knows the outcome of its copies and retained messages. */
-function append(context: ShardContext, request: BatchRequest, partition: PartitionLog, time: HandOutTime, done: Done): void {
-  const { bytes, recordCount, maxTimestampMs, target } = request;
+function append(context: ShardContext, request: ArrivedBatch, partition: PartitionLog, time: HandOutTime, done: Done): void {
+  const { bytes, recordCount, maxTimestampMs, target, uploaded } = request;
   const { producerId, isTransactional } = view;
-  const batch = partition.appendBatch(bytes, 0, bytes.length, recordCount, maxTimestampMs);
+  const batch =
+    uploaded === undefined
+      ? partition.appendBatch(bytes, 0, bytes.length, recordCount, maxTimestampMs)
+      : partition.appendReference(uploaded, true);
   const { baseOffset } = batch;
   if (producerId >= 0) noteProducer(partition, view, batch, context.nowMs);
   if (isTransactional) partition.transactions.wrote(producerId, baseOffset, time === 'later');

@@ -1,7 +1,15 @@
 import { checksum } from '../../storage/checksum.js';
-import { AT, writeI32 } from './layout.js';
+import { AT, readI64, setLeaderEpoch, writeI32, writeI64 } from './layout.js';
 
 /** Gives a batch that was changed its checksum. @param to the end of the batch. */
 export function sealBatch(bytes: Uint8Array, from: number, to: number): void {
   writeI32(bytes, from + AT.crc, checksum(bytes, from + AT.attributes, to));
+}
+
+/** Makes the head of a producer's batch fit for storage. @param length of the batch, which begins at 0. */
+export function normalizeHead(bytes: Uint8Array, length: number, maxTimestampMs: number | undefined): void {
+  setLeaderEpoch(bytes, 0, 0); // As in batches of our own: consumers commit it, and producers send anything.
+  if (maxTimestampMs === undefined || maxTimestampMs === readI64(bytes, AT.maxTimestamp)) return;
+  writeI64(bytes, AT.maxTimestamp, maxTimestampMs); // Some producers leave it out, and retention goes by it.
+  sealBatch(bytes, 0, length);
 }

@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.js';
 import type { Clock } from '../../base/clock.js';
 import type { SegmentId, SegmentStore, StateTableStore } from '../../storage/ports.js';
 import type { BatchWriter } from '../batch/batch-writer.js';
+import type { DirectUploads } from '../direct/ports.js';
 import { SequenceIndexes } from '../index/sequence-indexes.js';
 import type { BlockKeeper, EntryPlace } from '../keeper.js';
 import { partitionKeyOf } from '../partition-key.js';
@@ -39,6 +40,7 @@ import { restoreTransactions } from './transactions.js';
 /** What a group needs of the journal of its shard. */
 export interface GroupJournal extends Pick<Journal, 'group' | 'groupOf' | 'truncate' | 'trim'> {
   readonly remoteReader: RemoteReader;
+  directUploadsOf(group: Group): DirectUploads;
   onOpened(partition: Partition): void;
 }
 
@@ -125,6 +127,10 @@ export class Group implements GroupLog, RecordsOwner {
 
   get remoteReader(): RemoteReader {
     return this.#host.journal.remoteReader;
+  }
+
+  get directUploads(): DirectUploads {
+    return this.#host.journal.directUploadsOf(this);
   }
 
   get writers(): Writers {

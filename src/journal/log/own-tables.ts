@@ -1,3 +1,4 @@
+import { DIRECT_OWN_TABLE } from '../direct/epochs.js';
 import { INDEX_NUMBERS_TABLE, INDEX_TABLE } from '../index/definitions.js';
 import { MANIFEST_TABLE } from '../remote/manifest.js';
 import { WHOLE_TABLE } from './partition.js';
@@ -12,6 +13,7 @@ export const HOUSEKEEPING_TABLES: ReadonlySet<string> = new Set([
   SEQUENCE_TABLE,
   STARTS_TABLE,
   WHOLE_TABLE,
+  DIRECT_OWN_TABLE,
   INDEX_TABLE,
   INDEX_NUMBERS_TABLE,
   ...Object.values(MANIFEST_TABLE),

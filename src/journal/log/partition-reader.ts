@@ -1,5 +1,7 @@
+import { NOT_LOADED, unlessBusy } from '../../storage/ports.js';
 import { BatchView } from '../batch/batch-view.js';
 import { eachRecord } from '../batch/each-record.js';
+import { isReference, rangeOf } from '../direct/reference.js';
 import type { EntryPlace } from '../keeper.js';
 import type { Offset, ReadStatus } from '../ports.js';
 import type { BatchVisitor } from '../remote/remote-reader.js';
@@ -9,6 +11,9 @@ import type { Partition } from './partition.js';
 
 /** More are short, and lie together: the system reads on by itself. */
 const PREFETCH_ENTRIES_MAX = 256;
+/** A reader that waits for a direct batch has this many of its next ones loaded too, or this many bytes. */
+const AHEAD_REFERENCES = 32;
+const AHEAD_BYTES = 4 * 2 ** 20;
 const view = new BatchView();
 
 export interface TimedOffset {
@@ -37,10 +42,40 @@ export function readPartition(partition: Partition, offset: Offset, bytesMax: nu
     }
     entryBefore = entry;
     to = at + group.foundLength;
-    view.reset(bytes, at, to);
-    return take(view, group.foundSequence);
+    const sequence = group.foundSequence;
+    show(partition, bytes, at, to);
+    return take(view, sequence);
   });
   return isWhole ? status : 'corrupt';
+}
+
+/** Puts a stored batch into `view`, or the batch that it refers to. @throws NOT_LOADED. */
+function show(partition: Partition, bytes: Uint8Array, from: number, to: number): void {
+  view.reset(bytes, from, to);
+  if (!isReference(bytes, from)) return;
+  const batch = partition.group.remoteReader.resolve(bytes, from, to, 'now');
+  if (batch === null) {
+    loadReferred(partition, view.lastOffset + 1);
+    throw NOT_LOADED;
+  }
+  view.reset(batch, 0, batch.length);
+}
+
+/** Begins to load the batches of the next references from an offset on. Each is in another object, so one after another would be slow. */
+export function loadReferred(partition: Partition, offset: Offset): void {
+  const { group, key } = partition;
+  let rows = 0;
+  let rest = AHEAD_BYTES;
+  const load = (segment: number, baseOffset: Offset, _end: Offset, entry: number): boolean => {
+    const bytes = group.entryAt(segment, entry);
+    const at = bytes === null ? -1 : group.findBatch(bytes, key, baseOffset);
+    if (bytes === null || at < 0 || !isReference(bytes, at)) return false;
+    group.remoteReader.resolve(bytes, at, at + group.foundLength, 'ahead');
+    rest -= rangeOf(bytes, at, at + group.foundLength).length;
+    rows += 1;
+    return rows < AHEAD_REFERENCES && rest > 0;
+  };
+  unlessBusy(() => eachRow(partition, offset, load), false);
 }
 
 /** Brings local entries into memory. Remote pages are loaded by the read that misses them. */
@@ -85,7 +120,7 @@ export function findByTime(partition: Partition, timestampMs: number): TimedOffs
     const bytes = group.entryAt(segment, entry);
     const at = bytes === null ? -1 : group.findBatch(bytes, key, baseOffset);
     if (bytes === null || at < 0) return true;
-    view.reset(bytes, at, at + group.foundLength);
+    show(partition, bytes, at, at + group.foundLength);
     return search(view);
   });
   return found;

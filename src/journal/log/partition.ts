@@ -1,7 +1,11 @@
 import { assert } from '../../base/assert.js';
-import { BatchView } from '../batch/batch-view.js';
-import { AT, setBaseOffset, setLeaderEpoch, writeI64 } from '../batch/layout.js';
-import { sealBatch } from '../batch/seal.js';
+import type { BatchView } from '../batch/batch-view.js';
+import type { BatchWriter } from '../batch/batch-writer.js';
+import { AT, readI32, readI64, setBaseOffset } from '../batch/layout.js';
+import { normalizeHead } from '../batch/seal.js';
+import type { UploadedBatch } from '../direct/ports.js';
+import { encodeReference } from '../direct/reference.js';
+import { addSpan, bytesFrom, SPANS_TABLE, type Span, spansOf } from '../direct/spans.js';
 import type { Offset, PartitionKey, PartitionLog, PartitionSettings, ReadStatus, Sequence } from '../ports.js';
 import type { RemoteLog } from '../remote/remote-log.js';
 import { BatchRows, type SealedPart } from './batch-rows.js';
@@ -23,7 +27,6 @@ interface Waiter {
 export const WHOLE_TABLE = 'whole-batches';
 const NO_PARTS: SealedPart[] = [];
 const NO_ROWS: BatchRows[] = [];
-const view = new BatchView();
 
 /*
   The batches of a partition, by offset:
@@ -78,21 +81,31 @@ export class Partition implements PartitionLog {
     return Math.max(this.logStart, this.uploadedEnd);
   }
 
+  /** References are gathered into parts even if the stream's tier is off by now. */
   get isTiered(): boolean {
-    return this.settings.tier !== undefined && !this.settings.isCompacted;
+    return (this.settings.tier !== undefined && !this.settings.isCompacted) || (this.#spans.at(-1)?.end ?? 0) > this.uploadFrom;
   }
 
   get bytes(): number {
-    return this.remote === null ? this.localBytes : this.remote.bytes + this.lagBytes;
+    return this.remote === null ? this.localBytes + this.#referredBytes : this.remote.bytes + this.lagBytes;
   }
 
   get records(): number {
     return this.remote === null ? this.localRecords : this.remote.records + this.#shareToUpload('records');
   }
 
-  /** About how many bytes are not uploaded. It is 0 only if all are. */
+  /** About how many bytes are not in the parts of the manifest. It is 0 only if all are. */
   get lagBytes(): number {
-    return this.#shareToUpload('bytes');
+    return this.#shareToUpload('bytes') + this.#referredBytes;
+  }
+
+  get #spans(): readonly Span[] {
+    return spansOf(this.group.table(SPANS_TABLE), this.key);
+  }
+
+  /** The bytes of the batches that are only in direct objects. */
+  get #referredBytes(): number {
+    return bytesFrom(this.#spans, this.uploadFrom);
   }
 
   get sealedEnd(): Offset {
@@ -120,25 +133,22 @@ export class Partition implements PartitionLog {
   }
 
   appendBatch(bytes: Uint8Array, from: number, to: number, recordCount: number, maxTimestampMs?: number): PendingBatch {
-    const { group } = this;
-    const writer = group.takeWriter();
-    if (!this.hasWholeBatches) group.table(WHOLE_TABLE).put(String(this.key), new Uint8Array(0));
-    this.hasWholeBatches = true;
+    const writer = this.group.takeWriter();
+    this.#noteWholeBatch();
     writer.load(bytes.subarray(from, to));
-    setBaseOffset(writer.bytes, 0, this.nextOffset);
-    setLeaderEpoch(writer.bytes, 0, 0); // As in batches of our own: consumers commit it, and producers send anything.
-    view.reset(writer.bytes, 0, writer.length);
-    if (maxTimestampMs !== undefined && maxTimestampMs !== view.maxTimestamp) {
-      writeI64(writer.bytes, AT.maxTimestamp, maxTimestampMs); // Some producers leave it out, and retention goes by it.
-      sealBatch(writer.bytes, 0, writer.length);
-      view.reset(writer.bytes, 0, writer.length);
-    }
-    if (this.settings.flush !== 'interval') group.pendingBytes.isAwaited = true;
-    this.batch = null; // What is appended later comes behind it.
-    const batch = new PendingBatch(this, group.openCommit, view.maxTimestamp, writer, true, group.pendingBytes);
-    group.addPending(batch);
-    batch.added(recordCount);
-    return batch;
+    normalizeHead(writer.bytes, writer.length, maxTimestampMs);
+    return this.#appendComplete(writer, recordCount);
+  }
+
+  appendReference({ bytes, range, epoch }: UploadedBatch, isWhole: boolean): PendingBatch {
+    const { group, key, nextOffset: first } = this;
+    const writer = group.takeWriter();
+    const recordCount = readI32(bytes, AT.recordCount);
+    if (isWhole) this.#noteWholeBatch();
+    writer.load(encodeReference(bytes, range));
+    addSpan(group.table(SPANS_TABLE), key, { epoch, first, end: first + recordCount, bytes: bytes.length });
+    group.remoteReader.keep(range, bytes);
+    return this.#appendComplete(writer, recordCount);
   }
 
   read(offset: Offset, bytesMax: number, visit: (batch: BatchView, baseSequence: Sequence) => boolean): ReadStatus {
@@ -248,6 +258,23 @@ export class Partition implements PartitionLog {
 
   rowsOf(segment: number): BatchRows | undefined {
     return this.unsealed.find((rows) => rows.segment === segment);
+  }
+
+  #noteWholeBatch(): void {
+    if (!this.hasWholeBatches) this.group.table(WHOLE_TABLE).put(String(this.key), new Uint8Array(0));
+    this.hasWholeBatches = true;
+  }
+
+  /** @param writer has a batch that is complete but for its base offset. */
+  #appendComplete(writer: BatchWriter, recordCount: number): PendingBatch {
+    const { group } = this;
+    setBaseOffset(writer.bytes, 0, this.nextOffset);
+    if (this.settings.flush !== 'interval') group.pendingBytes.isAwaited = true;
+    this.batch = null; // What is appended later comes behind it.
+    const batch = new PendingBatch(this, group.openCommit, readI64(writer.bytes, AT.maxTimestamp), writer, true, group.pendingBytes);
+    group.addPending(batch);
+    batch.added(recordCount);
+    return batch;
   }
 
   #forget(part: { readonly bytes: number; readonly records: number }): void {

@@ -1,12 +1,14 @@
-import { isNotLoaded } from '../../storage/ports.js';
+import { isNotLoaded, NOT_LOADED } from '../../storage/ports.js';
 import { BatchView } from '../batch/batch-view.js';
 import { CODEC } from '../batch/layout.js';
+import { isReference } from '../direct/reference.js';
 import type { EntryPlace } from '../keeper.js';
 import type { PartitionKey, RecordVisitor, Sequence } from '../ports.js';
 import type { FoundBatch } from '../remote/remote-reader.js';
 import { ENTRY_HEAD_BYTES } from './entry.js';
 import type { Group } from './group.js';
 import type { InflatedBatches } from './inflated-batches.js';
+import { loadReferred } from './partition-reader.js';
 import { BlockFinder, type EntryLocation } from './records.js';
 
 /** A reader that waits for an evicted record also has this many of its next ones loaded. */
@@ -51,13 +53,15 @@ export class SequenceReader {
         }
         if (inflatedBytes > bytesMax) return i - from;
         view = this.#view;
-        if (entry !== null && finder.findSequence(entry, searchFrom, sequence)) {
+        const holder = entry !== null && finder.findSequence(entry, searchFrom, sequence) ? entry : null;
+        if (holder !== null && !isReference(holder, finder.at)) {
           searchFrom = finder.to;
           key = finder.key;
           firstSequence = finder.firstSequence;
-          view.reset(entry, finder.at, finder.to);
+          view.reset(holder, finder.at, finder.to);
         } else {
-          const found = isLocal ? null : this.#findEvicted(sequences, i, to, i > from);
+          const referred = holder === null ? 'gathered' : this.#findReferred(holder, isLocal, i > from);
+          const found = referred !== 'gathered' ? referred : isLocal ? null : this.#findEvicted(sequences, i, to, i > from);
           if (found === 'later') return i - from;
           if (found === null) continue;
           key = found.key;
@@ -100,6 +104,24 @@ export class SequenceReader {
   #locate(sequence: Sequence, into: EntryLocation): boolean {
     const { id, segments, records } = this.#group;
     return segments.guarded(records.segmentOf(sequence), id, () => records.locate(sequence, into), false);
+  }
+
+  /**
+   * The batch of the reference that the finder is at. `gathered` means that it is read from a part by now, or has expired.
+   * @throws NOT_LOADED unless `isLocal` or `hasProgress`.
+   */
+  #findReferred(entry: Uint8Array, isLocal: boolean, hasProgress: boolean): FoundBatch | null | 'gathered' | 'later' {
+    const { key, firstSequence, at, to } = this.#finder;
+    const partition = this.#group.find(key);
+    this.#view.reset(entry, at, to);
+    const end = this.#view.lastOffset + 1;
+    if (partition === undefined || end <= partition.localStart) return 'gathered';
+    const bytes = this.#group.remoteReader.resolve(entry, at, to, isLocal ? 'never' : 'now');
+    if (bytes !== null) return { key, bytes, from: 0, to: bytes.length, firstSequence };
+    if (isLocal) return null;
+    loadReferred(partition, end);
+    if (hasProgress) return 'later';
+    throw NOT_LOADED;
   }
 
   /**

@@ -82,6 +82,19 @@ export class RangeCache<Value> {
     return null;
   }
 
+  /** The range if it is in memory. It is not loaded otherwise, and this does not count as a use. */
+  peek(range: ObjectRange): Value | null {
+    return this.#cached.get(keyOf(range))?.value ?? null;
+  }
+
+  /** Takes a range that was just uploaded, so that it need not be loaded. */
+  put(range: ObjectRange, value: Value): void {
+    const bytes = range.length + EXTRA_BYTES;
+    this.#cached.set(keyOf(range), { value, bytes, isFresh: false, usedTick: this.#tick });
+    this.#cachedBytes += bytes;
+    this.#shrink();
+  }
+
   onTick(): void {
     this.#tick += 1;
     const tick = this.#tick;

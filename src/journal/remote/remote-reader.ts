@@ -1,7 +1,8 @@
 import type { ObjectRange, RemoteStorage } from '../../storage/objects/ports.js';
 import { NOT_LOADED } from '../../storage/ports.js';
 import { BatchView } from '../batch/batch-view.js';
-import { AT, readI32 } from '../batch/layout.js';
+import { AT, readI32, readI64, setBaseOffset } from '../batch/layout.js';
+import { rangeOf } from '../direct/reference.js';
 import type { Offset, PartitionKey, Sequence } from '../ports.js';
 import { eachBatch, hasSequence, type Page, readIndex } from './part-index.js';
 import { RangeCache } from './range-cache.js';
@@ -108,6 +109,23 @@ export class RemoteReader {
       const page = this.#indexes.readAhead(indexOf(part, part.object.bytes), parserOf(part))?.find((it) => hasSequence(it, sequence));
       if (page !== undefined) this.#pages.readAhead(page, asIs);
     }
+  }
+
+  /** Keeps a direct batch in memory for its first readers. */
+  keep(range: ObjectRange, batch: Uint8Array): void {
+    this.#pages.put(range, batch);
+  }
+
+  /**
+   * The batch that the reference from `from` to before `to` stands for, with its base offset. Null if it is not in memory.
+   * @param load now: the caller waits for it. ahead: it is loaded if there is room. never: it is not loaded.
+   */
+  resolve(bytes: Uint8Array, from: number, to: number, load: 'now' | 'ahead' | 'never'): Uint8Array | null {
+    const range = rangeOf(bytes, from, to);
+    const pages = this.#pages;
+    const batch = load === 'now' ? pages.find(range, asIs) : load === 'ahead' ? pages.readAhead(range, asIs) : pages.peek(range);
+    if (batch !== null) setBaseOffset(batch, 0, readI64(bytes, from + AT.baseOffset)); // No other reference has this range.
+    return batch;
   }
 
   /** @throws NOT_LOADED. */

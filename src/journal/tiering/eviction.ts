@@ -4,7 +4,7 @@ import type { SealedPart } from '../log/batch-rows.js';
 import type { Group } from '../log/group.js';
 import type { Lane } from '../log/lane.js';
 import type { Partition } from '../log/partition.js';
-import type { Sequence } from '../ports.js';
+import type { Offset, Sequence } from '../ports.js';
 import { MANIFEST_TABLE } from '../remote/manifest.js';
 import type { TieringTools } from './tools.js';
 
@@ -53,7 +53,7 @@ export class Eviction {
       for (const part of this.#evictable(partition, nowMs - this.#settleMs())) {
         const isOld = localTimeMs > 0 && part.maxTimestamp < nowMs - localTimeMs;
         if (!isOld && !(bytesMax > 0 && bytes - part.bytes >= bytesMax)) break;
-        this.#evict(partition, part);
+        this.evictBelow(partition, part.end);
         bytes -= part.bytes;
       }
     }
@@ -65,10 +65,19 @@ export class Eviction {
     let bytes = 0;
     for (const partition of partitions)
       for (const part of this.#evictable(partition, this.#tools.clock.nowMs() - this.#settleMs())) {
-        if (!isDryRun) this.#evict(partition, part);
+        if (!isDryRun) this.evictBelow(partition, part.end);
         bytes += part.bytes;
       }
     return bytes;
+  }
+
+  /** The records below the offset are read from the store from now on. The committed manifest must have them. */
+  evictBelow(partition: Partition, end: Offset): void {
+    const { localStart, sealed, group, key } = partition;
+    if (end <= localStart) return;
+    for (const part of sealed) if (part.end > localStart && part.end <= end) this.evictedBytes += part.bytes;
+    group.manifest.setLocalStart(key, end);
+    this.#moved.add(partition);
   }
 
   /**
@@ -105,7 +114,7 @@ export class Eviction {
     }
     const enough = this.evictedBytes + missingBytes;
     for (const { parts } of [...bySegment.values()].sort((a, b) => a.timeMs - b.timeMs)) {
-      for (const [partition, part] of parts) this.#evict(partition, part);
+      for (const [partition, part] of parts) this.evictBelow(partition, part.end);
       if (this.evictedBytes < enough) continue;
       this.#pressedMs = nowMs;
       return;
@@ -125,15 +134,6 @@ export class Eviction {
       parts.push(part);
     }
     return parts;
-  }
-
-  /** Evicts the part, and those of its partition before it. */
-  #evict(partition: Partition, { end }: SealedPart): void {
-    const { localStart, sealed, group, key } = partition;
-    if (end <= localStart) return;
-    for (const part of sealed) if (part.end > localStart && part.end <= end) this.evictedBytes += part.bytes;
-    group.manifest.setLocalStart(key, end);
-    this.#moved.add(partition);
   }
 }
 

@@ -1,5 +1,8 @@
+import { assert } from '../../base/assert.js';
 import { ObjectError, type RemoteStorage, type StoredObject } from '../../storage/objects/ports.js';
 import type { SegmentId } from '../../storage/ports.js';
+import { DirectLane } from '../direct/direct-lane.js';
+import type { DirectUploads } from '../direct/ports.js';
 import type { Group } from '../log/group.js';
 import type { Lane } from '../log/lane.js';
 import type { Partition } from '../log/partition.js';
@@ -22,6 +25,7 @@ export class JournalTiering implements Tiering {
   readonly #eviction: Eviction;
   /** Null on a node without a store. */
   readonly #collector: Collector | null;
+  readonly #direct: readonly DirectLane[];
   #roundMs = Number.NEGATIVE_INFINITY;
 
   constructor(tools: TieringTools, remote: RemoteStorage | null) {
@@ -30,6 +34,7 @@ export class JournalTiering implements Tiering {
     this.#uploader = new Uploader(tools, remote);
     this.#eviction = new Eviction(tools, () => remote?.settleMs ?? 0);
     this.#collector = remote && new Collector(tools, remote, this.#uploader.names);
+    this.#direct = tools.lanes.map((lane) => new DirectLane(tools, remote, lane));
   }
 
   /** Whether some group has records in the store. */
@@ -37,7 +42,14 @@ export class JournalTiering implements Tiering {
     return this.#groups.some(({ manifest }) => manifest.objects.size > 0);
   }
 
+  directUploadsOf(group: Group): DirectUploads {
+    const direct = this.#direct.find(({ lane }) => lane.groups.includes(group));
+    assert(direct !== undefined, 'only streams on the disk have a tier');
+    return direct.uploads;
+  }
+
   onTick(): void {
+    for (const { uploads } of this.#direct) uploads.onTick();
     if (this.#collector === null) return;
     this.#eviction.onTick();
     const { clock, lanes, limits } = this.#tools;
@@ -49,6 +61,7 @@ export class JournalTiering implements Tiering {
     this.#uploader.round(tiered);
     this.#eviction.round(tiered, missingBytes);
     this.#collector.round();
+    for (const direct of this.#direct) direct.round((partition, end) => this.#eviction.evictBelow(partition, end));
   }
 
   /** See `Eviction.isNeeded`. */
@@ -78,7 +91,7 @@ export class JournalTiering implements Tiering {
       expiredObjects: sumOf((group) => group.table(MANIFEST_TABLE.expired).size),
       uploadedBytes: this.#uploader.uploadedBytes,
       evictedBytes: this.#eviction.evictedBytes,
-      deletedObjects: this.#collector?.deletedObjects ?? 0,
+      deletedObjects: this.#direct.reduce((sum, { deletedObjects }) => sum + deletedObjects, this.#collector?.deletedObjects ?? 0),
       uploadFault: this.#uploader.fault,
     };
   }
@@ -100,8 +113,14 @@ export class JournalTiering implements Tiering {
       .map(({ name, bytes, checksum }) => ({ name, bytes, checksum }));
   }
 
-  collect(isDryRun: boolean): Promise<Collected> {
-    return this.#collector?.collect(isDryRun, true) ?? Promise.reject(new ObjectError('not-configured', 'storage.remote.url is not set'));
+  async collect(isDryRun: boolean): Promise<Collected> {
+    if (this.#collector === null) throw new ObjectError('not-configured', 'storage.remote.url is not set');
+    let sum = await this.#collector.collect(isDryRun, true);
+    for (const direct of this.#direct) {
+      const { expired, bytes, waiting } = await direct.sweep(isDryRun);
+      sum = { ...sum, expired: sum.expired + expired, bytes: sum.bytes + bytes, waiting: sum.waiting + waiting };
+    }
+    return sum;
   }
 
   /** The partitions that are tiered, or have records in the store. */

@@ -29,6 +29,6 @@ export function newObjectName(folder: string, nowMs: number, random: Random): st
   return `${folder}${String(Math.floor(nowMs)).padStart(TIME_DIGITS, '0')}-${randomToken(random)}`;
 }
 
-function randomToken(random: Random): string {
+export function randomToken(random: Random): string {
   return [random.nextU32(), random.nextU32()].map((word) => word.toString(16).padStart(8, '0')).join('');
 }

@@ -9,6 +9,8 @@ export interface TieringLimits {
   readonly objectBytes: number;
   /** It also uploads when a record has waited this long. */
   readonly uploadIntervalMs: number;
+  /** A lane collects the batches of direct streams for this long before it uploads them. */
+  readonly directIntervalMs: number;
   /** An object that has left the manifest is deleted after this time. */
   readonly deleteGraceMs: number;
   /** An object that never got into the manifest is deleted at this age. */
@@ -42,7 +44,7 @@ export interface TieringStatus {
 }
 
 export interface Collected {
-  /** Objects whose records have expired, and objects that no manifest ever named. */
+  /** Objects whose records have expired or were gathered from direct objects, and objects that no manifest ever named. */
   readonly expired: number;
   readonly orphans: number;
   readonly bytes: number;
@@ -65,6 +67,7 @@ export interface Tiering {
 export const TIERING_LIMITS_DEFAULT: TieringLimits = {
   objectBytes: 32 * 2 ** 20,
   uploadIntervalMs: 15 * 60_000,
+  directIntervalMs: 200,
   deleteGraceMs: 60 * 60_000,
   orphanGraceMs: 24 * 60 * 60_000,
   evictBelowBytes: 1024 * 2 ** 20,

@@ -201,7 +201,10 @@ function settingOptions(isNew: boolean): Option[] {
     new Option('--retention-records <count>', `maximum number of records per partition; 0: no limit${usual('0')}`).argParser(wholeNumber),
     new Option('--tombstone-time <duration>', `how long a compacted stream keeps tombstones${usual('1d')}`),
     new Option('--qos0 <boolean>', `store QoS 0 publishes too${usual('true')}`).choices(['true', 'false']),
-    new Option('--tier <mode>', `upload records to the remote store after their commit${usual('off')}`).choices(['off', 'behind']),
+    new Option(
+      '--tier <mode>',
+      `upload records to the remote store: behind is after their commit, direct is before it${usual('off')}`,
+    ).choices(['off', 'behind', 'direct']),
     new Option('--local-retention-time <duration>', `with a tier, age at which records leave the local disk; 0: no limit${usual('1d')}`),
     new Option('--local-retention-bytes <size>', `with a tier, local size per partition; 0: no limit${usual('1GiB')}`),
   ];

@@ -21,7 +21,7 @@ const MODE = 'robustmq.tier';
 const LOCAL_TIME_MAX = 36_500 * 86_400_000;
 const LOCAL_BYTES_MAX = 2 ** 50;
 
-export type TierMode = 'off' | 'behind';
+export type TierMode = 'off' | 'behind' | 'direct';
 
 /** A limit of 0 means no limit. While the mode is `off`, the limits are those that an operator's tier would get. */
 export interface StreamTier {
@@ -36,7 +36,7 @@ type Configured = Pick<StreamWish, 'topicConfigs'>;
 type Stream = Pick<StreamWish, 'settings' | 'topicConfigs'>;
 
 export function tierOf(stream: Stream): StreamTier {
-  const mode = wasEverTiered(stream) && asksForUploads(stream) ? 'behind' : 'off';
+  const mode = wasEverTiered(stream) && asksForUploads(stream) ? lastModeOf(stream) : 'off';
   const limitOf = (name: string, usual: number, retention: number, limitMax: number): number => {
     const text = configOf(stream, name);
     if (text === undefined) return mode === 'off' ? usual : retention;
@@ -77,11 +77,15 @@ export function withTier<S extends Stream>(stream: S, change: TierChange): S {
 /** Completes configs that replace those of `before`: a stream that was tiered keeps its mode, and one that begins gets `behind`. */
 export function withModeOf(before: Configured, configs: readonly TopicConfig[]): readonly TopicConfig[] {
   if (!wasEverTiered(before) && !asksForUploads({ topicConfigs: configs })) return configs;
-  return [...configs.filter(({ name }) => name !== MODE), { name: MODE, value: 'behind' }];
+  return [...configs.filter(({ name }) => name !== MODE), { name: MODE, value: lastModeOf(before) }];
 }
 
 function asksForUploads(stream: Configured): boolean {
   return configOf(stream, ENABLE) === 'true' && configOf(stream, COPY_DISABLE) !== 'true';
+}
+
+function lastModeOf(stream: Configured): TierMode {
+  return configOf(stream, MODE) === 'direct' ? 'direct' : 'behind';
 }
 
 function configOf({ topicConfigs }: Configured, name: string): string | undefined {

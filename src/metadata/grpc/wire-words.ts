@@ -119,6 +119,7 @@ export const STREAM_FLUSH: Words<StreamWish['settings']['flush'], streams.Stream
 export const STREAM_TIER: Words<TierMode, streams.StreamTier> = words('the tier of a stream', {
   off: streams.StreamTier.OFF,
   behind: streams.StreamTier.BEHIND,
+  direct: streams.StreamTier.DIRECT,
 });
 
 export const STREAM_ORIGIN: Words<StreamWish['origin'], streams.StreamOrigin> = words('the origin of a stream', {

@@ -108,6 +108,7 @@ export function journalLimits({ journal, storage: { remote } }: Settings): Journ
     tiering: {
       objectBytes: remote.object_bytes,
       uploadIntervalMs: remote.upload_interval,
+      directIntervalMs: remote.direct_interval,
       deleteGraceMs: remote.delete_grace,
       orphanGraceMs: remote.orphan_grace,
       evictBelowBytes: remote.evict_below,

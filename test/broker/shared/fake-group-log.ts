@@ -91,6 +91,10 @@ export class FakeGroupLog implements GroupLog {
     return this;
   }
 
+  get directUploads(): never {
+    throw new Error('queues upload nothing');
+  }
+
   holderOf(): GroupLog {
     return this;
   }

@@ -14,6 +14,7 @@ const TIERED: PartitionSettings = { ...SETTINGS, tier: { mode: 'behind', localTi
 const LIMITS: TieringLimits = {
   objectBytes: 600_000,
   uploadIntervalMs: 2000,
+  directIntervalMs: 200,
   deleteGraceMs: 5000,
   orphanGraceMs: 8000,
   evictBelowBytes: 0,

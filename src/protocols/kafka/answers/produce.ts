@@ -1,4 +1,5 @@
 import { assert } from '../../../base/assert.js';
+import { isDirect } from '../../../broker/direct/ports.js';
 import { countRecords } from '../../../broker/flow/batch-rates.js';
 import { APPENDED } from '../../../broker/publish/appended.js';
 import { BatchWindow } from '../../../broker/publish/batch-window.js';
@@ -51,7 +52,8 @@ const NO_ERRORS: Answer['recordErrors'] = [];
 
 export function produceRoute(kafka: KafkaContext): Route {
   const window = new BatchWindow(kafka.broker);
-  return route(PRODUCE, (request, exchange) => new Produce(request, exchange, window).begin());
+  const directWindow = new BatchWindow(kafka.broker);
+  return route(PRODUCE, (request, exchange) => new Produce(request, exchange, window, directWindow).begin());
 }
 
 /*
@@ -69,6 +71,8 @@ class Produce {
   readonly #connection: KafkaConnection;
   /** Shared by the Produce requests of the shard. */
   readonly #window: BatchWindow;
+  /** Batches for direct streams count here instead, so that a slow remote store holds up no other producer. */
+  readonly #directWindow: BatchWindow;
   readonly #responses: { name: string; topicId: string; partitionResponses: Answer[] }[];
   /** The next batch. */
   #topicAt = 0;
@@ -86,7 +90,7 @@ class Produce {
   #copy: Uint8Array | null = null;
   #copiedFrom = 0;
 
-  constructor(request: Request, exchange: Exchange<Response>, window: BatchWindow) {
+  constructor(request: Request, exchange: Exchange<Response>, window: BatchWindow, directWindow: BatchWindow) {
     assert(exchange.client instanceof KafkaConnection, 'Produce is served on the shard of its connection');
     this.#acks = request.acks;
     this.#transactionalId = request.transactionalId;
@@ -96,6 +100,7 @@ class Produce {
     this.#exchange = exchange;
     this.#connection = exchange.client;
     this.#window = window;
+    this.#directWindow = directWindow;
   }
 
   begin(): void {
@@ -106,7 +111,7 @@ class Produce {
 
   #run(): void {
     const topicData = this.#topicData;
-    const { broker } = this.#exchange.kafka;
+    const { broker, topics } = this.#exchange.kafka;
     const window = this.#window;
     let isFirst = true;
     for (; this.#topicAt < topicData.length; this.#topicAt += 1, this.#partitionAt = 0) {
@@ -119,6 +124,10 @@ class Produce {
         }
         if (!isFirst && (window.isFull || isTurnSpent(broker))) {
           window.wait(this.#suspend());
+          return;
+        }
+        if (this.#directWindow.isFull && isDirect(topics.find(this.#exchange.client.tenantName, name))) {
+          this.#directWindow.wait(this.#suspend());
           return;
         }
         isFirst = false;
@@ -248,7 +257,7 @@ class Produce {
       return;
     }
     const { kafka, client, version } = this.#exchange;
-    const window = this.#window;
+    const window = isDirect(target) ? this.#directWindow : this.#window;
     const { bytes, recordCount, maxTimestampMs, mayRetain } = checked;
     const { length } = bytes;
     const topics = topic.records;
@@ -259,7 +268,7 @@ class Produce {
     const onStored = (stored: StoredBatch): void => {
       window.leave(length);
       this.#storingBytes -= length;
-      if (this.#onStored !== null) window.wait(this.#onStored);
+      if (this.#onStored !== null) this.#window.wait(this.#onStored);
       this.#onStored = null;
       answer.baseOffset = stored.baseOffset;
       answer.logStartOffset = stored.logStart ?? NONE;

@@ -63,6 +63,8 @@ export const StreamTier = {
   OFF: 1,
   /** BEHIND - Records are uploaded after their commit. */
   BEHIND: 2,
+  /** DIRECT - Records are uploaded before their commit. */
+  DIRECT: 3,
 } as const;
 
 export type StreamTier = typeof StreamTier[keyof typeof StreamTier];
@@ -71,6 +73,7 @@ export namespace StreamTier {
   export type UNSPECIFIED = typeof StreamTier.UNSPECIFIED;
   export type OFF = typeof StreamTier.OFF;
   export type BEHIND = typeof StreamTier.BEHIND;
+  export type DIRECT = typeof StreamTier.DIRECT;
 }
 
 export const StreamOrigin = {

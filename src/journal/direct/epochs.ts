@@ -1,0 +1,72 @@
+import type { Random } from '../../base/random.js';
+import type { Group } from '../log/group.js';
+import { integersOf, rowOf } from '../remote/manifest.js';
+import { randomToken } from '../tiering/object-names.js';
+
+/*
+  The objects of a lane lie in a folder with a random name, and have an epoch in theirs. The first log group of the lane has the rows.
+
+    direct/GROUP-TOKEN/EPOCH-RANDOM
+
+    direct-own    'folder' -> the folder, UTF-8
+                  'epochs' -> the epoch of new objects | the floor: no reader needs an object of an earlier epoch
+*/
+export const DIRECT_OWN_TABLE = 'direct-own';
+const FOLDER_ROW = 'folder';
+const EPOCHS_ROW = 'epochs';
+const EPOCH_DIGITS = 10;
+
+/** The folder and the epochs of one lane. Neither number ever falls, and the floor is never above the epoch. */
+export class Epochs {
+  readonly #group: Group;
+
+  constructor(group: Group) {
+    this.#group = group;
+  }
+
+  /** Null if the lane has never had a direct stream. */
+  get folder(): string | null {
+    const row = this.#group.table(DIRECT_OWN_TABLE).get(FOLDER_ROW);
+    return row === undefined ? null : Buffer.from(row).toString();
+  }
+
+  get current(): number {
+    return this.#read()[0];
+  }
+
+  get floor(): number {
+    return this.#read()[1];
+  }
+
+  /** Whether both numbers are committed. A deposed leader cannot commit them, so its floor never counts. */
+  get isSaved(): boolean {
+    return this.#group.isSaved(DIRECT_OWN_TABLE, EPOCHS_ROW);
+  }
+
+  write(current: number, floor: number): void {
+    this.#group.table(DIRECT_OWN_TABLE).put(EPOCHS_ROW, rowOf(current, floor));
+  }
+
+  /** The first call chooses the folder. */
+  claimFolder(random: Random): string {
+    const folder = this.folder ?? `direct/${this.#group.id}-${randomToken(random)}/`;
+    if (this.folder === null) this.#group.table(DIRECT_OWN_TABLE).put(FOLDER_ROW, Buffer.from(folder));
+    return folder;
+  }
+
+  /** A name that is never used again, not even for a second try with the same batches. */
+  newName(epoch: number, random: Random): string {
+    return `${this.claimFolder(random)}${String(epoch).padStart(EPOCH_DIGITS, '0')}-${randomToken(random)}`;
+  }
+
+  #read(): readonly number[] {
+    const row = this.#group.table(DIRECT_OWN_TABLE).get(EPOCHS_ROW);
+    return row === undefined ? [0, 0] : integersOf(row);
+  }
+}
+
+/** Null if somebody else has named the object. */
+export function epochOfName(name: string): number | null {
+  const digits = /\/(\d+)-[0-9a-f]{16}$/.exec(name)?.[1];
+  return digits === undefined ? null : Number(digits);
+}
