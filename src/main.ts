@@ -9,6 +9,8 @@ void runCommand({
   scriptPath: process.argv[1],
   startNode: startByRoles,
   checkWorld: async (settings, running) => (await import('./runtime/main/settings-check.js')).faultsOfWorld(settings, running), // `check` alone needs it.
+  restoreFromStore: async (settings, request) =>
+    (await import('./runtime/restore/restore-from-store.js')).restoreFromStore(settings, request),
 }).then((exitCode) => {
   process.exitCode = exitCode;
 });

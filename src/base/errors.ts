@@ -238,6 +238,12 @@ export const ERROR_TABLE = {
     cause: 'A bug crashed the thread that talks to the remote store. It is restarted within 2 s, and uploads and reads are tried again.',
     cure: 'Please report this as a bug, with the preceding log lines',
   },
+  'RMQ-1042': {
+    title: 'cannot restore',
+    cause:
+      'The data directory is not empty, or the remote store fails or lacks a checkpoint or an object. A restore can safely be repeated.',
+    cure: 'Correct what the message names, and run the restore again',
+  },
 } as const;
 
 export type ErrorCode = keyof typeof ERROR_TABLE;

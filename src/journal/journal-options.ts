@@ -4,6 +4,7 @@ import type { Logger } from '../base/logger.js';
 import type { Random } from '../base/random.js';
 import type { RemoteStorage } from '../storage/objects/ports.js';
 import type { SegmentStore } from '../storage/ports.js';
+import type { FindCheckpointTarget } from './checkpoints/ports.js';
 import type { LaneLimits } from './log/lane.js';
 import type { JournalShape } from './placement.js';
 import type { GroupId, StreamId } from './ports.js';
@@ -28,6 +29,8 @@ export interface ShardJournalOptions extends Pick<JournalLimits, 'intervalFlushM
   readonly shardCount: number;
   /** Where tiered records go. Without it nothing is uploaded, and readers of evicted records wait. */
   readonly remote?: RemoteStorage | undefined;
+  /** Without it no checkpoints are written to the remote store. */
+  readonly checkpointTarget?: FindCheckpointTarget | undefined;
   /** Names objects. */
   readonly random?: Random;
   /** Whether a stream was deleted; its id is never reused. By default no stream is. */

@@ -112,6 +112,8 @@ export class ShardJournal implements Journal {
         ...{ journal: this, clock, log, loop: options.loop ?? SYSTEM_LOOP, random: options.random ?? new SystemRandom() },
         lanes: this.#lanes.filter(({ groups }) => groups.some(({ id }) => !isMemoryGroup(id))),
         limits: () => this.#options.tiering ?? TIERING_LIMITS_DEFAULT,
+        groupCount: shape.groups,
+        checkpointTarget: options.checkpointTarget,
         isClosed: () => this.#isClosed || this.state === 'failed',
       },
       options.remote ?? null,

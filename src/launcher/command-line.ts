@@ -1,11 +1,12 @@
-import { Command, CommanderError, Option } from 'commander';
+import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import type { RestoreRequest } from '../admin/restore-report.js';
 import { hideEmptyDefaults, pointToHelp } from './help.js';
 
 /*
   robust-server <verb> [config.toml] [--set section.key=value]...
 */
 
-export type Verb = 'start' | 'stop' | 'restart' | 'status' | 'reload' | 'check' | 'settings' | 'demo-cluster';
+export type Verb = 'start' | 'stop' | 'restart' | 'status' | 'reload' | 'check' | 'restore' | 'settings' | 'demo-cluster';
 
 export interface CommandLine {
   readonly verb: Verb;
@@ -14,10 +15,12 @@ export interface CommandLine {
   readonly assignments: readonly string[];
   /** `start` only: stay in this process. */
   readonly isForeground: boolean;
-  /** `status`, `check` and `settings` only. */
+  /** `status`, `check`, `restore` and `settings` only. */
   readonly output: 'table' | 'json';
   /** `settings` only: what names or meanings contain; none: all. */
   readonly words?: readonly string[];
+  /** `restore` only. */
+  readonly restore?: RestoreRequest;
   /** `demo-cluster` only. */
   readonly demo?: { readonly folder: string; readonly takesAnyPorts: boolean };
 }
@@ -35,6 +38,9 @@ interface VerbOptions {
   readonly set?: readonly string[];
   readonly foreground?: boolean;
   readonly output?: 'table' | 'json';
+  readonly dryRun?: boolean;
+  readonly before?: number;
+  readonly skipMissing?: boolean;
 }
 
 interface VerbPage {
@@ -79,6 +85,16 @@ const PAGES: readonly VerbPage[] = [
       'Also checks the files and ports that the settings refer to. Nothing is started or changed. Exits with 1 if something is wrong',
     examples: ['check config/server.toml', 'check config/server.toml -o json', 'check --set mqtt.tcp.port=1884'],
   },
+  {
+    verb: 'restore',
+    summary: 'Build a new cluster in an empty data directory from the checkpoints in the remote store',
+    details: 'The new cluster takes the store over, so the old one can no longer write to it. The report says what may be missing',
+    examples: [
+      'restore --from-store config/server.toml --dry-run',
+      'restore --from-store config/server.toml',
+      'restore --from-store config/server.toml --before 2026-05-01T12:00:00Z',
+    ],
+  },
 ];
 
 /** @param args without the interpreter and the script. */
@@ -109,7 +125,8 @@ export function parseCommandLine(args: readonly string[], version: string): Comm
       .addOption(new Option('--set <section.key=value>', 'override a setting; may be repeated').argParser(appendTo))
       .addHelpText('after', examplesText(examples));
     if (verb === 'start') command.option('-f, --foreground', 'stay in the foreground and log to standard output', false);
-    if (verb === 'status' || verb === 'check') command.addOption(outputOption());
+    if (verb === 'restore') addRestoreOptions(command);
+    if (verb === 'status' || verb === 'check' || verb === 'restore') command.addOption(outputOption());
     command.action((config: string | undefined, options: VerbOptions) => {
       result = {
         verb,
@@ -117,6 +134,7 @@ export function parseCommandLine(args: readonly string[], version: string): Comm
         assignments: options.set ?? [],
         isForeground: options.foreground ?? false,
         output: options.output ?? 'table',
+        ...(verb === 'restore' ? { restore: restoreRequestOf(options) } : {}),
       };
     });
   }
@@ -155,6 +173,26 @@ export function parseCommandLine(args: readonly string[], version: string): Comm
 
 export function isCommandLine(parsed: CommandLine | CommandLineEnd): parsed is CommandLine {
   return 'verb' in parsed;
+}
+
+function addRestoreOptions(command: Command): void {
+  command
+    .requiredOption('--from-store', 'restore from the store that storage.remote.url names')
+    .option('--dry-run', 'only report what would come back')
+    .option('--before <time>', 'ignore checkpoints that were written after this time (2026-05-01T12:00:00Z, or now)', timeOf)
+    .option('--skip-missing', 'give up the records of missing objects and unreadable checkpoints');
+}
+
+function restoreRequestOf({ dryRun = false, before, skipMissing = false }: VerbOptions): RestoreRequest {
+  return { isDryRun: dryRun, beforeMs: before ?? null, skipsMissing: skipMissing };
+}
+
+/** `now` has no limit, so that it does not depend on the clock of the lost nodes. */
+function timeOf(text: string): number {
+  if (text === 'now') return Number.POSITIVE_INFINITY;
+  const timeMs = /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number.NaN;
+  if (Number.isNaN(timeMs)) throw new InvalidArgumentError('Expected a time with its zone, such as 2026-05-01T12:00:00Z, or now.');
+  return timeMs;
 }
 
 function outputOption(): Option {

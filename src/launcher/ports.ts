@@ -1,3 +1,4 @@
+import type { RestoreReport, RestoreRequest } from '../admin/restore-report.js';
 import type { BrokerError } from '../base/errors.js';
 import type { Logger } from '../base/logger.js';
 import type { SettingsThread } from '../settings/live-settings.js';
@@ -60,6 +61,9 @@ export interface RunningNode {
 }
 
 export type StartNode = (settings: Settings, log: Logger) => Promise<RunningNode>;
+
+/** Fills an empty data directory from the remote store. `runtime/restore/restore-from-store.ts` does it. It rejects with a BrokerError. */
+export type RestoreFromStore = (settings: Settings, request: RestoreRequest) => Promise<RestoreReport>;
 
 /** What `robust-ctl journal verify` and `repair` do with the files of a stopped broker. `runtime/data-directory/journal-check.ts` does it. */
 export interface CheckJournal {

@@ -9,7 +9,7 @@ import { askControl } from './control-client.js';
 import type { ControlRequest } from './control-wire.js';
 import { errorText } from './error-text.js';
 import { otherSettings } from './other-settings.js';
-import type { CheckWorld, StartNode } from './ports.js';
+import type { CheckWorld, RestoreFromStore, StartNode } from './ports.js';
 import { ServerProcess } from './serve.js';
 import { changeText, RELOAD_REPORT, STATUS_REPORT, statusTable } from './status-page.js';
 
@@ -21,6 +21,7 @@ export interface Run {
   readonly scriptPath: string;
   readonly startNode: StartNode;
   readonly checkWorld: CheckWorld;
+  readonly restoreFromStore: RestoreFromStore;
 }
 
 /** Does what the arguments say. Errors are written to standard error, and told to a starter that waits. @returns the exit code. */
@@ -63,6 +64,9 @@ async function runVerb(run: Run): Promise<number> {
       return reload(input);
     case 'check':
       return checkSettings(input, parsed.output, run.checkWorld);
+    case 'restore':
+      assert(parsed.restore !== undefined, 'the verb has its options');
+      return (await import('./restore.js')).runRestore(input, parsed.restore, parsed.output, run.restoreFromStore);
     case 'settings':
       return (await import('./settings-list.js')).listSettings(parsed.words ?? [], parsed.output);
     case 'demo-cluster':

@@ -23,6 +23,7 @@ export interface RemoteSettings {
   readonly delete_grace: number;
   readonly orphan_grace: number;
   readonly evict_below: number;
+  readonly checkpoint_interval: number;
 }
 
 export interface StorageSettings {
@@ -56,6 +57,7 @@ const REMOTE_SCHEMA = z.strictObject({
   delete_grace: duration(60 * MINUTE, SECOND, 365 * DAY, 'Time that an object is kept after all its records have expired'),
   orphan_grace: duration(DAY, SECOND, 365 * DAY, 'Age at which an object that no manifest names is deleted'),
   evict_below: size(GIB, 0, 2 ** 50, 'Free disk space below which uploaded records are evicted, whatever their local retention is'),
+  checkpoint_interval: duration(MINUTE, 0, DAY, 'Time between the checkpoints in the store from which a cluster can be restored; 0: none'),
 });
 
 export const STORAGE_SCHEMA: z.ZodType<StorageSettings, Partial<Record<keyof StorageSettings, unknown>>> = z.strictObject({

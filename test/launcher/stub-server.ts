@@ -41,4 +41,5 @@ process.exitCode = await runCommand({
   scriptPath: process.argv[1],
   startNode: startStub,
   checkWorld: faultsOfWorld,
+  restoreFromStore: () => Promise.reject(new Error('the stub restores nothing')),
 });

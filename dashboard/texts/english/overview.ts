@@ -115,6 +115,7 @@ export const OVERVIEW = {
       'store-not-configured': 'Remote store is not configured',
       'object-unreadable': 'An object is missing or damaged',
       'upload-lagging': 'Uploads are behind',
+      'checkpoint-failing': 'Checkpoints are not written',
       'lane-no-leader': 'A lane has no leader',
       'lane-under-replicated': 'A lane has too few copies',
       'node-unreachable': 'A node is unreachable',

@@ -82,6 +82,11 @@ export interface RemoteStatus extends TierSizes, Silence {
   readonly expiredObjects: number;
   /** Why the last uploads failed. */
   readonly uploadFaults: readonly string[];
+  /**
+   * The checkpoints in the store have the state of `ageMs` ago. That is null until a node or a new leader has checked them for the first
+   * time. `fault` says why the last attempt failed. The field is absent if checkpoints are turned off.
+   */
+  readonly checkpoint?: { readonly ageMs: number | null; readonly fault: string | null } | undefined;
 }
 
 const sizes = { localBytes: z.number(), remoteBytes: z.number(), lagBytes: z.number(), lagMs: z.number() };
@@ -113,6 +118,7 @@ export const STORAGE_STATUS: Question<StreamScope, RemoteStatus> = {
     objects: z.int(),
     expiredObjects: z.int(),
     uploadFaults: z.array(z.string()),
+    checkpoint: z.looseObject({ ageMs: z.number().nullable(), fault: z.string().nullable() }).optional(),
     ...silenceFields,
   }),
   http: { method: 'GET', path: '/storage/status' },

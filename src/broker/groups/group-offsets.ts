@@ -8,7 +8,7 @@ import type { GroupLog, StateTable } from '../../journal/ports.js';
 
   Groups are spread over those of the journal for good, and so over shards, like the partitions of a stream 0, which there is not.
 */
-const OFFSET_TABLE = 'group-offset';
+export const OFFSET_TABLE = 'group-offset';
 const SEPARATOR = '\0';
 /** Rows have it in their keys. */
 const GROUP_ID_BYTES_MAX = 400;
@@ -110,6 +110,19 @@ export class GroupOffsets {
     this.#index = index;
     return index;
   }
+}
+
+/** Rewrites a row for a restored cluster. @param move gives the new topic id and offset, or null if the row is dropped. */
+export function movedOffsetRow(
+  key: string,
+  stored: Uint8Array,
+  nowMs: number,
+  move: (topicId: string, partition: number, offset: number) => readonly [topicId: string, offset: number] | null,
+): { readonly key: string; readonly value: Uint8Array } | null {
+  const [group, topicId, partition] = partsOf(key);
+  const [offset, leaderEpoch, metadata] = unpack(stored) as Row;
+  const moved = move(topicId, partition, offset);
+  return moved && { key: keyOf(group, moved[0], partition), value: pack([moved[1], leaderEpoch, metadata, nowMs] satisfies Row) };
 }
 
 function addTo(index: OffsetIndex, group: string, topicId: string, partition: number): void {

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import type { Loan } from '../../journal/ports.js';
 import type { Connection } from '../clients/connection.js';
 import type { ShardContext } from '../context.js';
@@ -11,7 +10,7 @@ import type { StreamDefinition } from './definition.js';
 import { topicsOfName } from './held-topics.js';
 import type { Partitions, StreamRegistry, Streams, StreamTopic, TopicAllowance, TopicChanges, TopicFault } from './ports.js';
 import type { StreamResolver } from './stream-resolver.js';
-import { streamIdOf, topicIdOf } from './topic-id.js';
+import { clusterHashOf, streamIdOf, topicIdOf } from './topic-id.js';
 
 /** Data derived from the streams of one tenant, computed at first use. */
 interface TenantIndex {
@@ -120,7 +119,7 @@ export class ShardStreams implements Streams {
   #topicOf(stream: StreamDefinition): StreamTopic {
     const known = this.#topics.get(stream);
     if (known !== undefined) return known;
-    this.#clusterHash ||= createHash('sha256').update(this.#registry.clusterId()).digest('hex');
+    this.#clusterHash ||= clusterHashOf(this.#registry.clusterId());
     const topic = new DefinedTopic(stream, topicIdOf(this.#clusterHash, stream.id));
     this.#topics.set(stream, topic);
     return topic;

@@ -83,6 +83,8 @@ export class Group implements GroupLog, RecordsOwner {
   durableCommit: CommitNumber = 0;
   /** The commit of the last entry that went to the store. */
   sentCommit: CommitNumber = 0;
+  /** How often the group has dropped its uncommitted changes. */
+  reopenings = 0;
   readonly #host: GroupHost;
   readonly #partitions = new Map<PartitionKey, Partition>();
   /** Offsets that a partition may have had in a segment that was set aside. */
@@ -269,6 +271,7 @@ export class Group implements GroupLog, RecordsOwner {
 
   /** Drops all records and rows that are not durable, and rebuilds what follows from the rows. No entry may be under way. */
   reopen(): void {
+    this.reopenings += 1;
     this.records.hasLost = false;
     this.records.discardPending();
     this.indexes.discardPending();

@@ -25,6 +25,8 @@ type Tally = { -readonly [Name in keyof Collected]: number };
 /** Deletes the objects whose records have expired, and those that never got into a manifest. */
 export class Collector {
   deletedObjects = 0;
+  /** Whether the newest checkpoint in the store no longer needs an expired object. */
+  isReleased: (group: Group, name: string) => boolean = () => true;
   readonly #tools: TieringTools;
   readonly #remote: RemoteStorage;
   readonly #uploading: ReadonlySet<string>;
@@ -112,7 +114,8 @@ export class Collector {
     const table = group.table(MANIFEST_TABLE.expired);
     const rows = Array.from(table.entries(), ([name, row]) => [name, ...integersOf(row)] as [string, number, number]);
     for (const [name, sinceMs, bytes] of rows) {
-      if (clock.nowMs() - sinceMs < limits().deleteGraceMs || !(isDryRun || (await this.#isCommitted(group, name)))) {
+      const isNeeded = clock.nowMs() - sinceMs < limits().deleteGraceMs || (sinceMs > 0 && !this.isReleased(group, name));
+      if (isNeeded || !(isDryRun || (await this.#isCommitted(group, name)))) {
         tally.waiting += 1;
         continue;
       }

@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.js';
 import { ObjectError, type RemoteStorage, type StoredObject } from '../../storage/objects/ports.js';
 import type { SegmentId } from '../../storage/ports.js';
+import { GroupCheckpoints } from '../checkpoints/group-checkpoints.js';
 import { DirectLane } from '../direct/direct-lane.js';
 import type { DirectUploads } from '../direct/ports.js';
 import type { Group } from '../log/group.js';
@@ -26,6 +27,7 @@ export class JournalTiering implements Tiering {
   /** Null on a node without a store. */
   readonly #collector: Collector | null;
   readonly #direct: readonly DirectLane[];
+  readonly #checkpoints: GroupCheckpoints | null;
   #roundMs = Number.NEGATIVE_INFINITY;
 
   constructor(tools: TieringTools, remote: RemoteStorage | null) {
@@ -33,8 +35,10 @@ export class JournalTiering implements Tiering {
     this.#groups = tools.lanes.flatMap(({ groups }) => groups);
     this.#uploader = new Uploader(tools, remote);
     this.#eviction = new Eviction(tools, () => remote?.settleMs ?? 0);
+    this.#checkpoints = remote && new GroupCheckpoints(tools, remote);
     this.#collector = remote && new Collector(tools, remote, this.#uploader.names);
     this.#direct = tools.lanes.map((lane) => new DirectLane(tools, remote, lane));
+    if (this.#collector !== null) this.#collector.isReleased = (group, name) => this.#checkpoints?.releases(group, name) ?? true;
   }
 
   /** Whether some group has records in the store. */
@@ -60,6 +64,7 @@ export class JournalTiering implements Tiering {
     this.#uploader.isPressed = missingBytes > 0;
     this.#uploader.round(tiered);
     this.#eviction.round(tiered, missingBytes);
+    this.#checkpoints?.round();
     this.#collector.round();
     for (const direct of this.#direct) direct.round((partition, end) => this.#eviction.evictBelow(partition, end));
   }
@@ -93,6 +98,7 @@ export class JournalTiering implements Tiering {
       evictedBytes: this.#eviction.evictedBytes,
       deletedObjects: this.#direct.reduce((sum, { deletedObjects }) => sum + deletedObjects, this.#collector?.deletedObjects ?? 0),
       uploadFault: this.#uploader.fault,
+      checkpoint: this.#checkpoints?.status,
     };
   }
 

@@ -1,4 +1,5 @@
 import type { StoredObject } from '../../storage/objects/ports.js';
+import type { CheckpointStatus } from '../checkpoints/ports.js';
 import type { StreamId } from '../ports.js';
 
 /* What the runtime and operators see of tiering, for the log groups that one journal leads. See README.md. */
@@ -17,6 +18,8 @@ export interface TieringLimits {
   readonly orphanGraceMs: number;
   /** With less free disk space, verified records are evicted whatever their stream's local retention says. */
   readonly evictBelowBytes: number;
+  /** A log group that has changed writes a checkpoint this often. Without it, or with 0, none is written. */
+  readonly checkpointIntervalMs?: number;
 }
 
 /** A stream that is tiered, or has records in the store. */
@@ -41,6 +44,8 @@ export interface TieringStatus {
   readonly deletedObjects: number;
   /** Why the last upload failed; null if it did not. */
   readonly uploadFault: string | null;
+  /** Undefined if this journal writes no checkpoints. */
+  readonly checkpoint?: CheckpointStatus | undefined;
 }
 
 export interface Collected {
@@ -71,4 +76,5 @@ export const TIERING_LIMITS_DEFAULT: TieringLimits = {
   deleteGraceMs: 60 * 60_000,
   orphanGraceMs: 24 * 60 * 60_000,
   evictBelowBytes: 1024 * 2 ** 20,
+  checkpointIntervalMs: 60_000,
 };

@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
+import type { FindCheckpointTarget } from '../checkpoints/ports.js';
 import type { Lane } from '../log/lane.js';
 import type { PackTools } from './pack-object.js';
 import type { TieringLimits } from './ports.js';
@@ -13,4 +14,7 @@ export interface TieringTools extends PackTools {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  /** The log groups of the whole cluster. */
+  readonly groupCount: number;
+  readonly checkpointTarget: FindCheckpointTarget | undefined;
 }

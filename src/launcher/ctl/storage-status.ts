@@ -13,9 +13,17 @@ export function storageStatusText(status: RemoteStatus): string {
     ['Local', bytesText(status.localBytes)],
     ['Remote', bytesText(status.remoteBytes)],
     ['Upload lag', status.lagBytes === 0 ? 'none' : `${bytesText(status.lagBytes)}, the oldest record for ${durationText(status.lagMs)}`],
+    ['Checkpoint', checkpointText(status)],
   ]);
-  const problems = problemsOf(status).map((problem) => `problem: ${printable(problem)}\n`);
+  const checkpointFaults = status.checkpoint?.fault ? [`a checkpoint failed: ${status.checkpoint.fault}`] : [];
+  const problems = [...problemsOf(status), ...checkpointFaults].map((problem) => `problem: ${printable(problem)}\n`);
   return sections(summary, nodesText(nodes), streamsText(status), problems.join(''));
+}
+
+function checkpointText({ checkpoint, streamCount }: RemoteStatus): string {
+  if (checkpoint === undefined) return 'off';
+  if (streamCount === 0) return 'not needed';
+  return checkpoint.ageMs === null ? 'none since the last start or change of leader' : `${durationText(checkpoint.ageMs)} old`;
 }
 
 export function problemsOf({ nodes, uploadFaults }: RemoteStatus): string[] {

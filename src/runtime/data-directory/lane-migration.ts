@@ -94,8 +94,8 @@ async function copyRows(journal: ShardJournal, { shape, log, commitBytes = COMMI
   return rows;
 }
 
-/** @throws StoreError. */
-async function commit(journal: ShardJournal): Promise<void> {
+/** Resolves when all that was written is durable. @throws StoreError. */
+export async function commit(journal: ShardJournal): Promise<void> {
   while (!journal.isDurable) {
     if (journal.state !== 'writable') throw journal.fault ?? new StoreError('disk-full', 'the disk refused a write');
     await new Promise<void>((resolve) => {

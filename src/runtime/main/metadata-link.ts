@@ -8,7 +8,15 @@ import type { MqttCall } from '../../metadata/grpc/ports.js';
 import type { NodeStatus } from '../../metadata/node-status.js';
 import type { NodeIdentity } from '../../metadata/store/identity.js';
 import type { WitnessedChange } from '../audit/audited-changes.js';
-import type { ClusterQuestion, MetadataHandOver, MetadataNotice, MetadataOrder, MqttWord, ProposeAnswer } from '../metadata/orders.js';
+import type {
+  CatalogueSnapshot,
+  ClusterQuestion,
+  MetadataHandOver,
+  MetadataNotice,
+  MetadataOrder,
+  MqttWord,
+  ProposeAnswer,
+} from '../metadata/orders.js';
 import { type SpawnMetadata, spawnMetadata } from '../metadata/spawn.js';
 import { streamDefaults } from '../operators/stream-catalogue.js';
 import { errorOf, faultOf } from '../threads/fault.js';
@@ -130,6 +138,15 @@ export class MetadataLink {
     return new Promise((resolve, reject) => {
       const ticket = this.#register({ onAnswer: () => {}, onBody: resolve, onFault: reject });
       this.#thread.post({ kind: 'ask', ticket, question });
+    });
+  }
+
+  /** @throws BrokerError RMQ-1029. */
+  snapshot(): Promise<CatalogueSnapshot> {
+    return new Promise((resolve, reject) => {
+      // Both threads run the same build, so the body has the type that belongs to the order.
+      const ticket = this.#register({ onAnswer: () => {}, onBody: (body) => resolve(body as CatalogueSnapshot), onFault: reject });
+      this.#thread.post({ kind: 'snapshot', ticket });
     });
   }
 

@@ -20,6 +20,7 @@ import { OperatorAccounts } from '../operators/operator-accounts.js';
 import { SignInLinks } from '../operators/sign-in-links.js';
 import type { Propose, StreamCatalogue } from '../operators/stream-catalogue.js';
 import { type SpawnShard, spawnShard } from '../shard/spawn.js';
+import { CatalogueCheckpoints } from '../storage/catalogue-checkpoints.js';
 import type { StorageConfig } from '../storage/orders.js';
 import { spawnStorage } from '../storage/spawn.js';
 import { StorageSupervisor } from '../storage/storage-supervisor.js';
@@ -196,7 +197,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
 function startStorage(opened: OpenedParts, supervisor: Supervisor, membership: Membership, clock: Clock): StorageSupervisor | null {
   const { storageConfig, settings, cells, metadata, log } = opened;
   if (storageConfig === null) return null;
-  return new StorageSupervisor({
+  const storage = new StorageSupervisor({
     config: storageConfig,
     dataPath: settings.inForce.data_path,
     cells: cells.memory,
@@ -211,6 +212,9 @@ function startStorage(opened: OpenedParts, supervisor: Supervisor, membership: M
     clock,
     log,
   });
+  const intervalMs = (): number => settings.inForce.storage.remote.checkpoint_interval;
+  storage.checkpoints = new CatalogueCheckpoints({ remote: storage.remote, metadata, intervalMs, clock, random: new SystemRandom(), log });
+  return storage;
 }
 
 /** What the metadata thread and the files of certificates say goes to the other threads. */

@@ -11,6 +11,7 @@ import type { MetadataNode } from '../../metadata/metadata-node.js';
 import { hashOfToken, NodeAccess } from '../../metadata/node-access.js';
 import { keepJoinToken } from '../data-directory/join-token.js';
 import { faultOf } from '../threads/fault.js';
+import { snapshotOf } from './catalogue-snapshot.js';
 import { answerCluster } from './cluster-answers.js';
 import { firstCommands } from './first-commands.js';
 import { addressOf, type GrpcPort, openGrpcPort } from './grpc-port.js';
@@ -95,6 +96,9 @@ export class MetadataHost {
         return;
       case 'ask':
         void this.#answer(order.ticket, order.question);
+        return;
+      case 'snapshot':
+        void snapshotOf(this.#node.catalogue).then((body) => this.#post({ kind: 'answer', ticket: order.ticket, body }));
         return;
       case 'mqtt-word':
         this.#calls.onWord(order.ticket, order.word);

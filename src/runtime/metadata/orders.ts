@@ -57,9 +57,18 @@ export type ClusterQuestion =
   /** `discardsMessages`: what the other nodes have is given up. */
   | { readonly verb: 'cluster-unite'; readonly node: string; readonly discardsMessages: boolean };
 
+/** The catalogue at one revision, without the records of the cluster and its nodes. */
+export interface CatalogueSnapshot {
+  readonly clusterId: string;
+  readonly revision: number;
+  readonly chunks: readonly Uint8Array[];
+}
+
 export type MetadataOrder =
   | { readonly kind: 'propose'; readonly ticket: number; readonly commands: readonly Command[]; readonly deadlineMs: number }
   | { readonly kind: 'ask'; readonly ticket: number; readonly question: ClusterQuestion }
+  /** The `answer` is a CatalogueSnapshot. */
+  | { readonly kind: 'snapshot'; readonly ticket: number }
   /** To `mqtt-call`. */
   | { readonly kind: 'mqtt-word'; readonly ticket: number; readonly word: MqttWord }
   /** Certificates of the gRPC port, for connections that begin from now on. */

@@ -5,7 +5,7 @@ import type { StorageUse } from '../../broker/context.js';
 import { isOfCopies, settingsOfCopies } from '../../broker/publish/copies.js';
 import { RETAINED, type StreamDefinition } from '../../broker/streams/definition.js';
 import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
-import type { JournalLimits, LaneParts } from '../../journal/journal-options.js';
+import type { JournalLimits, LaneParts, ShardJournalOptions } from '../../journal/journal-options.js';
 import { checkEntry } from '../../journal/log/entry.js';
 import type { LaneLimits } from '../../journal/log/lane.js';
 import { partitionOf, streamOf } from '../../journal/partition-key.js';
@@ -18,6 +18,8 @@ import { openMemoryStore } from '../../storage/memory-store.js';
 import type { SegmentStore } from '../../storage/ports.js';
 import { StoreError } from '../../storage/ports.js';
 import type { SpareTime } from '../../storage/wal/spare-time.js';
+import { checkpointTargetOf } from '../storage/checkpoint-folders.js';
+import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import { journalBudgets } from './memory-budgets.js';
 import type { ShardHandOver } from './orders.js';
 import type { ShardPlatform } from './platform.js';
@@ -28,7 +30,7 @@ const MEMORY_SEGMENT_BYTES = 8 * 2 ** 20;
 /** The journal of this shard, opened. @throws BrokerError RMQ-1018. */
 export function openJournal(
   { settings, shard, peers, shape }: ShardHandOver,
-  isDeleted: (stream: StreamId) => boolean,
+  catalogue: ThreadCatalogue,
   platform: ShardPlatform,
   log: Logger,
   spareTime: SpareTime,
@@ -57,7 +59,7 @@ export function openJournal(
       lanes,
       shape,
       shardCount,
-      isDeleted,
+      ...catalogueOptions(catalogue),
       clock: platform.clock,
       loop: platform.loop,
       log,
@@ -71,7 +73,7 @@ export function openJournal(
 /** The journal of a shard of a cluster, where each lane is a shard. @param led null for a front, which has no groups. @throws StoreError. */
 export function openLaneJournal(
   { settings, peers, shape }: ShardHandOver,
-  isDeleted: (stream: StreamId) => boolean,
+  catalogue: ThreadCatalogue,
   platform: ShardPlatform,
   log: Logger,
   led: { readonly lane: number; readonly store: SegmentStore } | null,
@@ -92,11 +94,15 @@ export function openLaneJournal(
     lanes,
     shape,
     shardCount,
-    isDeleted,
+    ...catalogueOptions(catalogue),
     clock: platform.clock,
     loop: platform.loop,
     log,
   });
+}
+
+function catalogueOptions(catalogue: ThreadCatalogue): Pick<ShardJournalOptions, 'isDeleted' | 'checkpointTarget'> {
+  return { isDeleted: (stream) => catalogue.isDeleted(stream), checkpointTarget: () => checkpointTargetOf(catalogue.reader) };
 }
 
 export function journalLimits({ journal, storage: { remote } }: Settings): JournalLimits {
@@ -112,6 +118,7 @@ export function journalLimits({ journal, storage: { remote } }: Settings): Journ
       deleteGraceMs: remote.delete_grace,
       orphanGraceMs: remote.orphan_grace,
       evictBelowBytes: remote.evict_below,
+      checkpointIntervalMs: remote.checkpoint_interval,
     },
   };
 }

@@ -115,11 +115,10 @@ export function buildShard(
   const { clock } = platform;
   const transport = openTransport(handOver, platform, front === undefined);
   const spareTime = new SpareTime();
-  const isDeleted = (stream: number): boolean => catalogue.isDeleted(stream);
   const journal =
     site === null
-      ? openJournal(handOver, isDeleted, platform, log, spareTime)
-      : openLaneJournal(handOver, isDeleted, platform, log, site.lane === null ? null : { lane: site.links.self, store: site.lane.store });
+      ? openJournal(handOver, catalogue, platform, log, spareTime)
+      : openLaneJournal(handOver, catalogue, platform, log, site.lane === null ? null : { lane: site.links.self, store: site.lane.store });
   const resolver = new StreamResolver(journal, catalogue.streams);
   applySettings(journal, catalogue.streams);
   const rings = front === undefined ? openRings(handOver, platform, cells, transport, site === null) : null;

@@ -4,10 +4,12 @@ import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { ShardId } from '../../broker/model.js';
+import type { CheckpointStatus } from '../../journal/checkpoints/ports.js';
 import type { RemoteStorage } from '../../storage/objects/ports.js';
 import type { ProbeResult } from '../../storage/objects/probe.js';
 import { SupervisedThread, type SupervisionRules, type ThreadExit } from '../threads/supervised-thread.js';
 import { ThreadCells } from '../threads/thread-cells.js';
+import type { CatalogueCheckpoints } from './catalogue-checkpoints.js';
 import type { StorageConfig, StorageNotice, StorageOrder } from './orders.js';
 import { RemoteLink } from './remote-link.js';
 import type { SpawnStorage } from './spawn.js';
@@ -27,6 +29,8 @@ const CACHE_FOLDER = 'remote-cache';
 export interface NodeStorage {
   readonly remote: RemoteStorage;
   readonly status: StorageStatus;
+  /** The checkpoints of the catalogue. */
+  readonly checkpoints?: { readonly status: CheckpointStatus | undefined } | null;
   /** Tests what the store really does. It rejects with an ObjectError if the engine cannot be opened or the thread is replaced. */
   probe(): Promise<readonly ProbeResult[]>;
 }
@@ -50,6 +54,8 @@ export interface StorageSupervisorOptions {
 export class StorageSupervisor implements NodeStorage {
   readonly remote: RemoteLink = new RemoteLink();
   status: StorageStatus;
+  /** Set once, after the start. */
+  checkpoints: CatalogueCheckpoints | null = null;
   readonly #options: StorageSupervisorOptions;
   readonly #shards: readonly ShardId[];
   readonly #thread: SupervisedThread<StorageOrder, StorageNotice>;
@@ -107,9 +113,11 @@ export class StorageSupervisor implements NodeStorage {
   tick(): void {
     this.#followCluster();
     this.#thread.tick();
+    if (this.#clusterId !== null) this.checkpoints?.tick();
   }
 
   stop(): Promise<void> {
+    this.checkpoints = null;
     this.remote.close();
     return this.#thread.stop({ kind: 'stop' }, STOP_MS_MAX);
   }

@@ -1,3 +1,4 @@
+import { joinCheckpointStatuses } from '../../journal/checkpoints/checkpoint-pace.js';
 import type { StreamTierStatus, TieringStatus } from '../../journal/tiering/ports.js';
 
 /** Only the largest streams are reported, to bound the messages between threads and the number of series. */
@@ -31,6 +32,7 @@ export function joinSummaries(summaries: readonly TieringSummary[]): TieringSumm
     evictedBytes: sumOf(({ evictedBytes }) => evictedBytes),
     deletedObjects: sumOf(({ deletedObjects }) => deletedObjects),
     uploadFault: summaries.find(({ uploadFault }) => uploadFault !== null)?.uploadFault ?? null,
+    checkpoint: joinCheckpointStatuses(summaries.map(({ checkpoint }) => checkpoint)),
   };
 }
 

@@ -19,6 +19,7 @@ export type AlarmName =
   | 'store-not-configured'
   | 'object-unreadable'
   | 'upload-lagging'
+  | 'checkpoint-failing'
   | 'lane-no-leader'
   | 'lane-under-replicated'
   | 'node-unreachable';
@@ -114,6 +115,10 @@ export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
   'upload-lagging': {
     summary: 'Records wait for their upload much longer than `storage.remote.upload_interval`, or arrive faster than they are uploaded.',
     advice: 'Run `robust-ctl storage status`, and check the bandwidth to the store. Records stay on the disk until they are uploaded.',
+  },
+  'checkpoint-failing': {
+    summary: 'A checkpoint cannot be written to the remote store. A restore would lack what has changed since the last one.',
+    advice: 'Run `robust-ctl storage status` for the reason. Expired objects stay in the store until checkpoints are written again.',
   },
   'lane-no-leader': {
     summary: 'A lane of the cluster has no leader that this node can reach. Its data is unavailable, and the node refuses clients.',

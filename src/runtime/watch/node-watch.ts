@@ -14,7 +14,7 @@ import type { ClusterView } from '../cluster/ports.js';
 import { diskOf } from '../data-directory/free-space.js';
 import type { DescriptorWatch } from '../listeners/descriptor-watch.js';
 import type { ShardOrder, ShardStatus } from '../shard/orders.js';
-import type { StorageStatus } from '../storage/status.js';
+import type { NodeStorage } from '../storage/storage-supervisor.js';
 import type { TieringSummary } from '../storage/tiering-summary.js';
 import type { LoopTime } from '../threads/busy-meter.js';
 import type { ShardCounters } from '../threads/shard-counters.js';
@@ -60,7 +60,7 @@ export interface WatchHost {
   /** That listeners show. */
   certificates(): readonly CertificateTerm[];
   /** Absent or null without `storage.remote.url`. */
-  readonly storage?: { readonly status: StorageStatus } | null;
+  readonly storage?: Pick<NodeStorage, 'status' | 'checkpoints'> | null;
 }
 
 /** What the node knows and says of itself: numbers under `$SYS`, and alarms. On the main thread; `tick` is called every 100 ms or so. */
@@ -220,8 +220,10 @@ export class NodeWatch {
 
   #lookAtStore(): void {
     const { settings, storage, clock } = this.#host;
-    if (settings().alarms.enabled)
-      this.#storeAlarms.look(storage?.status ?? null, this.tieringSummaries(), settings().storage.remote, clock.nowMs());
+    if (!settings().alarms.enabled) return;
+    const summaries = this.tieringSummaries();
+    this.#storeAlarms.look(storage?.status ?? null, summaries, settings().storage.remote, clock.nowMs());
+    if (storage) this.#storeAlarms.lookAtCheckpoints(storage.checkpoints?.status, summaries, clock.nowMs());
   }
 
   #figures(): NodeFigures {

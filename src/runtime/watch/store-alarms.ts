@@ -1,3 +1,5 @@
+import { joinCheckpointStatuses } from '../../journal/checkpoints/checkpoint-pace.js';
+import type { CheckpointStatus } from '../../journal/checkpoints/ports.js';
 import type { RemoteSettings } from '../../settings/storage-schema.js';
 import { mibText } from '../data-directory/free-space.js';
 import type { StorageStatus } from '../storage/status.js';
@@ -36,6 +38,19 @@ export class StoreAlarms {
     this.#lookAtStore(status, nowMs);
     this.#lookAtObjects(status, nowMs);
     this.#lookAtLag(summaries, settings, nowMs);
+  }
+
+  /** Call it once a second. Every attempt has a deadline, so a checkpoint that hangs has a fault too. */
+  lookAtCheckpoints(catalogue: CheckpointStatus | undefined, summaries: readonly TieringSummary[], nowMs: number): void {
+    const { ageMs = null, fault = null } = joinCheckpointStatuses([catalogue, ...summaries.map(({ checkpoint }) => checkpoint)]) ?? {};
+    const since = ageMs === null ? '' : ` for ${Math.round(ageMs / 1000)} s`;
+    this.#alarms.look(
+      'checkpoint-failing',
+      '',
+      fault === null ? 'good' : 'bad',
+      () => `no checkpoint was written${since}: ${fault}`,
+      nowMs,
+    );
   }
 
   #lookAtStore({ state, url, lastFault }: StorageStatus, nowMs: number): void {

@@ -1,5 +1,6 @@
 import { ManualClock } from '../../../src/base/clock.js';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
+import type { FindCheckpointTarget } from '../../../src/journal/checkpoints/ports.js';
 import { groupsOfLane } from '../../../src/journal/placement.js';
 import type { PartitionSettings } from '../../../src/journal/ports.js';
 import { ShardJournal } from '../../../src/journal/shard-journal.js';
@@ -23,6 +24,7 @@ export interface JournalRigOptions {
   readonly freeSpaceMin?: number;
   readonly remote?: RemoteStorage;
   readonly tiering?: TieringLimits;
+  readonly checkpointTarget?: FindCheckpointTarget;
   /** Streams. */
   readonly deleted?: ReadonlySet<number>;
   /** Groups beside those of the shape. */
@@ -49,6 +51,7 @@ export class JournalRig {
     moreGroups = [],
     remote,
     tiering,
+    checkpointTarget,
   }: JournalRigOptions) {
     const shape = { groups: groupCount, groupLanes: 1, lanes: 1 };
     this.journal = new ShardJournal({
@@ -59,6 +62,7 @@ export class JournalRig {
       shardCount: 1,
       remote,
       tiering,
+      checkpointTarget,
       intervalFlushMs: 50,
       freeSpaceMin,
       isDeleted: (stream) => deleted.has(stream),

@@ -21,6 +21,7 @@ function watch(): (status: StorageStatus | null, summaries?: readonly TieringSum
     for (let second = 0; second < seconds; second += 1) {
       nowMs += 1000;
       storeAlarms.look(status, summaries, remote, nowMs);
+      storeAlarms.lookAtCheckpoints({ ageMs: 0, fault: null }, summaries, nowMs);
       alarms.tick(nowMs);
     }
     return alarms.active.map(({ name, message }) => `${name}: ${message}`).join('\n');
@@ -48,6 +49,13 @@ test('store alarms: uploads lag when records are far older than the interval, or
   const backlog = [tieredSummary({ lagBytes: 20 * remote.object_bytes })];
   assert.equal(after(WELL, backlog, 100), '');
   assert.match(after(WELL, backlog, 40), /^upload-lagging: 640 MiB wait/);
+  assert.equal(after(WELL, [tieredSummary({})]), '');
+});
+
+test('store alarms: a checkpoint that fails is named with its age', () => {
+  const after = watch();
+  const failing = { ...tieredSummary({}), checkpoint: { ageMs: 90_000, fault: 'no right' } };
+  assert.equal(after(WELL, [failing]), 'checkpoint-failing: no checkpoint was written for 90 s: no right');
   assert.equal(after(WELL, [tieredSummary({})]), '');
 });
 

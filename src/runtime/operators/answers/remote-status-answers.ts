@@ -7,6 +7,7 @@ import {
   type TierSizes,
 } from '../../../admin/questions/remote-storage.js';
 import { BrokerError } from '../../../base/errors.js';
+import { joinCheckpointStatuses } from '../../../journal/checkpoints/checkpoint-pace.js';
 import type { StreamId } from '../../../journal/ports.js';
 import { tierOf } from '../../../metadata/catalogue/stream-tier.js';
 import { firstStatus } from '../../storage/status.js';
@@ -56,6 +57,11 @@ async function showStatus(node: AskedNode, scope: StreamScope): Promise<RemoteSt
     objects: reports.reduce((sum, { objects }) => sum + objects, 0),
     expiredObjects: reports.reduce((sum, { expiredObjects }) => sum + expiredObjects, 0),
     uploadFaults: [...new Set(reports.flatMap(({ uploadFault }) => uploadFault ?? []))],
+    checkpoint: joinCheckpointStatuses([
+      node.storage?.checkpoints?.status,
+      ...others.bodies.map(([, body]) => body.checkpoint),
+      ...reports.map(({ checkpoint }) => checkpoint),
+    ]),
     silent: [...new Set([...others.silent, ...silent])],
   };
 }
@@ -90,4 +96,8 @@ function storeRowOf({ storage, shards }: AskedNode): StoreRow {
 
 export const REMOTE_STATUS_ANSWER: Answerer = answerer(STORAGE_STATUS, showStatus);
 
-export const OWN_REMOTE_STATUS_ANSWER: Answerer = answerer(STORAGE_STATUS, async (node) => ({ ...NO_STATUS, nodes: [storeRowOf(node)] }));
+export const OWN_REMOTE_STATUS_ANSWER: Answerer = answerer(STORAGE_STATUS, async (node) => ({
+  ...NO_STATUS,
+  nodes: [storeRowOf(node)],
+  checkpoint: node.storage?.checkpoints?.status,
+}));
