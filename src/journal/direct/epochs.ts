@@ -1,5 +1,6 @@
 import type { Random } from '../../base/random.js';
 import type { Group } from '../log/group.js';
+import { DIRECT_OWN_TABLE } from '../log/own-tables.js';
 import { integersOf, rowOf } from '../remote/manifest.js';
 import { randomToken } from '../tiering/object-names.js';
 
@@ -11,7 +12,6 @@ import { randomToken } from '../tiering/object-names.js';
     direct-own    'folder' -> the folder, UTF-8
                   'epochs' -> the epoch of new objects | the floor: no reader needs an object of an earlier epoch
 */
-export const DIRECT_OWN_TABLE = 'direct-own';
 const FOLDER_ROW = 'folder';
 const EPOCHS_ROW = 'epochs';
 const EPOCH_DIGITS = 10;

@@ -1,9 +1,11 @@
-import { DIRECT_OWN_TABLE } from '../direct/epochs.js';
 import { INDEX_NUMBERS_TABLE, INDEX_TABLE } from '../index/definitions.js';
 import { MANIFEST_TABLE } from '../remote/manifest.js';
 import { WHOLE_TABLE } from './partition.js';
 import { STARTS_TABLE } from './retention.js';
 import { SEQUENCE_TABLE } from './sequence-mark.js';
+
+/** See ../direct/epochs.ts. */
+export const DIRECT_OWN_TABLE = 'direct-own';
 
 /**
  * These tables describe what the journal has already done to its memory and its segments, so they keep their changes when a group is

@@ -55,10 +55,11 @@ export class BrokerCluster {
   }
 
   /** Starts three nodes that name each other in `metadata.peers`. @param build the checkout to run, if it is not this one. */
-  async startThree(build?: string): Promise<void> {
+  async startThree(build?: string, settingsOf: (node: BrokerNode) => readonly string[] = () => []): Promise<void> {
     const nodes = [await this.#newNode(), await this.#newNode(), await this.#newNode()];
     for (const node of nodes) {
       node.settings.push(`metadata.peers=${nodes.map(({ name, grpcAddress }) => `${name}=${grpcAddress}`).join(',')}`);
+      node.settings.push(...settingsOf(node));
       node.build = build ?? node.build;
     }
     this.members.push(...nodes);

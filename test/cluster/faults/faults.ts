@@ -1,3 +1,5 @@
+import { mkdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { countOf, seededRandom } from '../../durability/run-options.js';
 import { eventually, pass } from '../../resilience/deadline.js';
@@ -22,11 +24,12 @@ export function sizeOf(variable: string, short: number, full: number): number {
 /** It ends with all nodes running and connected. @param turn counts the faults of this kind. */
 export type Fault = (load: Load, turn: number) => Promise<void>;
 
-/** Does each fault so many times, in a random order, to clusters of three nodes under load. */
+/** Does each fault so many times, in a random order, to clusters of three nodes under load. @param tier of the load's Kafka topics. */
 export async function inflict(
   context: TestContext,
   where: 'loopback' | 'network',
   counts: readonly (readonly [Fault, number])[],
+  tier: 'off' | 'direct' = 'off',
 ): Promise<void> {
   const random = seededRandom();
   context.diagnostic(`DURABILITY_SEED=${random.seed}`);
@@ -35,12 +38,20 @@ export async function inflict(
     const faults = Array.from({ length: Math.min(FAULTS_PER_HISTORY, left.length) }, () => left.splice(random.below(left.length), 1)[0]);
     context.diagnostic(faults.map(({ fault }) => fault.name).join(', '));
     await BrokerCluster.use(where, async (cluster) => {
-      await cluster.startThree();
-      await Load.run(context, cluster, random.below(2 ** 30), async (load) => {
+      await cluster.startThree(undefined, (node) => (tier === 'off' ? [] : settingsOfStore(node)));
+      const scenario = async (load: Load): Promise<void> => {
         for (const { fault, turn } of faults) await load.disturb(() => fault(load, turn));
-      });
+      };
+      await Load.run(context, cluster, random.below(2 ** 30), scenario, tier);
     });
   }
+}
+
+/** The nodes share a folder. The times are short, so that objects are gathered and deleted between the faults. */
+function settingsOfStore({ dataPath }: BrokerNode): string[] {
+  const store = join(dirname(dataPath), 'store');
+  mkdirSync(store, { recursive: true });
+  return [`url=file://${store}`, 'direct_interval=20ms', 'upload_interval=3s', 'delete_grace=5s'].map((it) => `storage.remote.${it}`);
 }
 
 /** In every other turn the node is back at once, during the election. Otherwise the two others must serve without it. */

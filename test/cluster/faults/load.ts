@@ -53,8 +53,15 @@ export class Load {
   #speed = 1;
 
   /** Runs the scenario under load, and then checks every promise that the broker made to the clients. */
-  static async run(context: TestContext, cluster: BrokerCluster, seed: number, scenario: (load: Load) => Promise<void>): Promise<void> {
-    for (const stream of [ORDERS, KCAT_TOPIC]) await cluster.members[0].ask({ verb: 'stream-create', stream: STREAM_SCHEMA.parse(stream) });
+  static async run(
+    context: TestContext,
+    cluster: BrokerCluster,
+    seed: number,
+    scenario: (load: Load) => Promise<void>,
+    tier: 'off' | 'direct' = 'off',
+  ): Promise<void> {
+    for (const stream of [ORDERS, KCAT_TOPIC])
+      await cluster.members[0].ask({ verb: 'stream-create', stream: STREAM_SCHEMA.parse({ ...stream, tier }) });
     const load = new Load(cluster, seed);
     const kcat = HAS_KCAT ? new KcatLoad(cluster.members) : null;
     const play = async (): Promise<void> => {

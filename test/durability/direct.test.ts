@@ -1,0 +1,169 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { type TestContext, test } from 'node:test';
+import { RawClient } from '../clients/raw-client.js';
+import { said } from '../clients/run-ctl.js';
+import { HAS_KCAT } from '../cluster/faults/kcat-load.js';
+import { eventually } from '../resilience/deadline.js';
+import { DurableBroker } from './durable-broker.js';
+import { TEST_DISK } from './run-options.js';
+import { fetchAll, listen, numbersBelow, payloadOf, publish, statusOf, TIERING, WAIT_MS } from './tiered-broker.js';
+
+const skip = !HAS_KCAT && 'kcat is not installed';
+const COUNT = 200;
+const PERSISTENT = { clientId: 'device', clean: false, properties: { sessionExpiryInterval: 600 } };
+
+/** A broker with the direct stream `history`. Its store is the folder that is returned. */
+async function startDirect(context: TestContext, ...settings: string[]): Promise<[DurableBroker, string]> {
+  const dataPath = mkdtempSync(join(TEST_DISK, 'robustmq-direct-'));
+  const store = join(dataPath, 'store');
+  mkdirSync(store);
+  const remote = [`storage.remote.url=file://${store}`, 'storage.remote.direct_interval=20ms'];
+  const broker = new DurableBroker({ dataPath, settings: [...TIERING, ...remote, ...settings] });
+  context.after(() => broker.dispose().then(() => rmSync(dataPath, { recursive: true, force: true })));
+  await broker.start();
+  await said(broker, 'stream', 'create', 'history', '--filters', 'history/#', '--partitions', '1', '--tier', 'direct');
+  return [broker, store];
+}
+
+function countObjects(store: string, folder: string): number {
+  const path = join(store, folder);
+  return existsSync(path) ? readdirSync(path).flatMap((lane) => readdirSync(join(path, lane))).length : 0;
+}
+
+/** Produces numbered records with an idempotent librdkafka, in batches of five. */
+async function produce(broker: DurableBroker, topic: string, from: number, to: number): Promise<void> {
+  const options = ['enable.idempotence=true', 'batch.num.messages=5'].flatMap((option) => ['-X', option]);
+  const args = ['-P', '-b', `127.0.0.1:${broker.portOf('kafka.tcp')}`, '-t', topic, ...options];
+  const child = spawn('kcat', args, { timeout: WAIT_MS, killSignal: 'SIGKILL' });
+  child.stdin.end(Array.from({ length: to - from }, (_, at) => `${payloadOf(from + at)}\n`).join(''));
+  const [errors, [code]] = await Promise.all([text(child.stderr), once(child, 'close')]);
+  assert.deepEqual([code, errors], [0, '']);
+}
+
+async function expectNumbers(who: string, numbers: readonly number[], count: number): Promise<void> {
+  await eventually(`${who} has all messages`, () => numbers.length >= count, WAIT_MS);
+  assert.deepEqual(numbers, numbersBelow(count), who);
+}
+
+test('direct: every kind of reader gets the records after a kill, before and after they are gathered', { skip }, async (context) => {
+  const [broker, store] = await startDirect(context, 'storage.remote.upload_interval=1h');
+  const readers = { early: 'history/#', late: 'history/#', 'early-worker': '$share/a/history/#', 'late-worker': '$share/b/history/#' };
+  for (const [clientId, filter] of Object.entries(readers)) {
+    const [client] = await listen(context, broker, clientId);
+    await client.subscribeAsync(filter, { qos: 1 });
+    await client.endAsync();
+  }
+  const [subscriber, live] = await listen(context, broker, 'live');
+  await subscriber.subscribeAsync('history/#', { qos: 1 });
+  await publish(broker, 0, COUNT);
+  await expectNumbers('a connected subscriber', live, COUNT);
+  const { localBytes, lagBytes } = await statusOf(broker);
+  assert.ok(localBytes < lagBytes / 20 && countObjects(store, 'parts') === 0, `${localBytes} of ${lagBytes} bytes are local`);
+  const expectReaders = async (when: string): Promise<void> => {
+    await broker.kill();
+    await broker.start();
+    for (const clientId of [when, `${when}-worker`]) await expectNumbers(clientId, (await listen(context, broker, clientId))[1], COUNT);
+    const [replayer, replayed] = await listen(context, broker, `${when}-replayer`);
+    await replayer.subscribeAsync('$replay/earliest/history/#', { qos: 1 });
+    await expectNumbers('a replay', replayed, COUNT);
+    assert.deepEqual(await fetchAll(broker), numbersBelow(COUNT));
+  };
+  await expectReaders('early');
+  broker.set('storage.remote.upload_interval=1s');
+  await broker.kill();
+  await broker.start();
+  await eventually('the direct objects are gathered and deleted', () => countObjects(store, 'direct') === 0, WAIT_MS);
+  await expectReaders('late');
+});
+
+test('direct: while the store is away nothing is acknowledged, others go on, and an idempotent producer loses nothing', {
+  skip,
+}, async (context) => {
+  const [broker, store] = await startDirect(context);
+  await said(broker, 'stream', 'create', 'local', '--filters', 'local/#', '--partitions', '1');
+  await publish(broker, 0, 10);
+  renameSync(store, `${store}-away`);
+  const producing = produce(broker, 'history', 10, COUNT);
+  const device = await RawClient.connect(context, broker.url, PERSISTENT);
+  device.say({ cmd: 'publish', topic: 'history/one', payload: 'refused', qos: 2, messageId: 1, dup: false, retain: true });
+
+  const [other, heard] = await listen(context, broker, 'other');
+  await other.subscribeAsync(['local/#', 'history/#'], { qos: 1 });
+  await produce(broker, 'local', 0, 50);
+  await expectNumbers('the subscriber of another stream', heard, 50);
+  const { reasonCode = 0 } = await device.hear('pubrec', WAIT_MS);
+  assert.ok(reasonCode >= 0x80 && broker.log.some(({ event }) => event === 'storage.direct-failed'), `PUBREC says ${reasonCode}`);
+  assert.equal(heard.length, 50);
+
+  renameSync(`${store}-away`, store);
+  await producing;
+  assert.deepEqual(await fetchAll(broker), numbersBelow(COUNT));
+  await said(broker, 'storage', 'verify');
+});
+
+test('direct: QoS 2 that is sent again during its upload is stored once, and a retained message is kept', async (context) => {
+  const [broker, store] = await startDirect(context);
+  await publish(broker, 0, 1);
+  const message = { cmd: 'publish', topic: 'history/once', payload: 'once', qos: 2, messageId: 7, retain: true } as const;
+  renameSync(store, `${store}-away`);
+  const first = await RawClient.connect(context, broker.url, PERSISTENT);
+  first.say({ ...message, dup: false });
+  first.say({ cmd: 'pingreq' });
+  await first.hear('pingresp');
+  const second = await RawClient.connect(context, broker.url, PERSISTENT);
+  second.say({ ...message, dup: true });
+  renameSync(`${store}-away`, store);
+  assert.ok(((await second.hear('pubrec', WAIT_MS)).reasonCode ?? 0) < 0x80);
+  assert.ok((await second.publish({ topic: 'history/once', payload: 'last' }, 8)) < 0x80);
+  const reader = await RawClient.connect(context, broker.url);
+  await reader.subscribe('$replay/earliest/history/once', 1);
+  await reader.until(() => reader.publishes.some(({ payload }) => String(payload) === 'last'), 'last message');
+  assert.deepEqual(
+    reader.publishes.map(({ payload }) => String(payload)),
+    ['once', 'last'],
+  );
+  const latecomer = await RawClient.connect(context, broker.url);
+  await latecomer.subscribe('history/once', 1);
+  assert.equal(String((await latecomer.hear('publish')).payload), 'once');
+});
+
+test('direct: a publisher keeps its order while the tier changes, and while its topic moves to another stream', async (context) => {
+  const [broker] = await startDirect(context, 'storage.remote.direct_interval=300ms');
+  const [subscriber, numbers] = await listen(context, broker, 'subscriber');
+  await subscriber.subscribeAsync('history/#', { qos: 1 });
+  const publisher = await RawClient.connect(context, broker.url);
+  let sent = 0;
+  const timer = setInterval(() => {
+    if (sent - publisher.count('puback') >= 20) return;
+    publisher.say({
+      cmd: 'publish',
+      topic: 'history/one',
+      payload: payloadOf(sent),
+      qos: 1,
+      messageId: 1 + (sent % 60_000),
+      dup: false,
+      retain: false,
+    });
+    sent += 1;
+  }, 25);
+  context.after(() => clearInterval(timer));
+  const changes = [
+    ['change', 'history', '--tier', 'off'],
+    ['change', 'history', '--tier', 'direct'],
+    ['change', 'history', '--tier', 'behind'],
+    ['change', 'history', '--tier', 'direct'],
+    ['change', 'history', '--filters', 'elsewhere/#'],
+  ];
+  for (const change of [...changes, null]) {
+    const before = sent;
+    await eventually('later messages arrive', () => numbers.length > before + 5, WAIT_MS);
+    if (change !== null) await said(broker, 'stream', ...change);
+  }
+  clearInterval(timer);
+  await expectNumbers('the subscriber', numbers, sent);
+});
