@@ -1,32 +1,62 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { RawClient } from '../clients/raw-client.js';
-import { said } from '../clients/run-ctl.js';
+import { read, said } from '../clients/run-ctl.js';
 import { HAS_KCAT } from '../cluster/faults/kcat-load.js';
 import { eventually } from '../resilience/deadline.js';
+import { FaultyProxy, type ProxyMode } from '../storage/objects/faulty-proxy.js';
+import { NO_S3, startS3 } from '../storage/objects/servers.js';
 import { DurableBroker } from './durable-broker.js';
+import { packData, unpackData } from './formats/archive.js';
+import { runRestore, untilCheckpointed } from './restore-runs.js';
 import { TEST_DISK } from './run-options.js';
 import { fetchAll, listen, numbersBelow, payloadOf, publish, statusOf, TIERING, WAIT_MS } from './tiered-broker.js';
 
 const skip = !HAS_KCAT && 'kcat is not installed';
+const ARCHIVE = fileURLToPath(new URL('../../../test/durability/formats/tiered/format-11-direct.gz', import.meta.url));
 const COUNT = 200;
+/** A short run has the faults in which the store says that it has stored an object. */
+const FAULTS: readonly ProxyMode[] =
+  process.env.TIERING_FAULTS === 'all'
+    ? ['lost-put', 'flipped-put', 'flipped-get', 'truncated-get', 'unavailable', 'slow', 'expired-token', 'no-bucket']
+    : ['lost-put', 'flipped-put'];
 const PERSISTENT = { clientId: 'device', clean: false, properties: { sessionExpiryInterval: 600 } };
 
-/** A broker with the direct stream `history`. Its store is the folder that is returned. */
-async function startDirect(context: TestContext, ...settings: string[]): Promise<[DurableBroker, string]> {
+/** A broker that is not started yet, and the folder that is its store. That is in the data directory, so that an archive has both. */
+function openBroker(context: TestContext, ...settings: string[]): [DurableBroker, string] {
   const dataPath = mkdtempSync(join(TEST_DISK, 'robustmq-direct-'));
   const store = join(dataPath, 'store');
   mkdirSync(store);
   const remote = [`storage.remote.url=file://${store}`, 'storage.remote.direct_interval=20ms'];
   const broker = new DurableBroker({ dataPath, settings: [...TIERING, ...remote, ...settings] });
   context.after(() => broker.dispose().then(() => rmSync(dataPath, { recursive: true, force: true })));
+  return [broker, store];
+}
+
+/** A running broker with the direct stream `history`. */
+async function startDirect(context: TestContext, ...settings: string[]): Promise<[DurableBroker, string]> {
+  const [broker, store] = openBroker(context, ...settings);
   await broker.start();
-  await said(broker, 'stream', 'create', 'history', '--filters', 'history/#', '--partitions', '1', '--tier', 'direct');
+  await said(
+    broker,
+    'stream',
+    'create',
+    'history',
+    '--filters',
+    'history/#',
+    '--partitions',
+    '1',
+    '--tier',
+    'direct',
+    '--retention-time',
+    '0',
+  );
   return [broker, store];
 }
 
@@ -166,4 +196,54 @@ test('direct: a publisher keeps its order while the tier changes, and while its 
   }
   clearInterval(timer);
   await expectNumbers('the subscriber', numbers, sent);
+});
+
+test('direct: behind a faulty proxy, only what the store really has is acknowledged', { skip: skip || NO_S3 }, async (context) => {
+  const s3 = await startS3();
+  const proxy = await FaultyProxy.start(s3.endpoint);
+  const keys = [`access_key_id=${s3.accessKeyId}`, `secret_access_key=${s3.secretAccessKey}`];
+  const remote = [`url=${s3.url}`, `endpoint=${proxy.endpoint}`, ...keys, 'upload_interval=1h'];
+  const [broker] = await startDirect(context, ...remote.map((setting) => `storage.remote.${setting}`));
+  context.after(() => proxy.stop().then(() => s3.stop()));
+  const isAlarmed = (): boolean =>
+    broker.log.findLast((line) => Reflect.get(line, 'alarm') === 'store-failing')?.event === 'alarm.activated';
+  await publish(broker, 0, 20);
+  let count = 20;
+  for (const mode of FAULTS) {
+    proxy.mode = mode;
+    let isAcknowledged = false;
+    const producing = produce(broker, 'history', count, count + 20).then(() => {
+      isAcknowledged = true;
+    });
+    count += 20;
+    await eventually(`an alarm about ${mode}`, isAlarmed, 60_000);
+    assert.ok(!isAcknowledged, mode);
+    proxy.mode = 'pass';
+    await producing;
+    await eventually(`the end of the alarm about ${mode}`, () => !isAlarmed(), WAIT_MS);
+  }
+  await broker.kill();
+  await broker.start();
+  assert.deepEqual(await fetchAll(broker), numbersBelow(count));
+});
+
+test('formats: references of format 11 are read, and its checkpoints are restored', { skip }, async (context) => {
+  const settings = ['storage.remote.upload_interval=1h', 'storage.remote.checkpoint_interval=1s'];
+  // With this variable the test makes the archive: the first half of the records is gathered, and the second is not.
+  if (process.env.DIRECT_ARCHIVE) {
+    const [maker] = await startDirect(context, ...settings);
+    await publish(maker, 0, COUNT / 2);
+    await said(maker, 'storage', 'upload');
+    await untilCheckpointed(() => read(maker, 'storage', 'status'));
+    await produce(maker, 'history', COUNT / 2, COUNT);
+    await maker.kill();
+    writeFileSync(process.env.DIRECT_ARCHIVE, packData(maker.dataPath, ['store']));
+  }
+  const [broker, store] = openBroker(context, ...settings);
+  unpackData(readFileSync(ARCHIVE), broker.dataPath);
+  const { code, out, err } = await runRestore([`storage.remote.url=file://${store}`, `data_path=${store}-new`], '--dry-run', '-o', 'json');
+  assert.equal(code, 0, err);
+  assert.equal(JSON.parse(out).streams[0].records, COUNT / 2);
+  await broker.start();
+  assert.deepEqual(await fetchAll(broker), numbersBelow(COUNT));
 });

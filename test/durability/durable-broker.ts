@@ -49,6 +49,8 @@ export interface Ending {
 export interface BrokerOptions {
   /** A directory of its own, removed at the end, unless given. */
   readonly dataPath?: string;
+  /** A settings file. */
+  readonly configPath?: string;
   /** As of `--set`. */
   readonly settings?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
@@ -90,7 +92,7 @@ export class DurableBroker {
 
   /** @returns milliseconds from spawn to ready. */
   async start(): Promise<number> {
-    const { settings = [], environment = {} } = this.#options;
+    const { settings = [], environment = {}, configPath } = this.#options;
     const all = [
       `data_path=${this.dataPath}`,
       'mqtt.tcp.port=0',
@@ -106,7 +108,8 @@ export class DurableBroker {
       ...settings,
       ...this.#added,
     ];
-    const args = [...NODE_FLAGS, MAIN, 'start', '--foreground', ...all.flatMap((setting) => ['--set', setting])];
+    const file = configPath === undefined ? [] : [configPath];
+    const args = [...NODE_FLAGS, MAIN, 'start', ...file, '--foreground', ...all.flatMap((setting) => ['--set', setting])];
     const beganMs = performance.now();
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'], env: { ...process.env, ...environment } });
     this.#child = child;
