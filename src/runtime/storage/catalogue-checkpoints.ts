@@ -19,6 +19,7 @@ import { ObjectError, type RemoteStorage } from '../../storage/objects/ports.js'
 import { WireViolation } from '../../wire/violation.js';
 import type { CatalogueSnapshot } from '../metadata/orders.js';
 import { CATALOGUE_FOLDER, hasTieredStream, historyOf } from './checkpoint-folders.js';
+import { IDENTITY_FOLDER } from './identity.js';
 
 /*
   The body of the catalogue's checkpoint. Each field has its length before it.
@@ -105,6 +106,8 @@ export class CatalogueCheckpoints {
       this.#stored = { history, number: revision };
       return true;
     }
+    // A node with a tiered stream in its settings may still join another cluster, so this must not be the write that claims the store.
+    if (known.length === 0 && (await remote.list(IDENTITY_FOLDER, null)).objects.length === 0) return true;
     const newest = known.at(0);
     const isCovered = newest !== undefined && newest.number >= revision && (await this.#isIntact(newest));
     if (isCovered && (newest.number === revision || metadata.status.role !== 'leader')) {

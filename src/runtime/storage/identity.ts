@@ -7,7 +7,7 @@ import { ObjectError, type ObjectPage, type ObjectStore } from '../../storage/ob
     {"format":1,"cluster":"<the cluster id of the catalogue>"}
 */
 
-const FOLDER = 'identity/';
+export const IDENTITY_FOLDER = 'identity/';
 const NAME = /^identity\/(\d{8})$/;
 const FORMAT = 1;
 const BYTES_MAX = 4096;
@@ -18,7 +18,7 @@ export interface StoreIdentity {
 }
 
 export function identityName(number: number): string {
-  return FOLDER + String(number).padStart(8, '0');
+  return IDENTITY_FOLDER + String(number).padStart(8, '0');
 }
 
 export function identityText(cluster: string): string {
@@ -30,7 +30,7 @@ export async function readIdentity(store: ObjectStore, signal: AbortSignal): Pro
   let number = 0;
   let next: string | null = null;
   do {
-    const page: ObjectPage = await store.list(FOLDER, next, signal);
+    const page: ObjectPage = await store.list(IDENTITY_FOLDER, next, signal);
     for (const { name } of page.objects) number = Math.max(number, Number(NAME.exec(name)?.[1] ?? 0));
     next = page.next;
   } while (next !== null);

@@ -41,6 +41,7 @@ export function tieringSamples(
     const named = nameOf(status.stream);
     return named === null ? [] : [{ labels: { tenant: named.tenant, stream: named.name }, status }];
   });
+  const checkpointAgeMs = all.checkpoint?.ageMs ?? null;
   const gauges = (name: string, help: string, read: (status: Omit<StreamTierStatus, 'stream'>) => number): NodeSample[] => [
     one(`robustmq_tier_${name}`, 'gauge', help, read(all)),
     {
@@ -56,5 +57,11 @@ export function tieringSamples(
     ...gauges('upload_lag_bytes', 'Size of the records that wait for their upload', ({ lagBytes }) => lagBytes),
     ...gauges('upload_lag_seconds', 'Time that the oldest record has waited for its upload', ({ lagMs }) => lagMs / 1000),
     one('robustmq_tier_objects', 'gauge', 'Objects that the manifests name', all.objects),
+    {
+      name: 'robustmq_tier_checkpoint_age_seconds',
+      kind: 'gauge',
+      help: 'Age of the state that the checkpoints of the log groups have in the remote store',
+      samples: checkpointAgeMs === null ? [] : [[{}, checkpointAgeMs / 1000]],
+    },
   ];
 }

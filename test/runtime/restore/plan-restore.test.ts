@@ -15,6 +15,7 @@ import { planRestore, type RestorePlan } from '../../../src/runtime/restore/plan
 import { writeFirstCheckpoints } from '../../../src/runtime/restore/write-checkpoints.js';
 import { CatalogueCheckpoints } from '../../../src/runtime/storage/catalogue-checkpoints.js';
 import { CATALOGUE_FOLDER } from '../../../src/runtime/storage/checkpoint-folders.js';
+import { identityName, identityText } from '../../../src/runtime/storage/identity.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { CheckpointWorld, CREATED_MS, STREAM } from '../../journal/checkpoints/checkpoint-world.js';
 
@@ -73,8 +74,13 @@ async function plan(world: CheckpointWorld, more: Partial<Search> = {}, owner = 
 const spansOf = ({ report }: RestorePlan): string[] =>
   report.streams.flatMap(({ name, partitions }) => partitions.map(({ partition, start, end }) => `${name}/${partition} ${start}-${end}`));
 
+function claimStore({ remote }: CheckpointWorld): void {
+  remote.objects.set(identityName(1), { bytes: Buffer.from(identityText(OLD)), modifiedMs: 0 });
+}
+
 async function filledWorld(): Promise<[CheckpointWorld, CatalogueWorld]> {
   const world = new CheckpointWorld();
+  claimStore(world);
   const catalogue = await new CatalogueWorld(world).putStream('events');
   for (const value of ['a', 'b', 'c']) await world.write([value, value]);
   return [world, catalogue];
@@ -86,6 +92,9 @@ test('catalogue checkpoints: they begin with the first tiered stream, go on afte
   assert.equal(world.remote.objects.size, 0);
   await assert.rejects(plan(world), /the store has no checkpoint/);
   await catalogue.putStream('events');
+  assert.equal(world.remote.objects.size, 0, 'a node that may still join a cluster does not claim the store');
+  claimStore(world);
+  await catalogue.round();
   await catalogue.round();
   assert.deepEqual(await catalogue.revisions(), [2]);
   catalogue.tables.delete('stream', { tenant: 'default', name: 'events' });

@@ -70,11 +70,12 @@ test('tiering metrics: the shards of a stream add up, its lag is their longest, 
   const summaries = [
     tieredSummary({ remoteBytes: 10, lagMs: 2000 }),
     tieredSummary({ remoteBytes: 5, lagMs: 500 }),
-    tieredSummary({ stream: 8, remoteBytes: 100 }),
+    { ...tieredSummary({ stream: 8, remoteBytes: 100 }), checkpoint: { ageMs: 30_000, fault: null } },
   ];
   const samples = tieringSamples(summaries, (stream) => (stream === 7 ? { tenant: 'plant', name: 'pumps' } : null));
   const seriesOf = (name: string): unknown => samples.find((sample) => sample.name === `robustmq_${name}`)?.samples;
   assert.deepEqual(seriesOf('stream_remote_bytes'), [[{ tenant: 'plant', stream: 'pumps' }, 15]]);
   assert.deepEqual(seriesOf('stream_upload_lag_seconds'), [[{ tenant: 'plant', stream: 'pumps' }, 2]]);
   assert.deepEqual(seriesOf('tier_remote_bytes'), [[{}, 115]]);
+  assert.deepEqual(seriesOf('tier_checkpoint_age_seconds'), [[{}, 30]]);
 });
