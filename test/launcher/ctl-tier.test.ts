@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { STREAM_CHANGE, STREAM_CREATE, STREAM_SHOW } from '../../src/admin/questions/streams.js';
 import { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from '../../src/protocols/kafka/messages/configs.js';
+import { CREATE_TOPICS } from '../../src/protocols/kafka/messages/topics.js';
 import type { RunningNode } from '../../src/runtime/main/node.js';
 import { read, said } from '../clients/run-ctl.js';
 import { sharedBroker } from '../clients/shared-broker.js';
@@ -33,6 +34,25 @@ test('tier: a node without a remote store refuses one', async () => {
   const node = await sharedBroker();
   await assert.rejects(create(node, { name: 'tiered', tier: 'behind' }), /RMQ-1022 .*set storage\.remote\.url/);
   await assert.rejects(node.query({ verb: 'ask', question: 'storage-gc', ask: {} }), /this node has no remote store/);
+});
+
+test('tier: a Kafka client that only validates hears what a real request would, and changes nothing', async (context) => {
+  const node = await sharedBroker('kafka.tcp.enabled=true', 'kafka.tcp.port=0');
+  const client = await KafkaClient.connect(listenerOf(node, 'kafka.tcp').port);
+  context.after(() => client.close());
+  const validate = async (value: string): Promise<string | null> => {
+    const topic = {
+      name: 'tried',
+      numPartitions: 1,
+      replicationFactor: 1,
+      assignments: [],
+      configs: [{ name: 'remote.storage.enable', value }],
+    };
+    return (await client.ask(CREATE_TOPICS, 5, { topics: [topic], timeoutMs: 30_000, validateOnly: true })).topics[0].errorMessage;
+  };
+  assert.match((await validate('true')) ?? '', /set storage\.remote\.url/);
+  assert.equal(await validate('false'), null);
+  await assert.rejects(tierOf(node, 'tried'), /tried/);
 });
 
 test('tier: operators and the settings file set it, and what cannot be tiered is refused', async () => {

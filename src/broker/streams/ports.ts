@@ -46,11 +46,18 @@ export interface ConfigChange {
 /** The id keeps a change away from a newer topic of the same name. */
 type ExistingTopic = Pick<StreamTopic, 'name' | 'topicId'>;
 
-export type TopicChange =
-  | { readonly kind: 'create'; readonly name: string; readonly partitionCount: number; readonly configs: readonly ConfigChange[] }
-  | (ExistingTopic & { readonly kind: 'grow'; readonly partitionCount: number })
-  | (ExistingTopic & { readonly kind: 'configure'; readonly configs: readonly ConfigChange[]; readonly replacesAll: boolean })
-  | (ExistingTopic & { readonly kind: 'delete' });
+interface DryRun {
+  /** The change is checked, and not made. */
+  readonly isDryRun?: boolean;
+}
+
+export type TopicChange = DryRun &
+  (
+    | { readonly kind: 'create'; readonly name: string; readonly partitionCount: number; readonly configs: readonly ConfigChange[] }
+    | (ExistingTopic & { readonly kind: 'grow'; readonly partitionCount: number })
+    | (ExistingTopic & { readonly kind: 'configure'; readonly configs: readonly ConfigChange[]; readonly replacesAll: boolean })
+    | (ExistingTopic & { readonly kind: 'delete' })
+  );
 
 /** Changes that one client asks for. */
 export interface TopicChanges {

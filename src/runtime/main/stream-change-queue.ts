@@ -63,11 +63,13 @@ export class StreamChangeQueue {
   }
 
   async #proposeBatch(): Promise<void> {
-    const allowance = this.#streams.allowance();
+    const [allowance, dryAllowance] = [this.#streams.allowance(), this.#streams.allowance()];
     const batch: (Waiting & { readonly command: Command })[] = [];
     for (const waiting of this.#takeBatch()) {
-      const command = this.#commandOf(waiting, allowance);
+      const { isDryRun = false } = waiting.change;
+      const command = this.#commandOf(waiting, isDryRun ? dryAllowance : allowance);
       if ('message' in command) waiting.done(command);
+      else if (isDryRun) waiting.done(null);
       else batch.push({ ...waiting, command });
     }
     if (batch.length === 0) return;

@@ -170,7 +170,7 @@ function* alterConfigs(
     const configuration = applyConfigChanges(replacesAll || isMissing ? null : topic, configs);
     if (typeof configuration === 'string') return refusal(ERROR.invalidConfig, configuration);
     if (isMissing) return topic;
-    return validateOnly ? DONE : { kind: 'configure', name, topicId: topic.topicId, configs, replacesAll };
+    return { kind: 'configure', name, topicId: topic.topicId, configs, replacesAll, isDryRun: validateOnly };
   };
   const outcomes = yield* changeTopics(kafka, client, entries, planOf, ERROR.invalidConfig);
   const responses = encodedList(api, api.definition.response.responses, version);

@@ -46,7 +46,7 @@ function* createTopics({ topics: wanted, validateOnly }: Request, exchange: Exch
   const cluster = kafka.node.clusterFor(client.listener);
   const planOf = ({ entry, isRepeated }: Distinct<NewTopic>): Plan => {
     const plan = isRepeated ? REPEATED : planTopic(exchange, cluster, entry, allowance);
-    return validateOnly && 'kind' in plan ? DONE : plan;
+    return 'kind' in plan ? { ...plan, isDryRun: validateOnly } : plan;
   };
   const outcomes = yield* changeTopics(kafka, client, entries, planOf, ERROR.invalidConfig);
   const topics = encodedList(CREATE_TOPICS, CREATE_TOPICS.definition.response.topics, version);
@@ -165,7 +165,7 @@ function* createPartitions({ topics, validateOnly }: GrowRequest, exchange: Exch
       return invalidReplicas(cluster);
     const exceeded = allowance.take(topic.partitionCount, count);
     if (exceeded !== null) return refusal(ERROR.policyViolation, exceeded);
-    return validateOnly ? DONE : { kind: 'grow', name, topicId: topic.topicId, partitionCount: count };
+    return { kind: 'grow', name, topicId: topic.topicId, partitionCount: count, isDryRun: validateOnly };
   };
   const outcomes = yield* changeTopics(kafka, client, entries, planOf, ERROR.invalidPartitions);
   const results = encodedList(CREATE_PARTITIONS, CREATE_PARTITIONS.definition.response.results, version);
