@@ -65,7 +65,7 @@ export function setForLibrary(name: string, value: string): void {
 
 /** The variables from which the engines of the remote store take credentials. */
 export function environmentOfStore(): Record<string, string> {
-  const isForStore = (name: string): boolean => name.startsWith('AWS_') || name === 'HOME';
+  const isForStore = (name: string): boolean => name.startsWith('AWS_') || name === 'HOME' || name === 'UV_THREADPOOL_SIZE';
   return Object.fromEntries(Object.entries(process.env).flatMap(([name, value = '']) => (isForStore(name) ? [[name, value]] : [])));
 }
 

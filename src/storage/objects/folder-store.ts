@@ -2,7 +2,8 @@ import { type FileHandle, link, mkdir, open, readdir, rename, stat, unlink } fro
 import { dirname, join } from 'node:path';
 import { describeError, systemCodeOf } from '../../base/errors.js';
 import { assertFolderName, assertObjectName, isObjectName, temporaryNameOf } from './object-names.js';
-import { type ByteRange, ObjectError, type ObjectListing, type ObjectPage, type ObjectStore } from './ports.js';
+import { withPoolThread } from './pool-share.js';
+import { type ByteRange, ObjectError, type ObjectListing, type ObjectPage, type ObjectStore, type ObjectStoreOptions } from './ports.js';
 
 /*
   The engine for file:///path: each object is a file below a folder, which is usually a network share.
@@ -13,14 +14,17 @@ import { type ByteRange, ObjectError, type ObjectListing, type ObjectPage, type 
 
 const PIECE_BYTES = 1024 * 1024;
 const PAGE_OBJECTS_MAX = 1000;
+const POOL_THREADS_DEFAULT = 4;
 
 export class FolderStore implements ObjectStore {
   readonly engine = 'file';
   readonly settleMs = 0;
   readonly #root: string;
+  readonly #callsMax: number;
 
-  constructor(root: string) {
+  constructor(root: string, { UV_THREADPOOL_SIZE }: ObjectStoreOptions['environment'] = {}) {
     this.#root = root;
+    this.#callsMax = Math.max(1, Math.floor((Number(UV_THREADPOOL_SIZE) || POOL_THREADS_DEFAULT) / 2));
   }
 
   async put(name: string, pieces: readonly Uint8Array[], signal: AbortSignal): Promise<void> {
@@ -151,8 +155,7 @@ export class FolderStore implements ObjectStore {
 
   async #attempt<Result>(action: string, signal: AbortSignal, work: () => Promise<Result>): Promise<Result> {
     try {
-      signal.throwIfAborted();
-      return await work();
+      return await withPoolThread(this.#callsMax, signal, work);
     } catch (cause) {
       if (cause instanceof ObjectError) throw cause;
       const failure = `Could not ${action} in ${this.#root}`;

@@ -10,7 +10,7 @@ export async function openObjectStore(options: ObjectStoreOptions): Promise<Obje
   if (typeof location === 'string') throw new ObjectError('not-configured', `The store cannot be opened: ${location}.`);
   switch (location.engine) {
     case 'file':
-      return new (await import('./folder-store.js')).FolderStore(location.path);
+      return new (await import('./folder-store.js')).FolderStore(location.path, options.environment);
     case 's3':
       return new (await import('./s3/s3-store.js')).S3Store(location, options);
     case 'webhdfs':

@@ -94,7 +94,7 @@ export interface ObjectStoreOptions {
   readonly token: string;
   /** PEM text of authorities that are trusted instead of Node's. */
   readonly authorities: string;
-  /** The process's environment variables whose names begin with `AWS_`, and `HOME`. */
+  /** The process's environment variables whose names begin with `AWS_`, `HOME` and `UV_THREADPOOL_SIZE`. */
   readonly environment: Readonly<Record<string, string>>;
 }
 
