@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.js';
 import { topicBytesOf } from '../../wire/frame/frame.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { isDirect } from '../direct/ports.js';
 import type { LogTarget, ShardId } from '../model.js';
 import type { AppendRequest, Route } from '../ports.js';
 import { stage } from '../publish/answer-run.js';
@@ -20,7 +21,7 @@ export function onAppend(context: ShardContext, from: ShardId, request: AppendRe
   const route = tenant === null ? null : routeOf(context, tenant, topic);
   const target = targetOf(context, route, request);
   const pending = context.pending.take();
-  stage(context, pending, request.offset, request.length, request.count);
+  stage(context, pending, request.offset, request.length, request.count, isDirect(target));
   pending.topic = topic;
   pending.generation = context.transport.topicGenerations[topic];
   pending.tenant = tenant;

@@ -54,9 +54,9 @@ function line(
 }
 
 /** Frames of `context.run` wait with it. */
-export function stage(context: ShardContext, pending: PendingRun, offset: number, length: number, count: number): void {
+export function stage(context: ShardContext, pending: PendingRun, offset: number, length: number, count: number, isDirect = false): void {
   const run = context.run;
-  const slab = context.staging.take(run.bytes, offset, length);
+  const slab = context.staging.take(run.bytes, offset, length, isDirect);
   pending.slab = slab;
   pending.offset = slab.filled - length;
   pending.length = length;

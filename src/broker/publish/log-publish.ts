@@ -6,6 +6,7 @@ import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { isDirect } from '../direct/ports.js';
 import type { LogTarget } from '../model.js';
 import type { Route } from '../ports.js';
 import { planOf } from '../routes/compile-plan.js';
@@ -155,7 +156,7 @@ function logStretch(
 ): void {
   const run = context.run;
   const pending = context.pending.take();
-  stage(context, pending, offset, length, count);
+  stage(context, pending, offset, length, count, isDirect(target));
   pending.topic = topic;
   pending.generation = context.transport.topicGenerations[topic];
   pending.tenant = context.tenantOf(route.tenant);

@@ -29,6 +29,8 @@ export class Staging {
   /** Done with in this turn. */
   readonly #cooling: StagingSlab[] = [];
   #current: StagingSlab | null = null;
+  /** Runs of direct streams may wait for seconds. Among the others, a few of them would keep every slab of that time. */
+  #currentForDirect: StagingSlab | null = null;
   /** Every slab that the transport knows. */
   readonly #slabs: Map<SpaceId, StagingSlab> = new Map();
   /** Bytes of all slabs in use. */
@@ -48,11 +50,13 @@ export class Staging {
   }
 
   /** Copies frames. They begin at `slab.filled - length` of the slab that is returned; `release` it once. */
-  take(bytes: Uint8Array, offset: number, length: number): StagingSlab {
-    let slab = this.#current;
+  take(bytes: Uint8Array, offset: number, length: number, isDirect = false): StagingSlab {
+    let slab = isDirect ? this.#currentForDirect : this.#current;
     if (slab === null || slab.filled + length > slab.bytes.length) {
+      if (slab?.users === 0) this.#cooling.push(slab);
       slab = this.#open(length);
-      this.#current = slab;
+      if (isDirect) this.#currentForDirect = slab;
+      else this.#current = slab;
     }
     slab.bytes.set(bytes.subarray(offset, offset + length), slab.filled);
     slab.filled += length;
@@ -63,13 +67,13 @@ export class Staging {
   release(slab: StagingSlab): void {
     slab.users -= 1;
     assert(slab.users >= 0, 'a run is released once');
-    if (slab.users === 0 && slab !== this.#current) this.#cooling.push(slab);
+    if (slab.users === 0 && slab !== this.#current && slab !== this.#currentForDirect) this.#cooling.push(slab);
   }
 
   /** The commands of the turn before have been executed. */
   beginTurn(): void {
-    const current = this.#current;
-    if (current !== null && current.users === 0) current.filled = 0;
+    if (this.#current?.users === 0) this.#current.filled = 0;
+    if (this.#currentForDirect?.users === 0) this.#currentForDirect.filled = 0;
     for (let slab = this.#cooling.pop(); slab !== undefined; slab = this.#cooling.pop()) {
       this.#bytes -= slab.bytes.length;
       slab.filled = 0;
@@ -82,8 +86,6 @@ export class Staging {
   }
 
   #open(length: number): StagingSlab {
-    const current = this.#current;
-    if (current !== null && current.users === 0) this.#cooling.push(current);
     const spare = length <= SLAB_BYTES ? this.#spare.pop() : undefined;
     let slab = spare;
     if (slab === undefined) {
