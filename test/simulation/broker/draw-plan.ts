@@ -2,16 +2,20 @@ import { SeededRandom } from '../../../src/base/random.js';
 import { ORDERS } from './machine/settings.js';
 import {
   type Action,
+  type BrokerFault,
   FAULTS,
   type Fault,
   GROUPS,
+  isBrokerFault,
   type Manner,
   type MqttProfile,
   type Plan,
   type Qos,
   type Setup,
   type Step,
+  type Tier,
 } from './plan.js';
+import { withTiers } from './store/draw-tiers.js';
 
 /** The broker has started by then, and clients begin. */
 export const BEGIN_MS = 500;
@@ -32,12 +36,15 @@ export interface Choices {
   readonly shards: number | null;
   /** The nodes of a cluster at the start; absent for a broker by itself. */
   readonly nodes?: number;
+  /** Each stream gets one of these tiers; absent for a broker without a remote store. */
+  readonly tiers?: readonly Tier[];
 }
 
 export const ANY: Choices = { faults: FAULTS, shards: null };
 
 export function drawPlan(seed: number, choices: Choices = ANY): Plan {
-  return new Planner(seed, choices).plan();
+  const plan = new Planner(seed, choices).plan();
+  return choices.tiers === undefined ? plan : withTiers(plan, choices.tiers, choices.faults);
 }
 
 /** Races last milliseconds, so steps come in episodes: a burst of work, with a few faults in the middle of it. */
@@ -66,7 +73,7 @@ class Planner {
       segmentBytes: this.#pick([2 ** 14, 2 ** 16, 2 ** 27]),
       cacheBytes: this.#pick([2 ** 14, 2 ** 20]),
     };
-    const allowed = this.#choices.faults;
+    const allowed = this.#choices.faults.filter(isBrokerFault);
     const setup: Setup = this.#choices.nodes === undefined ? alone : this.#clusterSetup(alone, this.#choices.nodes);
     // An election takes a good part of a second, so a cluster gets more time between its episodes.
     const stretch = setup.nodes === undefined ? 1 : 2;
@@ -166,7 +173,7 @@ class Planner {
     return { kind: 'transact', client: this.#pick(['transactor-0', 'transactor-1']), partitions, topic, qos, end };
   }
 
-  #fault(kind: Fault): Action[] {
+  #fault(kind: BrokerFault): Action[] {
     const awayMs = (): number => this.#pick([0, 2, 20, 200, 1500]);
     const some = (draw: () => Action): Action[] => Array.from({ length: this.#between(1, 5) }, draw);
     const mqttClient = (): string => this.#pick(Object.keys(this.#profiles));

@@ -1,4 +1,5 @@
 import type { Fault, Qos } from './plan.js';
+import { StoreHistory } from './store/store-history.js';
 
 /* What the clients of a run did and saw. Checkers judge it, and know nothing else of the broker. Times are those of the scheduler. */
 
@@ -128,6 +129,8 @@ export class History {
   readonly unfinished: string[] = [];
   /** The lanes whose copies did not become equal. */
   readonly unequalCopies: string[] = [];
+  /** Empty if no stream is tiered. */
+  readonly store: StoreHistory = new StoreHistory();
   /** When a subscriber last got a message. */
   lastDeliveryMs = 0;
 }

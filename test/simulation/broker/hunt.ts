@@ -4,13 +4,14 @@ import { parseArgs } from 'node:util';
 import { CLUSTER_MUTANTS } from './cluster/mutants.js';
 import { flagsFor } from './mutant-hooks.js';
 import { type BrokerMutant, MUTANTS } from './mutants.js';
+import { TIERING_MUTANTS } from './store/mutants.js';
 
 /*
-  node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults] [--cluster] [WORD...]
+  node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults] [--cluster | --tiering] [WORD...]
 
   Plants each bug in turn (or those with a WORD in their names), and plays seeds until one fails: first the known one, then N from 1 on.
   Fails if a bug survives. --all-faults draws from all faults, as a normal run does, and not only from those that the bug needs.
-  --cluster hunts the bugs of a cluster, in three nodes.
+  --cluster hunts the bugs of a cluster, in three nodes. --tiering hunts those of tiering, in a broker by itself.
 */
 
 const RUNNER = fileURLToPath(new URL('./run.js', import.meta.url));
@@ -54,14 +55,18 @@ const { values, positionals: words } = parseArgs({
     seeds: { type: 'string', default: '200' },
     'all-faults': { type: 'boolean', default: false },
     cluster: { type: 'boolean', default: false },
+    tiering: { type: 'boolean', default: false },
   },
 });
-const chosen = (values.cluster ? CLUSTER_MUTANTS : MUTANTS).filter(
-  ({ name }) => words.length === 0 || words.some((word) => name.includes(word)),
-);
+const [mutants, modeFlags] = values.cluster
+  ? [CLUSTER_MUTANTS, ['--nodes', '3']]
+  : values.tiering
+    ? [TIERING_MUTANTS, ['--tiers', 'behind']]
+    : [MUTANTS, []];
+const chosen = mutants.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)));
 let survivors = 0;
 for (const mutant of chosen) {
-  const flags = [...(values.cluster ? ['--nodes', '3'] : []), ...(values['all-faults'] ? [] : ['--faults', mutant.faults.join(',')])];
+  const flags = [...modeFlags, ...(values['all-faults'] ? [] : ['--faults', mutant.faults.join(',')])];
   const known = values['all-faults'] ? null : search(mutant, flags, mutant.seed, mutant.seed);
   const found = known ?? search(mutant, flags, 1, Number(values.seeds));
   if (found === null) survivors += 1;

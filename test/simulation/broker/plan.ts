@@ -21,7 +21,11 @@ export const FAULTS = [
 ] as const;
 /** Those that only a cluster has. */
 export const NODE_FAULTS = ['kill-node', 'restart-node', 'pause-node', 'cut', 'break-link', 'move-leads', 'resize', 'lose-copy'] as const;
-export type Fault = (typeof FAULTS)[number] | (typeof NODE_FAULTS)[number];
+/** Those that only a run with tiered streams has. */
+export const TIER_FAULTS = ['store-away', 'store-slow', 'store-flaky', 'change-tier'] as const;
+export type StoreFault = Exclude<(typeof TIER_FAULTS)[number], 'change-tier'>;
+export type BrokerFault = (typeof FAULTS)[number] | (typeof NODE_FAULTS)[number];
+export type Fault = BrokerFault | (typeof TIER_FAULTS)[number];
 /** In a cluster, `kill-process` cuts the power of all nodes, and `full-disk` strikes one. */
 export const CLUSTER_FAULTS: readonly Fault[] = [
   ...FAULTS.filter((fault) => !['restart', 'reshard', 'end-lead'].includes(fault)),
@@ -29,6 +33,23 @@ export const CLUSTER_FAULTS: readonly Fault[] = [
 ];
 
 export type Qos = 1 | 2;
+
+export const TIERS = ['behind'] as const;
+export type Tier = (typeof TIERS)[number];
+
+export interface TierSetup {
+  /** The tiers of the Kafka clients' stream, of the stream `mqtt`, and of the streams that are created besides them. */
+  readonly orders: Tier;
+  readonly mqtt: Tier;
+  readonly others: Tier;
+  /** The local retention of all of them. */
+  readonly localBytes: number;
+  readonly localTimeMs: number;
+  readonly objectBytes: number;
+  readonly uploadIntervalMs: number;
+  /** Only closed segments are evicted. */
+  readonly segmentAgeMs: number;
+}
 
 export interface Setup {
   readonly shards: number;
@@ -44,6 +65,8 @@ export interface Setup {
   readonly beginsAlone?: boolean;
   /** Some nodes have only the role broker, or only the role journal. */
   readonly hasMixedRoles?: boolean;
+  /** Absent if the broker has no remote store. */
+  readonly tiering?: TierSetup;
 }
 
 export interface MqttProfile {
@@ -123,6 +146,11 @@ export type Action =
   | { readonly kind: 'resize'; readonly node: number; readonly how: 'join' | 'leave'; readonly cuts: boolean }
   /** `machine`: an empty node replaces it. `journal`: it comes back without its lanes. `bit`: stored entries are damaged. */
   | { readonly kind: 'lose-copy'; readonly node: number; readonly how: 'machine' | 'journal' | 'bit' }
+  /** `store-flaky`: half of the requests time out. They take effect all the same, some of them seconds later. */
+  | { readonly kind: StoreFault; readonly forMs: number }
+  | { readonly kind: 'change-tier'; readonly stream: string; readonly tier: Tier | 'off' }
+  /** A record that expires after a second, so that objects are deleted. */
+  | { readonly kind: 'produce-brief'; readonly partition: number }
   /** Creates the stream, or gives it these filters and more partitions. Null keeps its filters. */
   | {
       readonly kind: 'change-stream';
@@ -143,6 +171,10 @@ export interface Plan {
 }
 
 export function isFault(kind: string): kind is Fault {
+  return isBrokerFault(kind) || TIER_FAULTS.some((fault) => fault === kind);
+}
+
+export function isBrokerFault(kind: string): kind is BrokerFault {
   return FAULTS.some((fault) => fault === kind) || isNodeFault(kind);
 }
 

@@ -2,7 +2,7 @@ import { parseArgs } from 'node:util';
 import type { Finding } from './checkers/finding.js';
 import { type Choices, drawPlan } from './draw-plan.js';
 import type { History } from './history.js';
-import { CLUSTER_FAULTS, describePlan, FAULTS, isFault, NODE_FAULTS, type Plan } from './plan.js';
+import { CLUSTER_FAULTS, describePlan, FAULTS, isFault, NODE_FAULTS, type Plan, TIER_FAULTS, TIERS, type Tier } from './plan.js';
 import { type Outcome, play } from './play.js';
 import { shrink } from './shrink.js';
 
@@ -16,6 +16,7 @@ const HELP = `${PROGRAM} [options]
   --seed N         this seed alone
   --faults A,B     only these faults, or "none": ${FAULTS.join(', ')}
   --nodes N        a cluster of so many nodes, which also has the faults ${NODE_FAULTS.join(', ')}
+  --tiers A,B      a remote store, and streams with these tiers: ${TIERS.join(', ')}. It also has the faults ${TIER_FAULTS.join(', ')}
   --shards N       shards at the first start; otherwise the seed decides
   --shrink N       plays that may go into shrinking the first failure (80); 0 turns it off
   --only TEXT      only findings whose kind has this text are failures
@@ -31,6 +32,7 @@ const { values } = parseArgs({
     seed: { type: 'string' },
     faults: { type: 'string' },
     nodes: { type: 'string' },
+    tiers: { type: 'string' },
     shards: { type: 'string' },
     shrink: { type: 'string', default: '80' },
     only: { type: 'string' },
@@ -50,12 +52,26 @@ function wholeNumber(flag: string, text: string, least: number): number {
   return Number(text);
 }
 
+function tierOf(word: string): Tier {
+  const tier = TIERS.find((known) => known === word);
+  if (tier === undefined) throw new Error(`there is no tier "${word}"; there are ${TIERS.join(', ')}`);
+  return tier;
+}
+
 function readChoices(): Choices {
-  const known: readonly string[] = values.nodes === undefined ? FAULTS : CLUSTER_FAULTS;
+  const known: readonly string[] = [
+    ...(values.nodes === undefined ? FAULTS : CLUSTER_FAULTS),
+    ...(values.tiers === undefined ? [] : TIER_FAULTS),
+  ];
   const words = values.faults?.split(',').filter((word) => word !== 'none') ?? known;
   const unknown = words.find((word) => !known.includes(word));
   if (unknown !== undefined) throw new Error(`there is no fault "${unknown}"; there are ${known.join(', ')}`);
-  const choices = { faults: words.filter(isFault), shards: values.shards === undefined ? null : wholeNumber('shards', values.shards, 1) };
+  const shards = values.shards === undefined ? null : wholeNumber('shards', values.shards, 1);
+  const choices = {
+    faults: words.filter(isFault),
+    shards,
+    ...(values.tiers === undefined ? {} : { tiers: values.tiers.split(',').map(tierOf) }),
+  };
   return values.nodes === undefined ? choices : { ...choices, nodes: wholeNumber('nodes', values.nodes, 2) };
 }
 
@@ -65,7 +81,7 @@ function failuresOf({ failures }: Outcome): readonly Finding[] {
 }
 
 function commandOf(seed: number): string {
-  const flags = (['nodes', 'faults', 'shards', 'only'] as const).flatMap((flag) =>
+  const flags = (['nodes', 'tiers', 'faults', 'shards', 'only'] as const).flatMap((flag) =>
     values[flag] === undefined ? [] : [`--${flag} '${values[flag]}'`],
   );
   return [PROGRAM, '--seed', seed, ...flags].join(' ');
@@ -101,6 +117,7 @@ async function main(): Promise<number> {
   const kept = values.steps?.split(',').map((text) => wholeNumber('steps', text, 0));
   const shrinkPlays = wholeNumber('shrink', values.shrink, 0);
   const totals = { seeds: 0, failed: 0, messages: 0, faults: 0, events: 0, cpuMs: 0 };
+  const stored = { objects: 0, deleted: 0, evictions: 0, loads: 0 };
   for (let seed = first; seed < first + count && !(values['first-failure'] && totals.failed > 0); seed += 1) {
     const whole = drawPlan(seed, choices);
     const plan = { ...whole, steps: whole.steps.filter((_step, at) => kept?.includes(at) ?? true) };
@@ -112,12 +129,19 @@ async function main(): Promise<number> {
     totals.messages += outcome.history.messages.length;
     totals.faults += outcome.history.faults.length;
     totals.events += outcome.events;
+    const { objects, evictions, loads } = outcome.history.store;
+    stored.objects += objects.size;
+    stored.deleted += [...objects.values()].filter(({ deletedMs }) => deletedMs !== null).length;
+    stored.evictions += evictions.length;
+    stored.loads += loads;
     const failures = failuresOf(outcome);
     if (failures.length === 0) continue;
     totals.failed += 1;
     report(seed, failures, outcome.history);
     if (totals.failed === 1 && shrinkPlays > 0 && !values.trace) await reportShrunk(whole, plan, failures[0], shrinkPlays);
   }
+  if (values.tiers !== undefined)
+    print(`${stored.objects} uploads, ${stored.deleted} deletions, ${stored.evictions} evictions, ${stored.loads} ranges read back`);
   const { seeds, failed, messages, faults, events, cpuMs } = totals;
   print(
     `${seeds} seeds, ${failed} failed; ${messages} messages, ${faults} faults, ${events} events; ${Math.round(cpuMs / seeds)} ms of CPU a seed`,

@@ -13,6 +13,7 @@ import { MUTANTS } from './mutants.js';
 import { FAULTS, type Plan, type Step } from './plan.js';
 import { play } from './play.js';
 import { shrink } from './shrink.js';
+import { TIERING_MUTANTS } from './store/mutants.js';
 
 /** The first part of a seed's plan, which keeps this file quick. The long runs are those of run.ts. */
 function shortened(plan: Plan, untilMs: number): Plan {
@@ -71,7 +72,7 @@ test('simulated broker: a session may be lost only if it began on a full disk, a
 
 test('simulated broker: every rule has a planted bug, and the place of each is in the program exactly once', () => {
   assert.deepEqual([...new Set(MUTANTS.map(({ rule }) => rule))], [1, 2, 3, 4, 5]);
-  const misplaced = [...MUTANTS, ...CLUSTER_MUTANTS].filter(
+  const misplaced = [...MUTANTS, ...CLUSTER_MUTANTS, ...TIERING_MUTANTS].filter(
     (mutant) => mutate(readFileSync(join(DIST, mutant.file), 'utf8'), mutant) === null,
   );
   assert.deepEqual(

@@ -1,5 +1,5 @@
 import type { StreamCatalogue } from '../../../src/runtime/operators/stream-catalogue.js';
-import { STREAM_SCHEMA } from '../../../src/settings/journal-schema.js';
+import { STREAM_SCHEMA, type StreamChanges } from '../../../src/settings/journal-schema.js';
 import { Crowd } from './clients/crowd.js';
 import type { Stage } from './clients/stage.js';
 import { Cluster, FAIL_OVER_MS } from './cluster/cluster.js';
@@ -8,6 +8,7 @@ import { Machine } from './machine/machine.js';
 import { ORDERS } from './machine/settings.js';
 import { describeStep, isFault, type Plan, type Step } from './plan.js';
 import { Actor, type Scheduler } from './scheduler.js';
+import { TieredWorld } from './store/tiered-world.js';
 
 const NETWORK_MS_MAX = 5;
 
@@ -19,11 +20,13 @@ export class World implements Stage {
   readonly #plan: Plan;
   readonly #director: Actor;
   readonly #crowd: Crowd;
+  readonly #tiered: TieredWorld | null;
 
   constructor(plan: Plan, scheduler: Scheduler) {
     this.scheduler = scheduler;
     if (plan.setup.nodes !== undefined) this.history.networkMsMax = NETWORK_MS_MAX;
-    this.machine = new (plan.setup.nodes === undefined ? Machine : Cluster)(scheduler, plan.setup, this.history);
+    this.#tiered = plan.setup.tiering === undefined ? null : new TieredWorld(this, plan.setup.tiering);
+    this.machine = new (plan.setup.nodes === undefined ? Machine : Cluster)(scheduler, plan.setup, this.history, this.#tiered);
     this.#plan = plan;
     this.#director = new Actor(scheduler, 'director');
     this.#crowd = new Crowd(this, plan.profiles, this.#director);
@@ -35,6 +38,8 @@ export class World implements Stage {
     while (!this.machine.isHealthy) await director.sleep(10);
     await this.machine.changeStreams((streams) => streams.create(STREAM_SCHEMA.parse(ORDERS)));
     const { machine } = this;
+    const tiered = this.#tiered;
+    if (tiered !== null) await tiered.tierStreams(machine);
     // A cluster takes a while to form.
     const startMs = machine instanceof Cluster ? director.nowMs : 0;
     const aftermathMs = machine instanceof Cluster ? FAIL_OVER_MS : 0;
@@ -44,12 +49,14 @@ export class World implements Stage {
       const { kind } = step;
       const forMs = ('forMs' in step ? step.forMs : 0) + (['hop', 'vanish', 'change-stream'].includes(kind) ? 0 : aftermathMs);
       if (isFault(kind)) this.history.faults.push({ kind, fromMs: director.nowMs, toMs: director.nowMs + forMs });
-      if (step.kind === 'change-stream') void machine.changeStreams((streams) => changeStream(streams, step));
+      if (tiered?.take(step, machine) === true) continue;
+      if (step.kind === 'change-stream') void machine.changeStreams((streams) => changeStream(streams, step, tiered?.newStream ?? {}));
       else if (machine instanceof Machine) this.#take(machine, step);
       else if (!machine.take(step)) this.#crowd.take(step);
     }
     await this.#crowd.settle();
     await this.#crowd.inspect();
+    if (tiered !== null && this.history.unfinished.length === 0) await tiered.finish();
     if (machine instanceof Cluster && this.history.unfinished.length === 0) await machine.compareCopies();
   }
 
@@ -86,9 +93,9 @@ export class World implements Stage {
   }
 }
 
-function changeStream(streams: StreamCatalogue, step: Extract<Step, { kind: 'change-stream' }>): Promise<unknown> {
+function changeStream(streams: StreamCatalogue, step: Extract<Step, { kind: 'change-stream' }>, tier: StreamChanges): Promise<unknown> {
   const { stream: name, filters, addedPartitions } = step;
   const known = streams.find(name);
-  if (known === undefined) return streams.create(STREAM_SCHEMA.parse({ name, filters, partitions: 1 + addedPartitions }));
+  if (known === undefined) return streams.create(STREAM_SCHEMA.parse({ name, filters, partitions: 1 + addedPartitions, ...tier }));
   return streams.alter(name, { filters: filters ?? undefined, partitions: known.partitions + addedPartitions });
 }

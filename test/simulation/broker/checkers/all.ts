@@ -12,12 +12,14 @@ import { checkProgress } from './progress.js';
 import { checkRefusals } from './refusals.js';
 import { checkRetained } from './retained.js';
 import { checkSessions } from './sessions.js';
+import { checkStore } from './store.js';
 import { checkTransactions } from './transactions.js';
 import { checkWills } from './wills.js';
 
 /** Causes come before their usual consequences, since a report begins with the first finding. */
 export const CHECKERS: readonly Checker[] = [
   checkComplaints,
+  checkStore,
   checkProgress,
   checkSessions,
   checkLog,

@@ -43,7 +43,7 @@ export class Cluster {
   #waitingLosses = 0;
   #isDamaged = false;
 
-  constructor(scheduler: Scheduler, setup: Setup, history: History) {
+  constructor(scheduler: Scheduler, setup: Setup, history: History, tiered: NodeSurroundings['tiered'] = null) {
     const count = setup.beginsAlone === true ? 1 : (setup.nodes ?? 1);
     this.network = new ClusterNetwork(scheduler);
     this.#actor = new Actor(scheduler, 'cluster');
@@ -53,6 +53,7 @@ export class Cluster {
       scheduler,
       setup,
       history,
+      tiered,
       network: this.network,
       catalogue: new StoredCatalogue(),
       modeOf: (node) => this.#modeOf(node),
@@ -65,7 +66,7 @@ export class Cluster {
 
   /** Every node serves, and every lane has its planned copies in sync and its planned leader. */
   get isHealthy(): boolean {
-    if (this.#actor.nowMs < this.#busyUntilMs || this.#waitingLosses > 0) return false;
+    if (this.#actor.nowMs < this.#busyUntilMs || this.#waitingLosses > 0 || this.#around.tiered?.bucket.isHealthy === false) return false;
     if (!this.nodes.every(({ isServing, state }) => isServing && state === 'active')) return false;
     if (this.#planned.length === 1) return true;
     return this.nodes.every(({ id, process: { shards } }) => {

@@ -8,6 +8,7 @@ import { BrokerProcess } from '../machine/broker-process.js';
 import { type DiskState, LaneStore } from '../machine/lane-store.js';
 import type { StoredCatalogue } from '../machine/metadata.js';
 import { settingsOf } from '../machine/settings.js';
+import type { Surroundings } from '../machine/shard-thread.js';
 import { GROUPS, type Setup } from '../plan.js';
 import { Actor, Channel, type Scheduler } from '../scheduler.js';
 import { type ClusterNetwork, SimulatedHub, SimulatedPort } from './network.js';
@@ -15,7 +16,7 @@ import { type ClusterNetwork, SimulatedHub, SimulatedPort } from './network.js';
 const RESTART_MS = 30;
 const PLAN_MS = 10;
 
-export interface NodeSurroundings {
+export interface NodeSurroundings extends Pick<Surroundings, 'tiered'> {
   readonly scheduler: Scheduler;
   readonly setup: Setup;
   readonly history: History;
@@ -96,7 +97,7 @@ export class ClusterNode {
   }
 
   #start(): BrokerProcess {
-    const { scheduler, setup, history, catalogue, hearsCatalogue } = this.#around;
+    const { scheduler, setup, history, catalogue, hearsCatalogue, tiered } = this.#around;
     const settings = settingsOf(setup, this.shards);
     const shape = { groups: GROUPS, groupLanes: setup.lanes, lanes: setup.lanes };
     scheduler.trace?.(`n${this.id} starts with ${this.shards} shards`);
@@ -110,6 +111,7 @@ export class ClusterNode {
       hearsCatalogue: () => hearsCatalogue(this.id),
       disk: this.disk,
       lanes: this.lanes,
+      tiered,
       membershipOf: (main) => ({
         formation: this.#formationOf(main, shape),
         hub: this.#hub,

@@ -18,7 +18,7 @@ const SILENCE_MS_MAX = 60_000;
 
 export type Protocol = ListenerDefinition['protocol'];
 
-export interface ProcessOptions extends Pick<Surroundings, 'disk' | 'lanes'> {
+export interface ProcessOptions extends Pick<Surroundings, 'disk' | 'lanes' | 'tiered'> {
   readonly scheduler: Scheduler;
   readonly settings: Settings;
   readonly shape: JournalShape;
@@ -43,9 +43,9 @@ export class BrokerProcess {
   readonly #listeners: readonly ListenerDefinition[];
 
   constructor(options: ProcessOptions) {
-    const { scheduler, settings, shape, disk, lanes, name = '', membershipOf } = options;
+    const { scheduler, settings, shape, disk, lanes, tiered, name = '', membershipOf } = options;
     const main = new Actor(scheduler, `${name}main`);
-    const surroundings: Surroundings = { name, main, doorbells: new Doorbells(), disk, lanes };
+    const surroundings: Surroundings = { name, main, doorbells: new Doorbells(), disk, lanes, tiered };
     const metadata = new MetadataThread(options.catalogue, main, options.hearsCatalogue);
     const cells = ThreadCells.create(settings.runtime.shards);
     cells.logLevel = LOG_LEVELS.indexOf(scheduler.trace === null ? 'warn' : 'info');

@@ -3,6 +3,7 @@ import type { MemoryDisk } from '../../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../../src/storage/memory-store.js';
 import {
   type ReadableSegment,
+  type SegmentEntry,
   type SegmentId,
   type SegmentListing,
   type SegmentStore,
@@ -35,6 +36,8 @@ interface Write {
  * files, so writes to one do not wait for those to the other.
  */
 export class LaneStore implements SegmentStore {
+  /** The entries have reached the disk. */
+  onStored: (entries: readonly SegmentEntry[]) => void = () => {};
   readonly kind = 'lmdb';
   readonly table: StateTableStore;
   readonly #inner: SegmentStore;
@@ -146,7 +149,13 @@ export class LaneStore implements SegmentStore {
       get bytes() {
         return inner.bytes;
       },
-      append: (entries, done) => this.#add(writes, (answer) => inner.append(entries, answer), done, true),
+      append: (entries, done) => {
+        const start = (answer: StoreDone): void => {
+          inner.append(entries, answer);
+          this.onStored(entries);
+        };
+        this.#add(writes, start, done, true);
+      },
       truncate: (group, fromIndex, done) => this.#add(writes, (answer) => inner.truncate(group, fromIndex, answer), done),
       seal: (footers, done) => this.#add(writes, (answer) => inner.seal(footers, answer), done),
       read: (group, index, take) => inner.read(group, index, take),

@@ -11,6 +11,7 @@ import type { DiskState } from './lane-store.js';
 import { StoredCatalogue } from './metadata.js';
 import type { Endpoint, Link } from './network.js';
 import { settingsOf } from './settings.js';
+import type { Surroundings } from './shard-thread.js';
 
 const RESTART_MS = 30;
 const REFUSAL_MS = 1;
@@ -22,6 +23,7 @@ export class Machine {
   readonly #actor: Actor;
   readonly #setup: Setup;
   readonly #history: History;
+  readonly #tiered: Surroundings['tiered'];
   readonly #disk: DiskState;
   readonly #lanes = new Map<string, MemoryDisk>();
   readonly #catalogue = new StoredCatalogue();
@@ -30,17 +32,18 @@ export class Machine {
   #shortages = 0;
   #pausedUntilMs = 0;
 
-  constructor(scheduler: Scheduler, setup: Setup, history: History) {
+  constructor(scheduler: Scheduler, setup: Setup, history: History, tiered: Surroundings['tiered'] = null) {
     this.#actor = new Actor(scheduler, 'machine');
     this.#setup = setup;
     this.#history = history;
+    this.#tiered = tiered;
     this.#disk = { space: 'free', flushMs: setup.flushMs };
     this.#shape = { groups: GROUPS, groupLanes: setup.lanes, lanes: setup.lanes };
     this.#process = this.#start(setup.shards);
   }
 
   get isHealthy(): boolean {
-    if (this.#actor.nowMs < this.#pausedUntilMs) return false;
+    if (this.#actor.nowMs < this.#pausedUntilMs || this.#tiered?.bucket.isHealthy === false) return false;
     return this.#process.phase === 'serving' && this.#process.shards.supervisor.areAllServing && this.#disk.space === 'free';
   }
 
@@ -124,6 +127,7 @@ export class Machine {
       catalogue: this.#catalogue,
       disk: this.#disk,
       lanes: this.#lanes,
+      tiered: this.#tiered,
       onComplaint: (event, text) => {
         scheduler.trace?.(`log ${event}: ${text}`);
         this.#history.complaints.push({ event, text, atMs: this.#actor.nowMs });

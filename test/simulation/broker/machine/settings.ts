@@ -9,6 +9,11 @@ export const ORDERS: Readonly<{ name: string; partitions: number; filters: reado
   filters: ['t/orders/+'],
 };
 
+/** Only runs with tiers have this stream. Nobody reads it. */
+export const BRIEF: Readonly<{ name: string; partitions: number }> = { name: 'brief', partitions: 8 };
+export const DELETE_GRACE_MS = 500;
+export const ORPHAN_GRACE_MS = 1000;
+
 /** The defaults, with smaller tables, and without what depends on the real machine. */
 const BASE: Settings = loadSettings({
   configPath: null,
@@ -23,11 +28,17 @@ const BASE: Settings = loadSettings({
   ],
 }).settings;
 
-export function settingsOf({ segmentBytes, cacheBytes }: Setup, shards: number): Settings {
-  return {
+export function settingsOf({ segmentBytes, cacheBytes, tiering }: Setup, shards: number): Settings {
+  const settings = {
     ...BASE,
     runtime: { ...BASE.runtime, shards },
     // These sizes may be below what operators can set: a short run then seals segments and reads from the disk.
     journal: { ...BASE.journal, segment_bytes: segmentBytes, tail_bytes: cacheBytes, cache_bytes: cacheBytes },
   };
+  if (tiering === undefined) return settings;
+  const remote = {
+    ...{ ...BASE.storage.remote, url: 'file:///simulated', object_bytes: tiering.objectBytes, upload_interval: tiering.uploadIntervalMs },
+    ...{ delete_grace: DELETE_GRACE_MS, orphan_grace: ORPHAN_GRACE_MS },
+  };
+  return { ...settings, journal: { ...settings.journal, segment_age: tiering.segmentAgeMs }, storage: { ...BASE.storage, remote } };
 }

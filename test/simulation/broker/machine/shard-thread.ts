@@ -13,6 +13,7 @@ import type { Thread, ThreadEvents } from '../../../../src/runtime/threads/worke
 import { MemoryDisk } from '../../../../src/storage/memory-disk.js';
 import { SimulatedPort } from '../cluster/network.js';
 import { Actor, Channel } from '../scheduler.js';
+import type { TieredWorld } from '../store/tiered-world.js';
 import type { Doorbells } from './doorbells.js';
 import { type DiskState, LaneStore } from './lane-store.js';
 import { SimulatedTransport } from './network.js';
@@ -44,6 +45,8 @@ export interface Surroundings {
   readonly disk: DiskState;
   /** What is on the disk, by the name of a lane's directory. */
   readonly lanes: Map<string, MemoryDisk>;
+  /** Null if the broker has no remote store. */
+  readonly tiered: Pick<TieredWorld, 'bucket' | 'watch'> | null;
 }
 
 /** One life of a shard's thread: the product's shard on a simulated platform. */
@@ -111,12 +114,13 @@ export class ShardThread implements Thread<ShardOrder> {
     }
   }
 
-  #platform({ doorbells, disk, lanes }: Surroundings): ShardPlatform {
+  #platform({ doorbells, disk, lanes, tiered }: Surroundings): ShardPlatform {
     const { actor } = this;
     const open = (name: string): LaneStore => {
       const content = lanes.get(name) ?? new MemoryDisk();
       lanes.set(name, content);
       const store = new LaneStore(content, disk, actor);
+      if (tiered !== null && name.startsWith('lane-')) store.onStored = (entries) => tiered.watch.onStored(entries);
       this.#stores.push(store);
       return store;
     };
@@ -133,7 +137,7 @@ export class ShardThread implements Thread<ShardOrder> {
       garbage: { look: () => {} },
       openArrivals: (anchor) => new ArrivalClock(anchor, actor.scheduler, 0),
       openStore: ({ directory }) => open(basename(directory)),
-      remote: undefined,
+      remote: tiered?.bucket.remoteOf(actor),
       connectRemote: () => {},
       openTransport: (options) => {
         this.transport = new SimulatedTransport(options, actor);
