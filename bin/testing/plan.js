@@ -39,6 +39,7 @@ const SLOW = [
   'test/cluster/faults/membership.test.ts',
   'test/cluster/faults/partitions.test.ts',
   'test/cluster/faults/session-races.test.ts',
+  'test/cluster/faults/tiering-kills.test.ts',
   'test/cluster/forming.test.ts',
   'test/cluster/operators.test.ts',
   'test/cluster/old-data.test.ts',
@@ -99,6 +100,7 @@ const SLOW = [
   'test/runtime/tls/tls-node.test.ts',
   'test/runtime/watch/listener-samples.test.ts',
   'test/simulation/broker/cluster/cluster.test.ts',
+  'test/simulation/broker/store/tiers.test.ts',
   'test/storage/objects/engines.test.ts',
   'test/storage/objects/faulty-proxy.test.ts',
 ];

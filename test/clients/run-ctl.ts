@@ -2,9 +2,13 @@ import assert from 'node:assert/strict';
 import { runCtl } from '../../src/launcher/ctl/run.js';
 import type { Terminal } from '../../src/launcher/ctl/terminal.js';
 import { checkLane, lanesOnDisk } from '../../src/runtime/data-directory/journal-check.js';
-import type { DurableBroker } from '../durability/durable-broker.js';
 
 /* robust-ctl in this process: quicker, where only what it says counts. */
+
+/** A broker by itself, or a node of a cluster. */
+interface Node {
+  readonly dataPath: string;
+}
 
 export interface Ended {
   readonly code: number | null;
@@ -12,7 +16,7 @@ export interface Ended {
   readonly err: string;
 }
 
-export async function run(broker: DurableBroker, ...args: string[]): Promise<Ended> {
+export async function run(broker: Node, ...args: string[]): Promise<Ended> {
   let [out, err] = ['', ''];
   const terminal: Terminal = {
     out: async (text) => {
@@ -34,13 +38,13 @@ export async function run(broker: DurableBroker, ...args: string[]): Promise<End
 }
 
 /** What it says when all is well. */
-export async function said(broker: DurableBroker, ...args: string[]): Promise<string> {
+export async function said(broker: Node, ...args: string[]): Promise<string> {
   const { code, out, err } = await run(broker, ...args);
   assert.equal(code, 0, `${args.join(' ')}: ${err}`);
   return out;
 }
 
 /** The answer of a program, whose form these tests are about. */
-export async function read(broker: DurableBroker, ...args: string[]): Promise<ReturnType<typeof JSON.parse>> {
+export async function read(broker: Node, ...args: string[]): Promise<ReturnType<typeof JSON.parse>> {
   return JSON.parse(await said(broker, ...args, '-o', 'json'));
 }

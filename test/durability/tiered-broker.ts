@@ -47,9 +47,14 @@ export async function listen(context: TestContext, broker: DurableBroker, client
 }
 
 /** Reads `history` to its end with kcat. @param offset as for kcat's -o. */
-export async function fetchAll(broker: DurableBroker, offset = 'beginning'): Promise<number[]> {
-  const args = ['-C', '-b', `127.0.0.1:${broker.portOf('kafka.tcp')}`, '-t', 'history', '-o', offset, '-e', '-q'];
-  const child = spawn('kcat', args, { timeout: WAIT_MS, killSignal: 'SIGKILL' });
+export function fetchAll(broker: DurableBroker, offset = 'beginning', timeoutMs: number = WAIT_MS): Promise<number[]> {
+  return fetchFrom(`127.0.0.1:${broker.portOf('kafka.tcp')}`, offset, timeoutMs);
+}
+
+/** As `fetchAll`, from the Kafka listener at an address. */
+export async function fetchFrom(address: string, offset = 'beginning', timeoutMs: number = WAIT_MS): Promise<number[]> {
+  const args = ['-C', '-b', address, '-t', 'history', '-o', offset, '-e', '-q'];
+  const child = spawn('kcat', args, { timeout: timeoutMs, killSignal: 'SIGKILL' });
   const [out, errors, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')]);
   assert.deepEqual([code, errors], [0, '']);
   return out.split('\n').slice(0, -1).map(numberOf);
