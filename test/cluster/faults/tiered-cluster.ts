@@ -20,8 +20,8 @@ const REMOTE = ['upload_interval=1s', 'cache_bytes=0', 'delete_grace=1s', 'orpha
 
 /** Three nodes, each behind a gate to the store. The stream `history` keeps its records, and those of `brief` expire after a second. */
 export class TieredCluster {
-  /** The messages of `history` that were acknowledged. They are numbered from 0. */
-  count = 0;
+  /** The numbers of the messages of `history` that were acknowledged. */
+  readonly acknowledged: number[] = [];
   readonly #cluster: BrokerCluster;
   readonly #s3: S3Server;
   readonly #gates: StoreGate[] = [];
@@ -123,13 +123,9 @@ export class TieredCluster {
     const { node } = this;
     const stream = this.#feeds % 2 === 0 ? 'brief' : 'history';
     this.#feeds += 1;
-    const client = await mqtt.connectAsync(node.mqttUrl, { protocolVersion: 5, reconnectPeriod: 0 });
-    try {
-      await Promise.all(numbersBelow(TOPICS).map((at) => client.publishAsync(`${stream}/${at}`, payloadOf(this.count + at), { qos: 1 })));
-    } finally {
-      client.end(true);
-    }
-    if (stream === 'history') this.count += TOPICS;
+    const first = this.#feeds * TOPICS;
+    const acknowledged = await publishOnce(node, stream, first);
+    if (stream === 'history') this.acknowledged.push(...acknowledged);
     await node.ask({ verb: 'ask', question: STORAGE_UPLOAD.name, ask: {} });
     await pass(FEED_PAUSE_MS);
   }
@@ -139,4 +135,21 @@ export class TieredCluster {
     if (this.#cluster.members.some(({ state }) => state !== 'running')) return false;
     return (await this.node.lanes()).lanes.every(({ copiesInSync }) => copiesInSync === 3);
   }
+}
+
+/**
+ * Publishes one numbered message to each topic. On a busy machine a move of a lead can take so long that the node disconnects its clients.
+ * @returns the numbers that were acknowledged.
+ */
+async function publishOnce({ mqttUrl }: BrokerNode, stream: string, first: number): Promise<number[]> {
+  const client = mqtt.connect(mqttUrl, { protocolVersion: 5, reconnectPeriod: 0 });
+  const acknowledged: number[] = [];
+  const publish = async (at: number): Promise<void> => {
+    await client.publishAsync(`${stream}/${at}`, payloadOf(first + at), { qos: 1 });
+    acknowledged.push(first + at);
+  };
+  const ended = new Promise<unknown>((resolve) => client.once('close', () => resolve(null)).on('error', resolve));
+  await Promise.race([ended, Promise.allSettled(numbersBelow(TOPICS).map(publish))]);
+  client.end(true);
+  return acknowledged;
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Random } from '../../../src/base/random.js';
 import { read, said } from '../../clients/run-ctl.js';
 import { seededRandom } from '../../durability/run-options.js';
-import { fetchFrom, numbersBelow, WAIT_MS } from '../../durability/tiered-broker.js';
+import { fetchFrom, WAIT_MS } from '../../durability/tiered-broker.js';
 import { eventually, pass } from '../../resilience/deadline.js';
 import { NO_S3, startS3 } from '../../storage/objects/servers.js';
 import { BrokerCluster } from './broker-cluster.js';
@@ -107,8 +107,13 @@ test(`cluster faults: manifests and store agree after ${ROUNDS * KILLS.length} k
       return localBytes < remoteBytes;
     };
     await eventually('records have to be read from the store', isEvicted, WAIT_MS);
-    const numbers = (await fetchFrom(tiered.node.kafkaAddress)).sort((a, b) => a - b);
-    assert.deepEqual(numbers, numbersBelow(tiered.count));
-    context.diagnostic(`${moved} leads moved; ${objects} objects are intact; ${tiered.count} records were read back`);
+    // A message with QoS 1 may be stored twice when its lead moves.
+    const found = new Set(await fetchFrom(tiered.node.kafkaAddress));
+    assert.ok(!found.has(-1), 'no record is changed');
+    const lost = tiered.acknowledged.filter((number) => !found.has(number));
+    assert.deepEqual(lost, []);
+    context.diagnostic(
+      `${moved} leads moved; ${objects} objects are intact; ${tiered.acknowledged.length} acknowledged records were read back`,
+    );
   });
 });

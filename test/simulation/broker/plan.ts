@@ -34,7 +34,7 @@ export const CLUSTER_FAULTS: readonly Fault[] = [
 
 export type Qos = 1 | 2;
 
-export const TIERS = ['behind'] as const;
+export const TIERS = ['behind', 'direct'] as const;
 export type Tier = (typeof TIERS)[number];
 
 export interface TierSetup {
@@ -47,6 +47,9 @@ export interface TierSetup {
   readonly localTimeMs: number;
   readonly objectBytes: number;
   readonly uploadIntervalMs: number;
+  readonly directIntervalMs: number;
+  /** 0: the log groups write no checkpoints to the store. */
+  readonly checkpointIntervalMs: number;
   /** Only closed segments are evicted. */
   readonly segmentAgeMs: number;
 }

@@ -13,7 +13,9 @@ const ROUNDING_MS = 1;
 export function checkStore({ store: { objects, evictions, undone } }: History): Finding[] {
   const findingOf = (kind: string, text: string, toMs: number = NEVER): Finding => ({ kind: `store: ${kind}`, text, fromMs: 0, toMs });
   return [
-    ...[...objects.values()].flatMap((life) => faultsOf(life).map((kind) => findingOf(kind, JSON.stringify(life)))),
+    ...[...objects.values()].flatMap((life) =>
+      [...faultsOf(life), ...faultsOfReferences(life)].map((kind) => findingOf(kind, JSON.stringify(life))),
+    ),
     ...evictions
       .filter(({ offset, uploadedTo }) => offset > uploadedTo)
       .map((row) => findingOf('evicted records are in no manifest', JSON.stringify(row), row.atMs)),
@@ -31,4 +33,12 @@ function faultsOf({ name, uploads, storedMs, deletedMs, verifiedChecksum, namedC
   else if (deletedMs + ROUNDING_MS < (givenUp === 'orphan' ? storedMs + ORPHAN_GRACE_MS : givenUp + DELETE_GRACE_MS))
     faults.push('object is deleted within its grace');
   return faults;
+}
+
+/** The log refers only to verified objects of direct streams, and those stay until their records are gathered or have expired. */
+function faultsOfReferences({ deletedMs, verifiedChecksum, references, releasedMs }: ObjectLife): string[] {
+  if (references === 0 && releasedMs === null) return [];
+  if (verifiedChecksum === null) return ['log refers to an unverified object'];
+  const neededToMs = references > 0 ? NEVER : (releasedMs ?? 0);
+  return deletedMs !== null && deletedMs < neededToMs ? ['object is deleted while the log refers to it'] : [];
 }

@@ -38,6 +38,7 @@ export function settingsOf({ segmentBytes, cacheBytes, tiering }: Setup, shards:
   if (tiering === undefined) return settings;
   const remote = {
     ...{ ...BASE.storage.remote, url: 'file:///simulated', object_bytes: tiering.objectBytes, upload_interval: tiering.uploadIntervalMs },
+    ...{ direct_interval: tiering.directIntervalMs, checkpoint_interval: tiering.checkpointIntervalMs },
     ...{ delete_grace: DELETE_GRACE_MS, orphan_grace: ORPHAN_GRACE_MS },
   };
   return { ...settings, journal: { ...settings.journal, segment_age: tiering.segmentAgeMs }, storage: { ...BASE.storage, remote } };

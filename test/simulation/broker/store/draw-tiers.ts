@@ -67,6 +67,7 @@ export function withTiers(plan: Plan, tiers: readonly Tier[], allowed: readonly 
       { localBytes: 0, localTimeMs: 1 },
       { localBytes: 1, localTimeMs: 1500 },
     ]),
+    ...{ directIntervalMs: pick([10, 10, 50, 200]), checkpointIntervalMs: pick([0, 0, 3000]) },
   };
   return { ...plan, setup: { ...plan.setup, tiering }, profiles, steps: steps.sort((a, b) => a.atMs - b.atMs) };
 }

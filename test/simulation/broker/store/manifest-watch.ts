@@ -1,4 +1,5 @@
 import { BatchView } from '../../../../src/journal/batch/batch-view.js';
+import { isReference, rangeOf } from '../../../../src/journal/direct/reference.js';
 import { BLOCK } from '../../../../src/journal/keeper.js';
 import { checkEntry, forEachBlock, RECORDS_HEAD_BYTES, readU32, readU48 } from '../../../../src/journal/log/entry.js';
 import { STARTS_TABLE } from '../../../../src/journal/log/retention.js';
@@ -9,7 +10,7 @@ import { decodeRow, type RemoteObject } from '../../../../src/journal/remote/rem
 import { readChanges } from '../../../../src/journal/state/change-block.js';
 import type { SegmentEntry } from '../../../../src/storage/ports.js';
 import { EPOCH_MS, type Scheduler } from '../scheduler.js';
-import type { StoreHistory } from './store-history.js';
+import type { ObjectLife, StoreHistory } from './store-history.js';
 
 interface WatchedGroup {
   lastIndex: number;
@@ -27,6 +28,8 @@ export class ManifestWatch {
   readonly #groups = new Map<number, WatchedGroup>();
   readonly #objects = new Map<string, RemoteObject>();
   readonly #batches = new Map<PartitionKey, { readonly first: number; readonly end: number }[]>();
+  /** The references to objects of direct streams that readers still follow, in the order of their offsets. */
+  readonly #references = new Map<PartitionKey, { readonly life: ObjectLife; readonly end: number }[]>();
   readonly #logStarts = new Map<PartitionKey, number>();
 
   constructor(scheduler: Scheduler, history: StoreHistory) {
@@ -64,6 +67,26 @@ export class ManifestWatch {
     view.reset(block, RECORDS_HEAD_BYTES, block.length);
     batches.push({ first: view.baseOffset, end: view.lastOffset + 1 });
     this.#batches.set(partition, batches);
+    if (!isReference(block, RECORDS_HEAD_BYTES)) return;
+    const life = this.#history.lifeOf(rangeOf(block, RECORDS_HEAD_BYTES, block.length).name);
+    life.references += 1;
+    this.#references.set(partition, [...(this.#references.get(partition) ?? []), { life, end: view.lastOffset + 1 }]);
+    this.#scheduler.trace?.(`manifest: ${partition}:${view.baseOffset}-${view.lastOffset + 1} refers to ${life.name}`);
+  }
+
+  /** Nobody follows the partition's references below the offset any more. */
+  #release(partition: PartitionKey, offset: number): void {
+    const references = this.#references.get(partition) ?? [];
+    while (references.length > 0 && references[0].end <= offset) {
+      const [{ life }] = references.splice(0, 1);
+      life.references -= 1;
+      life.releasedMs = this.#scheduler.monotonicMs();
+    }
+  }
+
+  #onLogStart(partition: PartitionKey, offset: number): void {
+    this.#logStarts.set(partition, offset);
+    this.#release(partition, offset);
   }
 
   #onChanges({ tables }: WatchedGroup, block: Uint8Array): void {
@@ -75,7 +98,7 @@ export class ManifestWatch {
       onPut: (number, key, bytes, from, to) => {
         const row = bytes.subarray(from, to);
         if (tables[number] === MANIFEST_TABLE.localStarts) evicted.push([Number(key), integersOf(row)[0]]);
-        else if (tables[number] === STARTS_TABLE) this.#logStarts.set(Number(key), readU48(row, 0));
+        else if (tables[number] === STARTS_TABLE) this.#onLogStart(Number(key), readU48(row, 0));
         else if (tables[number] === MANIFEST_TABLE.objects) this.#onNamed(decodeRow(key, row));
         else if (tables[number] === MANIFEST_TABLE.expired) this.#onGivenUp(key, integersOf(row)[0]);
       },
@@ -85,6 +108,7 @@ export class ManifestWatch {
     });
     // The rows of one entry are committed together, so these are judged after all others.
     for (const [partition, offset] of evicted) {
+      this.#release(partition, offset);
       this.#scheduler.trace?.(`manifest: partition ${partition} is evicted below ${offset}`);
       this.#history.evictions.push({ partition, offset, uploadedTo: this.uploadedTo(partition), atMs: this.#scheduler.monotonicMs() });
     }

@@ -15,6 +15,9 @@ export interface ObjectLife {
   isNamed: boolean;
   /** The first committed row that gave it up: as an orphan, or with the time at which its records expired. */
   givenUp: 'orphan' | number | null;
+  /** For an object of direct streams: the committed references that readers still follow, and when the last one was given up. */
+  references: number;
+  releasedMs: number | null;
 }
 
 /** A committed row that makes readers take the records of a partition below `offset` from the store. */
@@ -37,7 +40,7 @@ export class StoreHistory {
   lifeOf(name: string): ObjectLife {
     const life = this.objects.get(name) ?? {
       ...{ name, uploads: 0, storedMs: null, deletedMs: null },
-      ...{ verifiedChecksum: null, namedChecksum: null, isNamed: false, givenUp: null },
+      ...{ verifiedChecksum: null, namedChecksum: null, isNamed: false, givenUp: null, references: 0, releasedMs: null },
     };
     this.objects.set(name, life);
     return life;
