@@ -30,6 +30,11 @@ export class Epochs {
     return row === undefined ? null : Buffer.from(row).toString();
   }
 
+  /** Whether a crash would not forget the folder. Nobody would ever list a forgotten one, so nothing is uploaded before that. */
+  get isFolderSaved(): boolean {
+    return this.#group.isSaved(DIRECT_OWN_TABLE, FOLDER_ROW);
+  }
+
   get current(): number {
     return this.#read()[0];
   }

@@ -118,6 +118,7 @@ export class LaneUploads implements DirectUploads {
     const remote = this.#remote;
     if (remote === null || this.#tools.isClosed()) return;
     for (const object of this.#line) {
+      if (object.state === 'due' && !this.#epochs.isFolderSaved) this.#rest(object);
       if (this.#requests >= REQUESTS_MAX || object.state === 'resting') return;
       if (object.state === 'due') this.#send(remote, object);
     }

@@ -10,7 +10,7 @@ import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import { ObjectError } from '../../../src/storage/objects/ports.js';
 import { isNotLoaded, unlessNotLoaded } from '../../../src/storage/ports.js';
 import { countOf } from '../../durability/run-options.js';
-import { eventually } from '../../resilience/deadline.js';
+import { eventually, pass } from '../../resilience/deadline.js';
 import { JournalRig, SETTINGS } from '../log/rig.js';
 import { MemoryRemote } from '../tiering/memory-remote.js';
 
@@ -66,6 +66,7 @@ class World {
     return new Promise((done) => {
       directUploads.add({ close: () => writer.bytes.slice(0, writer.length), done });
       directUploads.grow(writer.length);
+      this.rig.journal.flush();
     });
   }
 
@@ -172,6 +173,18 @@ test('direct: a leader that cannot commit deletes nothing', async () => {
   await world.rig.elapse(4 * COLLECTED_MS);
   await world.rig.journal.tiering.collect(false);
   assert.equal(world.directObjects.length, 1);
+});
+
+test('direct: nothing is uploaded to a folder that a crash would forget', async () => {
+  const world = new World();
+  const { journal } = world.rig;
+  const flush = journal.flush.bind(journal);
+  journal.flush = () => {};
+  const uploading = world.upload(0, ['first']);
+  await pass(20);
+  assert.deepEqual(world.directObjects, []);
+  flush();
+  assert.deepEqual([(await uploading)?.range.name], world.directObjects);
 });
 
 test('direct: the objects of a deleted stream are collected', async () => {
