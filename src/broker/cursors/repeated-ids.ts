@@ -27,10 +27,15 @@ export function serveRepeated(context: ShardContext): void {
     };
     for (const [at, [session, packetId]] of ids.entries()) {
       const id = { log: call.log, session, packetId };
-      if (!isReceived(id)) continue;
-      found.push(at);
       open += 1;
-      answerRepetition(context, id, settle);
+      // An earlier try may be waiting for its upload to a direct stream, and be stored after that.
+      context.direct.whenMessagePassed(session, packetId, () => {
+        if (!isReceived(id)) settle();
+        else {
+          found.push(at);
+          answerRepetition(context, id, settle);
+        }
+      });
     }
     context.whenLeadConfirmed(call.log, settle);
   });

@@ -25,6 +25,8 @@ export class DirectLine implements DirectAppends {
   readonly #context: ShardContext;
   /** The last place of each partition that has one. */
   readonly #last = new Map<PartitionKey, Place>();
+  /** The places of QoS 2 messages of persistent sessions, by session and packet identifier. */
+  readonly #messages = new Map<string, Place>();
   #ready: Place[] = [];
   #readyAt = 0;
   #bytes = 0;
@@ -61,6 +63,20 @@ export class DirectLine implements DirectAppends {
     const place = this.#count(target, bytes);
     if (place === undefined) run();
     else place.followers.push(run);
+  }
+
+  noteMessage(target: LogTarget, session: number, packetId: number): void {
+    const place = this.#last.get(keyOf(target));
+    if (place === undefined) return;
+    const id = `${session}.${packetId}`;
+    this.#messages.set(id, place);
+    place.followers.push(() => this.#messages.get(id) === place && this.#messages.delete(id));
+  }
+
+  whenMessagePassed(session: number, packetId: number, done: () => void): void {
+    const place = this.#messages.size === 0 ? undefined : this.#messages.get(`${session}.${packetId}`);
+    if (place === undefined) done();
+    else place.followers.push(done);
   }
 
   whenPassed(done: () => void): void {

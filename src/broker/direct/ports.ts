@@ -26,6 +26,10 @@ export interface DirectAppends {
   grow(log: GroupLog, target: LogTarget, bytes: number, copies?: number): void;
   /** Runs `run` behind what the partition holds, or at once if that is nothing. @param bytes the memory that it keeps until then. */
   follow(target: LogTarget, bytes: number, run: () => void): void;
+  /** What the partition holds last is a QoS 2 message of a persistent session. */
+  noteMessage(target: LogTarget, session: number, packetId: number): void;
+  /** Calls back when no try of the message is held any more, or at once if none is. */
+  whenMessagePassed(session: number, packetId: number, done: () => void): void;
   /** Calls back when everything that is held now has been appended or refused. */
   whenPassed(done: () => void): void;
 }

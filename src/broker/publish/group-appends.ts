@@ -44,6 +44,7 @@ export class GroupAppends implements RunAppends {
     const { direct } = context;
     const { slab, offset, length, sessionUid } = pending;
     assert(slab !== null, 'the frames are staged');
+    const packetId = sessionUid === 0 ? 0 : packetIdOf(slab.bytes, offset);
     if (!direct.hasRoom) {
       // An earlier try of a QoS 2 message may be in the line. Its publisher must not be refused if that is stored.
       if (sessionUid === 0) finish(context, pending, APPENDED.full);
@@ -59,6 +60,7 @@ export class GroupAppends implements RunAppends {
       const bytes = batch.add(pending, target, (sink) => this.#write(sink, pending, target, hasProperties, isIndexed));
       direct.grow(this.#log, target, bytes, 2);
     }
+    if (packetId !== 0) direct.noteMessage(target, sessionUid, packetId);
   }
 
   readonly #onUploaded = (run: HeldRun): void => {

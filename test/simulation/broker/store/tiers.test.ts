@@ -36,6 +36,21 @@ for (const [reader, filter] of Object.entries({ session: 't/#', 'shared queue': 
     assert.ok(Math.min(...times) > 13_500, `the first message came at ${Math.min(...times)}`);
   });
 
+test('simulated tiers: a QoS 2 message that waits for its upload is not stored again when it is repeated after its topic has moved', async () => {
+  const { setup } = drawPlan(1, { faults: [], shards: 2, tiers: ['direct'] });
+  const topics = ['t/0', 't/1', 't/2', 't/3'];
+  const steps: Step[] = [
+    { kind: 'subscribe', client: 'reader', filter: 't/#', qos: 2, atMs: 500 },
+    { kind: 'store-away', forMs: 2000, atMs: 900 },
+    ...topics.map((topic): Step => ({ kind: 'publish', client: 'writer', topic, qos: 2, count: 1, manner: 'plain', atMs: 1000 })),
+    { kind: 'change-stream', stream: 'mqtt', filters: null, addedPartitions: 3, atMs: 1200 },
+    { kind: 'hop', client: 'writer', how: 'close', awayMs: 20, atMs: 1500 },
+  ];
+  const { failures, history } = await play({ seed: 1, setup, profiles: { writer: PROFILE, reader: PROFILE }, steps });
+  assert.deepEqual(failures, []);
+  assert.equal(history.subscriptions[0].received.size, topics.length);
+});
+
 test('simulated tiers: one seed gives the same trace twice, through every fault of the store', async () => {
   const drawn = drawPlan(1, { faults: ['kill-shard', ...TIER_FAULTS], shards: 2, tiers: TIERS });
   const faults: Step[] = [
