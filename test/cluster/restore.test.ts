@@ -3,20 +3,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { RemoteStatus } from '../../src/admin/questions/remote-storage.js';
-import { askControl } from '../../src/launcher/control-client.js';
-import { kcat, runRestore, untilCheckpointed } from '../durability/restore-runs.js';
-import { eventually } from '../resilience/deadline.js';
+import { kcat, runRestore } from '../durability/restore-runs.js';
+import { eventually, pass } from '../resilience/deadline.js';
 import { HAS_KCAT } from './faults/kcat-load.js';
 import { DEADLINE_MS, LocalNode } from './local-node.js';
 
 const skip = !HAS_KCAT && 'kcat is not installed';
 const KEYS = 12;
-
-async function statusOf({ dataPath }: LocalNode): Promise<RemoteStatus> {
-  const answer = await askControl(dataPath, { verb: 'ask', question: 'storage-status', ask: {} }, DEADLINE_MS);
-  return answer?.body as RemoteStatus;
-}
+/** Each dry run is a process, so they are spaced out. */
+const PAUSE_MS = 2000;
 
 async function kafkaPortOf(node: LocalNode): Promise<number> {
   await eventually('the node is ready', () => node.isReady(), DEADLINE_MS);
@@ -42,11 +37,17 @@ test('restore: three erased nodes become one with other shards, which grows into
     await kcat(await kafkaPortOf(node), ['-P', '-t', 'events', '-K', ':', '-X', 'enable.idempotence=true'], lines);
     written.push(...lines);
   };
+  // Leaders move while a cluster forms, so only the store can tell what it has.
+  const isRestorable = async (): Promise<boolean> => {
+    await pass(PAUSE_MS);
+    const { code, out } = await runRestore([...remote, `data_path=${fresh.dataPath}`], '--dry-run', '-o', 'json');
+    return code === 0 && JSON.parse(out).streams[0]?.records === written.length;
+  };
   await second.join(first);
   await third.join(first);
   await first.ctl('stream', 'create', 'events', '--partitions', '6', '--tier', 'behind');
   await produce(second);
-  await untilCheckpointed(() => statusOf(third));
+  await eventually('the checkpoints have all records', isRestorable, DEADLINE_MS);
   await Promise.all([first, second, third].map((node) => node.stop('SIGKILL')));
 
   // Two shards: the restored node has another number than the lost one.
@@ -55,9 +56,7 @@ test('restore: three erased nodes become one with other shards, which grows into
   await Promise.all([fresh.start(), other.start()]);
   await other.join(fresh);
   await produce(other);
-  await untilCheckpointed(() => statusOf(other));
+  await eventually('the new cluster writes checkpoints', isRestorable, DEADLINE_MS);
   const fetched = await kcat(await kafkaPortOf(other), ['-C', '-t', 'events', '-K', ':', '-e']);
   assert.deepEqual(fetched.sort(), written.sort());
-  const again = await runRestore([...remote, `data_path=${fresh.dataPath}`], '--dry-run', '-o', 'json');
-  assert.equal(JSON.parse(again.out).streams[0].records, written.length, 'the new cluster writes checkpoints');
 });

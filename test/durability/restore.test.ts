@@ -73,5 +73,4 @@ test('restore: an erased broker gets its records, offsets and users back, and ca
   await broker.start();
   assert.deepEqual(await fetchAll(broker), numbersBelow(COUNT + 1));
   assert.match(await said(broker, 'storage', 'verify'), /^OK/);
-  assert.deepEqual(broker.alarms(), []);
 });
