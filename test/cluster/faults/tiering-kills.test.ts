@@ -84,7 +84,7 @@ async function expectAgreement(tiered: TieredCluster): Promise<number> {
     return expired + orphans + waiting + all.lagBytes + brief.remoteBytes === 0 && objects === (await tiered.objectsInStore());
   };
   await eventually('everything is uploaded, and the store has only the objects of the manifests', agrees, WAIT_MS);
-  assert.match(await said(node, 'storage', 'verify'), new RegExp(`^OK: ${objects} intact`));
+  assert.match(await said(node, 'storage', 'verify'), new RegExp(`^OK: ${objects.toLocaleString('en-US')} intact`));
   return objects;
 }
 
