@@ -15,8 +15,12 @@ const GROUPS = 6;
 /** One message for each of so many topics reaches nearly all partitions. */
 const TOPICS = 18;
 const FEED_PAUSE_MS = 250;
-/** Records leave the disk only by `storage evict`. A held request does not time out while another node starts. */
-const REMOTE = ['upload_interval=1s', 'cache_bytes=0', 'delete_grace=1s', 'orphan_grace=8s', 'evict_below=0', 'request_timeout=90s'];
+const REMOTE = [
+  ...['upload_interval=1s', 'cache_bytes=0', 'delete_grace=1s', 'orphan_grace=8s'],
+  'evict_below=0', // Records leave the disk only by `storage evict`.
+  'request_timeout=90s', // A held request does not time out while another node starts.
+  'checkpoint_interval=0', // An expired object would stay until the next checkpoint.
+];
 
 /** Three nodes, each behind a gate to the store. The stream `history` keeps its records, and those of `brief` expire after a second. */
 export class TieredCluster {
