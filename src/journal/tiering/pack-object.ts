@@ -2,6 +2,7 @@ import type { EventLoop } from '../../base/event-loop.js';
 import { isBusy, isNotLoaded } from '../../storage/ports.js';
 import type { Partition } from '../log/partition.js';
 import type { Journal, Offset } from '../ports.js';
+import type { ChunkPool } from '../remote/chunk-pool.js';
 import { PAGE_BYTES, PartBuilder } from '../remote/object-builder.js';
 
 /** A pack that has read nothing for this many tries goes on with what it has. A try lasts up to a tick. */
@@ -25,9 +26,14 @@ interface Source {
  * entries, so the one that is furthest behind goes first, and the others find those entries in the cache.
  * @returns the parts that have a batch.
  */
-export async function packParts(tools: PackTools, partitions: readonly Partition[], bytesMax: number): Promise<PartBuilder[]> {
+export async function packParts(
+  tools: PackTools,
+  partitions: readonly Partition[],
+  bytesMax: number,
+  pool: ChunkPool,
+): Promise<PartBuilder[]> {
   const all = partitions.map((partition): Source => {
-    return { partition, part: new PartBuilder(partition.key), next: partition.uploadFrom, end: partition.stableEnd };
+    return { partition, part: new PartBuilder(partition.key, pool), next: partition.uploadFrom, end: partition.stableEnd };
   });
   const open = new Set(all);
   let bytes = 0;

@@ -3,6 +3,7 @@ import type { Group } from '../log/group.js';
 import type { Partition } from '../log/partition.js';
 import { addObject } from '../log/remote-parts.js';
 import type { Offset } from '../ports.js';
+import { ChunkPool } from '../remote/chunk-pool.js';
 import { buildObject } from '../remote/object-builder.js';
 import { claimFolder, newObjectName } from './object-names.js';
 import { packParts } from './pack-object.js';
@@ -12,6 +13,8 @@ import type { TieringTools } from './tools.js';
 const UPLOADS_MAX = 2;
 /** It bounds the row of an object in the manifest. */
 const PARTS_MAX = 1000;
+/** The memory of past uploads is given up after this time without one. */
+const POOL_IDLE_MS = 30_000;
 /** The pauses after failures in a row. */
 const RETRY_MS: readonly number[] = [1000, 2000, 4000, 8000, 15_000];
 
@@ -40,6 +43,8 @@ export class Uploader {
   readonly #busy = new Set<Group>();
   /** Groups whose last pack got nothing. They wait for the next round. */
   readonly #resting = new Set<Group>();
+  readonly #pool = new ChunkPool();
+  #usedMs = 0;
   #failures = 0;
   #notBeforeMs = 0;
 
@@ -54,6 +59,7 @@ export class Uploader {
     for (const partition of this.backlogs.keys()) if (!waiting.has(partition)) this.backlogs.delete(partition);
     for (const partition of waiting) this.#backlogOf(partition);
     this.#resting.clear();
+    if (this.#tools.clock.monotonicMs() - this.#usedMs >= POOL_IDLE_MS) this.#pool.clear();
     this.#startDue();
   }
 
@@ -104,7 +110,7 @@ export class Uploader {
     const { clock, random, limits, isClosed } = this.#tools;
     const startedMs = clock.monotonicMs();
     const ends = partitions.map(({ stableEnd }) => stableEnd);
-    const parts = await packParts(this.#tools, partitions, limits().objectBytes);
+    const parts = await packParts(this.#tools, partitions, limits().objectBytes, this.#pool);
     if (parts.length === 0 || isClosed()) {
       this.#resting.add(group);
       return;
@@ -124,6 +130,8 @@ export class Uploader {
       return;
     } finally {
       this.names.delete(name);
+      this.#pool.give(pieces);
+      this.#usedMs = clock.monotonicMs();
     }
     for (const [at, partition] of partitions.entries()) this.#onUploaded(partition, ends[at], startedMs);
   }

@@ -10,6 +10,8 @@ const HEAP_GROWTH_PERCENT = 50;
 /** Under load a small heap grows by half every few seconds. Full collections at that rate would raise the p99 latency. */
 const BUSY_HEAP_GROWTH_PERCENT = 300;
 const BUSY_MESSAGES_PER_SECOND = 5000;
+/** V8 counts buffers as growth, so records that pass through from the remote store have the same effect. The count changes once a second. */
+const BUSY_STORE_BYTES = 8 * 2 ** 20;
 /** Heaps may grow further only while the process uses less than this share of its limit, so that they cannot take more than half of it. */
 const ROOMY_SHARE = 1 / 8;
 const HEAP_GROWTH_FLAG = /^--heap[-_]growing[-_]percent/;
@@ -21,11 +23,14 @@ export class MemoryKeeper {
   #ticks = 0;
   #busyUntilTick = 0;
   #growthPercent = 0;
+  #storeBytes = 0;
 
-  /** Called every 100 ms. @param messagesPerSecond the messages that the node receives. */
-  onTick(messagesPerSecond: number, memoryMaxBytes: number): void {
+  /** Called every 100 ms. @param messagesPerSecond the messages that the node receives. @param storeBytes all that it has read from a remote store. */
+  onTick(messagesPerSecond: number, memoryMaxBytes: number, storeBytes = 0): void {
     this.#ticks += 1;
-    if (messagesPerSecond >= BUSY_MESSAGES_PER_SECOND) this.#busyUntilTick = this.#ticks + RELEASE_TICKS;
+    const readsStore = storeBytes - this.#storeBytes >= BUSY_STORE_BYTES;
+    this.#storeBytes = storeBytes;
+    if (messagesPerSecond >= BUSY_MESSAGES_PER_SECOND || readsStore) this.#busyUntilTick = this.#ticks + RELEASE_TICKS;
     // Not at the start: once a flag is set, V8 takes none of the code that it has compiled before, and a thread needs twice the time to begin.
     if (this.#ticks >= RELEASE_TICKS && this.#ticks % LOOK_TICKS === 0 && !this.#isSetByOperator) this.#setGrowth(memoryMaxBytes);
     if (this.#ticks % RELEASE_TICKS === 0 && !('unavailable' in this.#native)) this.#native.releaseFreeMemory();

@@ -1,6 +1,6 @@
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { getHeapStatistics } from 'node:v8';
 import { loadNative } from '../../native/binding.js';
+import { type Collect, exposeCollector } from '../threads/collector.js';
 import { residentBytes } from '../threads/resident-memory.js';
 
 /** Garbage is left to V8 while the process uses less than this share of its memory limit. */
@@ -15,7 +15,7 @@ const GARBAGE_SHARE = 1 / 32;
 export class GarbageWatch {
   readonly #shardCount: number;
   readonly #native = loadNative();
-  #collect: (() => void) | null = null;
+  #collect: Collect | null = null;
   /** The least that this thread's buffers took since the last collection. */
   #lowestBytes = 0;
 
@@ -33,14 +33,7 @@ export class GarbageWatch {
       this.#collect = exposeCollector();
       if (!('unavailable' in this.#native)) this.#native.releaseLargeBlocksAtOnce();
     }
-    this.#collect();
+    this.#collect('major');
     this.#lowestBytes = getHeapStatistics().external_memory;
   }
-}
-
-/** Done at the first need, because V8 discards its cached code when a flag is set, and threads then start more slowly. */
-function exposeCollector(): () => void {
-  setFlagsFromString('--expose-gc');
-  const collect: unknown = runInNewContext('gc');
-  return () => typeof collect === 'function' && collect();
 }

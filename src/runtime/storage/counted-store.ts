@@ -3,12 +3,12 @@ import type { ObjectStore } from '../../storage/objects/ports.js';
 import type { RequestKind, StoreCounts } from './status.js';
 
 /** Wraps a store, counts its requests and bytes, and reports each answer and each piece that arrives as progress. */
-export function countedStore(store: ObjectStore, counts: StoreCounts, onProgress: () => void): ObjectStore {
+export function countedStore(store: ObjectStore, counts: StoreCounts, onProgress: (receivedBytes: number) => void): ObjectStore {
   const counted = async <Result>(kind: RequestKind, bytesUp: number, request: Promise<Result>): Promise<Result> => {
     counts.requests[kind] += 1;
     const result = await request;
     counts.bytesUp += bytesUp;
-    onProgress();
+    onProgress(0);
     return result;
   };
   return {
@@ -19,7 +19,7 @@ export function countedStore(store: ObjectStore, counts: StoreCounts, onProgress
     get: (name, range, take, signal) => {
       const takeCounted = (piece: Uint8Array): void => {
         counts.bytesDown += piece.length;
-        onProgress();
+        onProgress(piece.length);
         take(piece);
       };
       return counted('get', 0, store.get(name, range, takeCounted, signal));

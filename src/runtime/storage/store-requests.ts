@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.js';
 import type { Random } from '../../base/random.js';
 import { ObjectError, type ObjectStore } from '../../storage/objects/ports.js';
 import { countedStore } from './counted-store.js';
+import { DownloadGarbage } from './download-garbage.js';
 import { type StoreCounts, zeroCounts } from './status.js';
 import type { Activity, StoreHealth } from './store-health.js';
 
@@ -42,6 +43,7 @@ export interface StoreRequestsOptions {
 export class StoreRequests {
   readonly counts: StoreCounts = zeroCounts();
   readonly #options: StoreRequestsOptions;
+  readonly #garbage = new DownloadGarbage();
   #retries = RETRIES_MAX;
 
   constructor(options: StoreRequestsOptions) {
@@ -88,7 +90,8 @@ export class StoreRequests {
     const silent = setTimeout(() => giveUp(silenceError(silenceMs)), silenceMs);
     const slow = setTimeout(becomeSlow, SLOW_MS + sendingMs);
     const late = setTimeout(() => giveUp(lateError()), Math.max(0, this.timeLeftMs(call)));
-    const onProgress = (): void => {
+    const onProgress = (receivedBytes: number): void => {
+      this.#garbage.onReceived(receivedBytes);
       silent.refresh();
       slow.refresh();
     };

@@ -120,7 +120,7 @@ export interface RemoteStorage {
   readonly settleMs: number;
   /**
    * Stores an object, reads all of it back, and resolves if that gave the same bytes. After a rejection the object may exist.
-   * @param pieces each has an ArrayBuffer of its own, which the caller gives away.
+   * @param pieces each has an ArrayBuffer of its own, which the caller gives away, or is in shared memory that it leaves alone until the end.
    */
   upload(name: string, pieces: readonly Uint8Array[]): Promise<StoredObject>;
   /** The checked bytes of the range, in memory that is the caller's. They may come from the disk cache. */
