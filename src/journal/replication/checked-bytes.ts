@@ -28,7 +28,7 @@ export function writeChecked(magic: number, bodyBytes: number, write: (writer: W
   return bytes;
 }
 
-/** Whether the bytes are as `writeChecked` made them. */
+/** Whether the checksum is right. It does not cover the magic. */
 export function isIntact(bytes: Uint8Array): boolean {
   return bytes.length >= HEAD_BYTES && readU32(bytes, CRC_AT) === checksum(bytes, CRC_FROM, bytes.length);
 }

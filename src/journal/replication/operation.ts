@@ -4,7 +4,8 @@ import type { WireReader } from '../../wire/reader.js';
 import { WireViolation } from '../../wire/violation.js';
 import type { WireWriter } from '../../wire/writer.js';
 import type { FooterRow } from '../keeper.js';
-import { readBody, readSized, writeChecked, writeSized } from './checked-bytes.js';
+import { readU32 } from '../log/entry.js';
+import { isIntact, readBody, readSized, writeChecked, writeSized } from './checked-bytes.js';
 
 /** One change of a lane's store. It is the data of one Raft entry. */
 export type Operation =
@@ -46,6 +47,11 @@ export function encodeOperation(operation: Operation): Uint8Array {
     default:
       return encode(operation, [], () => 0, writeEntry);
   }
+}
+
+/** Whether the bytes are as `encodeOperation` made them. */
+export function isIntactOperation(bytes: Uint8Array): boolean {
+  return isIntact(bytes) && readU32(bytes, 0) === MAGIC;
 }
 
 /** The result has views of `bytes`. @throws WireViolation. */

@@ -16,6 +16,7 @@ import { isIntact } from './checked-bytes.js';
 import type { ReplicaLimits } from './limits.js';
 import { type EntrySlot, LogEntries } from './log-entries.js';
 import { decodeLogRecord, encodeLogRecord, type LogMark, type LogRecord, NO_MARK, type RecordedEntry } from './log-record.js';
+import { isIntactOperation } from './operation.js';
 
 /*
   The Raft log of a lane is a store of its own that is only appended to. A tail that a new leader replaces stays on the disk, and a later
@@ -249,7 +250,8 @@ export class ReplicaLog implements LogReader {
 
   #read({ segment, stored }: EntrySlot): Uint8Array {
     const data = this.#segments.find(({ id }) => id === segment)?.read(OPERATIONS, stored) ?? null;
-    if (data === null || !isIntact(data)) throw new StoreError('corrupt', `an entry in segment ${segment} of the Raft log is damaged`);
+    if (data === null || !isIntactOperation(data))
+      throw new StoreError('corrupt', `an entry in segment ${segment} of the Raft log is damaged`);
     return data;
   }
 

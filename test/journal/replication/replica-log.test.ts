@@ -75,6 +75,14 @@ test('replica log: a damaged record is refused at the start, and a damaged entry
   assert.throws(() => new ReplicaLog(openMemoryStore(disk), LIMITS), { fault: 'corrupt' });
 });
 
+test('replica log: an entry is also damaged if only its magic is, which its checksum does not cover', async () => {
+  const disk = new MemoryDisk();
+  await append(new ReplicaLog(openMemoryStore(disk), LIMITS), range(1, 3, 1));
+  const [bytes] = disk.segments.get(1)?.groups.get(1)?.bytes ?? [];
+  bytes[2] ^= 0x10;
+  assert.throws(() => all(new ReplicaLog(openMemoryStore(disk), LIMITS)), { fault: 'corrupt' });
+});
+
 test('replica log: a write that the disk refuses is never confirmed, and neither is a later one', async () => {
   const log = new ReplicaLog(openMemoryStore(new MemoryDisk(10_000)), LIMITS);
   const fault = new Promise((resolve) => {
