@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { systemCodeOf } from '../../../base/errors.js';
 import { checksum } from '../../checksum.js';
 import type { HttpHead, Sink } from '../http-client.js';
 import { assertFolderName, assertObjectName } from '../object-names.js';
@@ -33,7 +34,7 @@ export class S3Store implements ObjectStore {
   }
 
   async put(name: string, pieces: readonly Uint8Array[], signal: AbortSignal): Promise<void> {
-    const response = await this.#put(name, pieces, {}, signal);
+    const response = await this.#put(name, pieces, {}, signal).catch((error: unknown) => this.#explainReset(error, name, signal));
     if (response.status !== 200) throw this.#errorOf(response, 'write', name);
   }
 
@@ -124,6 +125,13 @@ export class S3Store implements ObjectStore {
     const second = await send(md5Header);
     if (second.status === 200) this.#digest = md5Header;
     return second;
+  }
+
+  /** Some servers ask for a body, and then refuse it by closing the connection, which can lose their answer. A short request gets it. */
+  async #explainReset(error: unknown, name: string, signal: AbortSignal): Promise<never> {
+    if (!(error instanceof ObjectError) || !['ECONNRESET', 'EPIPE'].includes(systemCodeOf(error.cause))) throw error;
+    const reason = await this.head(name, signal).catch((refusal: unknown) => refusal);
+    throw reason instanceof ObjectError && (reason.fault === 'credentials' || reason.fault === 'no-bucket') ? reason : error;
   }
 
   /** Throws unless the body will be the bytes that were asked for. */

@@ -110,6 +110,13 @@ test('S3: a long body is not sent to a store that refuses it, and is sent to one
   await store.put('a', body, patient());
 });
 
+test('S3: a refusal that is lost in a reset of the connection is found by a short request', async (t) => {
+  const { endpoint, server } = await mockServer(t, (_, response) => refuseAsS3(response, 403, 'InvalidAccessKeyId'));
+  server.on('checkContinue', ({ socket }) => socket.resetAndDestroy());
+  const store = await openStore(t, { ...KEYS, endpoint });
+  await failsWith(store.put('a', [Buffer.alloc(2 * 1024 * 1024)], patient()), 'credentials');
+});
+
 test('S3: connections are reused, and a request ends when the store is closed', async (t) => {
   const { endpoint, requests } = await mockServer(t, ({ url }, response) => (url?.endsWith('/last') ? store.close() : response.end('x')));
   const store: ObjectStore = await openStore(t, { ...KEYS, endpoint });
