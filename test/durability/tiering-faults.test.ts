@@ -152,7 +152,7 @@ test('tiering: each fault of the store raises an alarm, nothing unverified is ev
 
 // A broker by itself commits in another way than a cluster, whose test is cluster/faults/tiering-kills.test.ts.
 test('tiering: after a kill at each step of an upload and of a deletion, the manifest and the bucket agree', {
-  skip: skip || (!IS_FULL && 'TIERING_FAULTS=all runs it'),
+  skip,
 }, async (context) => {
   const [broker, proxy] = await startBehindProxy(context);
   const stored = new Set<string>();
