@@ -11,6 +11,8 @@ import type { RefusedSequences } from './refused-sequences.js';
 
 /** So many requests of a connection may be unanswered; clients have five. Then it is not read on. */
 const UNANSWERED_MAX = 64;
+/** A request for a direct stream takes some hundred milliseconds, in which librdkafka sends one for each partition every 5 ms. */
+const DIRECT_UNANSWERED_MAX = 2048;
 /** Memory that the unanswered requests of a connection may take, by their estimates. Then its next request waits. */
 const UNANSWERED_BYTES_MAX = 16 * 2 ** 20;
 /** After this much output in one turn the next request waits for the transport to say whether the client keeps up. */
@@ -60,6 +62,8 @@ export class KafkaConnection extends Connection implements Client {
   transactionalProducer: ConfirmedProducer | null = null;
   /** Null until a batch is refused for an unknown partition. */
   refusedSequences: RefusedSequences | null = null;
+  /** It has produced to a direct stream. */
+  writesDirect = false;
   /** The longest request that it may send; null while it has the limit of a client that must log in first. */
   requestBytesMax: number | null = null;
   /** The client has closed the socket. Its queued requests are still served: a producer with `acks=0` does not wait before it closes. */
@@ -233,7 +237,8 @@ export class KafkaConnection extends Connection implements Client {
   #update(): void {
     if (this.isClosing) return;
     const mayServe = this.#mayServe();
-    this.#isFull = this.#places.length >= (this.#isFull ? UNANSWERED_MAX / 2 + 1 : UNANSWERED_MAX);
+    const unansweredMax = this.writesDirect ? DIRECT_UNANSWERED_MAX : UNANSWERED_MAX;
+    this.#isFull = this.#places.length >= (this.#isFull ? unansweredMax / 2 + 1 : unansweredMax);
     const isPaused = !mayServe || this.#isFull || this.#queued.length > 0;
     if (isPaused !== this.#isPaused && !this.isGone) {
       this.#isPaused = isPaused;

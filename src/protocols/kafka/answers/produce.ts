@@ -258,6 +258,7 @@ class Produce {
     }
     const { kafka, client, version } = this.#exchange;
     const window = isDirect(target) ? this.#directWindow : this.#window;
+    this.#connection.writesDirect ||= isDirect(target);
     const { bytes, recordCount, maxTimestampMs, mayRetain } = checked;
     const { length } = bytes;
     const topics = topic.records;
