@@ -106,10 +106,10 @@ test('bridge: messages go out and come in under their prefixes, and none goes in
   await there.publishAsync('cmd/go', 'end', { qos: 1 });
   const textOf = ({ messages }: typeof heardHere): string[] =>
     messages.map(({ topic, payload }) => `${topic} ${payload}`).filter((text) => !text.includes('warm-up'));
-  await eventually(
-    'all has come',
-    () => textOf(heardHere).includes('from/cmd/go end') && textOf(heardThere).includes('there/sensor/2 end'),
-  );
+  // Order holds only within a topic, so the end of one says nothing about the others.
+  const hasAll = (inbox: typeof heardHere, last: string): boolean =>
+    [last, 'shared/a from here', 'shared/b from there'].every((text) => textOf(inbox).includes(text));
+  await eventually('all has come', () => hasAll(heardHere, 'from/cmd/go end') && hasAll(heardThere, 'there/sensor/2 end'));
   assert.deepEqual(textOf(heardHere).sort(), ['from/cmd/go end', 'from/cmd/go in', 'shared/a from here', 'shared/b from there']);
   assert.deepEqual(textOf(heardThere).sort(), ['shared/a from here', 'shared/b from there', 'there/sensor/2 end', 'there/sensor/2 out']);
   const carried = heardThere.messages.find(({ payload }) => payload === 'out');

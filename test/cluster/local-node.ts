@@ -73,10 +73,12 @@ export class LocalNode {
     return JSON.parse(readFileSync(join(this.dataPath, 'journal/shape.json'), 'utf8')).format;
   }
 
-  async start(): Promise<void> {
+  /** @param environment variables beside those of this process. */
+  async start(environment: Readonly<Record<string, string>> = {}): Promise<void> {
     const options = this.#settings.flatMap((setting) => ['--set', setting]);
     const child = spawn(process.execPath, [...NODE_FLAGS, MAIN, 'start', '--foreground', ...options], {
       stdio: ['ignore', 'pipe', 'pipe'],
+      env: { ...process.env, ...environment },
     });
     this.#child = child;
     this.output = '';

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { unpackData } from '../durability/formats/archive.js';
+import { clockOf, unpackData } from '../durability/formats/archive.js';
 import { expectContent } from '../durability/formats/content.js';
 import { eventually } from '../resilience/deadline.js';
 import { DEADLINE_MS, LocalNode } from './local-node.js';
@@ -20,7 +20,9 @@ for (const name of NAMES)
   }, async (context) => {
     const first = await LocalNode.prepare(context, 'n1', 'runtime.shards=3');
     unpackData(readFileSync(join(ARCHIVES, name)), first.dataPath);
-    const [, second, third] = await Promise.all([first.start(), LocalNode.start(context, 'n2'), LocalNode.start(context, 'n3')]);
+    const [second, third] = [await LocalNode.prepare(context, 'n2'), await LocalNode.prepare(context, 'n3')];
+    const clock = clockOf(name);
+    await Promise.all([first, second, third].map((node) => node.start(clock)));
     const reader = await first.connect(READER);
     await reader.subscribeAsync('load', { qos: 1 });
     await reader.endAsync();

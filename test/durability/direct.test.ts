@@ -127,7 +127,8 @@ test('direct: while the store is away nothing is acknowledged, others go on, and
   await produce(broker, 'local', 0, 50);
   await expectNumbers('the subscriber of another stream', heard, 50);
   const { reasonCode = 0 } = await device.hear('pubrec', WAIT_MS);
-  assert.ok(reasonCode >= 0x80 && broker.log.some(({ event }) => event === 'storage.direct-failed'), `PUBREC says ${reasonCode}`);
+  assert.ok(reasonCode >= 0x80, `PUBREC says ${reasonCode}`);
+  await eventually('the log names the cause', () => broker.log.some(({ event }) => event === 'storage.direct-failed'), WAIT_MS);
   assert.equal(heard.length, 50);
 
   renameSync(`${store}-away`, store);

@@ -9,7 +9,7 @@ import { type Finding, isDamage } from '../../src/journal/verify/findings.js';
 import { verifyLane } from '../../src/journal/verify/verify-lane.js';
 import { eventually } from '../resilience/deadline.js';
 import { DurableBroker } from './durable-broker.js';
-import { unpackData } from './formats/archive.js';
+import { clockOf, unpackData } from './formats/archive.js';
 import { expectAccounts, expectContent } from './formats/content.js';
 import { NEEDS_ROOT } from './full-lane.js';
 import { mountSmall } from './mounts.js';
@@ -25,7 +25,7 @@ function newFolder(context: TestContext): string {
   return folder;
 }
 
-async function expectWhole(context: TestContext, archive: string, hasAccounts: boolean, format: number): Promise<void> {
+async function expectWhole(context: TestContext, archive: string, hasAccounts: boolean, format: number, environment = {}): Promise<void> {
   const dataPath = newFolder(context);
   unpackData(readFileSync(archive), dataPath);
   const damage: Finding[] = [];
@@ -33,7 +33,7 @@ async function expectWhole(context: TestContext, archive: string, hasAccounts: b
   for (const lane of readdirSync(journal).filter((entry) => entry.startsWith('lane-')))
     await verifyLane(join(journal, lane), (finding) => isDamage(finding) && damage.push(finding));
   assert.deepEqual(damage, []);
-  const broker = new DurableBroker({ dataPath });
+  const broker = new DurableBroker({ dataPath, environment });
   context.after(() => broker.dispose());
   await broker.start();
   await expectContent(broker.url);
@@ -44,7 +44,7 @@ async function expectWhole(context: TestContext, archive: string, hasAccounts: b
 
 for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
   test(`formats: what a version stored that was killed opens whole (${name})`, (context) =>
-    expectWhole(context, join(ARCHIVES, name), !/-[1234]\./.test(name), name === 'format-10.gz' ? 10 : 9));
+    expectWhole(context, join(ARCHIVES, name), !/-[1234]\./.test(name), name === 'format-10.gz' ? 10 : 9, clockOf(name)));
 
 test('formats: an archive of this version can be made, and opens', async (context) => {
   const archive = join(newFolder(context), 'this.gz');
@@ -59,7 +59,7 @@ test('formats: a migration that finds the disk full says so, and works when ther
   const { bavail, bsize } = statfsSync(mount);
   // Enough to begin the files of the lanes that three shards add, and not to finish them.
   writeFileSync(filler, Buffer.alloc(bavail * bsize - 64 * 1024));
-  const broker = new DurableBroker({ dataPath });
+  const broker = new DurableBroker({ dataPath, environment: clockOf('format-8.gz') });
   try {
     await assert.rejects(broker.start(), /ended with 1 /);
     await eventually('it has said why', () => /RMQ-1019 .*nothing is lost/.test(broker.tail()));
