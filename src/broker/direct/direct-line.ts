@@ -1,3 +1,4 @@
+import { askAll } from '../../base/ask-all.js';
 import type { UploadedBatch } from '../../journal/direct/ports.js';
 import { partitionKeyOf } from '../../journal/partition-key.js';
 import type { GroupLog, PartitionKey } from '../../journal/ports.js';
@@ -14,7 +15,7 @@ const EXTRA_BYTES = 256;
 interface Place {
   readonly key: PartitionKey;
   readonly batch: HeldBatch;
-  /** What came for the partition after the batch, and needs no upload. */
+  /** Appends and callbacks that need no upload, and run after the batch is appended. */
   readonly followers: (() => void)[];
   bytes: number;
   uploaded: UploadedBatch | null;
@@ -80,14 +81,7 @@ export class DirectLine implements DirectAppends {
   }
 
   whenPassed(done: () => void): void {
-    let open = this.#last.size;
-    if (open === 0) done();
-    else
-      for (const { followers } of this.#last.values())
-        followers.push(() => {
-          open -= 1;
-          if (open === 0) done();
-        });
+    askAll([...this.#last.values()], ({ followers }, settle) => followers.push(settle), done);
   }
 
   #count(target: LogTarget, bytes: number): Place | undefined {

@@ -20,13 +20,13 @@ export interface DirectAppends {
   concerns(target: LogTarget): boolean;
   /** The batch that is last in the partition's line, unless something follows it. */
   lastOf(target: LogTarget): HeldBatch | null;
-  /** Has the batch uploaded. Its bytes are told by `grow`. */
+  /** Queues the batch for upload. The caller reports its size with `grow`. */
   add(log: GroupLog, target: LogTarget, batch: HeldBatch): void;
   /** The partition's last batch has got these bytes. It may be closed within this call. @param copies how often they are in memory. */
   grow(log: GroupLog, target: LogTarget, bytes: number, copies?: number): void;
   /** Runs `run` behind what the partition holds, or at once if that is nothing. @param bytes the memory that it keeps until then. */
   follow(target: LogTarget, bytes: number, run: () => void): void;
-  /** What the partition holds last is a QoS 2 message of a persistent session. */
+  /** Notes that the partition's last held run is this QoS 2 message of a persistent session. */
   noteMessage(target: LogTarget, session: number, packetId: number): void;
   /** Calls back when no try of the message is held any more, or at once if none is. */
   whenMessagePassed(session: number, packetId: number, done: () => void): void;

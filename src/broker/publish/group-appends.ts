@@ -127,7 +127,7 @@ export class GroupAppends implements RunAppends {
     this.#awaitCommit(pending, target, batch.appended, this.#filtersOf(pending, target));
   }
 
-  /** The filters that index the run. QoS 0 waits for nobody, and must not take the room of what does. */
+  /** The filters that index the run. QoS 0 messages are not indexed, so that they cannot push QoS 1 and 2 messages out of a queue. */
   #filtersOf({ tenant, topic, slab, offset }: PendingRun, target: LogTarget): readonly string[] {
     if (tenant === null || slab === null || qosOf(slab.bytes[offset]) === 0) return NO_FILTERS;
     return filtersIn(this.#context, routeOf(this.#context, tenant, topic), target.group);

@@ -8,7 +8,7 @@ export function sealBatch(bytes: Uint8Array, from: number, to: number): void {
 
 /** Makes the head of a producer's batch fit for storage. @param length of the batch, which begins at 0. */
 export function normalizeHead(bytes: Uint8Array, length: number, maxTimestampMs: number | undefined): void {
-  setLeaderEpoch(bytes, 0, 0); // As in batches of our own: consumers commit it, and producers send anything.
+  setLeaderEpoch(bytes, 0, 0); // Producers may send any leader epoch, and consumers commit the one that they read.
   if (maxTimestampMs === undefined || maxTimestampMs === readI64(bytes, AT.maxTimestamp)) return;
   writeI64(bytes, AT.maxTimestamp, maxTimestampMs); // Some producers leave it out, and retention goes by it.
   sealBatch(bytes, 0, length);

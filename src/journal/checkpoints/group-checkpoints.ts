@@ -13,7 +13,7 @@ import type { CheckpointStatus, CheckpointTarget } from './ports.js';
 /** A checkpoint waits this long for the commit of its content. */
 const COMMIT_MS_MAX = 30_000;
 
-/** What this leader knows about the checkpoints of one group. */
+/** The state of one group's checkpoints, as far as this leader has seen it. */
 interface Written {
   /** Length and checksum of the newest body in the store. Null before this leader has stored one, and after a failure. */
   digest: string | null;

@@ -44,7 +44,7 @@ export class DirectLane {
     this.#epochBeganMs = tools.clock.monotonicMs();
   }
 
-  /** Once a second. @param readFromParts moves the local start of a partition, so that nobody follows its references below the offset. */
+  /** Call it once a second. @param readFromParts moves the local start of a partition, so that readers use parts below the offset. */
   round(readFromParts: (partition: Partition, end: Offset) => void): void {
     const oldestSpanEpoch = this.#retireSpans(readFromParts);
     if (this.#epochs.folder === null) return;
@@ -53,7 +53,7 @@ export class DirectLane {
     this.#maybeSweep();
   }
 
-  /** Deletes the objects that nobody needs, whoever has uploaded them. It rejects with an ObjectError. */
+  /** Deletes the objects below the floor whose grace period has ended, including those of earlier leaders. It rejects with an ObjectError. */
   async sweep(isDryRun: boolean): Promise<Swept> {
     const swept = { expired: 0, bytes: 0, waiting: 0 };
     const { folder, floor } = this.#epochs;

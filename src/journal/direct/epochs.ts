@@ -70,7 +70,7 @@ export class Epochs {
   }
 }
 
-/** Null if somebody else has named the object. */
+/** The epoch in an object's name; null if the name is not that of a direct object. */
 export function epochOfName(name: string): number | null {
   const digits = /\/(\d+)-[0-9a-f]{16}$/.exec(name)?.[1];
   return digits === undefined ? null : Number(digits);

@@ -1,4 +1,4 @@
-import { lengthOf } from '../../base/byte-pieces.js';
+import { copyPieces, lengthOf } from '../../base/byte-pieces.js';
 import { checksum } from '../../storage/checksum.js';
 import { ObjectError, type RemoteStorage } from '../../storage/objects/ports.js';
 import type { TieringTools } from '../tiering/tools.js';
@@ -174,10 +174,6 @@ export class LaneUploads implements DirectUploads {
 /** The storage thread takes the memory of an upload away, and the batches are still needed here. */
 function join(batches: readonly Uint8Array[]): Uint8Array {
   const bytes = new Uint8Array(Buffer.allocUnsafeSlow(lengthOf(batches)).buffer);
-  let offset = 0;
-  for (const batch of batches) {
-    bytes.set(batch, offset);
-    offset += batch.length;
-  }
+  copyPieces(batches, bytes, 0);
   return bytes;
 }

@@ -270,7 +270,7 @@ export class Partition implements PartitionLog {
     const { group } = this;
     setBaseOffset(writer.bytes, 0, this.nextOffset);
     if (this.settings.flush !== 'interval') group.pendingBytes.isAwaited = true;
-    this.batch = null; // What is appended later comes behind it.
+    this.batch = null; // Later records go into a new batch after this one.
     const batch = new PendingBatch(this, group.openCommit, readI64(writer.bytes, AT.maxTimestamp), writer, true, group.pendingBytes);
     group.addPending(batch);
     batch.added(recordCount);

@@ -88,7 +88,7 @@ function admitGroups(found: FoundCheckpoints, catalogue: RestoredCatalogue, { wa
   return groups;
 }
 
-/** A consumer whose offset is beyond the restored end would skip the records that get those offsets anew. */
+/** Limits committed offsets to the restored end of each partition. Otherwise consumers would skip new records that reuse the lost offsets. */
 function moveOffsets(
   groups: Groups,
   { tables }: RestoredCatalogue,
