@@ -41,6 +41,7 @@ const SLOW = [
   'test/cluster/faults/session-races.test.ts',
   'test/cluster/faults/tiering-kills.test.ts',
   'test/cluster/forming.test.ts',
+  'test/cluster/kafka-leaving.test.ts',
   'test/cluster/operators.test.ts',
   'test/cluster/old-data.test.ts',
   'test/cluster/outage.test.ts',

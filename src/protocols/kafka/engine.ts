@@ -118,7 +118,7 @@ export class KafkaEngine implements ProtocolEngine {
     this.#fetchRoom.onTick();
     if (this.#isUsed) this.#loginDeadlines.closeLate(this.#context.broker.clock.monotonicMs());
     this.#routes.onTick(this.#isUsed);
-    // A client that gets no errors asks for metadata only every few minutes, and may know no other broker. It asks when it reconnects.
+    // An idle client may know no other broker. Most clients ask for metadata when they reconnect; redirects.ts reaches the busy ones.
     const { isLeaving } = this.#context.node;
     if (isLeaving && !this.#wasLeaving) for (const connection of this.#connections.values()) connection.close();
     this.#wasLeaving = isLeaving;

@@ -10,6 +10,7 @@ import { type Client, KnownRights, tenantOf } from './client.js';
 import { ConfirmedResponse } from './deposed-leaders.js';
 import { END_TXN, INIT_PRODUCER_ID } from './messages/transactions.js';
 import type { Placement } from './ports.js';
+import { isRedirected } from './redirects.js';
 import { type Exchange, HERE, type KafkaContext, type Leader, type Places, type Route } from './route.js';
 import { AnswerWriter } from './wire/answer-writer.js';
 import { BudgetExceeded, RESPONSE_BYTES_MAX } from './wire/budget.js';
@@ -242,7 +243,7 @@ export class Peers {
         const topic = name === null || name === '' ? topics.findById(tenantName, topicId) : topics.find(tenantName, name);
         const isThere = topic !== null && partition >= 0 && partition < topic.partitionCount;
         const target = isThere ? topics.logOf(tenantName, topic, partition) : null;
-        return target === null ? HERE : this.#leaderOf(target.group);
+        return target === null || isRedirected(node, listener, target.group) ? HERE : this.#leaderOf(target.group);
       },
     };
   }

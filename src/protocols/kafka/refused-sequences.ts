@@ -7,8 +7,9 @@ const NAME_LENGTH_MAX = 255;
 export const AWAITED_MS = 2000;
 
 /**
- * The batches of idempotent producers that one connection sent before this node knew their partition. A partition accepts any sequence from a
- * producer that is new to it. So the batches behind a refused one are refused too until that has come again, or it could never be stored.
+ * The batches of idempotent producers that one connection sent before this node knew their partition, or that a leaving node redirected.
+ * A partition accepts any sequence from a producer that is new to it.
+ * So the batches behind a refused one are refused too until that has come again, or it could never be stored.
  */
 export class RefusedSequences {
   /** The first refused sequence, by producer, epoch and partition, and when the partition was last unknown. */

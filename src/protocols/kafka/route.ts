@@ -44,7 +44,7 @@ export interface Places {
   /** Those whose groups have a copy on this node. */
   withCopyHere(): readonly Leader[];
   ofGroup(groupId: string): Leader;
-  /** `HERE` if there is no such partition. */
+  /** `HERE` if there is no such partition, or if the client must ask another broker: this shard then answers with the error. */
   ofPartition(topic: { readonly name: string | null; readonly topicId: string }, partition: number): Leader;
 }
 

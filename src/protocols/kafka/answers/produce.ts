@@ -12,6 +12,7 @@ import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { KafkaConnection } from '../connection.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { PRODUCE } from '../messages/records.js';
+import { isRedirected } from '../redirects.js';
 import { RefusedSequences } from '../refused-sequences.js';
 import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
 import { ADDS_PARTITIONS, ProduceAdmission } from '../transactions/produce-admission.js';
@@ -216,11 +217,13 @@ class Produce {
     }
     const isThere = topic !== null && answer.index >= 0 && answer.index < topic.partitionCount;
     const target = isThere ? topics.logOf(tenant, topic, answer.index) : null;
-    if (topic === null || target === null) {
+    // A producer that expects no response would never send a refused batch again.
+    const mustMove = target !== null && this.#acks !== 0 && isRedirected(kafka.node, client.listener, target.group);
+    if (topic === null || target === null || mustMove) {
       // In a cluster, the node that told the client of the partition may be ahead of this one.
       if (broker.peers.isClustered) this.#connection.refusedSequences ??= new RefusedSequences();
       this.#connection.refusedSequences?.note(name, answer.index, bytes, broker.nowMs);
-      return ERROR.unknownTopicOrPartition;
+      return mustMove ? ERROR.notLeaderOrFollower : ERROR.unknownTopicOrPartition;
     }
     if (this.#connection.refusedSequences?.overtakes(name, answer.index, bytes, broker.nowMs)) return ERROR.unknownTopicOrPartition;
     if (!ACKS.includes(this.#acks)) return ERROR.invalidRequiredAcks;
