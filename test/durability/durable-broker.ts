@@ -54,6 +54,8 @@ export interface BrokerOptions {
   /** As of `--set`. */
   readonly settings?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
+  /** The flags of Node.js. By default NODE_FLAGS. */
+  readonly nodeFlags?: readonly string[];
 }
 
 /** One data directory, and the broker processes that live on it one after another. Each life has a new port. */
@@ -109,7 +111,14 @@ export class DurableBroker {
       ...this.#added,
     ];
     const file = configPath === undefined ? [] : [configPath];
-    const args = [...NODE_FLAGS, MAIN, 'start', ...file, '--foreground', ...all.flatMap((setting) => ['--set', setting])];
+    const args = [
+      ...(this.#options.nodeFlags ?? NODE_FLAGS),
+      MAIN,
+      'start',
+      ...file,
+      '--foreground',
+      ...all.flatMap((setting) => ['--set', setting]),
+    ];
     const beganMs = performance.now();
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'], env: { ...process.env, ...environment } });
     this.#child = child;

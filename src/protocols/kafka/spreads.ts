@@ -34,13 +34,18 @@ export function topicsByLeader<T extends TopicPart>(
   leaderOf: (topic: T, partition: T['partitions'][number]) => Leader,
 ): ReadonlyMap<Leader, readonly T[]> {
   const found = new Map<Leader, T[]>();
-  for (const topic of topics)
-    for (const [leader, partitions] of byLeader(topic.partitions, (partition) => leaderOf(topic, partition))) {
-      const part = { ...topic, partitions };
-      const known = found.get(leader);
-      if (known === undefined) found.set(leader, [part]);
-      else known.push(part);
-    }
+  const add = (leader: Leader, part: T): void => {
+    const known = found.get(leader);
+    if (known === undefined) found.set(leader, [part]);
+    else known.push(part);
+  };
+  for (const topic of topics) {
+    // The request with the most topics has one partition in each. Copying those would double the work of the garbage collector.
+    if (topic.partitions.length === 1) add(leaderOf(topic, topic.partitions[0]), topic);
+    else
+      for (const [leader, partitions] of byLeader(topic.partitions, (partition) => leaderOf(topic, partition)))
+        add(leader, { ...topic, partitions });
+  }
   return found;
 }
 

@@ -36,11 +36,11 @@ function* deleteRecords(request: Request, exchange: Exchange<Response>): Sliced<
     const topic = visibleTopic(kafka, client, name);
     const isAllowed = !('errorCode' in topic) && mayManage(kafka.broker, client, 'delete-stream', name);
     const policyError = isAllowed && !deletesRecords(topic) ? ERROR.policyViolation : ERROR.none;
-    const partitions: Answer[] = [];
-    for (const { partitionIndex, offset } of wanted) {
-      const refused = refusedAnswer(partitionIndex, 'errorCode' in topic ? topic.errorCode : ERROR.topicAuthorizationFailed);
-      const answer = isAllowed ? deleteBelow(exchange, topic, partitionIndex, offset, policyError, changed) : refused;
-      partitions.push(answer);
+    const partitions: Answer[] = new Array(wanted.length);
+    for (const [at, { partitionIndex, offset }] of wanted.entries()) {
+      partitions[at] = isAllowed
+        ? deleteBelow(exchange, topic, partitionIndex, offset, policyError, changed)
+        : refusedAnswer(partitionIndex, 'errorCode' in topic ? topic.errorCode : ERROR.topicAuthorizationFailed);
       yield;
     }
     topics.push({ name, partitions });

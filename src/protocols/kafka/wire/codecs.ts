@@ -73,11 +73,12 @@ export function listCodec(element: Codec, isFlexible: boolean, mayBeNull: boolea
     read: (reader) => {
       const length = readLength(reader, lengths, mayBeNull);
       if (length === NULL) return null;
-      const values: unknown[] = [];
       const { elementCost } = reader;
       reader.charge(length * elementCost);
+      // A list that grows by `push` takes room for 17 elements, and a request may have 65,000 lists of one.
+      const values: unknown[] = new Array(length);
       for (let i = 0; i < length; i += 1) {
-        values.push(element.read(reader));
+        values[i] = element.read(reader);
         reader.elementCost = elementCost;
       }
       return values;
