@@ -151,7 +151,8 @@ test('cluster: a node with an empty disk is refused under its old number, and jo
   assert.equal(await get(member, 'kept', DEADLINE_MS), '1');
   assert.throws(() => first.ctl('cluster', 'leave', 'n3', '--yes'), /RMQ-1034 .*the nodes 3 and 4 have the name "n3"/);
   assert.match(first.ctl('cluster', 'leave', '3', '--yes'), /node n3 \(3\) has left/);
-  assert.doesNotMatch(first.ctl('cluster', 'status'), /Problems/, 'its copies are on the new node');
-  assert.deepEqual((await statusOf(member)).voters, [1, 2, 4]);
+  // The status shows the reports of the lanes, which are up to a second old, and each node applies the removal by itself.
+  await eventually('its copies are on the new node', () => !/Problems/.test(first.ctl('cluster', 'status')), 60_000);
+  await eventually('it has lost its vote', async () => (await statusOf(member)).voters.join() === '1,2,4', 60_000);
   assert.throws(() => first.ctl('cluster', 'join', third.address, '--token', cluster.token), /RMQ-1034 .*in a cluster with other nodes/);
 });
