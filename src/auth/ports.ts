@@ -1,4 +1,5 @@
 import type { NamedAction, TopicAction } from '../base/access-actions.js';
+import type { ProtocolName } from '../base/protocols.js';
 import type { StoredAclRule } from '../metadata/ports.js';
 
 /*
@@ -50,7 +51,7 @@ export interface Origin {
 
 /** A login: the client, and its credentials. */
 export interface ConnectFacts extends Origin {
-  readonly protocol: 'mqtt' | 'kafka';
+  readonly protocol: ProtocolName;
   readonly tenant: string;
   /** The client chose a tenant other than that of its origin. Only a credential that is bound to this tenant lets it in. */
   readonly namesOtherTenant?: boolean;

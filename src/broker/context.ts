@@ -14,6 +14,7 @@ import type { Connection } from './clients/connection.js';
 import { PendingRuns } from './clients/pending-runs.js';
 import { DEFAULT_PROTOCOL, type Protocol } from './clients/protocol.js';
 import type { Session } from './clients/session.js';
+import type { TopicConnection } from './clients/topic-connection.js';
 import { Pulls } from './cursors/pulls.js';
 import { BacklogSurvey } from './cursors/survey.js';
 import type { Delayed } from './delayed/ports.js';
@@ -208,7 +209,7 @@ export class ShardContext {
   /** The filters of the sessions whose homes are here, changes of streams, and the publishes that wait for those. */
   readonly watches: Watches = new Watches(this);
   readonly streamChanges: StreamChanges;
-  readonly heldRuns: Map<Connection | null, { readonly orderUs: number; maybeRelease(): boolean }[]> = new Map();
+  readonly heldRuns: Map<TopicConnection | null, { readonly orderUs: number; maybeRelease(): boolean }[]> = new Map();
   readonly resolveRetained: (topic: string) => LogTarget;
   readonly pulls: Pulls = new Pulls(this);
   /** Work that can wait, in pieces that are short: see `later`. */

@@ -1,4 +1,5 @@
 import { relative } from 'node:path';
+import { PROTOCOLS } from '../base/protocols.js';
 import { takesAnonymous } from '../settings/auth-chain.js';
 import { isLoopback } from '../settings/contradictions.js';
 import type { LoadedSettings } from '../settings/parse.js';
@@ -46,13 +47,10 @@ export function banner(facts: BannerFacts): string {
 
 /** A line for each protocol. */
 function addressLines(listeners: readonly RunningListener[]): string[] {
-  const kafka = listeners.filter(({ url }) => url.startsWith('kafka'));
-  const mqtt = listeners.filter((listener) => !kafka.includes(listener));
-  const lines = [
-    ['  MQTT      ', mqtt],
-    ['  Kafka     ', kafka],
-  ] as const;
-  return lines.flatMap(([label, some]) => (some.length === 0 ? [] : [`${label}${some.map(({ url }) => url).join('   ')}`]));
+  return Object.values(PROTOCOLS).flatMap(({ title, schemes }) => {
+    const urls = listeners.map(({ url }) => url).filter((url) => Object.values(schemes).includes(url.split(':')[0]));
+    return urls.length === 0 ? [] : [`  ${title.padEnd(10)}${urls.join('   ')}`];
+  });
 }
 
 function reachNote(listeners: readonly RunningListener[], { auth, security }: Settings): string {

@@ -1,3 +1,4 @@
+import { PROTOCOL_NAMES, type ProtocolName } from '../base/protocols.js';
 import type { HttpSettings } from './http-schema.js';
 import type { AdvertisedSettings, KafkaSettings } from './kafka-schema.js';
 import type {
@@ -41,33 +42,37 @@ export interface ListenedSettings {
 
 /** A listener that is there. */
 export interface ListenerDefinition extends FurtherListenerSettings, AdvertisedSettings {
-  readonly protocol: 'mqtt' | 'kafka';
+  readonly protocol: ProtocolName;
   /** Where somebody else has its port, the node does without. */
   readonly isOptional: boolean;
   /** Small number, the same on every thread; from 1. */
   readonly tag: number;
 }
 
+/** The values of the parts that a listener's kind does not have. */
+const UNUSED = { ...NO_WEB, ...NO_TLS, ...NOT_ADVERTISED, socket: '', socket_mode: '660', isOptional: false };
+
+/** The listeners of each protocol, including disabled ones. */
+const LISTENERS: Readonly<Record<ProtocolName, (settings: ListenedSettings) => readonly Omit<ListenerDefinition, 'protocol' | 'tag'>[]>> = {
+  mqtt: ({ mqtt: { tcp, tls, ws, wss, listeners } }) => [
+    { ...UNUSED, ...tcp, name: 'mqtt.tcp', kind: 'tcp' },
+    { ...UNUSED, ...ws, name: 'mqtt.ws', kind: 'ws' },
+    { ...UNUSED, ...tls, name: 'mqtt.tls', kind: 'tls' },
+    { ...UNUSED, ...wss, name: 'mqtt.wss', kind: 'wss' },
+    ...listeners.map((listener) => ({ ...UNUSED, ...listener })),
+  ],
+  kafka: ({ kafka: { tcp, tls } }) => [
+    { ...UNUSED, ...tcp, name: 'kafka.tcp', kind: 'tcp', enabled: tcp.enabled !== false, isOptional: tcp.enabled === 'auto' },
+    { ...UNUSED, ...tls, name: 'kafka.tls', kind: 'tls' },
+  ],
+};
+
 /** In the order of their tags. A node without the role `broker` has none. */
-export function listenersOf({ roles, mqtt: { tcp, tls, ws, wss, listeners }, kafka }: ListenedSettings): ListenerDefinition[] {
-  if (roles?.includes('broker') === false) return [];
-  const no = { ...NO_WEB, ...NO_TLS, socket: '', socket_mode: '660' };
-  const ofMqtt: readonly FurtherListenerSettings[] = [
-    { ...no, ...tcp, name: 'mqtt.tcp', kind: 'tcp' },
-    { ...no, ...ws, name: 'mqtt.ws', kind: 'ws' },
-    { ...no, ...tls, name: 'mqtt.tls', kind: 'tls' },
-    { ...no, ...wss, name: 'mqtt.wss', kind: 'wss' },
-    ...listeners,
-  ];
-  const all: readonly Omit<ListenerDefinition, 'tag'>[] = [
-    ...ofMqtt.map((listener) => ({ ...NOT_ADVERTISED, ...listener, protocol: 'mqtt' as const, isOptional: false })),
-    {
-      ...{ ...no, ...kafka.tcp, name: 'kafka.tcp', kind: 'tcp', protocol: 'kafka' },
-      ...{ enabled: kafka.tcp.enabled !== false, isOptional: kafka.tcp.enabled === 'auto' },
-    },
-    { ...no, ...kafka.tls, name: 'kafka.tls', kind: 'tls', protocol: 'kafka', isOptional: false },
-  ];
-  return all.map((listener, index) => ({ ...listener, tag: index + 1 })).filter(({ enabled }) => enabled);
+export function listenersOf(settings: ListenedSettings): ListenerDefinition[] {
+  if (settings.roles?.includes('broker') === false) return [];
+  return PROTOCOL_NAMES.flatMap((protocol) => LISTENERS[protocol](settings).map((listener) => ({ ...listener, protocol })))
+    .map((listener, index) => ({ ...listener, tag: index + 1 }))
+    .filter(({ enabled }) => enabled);
 }
 
 /** Of the HTTP port among files of certificates: it is no listener of clients. */

@@ -6,9 +6,7 @@ import type { ConnectionMeter } from '../flow/meter.js';
 import { ClientActivity } from '../observe/client-activity.js';
 import type { ConnectionRates } from '../observe/connection-rates.js';
 import type { PublishedTopics } from '../observe/published-topics.js';
-import type { Will } from '../sessions/will.js';
 import type { Tenant } from '../tenants/tenants.js';
-import { type PendingRun, UnacknowledgedRuns } from './pending-runs.js';
 import type { ActivityLog, ObservedConnection } from './ports.js';
 import type { Session } from './session.js';
 
@@ -18,37 +16,23 @@ import type { Session } from './session.js';
  */
 export type Phase = 'waiting' | 'authenticating' | 'claiming' | 'connected' | 'closing';
 
-/** One network connection of a client, as the broker sees it. A session owns no sockets and no timers; this is where the two meet. */
+/** One network connection of a client of any protocol: its identity, tenant and quotas, and how it is paused and ended. */
 export abstract class Connection implements ObservedConnection {
   readonly id: ConnectionId;
   /** Tag of the listener that it came by, for its gauge. */
   readonly listener: number;
   phase: Phase = 'waiting';
-  /** When it was opened (base/arrival-clock.ts). A run that came earlier is from a predecessor with the same `id`. */
-  openedUs: number = Number.POSITIVE_INFINITY;
   /** Of its protocol. */
   abstract readonly version: number;
-  /** 100 ms ticks of silence after which the client counts as dead; 0: it may be silent for ever. */
-  silenceTicksMax = 0;
+  /** Null unless it is a `TopicConnection`. */
   session: Session | null = null;
   /** Of a client without a session; the session has that of others. */
   identity: Identity | null = null;
   /** Of its tenant; null before that is known. */
   tenant: Tenant<Session> | null = null;
-  /** Deliveries that the client takes before it acknowledges the first. */
-  receiveMaximum = 65535;
-  will: Will | null = null;
-  /** The rows of its session were committed before the client was let in. On a full disk they are not. */
-  wasSavedAtEntry = false;
   /** How many reasons there are to leave its bytes in the kernel. */
   pauses = 0;
-  readonly unacknowledged: UnacknowledgedRuns = new UnacknowledgedRuns();
-  isHeldByJournal = false;
-  /** The session this publisher waits for; null if none. */
-  heldBy: Session | null = null;
-  isHeldByLink = false;
   isHeldByMeter = false;
-  isHeldByAnswers = false;
   /** Null: nothing of it is limited by rate. */
   meter: ConnectionMeter | null = null;
   /** Rows of quotas that it holds, and those that count it. */
@@ -58,7 +42,7 @@ export abstract class Connection implements ObservedConnection {
   expiresAtMs = 0;
   /** Null until it publishes to an MQTT topic. */
   published: PublishedTopics | null = null;
-  /** Null unless its protocol has called `observe`. */
+  /** Null unless it logged in without a session. */
   activity: ClientActivity | null = null;
   software = '';
 
@@ -84,21 +68,6 @@ export abstract class Connection implements ObservedConnection {
     return this.activity;
   }
 
-  /** Publishes that it may have unacknowledged. */
-  abstract get receiveMax(): number;
-
   /** Tells the client why, as far as its protocol has words for it, and closes. */
   abstract end(cause: Cause, sentence: string): void;
-
-  /** The run in `context.run` is taken and waits for nothing. @param isUnheard nobody is subscribed. */
-  abstract acceptRun(isUnheard: boolean): void;
-
-  /** Nothing of the run in `context.run` was taken. */
-  abstract refuseRun(cause: Cause): void;
-
-  /** The run is ours: durable, or taken where nothing is to be kept. */
-  abstract acknowledge(run: PendingRun): void;
-
-  /** The run was not taken. */
-  abstract refuse(run: PendingRun, cause: Cause): void;
 }

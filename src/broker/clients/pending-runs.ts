@@ -7,8 +7,8 @@ import type { Front } from '../peers/ports.js';
 import type { Appended } from '../publish/appended.js';
 import type { StagingSlab } from '../publish/staging.js';
 import type { Tenant } from '../tenants/tenants.js';
-import type { Connection } from './connection.js';
 import type { Session } from './session.js';
+import type { TopicConnection } from './topic-connection.js';
 
 /** The publisher is a client of this shard. */
 export const OWN_FRONT = -1;
@@ -40,7 +40,7 @@ export class PendingRun {
   tenant: Tenant<Session> | null = null;
   target: LogTarget | null = null;
   /** Whose publish it is, if of this shard. It may have gone meanwhile. */
-  connection: Connection | null = null;
+  connection: TopicConnection | null = null;
   session: Session | null = null;
   /** Shard of the publisher, its ticket and its connection there. */
   from: Front = OWN_FRONT;

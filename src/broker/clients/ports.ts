@@ -3,7 +3,7 @@
   the details of a client, in search, in `explain`, and in the preview of an access rule. They can also be disconnected.
 
     every connection               implements `ObservedConnection`, by extending `Connection`
-    a protocol of whole batches    also calls `connection.observe(context)` at login, and reports to the `ActivityLog` that it returns
+    a protocol of whole batches    logs in through admission/ports.ts, and then reports to the `ActivityLog` in `connection.activity`
 
   The broker itself knows what a session publishes and subscribes to, and the transport counts the bytes of every connection.
 */

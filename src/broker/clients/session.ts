@@ -18,9 +18,9 @@ import type { Will } from '../sessions/will.js';
 import type { DoneLines } from '../shared/done-lines.js';
 import { isShared } from '../shared/places.js';
 import { Shares } from '../shared/shares.js';
-import type { Connection } from './connection.js';
 import type { PendingRun } from './pending-runs.js';
 import type { Protocol } from './protocol.js';
+import type { TopicConnection } from './topic-connection.js';
 
 /** MQTT 5 §3.1.2.11.2: the session never expires. */
 export const EXPIRY_NEVER = 0xffffffff;
@@ -35,7 +35,7 @@ export abstract class Session {
   readonly tenant: string;
   readonly clientId: string;
   /** The connection it has now, or null. `slot` repeats its number for the hot path; -1 while offline. */
-  connection: Connection | null = null;
+  connection: TopicConnection | null = null;
   slot = -1;
   /** True while a delivery may go straight to the connection: online, not congested, nothing queued. */
   isReady = false;

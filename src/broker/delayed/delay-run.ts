@@ -6,9 +6,9 @@ import { frameLength, packetIdOf, topicBytesOf } from '../../wire/frame/frame.js
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import { WireWriter } from '../../wire/writer.js';
 import { CAUSE, type Cause } from '../cause.js';
-import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { findRepeated } from '../cursors/repeated-ids.js';
 import { throttleByJournal } from '../flow/throttle.js';
@@ -29,7 +29,7 @@ const NOTHING = new Uint8Array(0);
  * The run in `context.run`, of a client of this shard, to a topic with DELAYED_PREFIX: acknowledged when the shard of the inner topic's log has it.
  * @returns why nothing of it was taken; CAUSE.none: it was.
  */
-export function delayRun(context: ShardContext, connection: Connection, session: Session, name: string): Cause {
+export function delayRun(context: ShardContext, connection: TopicConnection, session: Session, name: string): Cause {
   const { run } = context;
   const delayed = parseDelayed(name);
   if (delayed === null) return CAUSE.topicInvalid;
@@ -50,7 +50,7 @@ export function delayRun(context: ShardContext, connection: Connection, session:
 
 function takeFrame(
   context: ShardContext,
-  connection: Connection,
+  connection: TopicConnection,
   session: Session,
   topic: string,
   dueMs: number,
@@ -153,7 +153,7 @@ function withTopic(bytes: Uint8Array, offset: number, length: number, version: 4
 }
 
 /** The acknowledgement takes its place in the line of the connection. */
-function line(context: ShardContext, connection: Connection, session: Session, offset: number, length: number): PendingRun {
+function line(context: ShardContext, connection: TopicConnection, session: Session, offset: number, length: number): PendingRun {
   const { qos } = context.run;
   const pending = context.pending.take();
   stage(context, pending, offset, length, 1);

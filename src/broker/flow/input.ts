@@ -1,6 +1,6 @@
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { CAUSE } from '../cause.js';
-import type { Connection } from '../clients/connection.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import type { RunView } from '../messages/run-view.js';
 import type { ConnectionMeter } from './meter.js';
@@ -17,7 +17,7 @@ import { pauseByMeter } from './throttle.js';
 */
 
 /** @returns false if the run must not go on. */
-export function mayFlow(context: ShardContext, connection: Connection, meter: ConnectionMeter, run: RunView): boolean {
+export function mayFlow(context: ShardContext, connection: TopicConnection, meter: ConnectionMeter, run: RunView): boolean {
   const waitMs = meter.takeInput(run.count, run.length, context.nowMs);
   if (waitMs === 0) return true;
   switch (context.quotas.onExcess) {

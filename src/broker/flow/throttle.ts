@@ -2,6 +2,7 @@ import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ConnectionId } from '../../transport/ports.js';
 import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
+import { type TopicConnection, topicConnectionAt } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 
 /*
@@ -13,8 +14,8 @@ import type { ShardContext } from '../context.js';
 /** Stops reading a publisher until `session` has caught up, stalls or goes. */
 export function throttle(context: ShardContext, publisher: ConnectionId, session: Session): void {
   if (publisher < 0) return;
-  const connection = context.connections[publisher];
-  if (connection === null || connection === undefined || connection.heldBy !== null) return;
+  const connection = topicConnectionAt(context.connections, publisher);
+  if (connection === null || connection.heldBy !== null) return;
   connection.heldBy = session;
   session.waiters ??= [];
   session.waiters.push(publisher);
@@ -31,8 +32,8 @@ export function releaseWaiters(context: ShardContext, session: Session): void {
   session.waiters = null;
   context.throttling.delete(session);
   for (const publisher of waiters) {
-    const connection = context.connections[publisher];
-    if (connection === null || connection === undefined || connection.heldBy !== session) continue;
+    const connection = topicConnectionAt(context.connections, publisher);
+    if (connection === null || connection.heldBy !== session) continue;
     connection.heldBy = null;
     resume(context, connection);
   }
@@ -52,7 +53,7 @@ export function releaseStalled(context: ShardContext): void {
 }
 
 /** Stops reading a publisher until the journal has caught up. */
-export function throttleByJournal(context: ShardContext, connection: Connection): void {
+export function throttleByJournal(context: ShardContext, connection: TopicConnection): void {
   if (connection.isHeldByJournal) return;
   connection.isHeldByJournal = true;
   context.journalWaiters.push(connection.id);
@@ -64,15 +65,15 @@ export function throttleByJournal(context: ShardContext, connection: Connection)
 export function releaseJournal(context: ShardContext): void {
   if (context.journalWaiters.length === 0 || context.journal.pendingBytes * 2 > context.limits.journalPendingBytesMax) return;
   for (const id of context.journalWaiters.splice(0)) {
-    const connection = context.connections[id];
-    if (connection === null || connection === undefined || !connection.isHeldByJournal) continue;
+    const connection = topicConnectionAt(context.connections, id);
+    if (connection === null || !connection.isHeldByJournal) continue;
     connection.isHeldByJournal = false;
     resume(context, connection);
   }
 }
 
 /** Stops reading a publisher until it has been answered. */
-export function throttleByAnswers(context: ShardContext, connection: Connection): void {
+export function throttleByAnswers(context: ShardContext, connection: TopicConnection): void {
   if (connection.isHeldByAnswers) return;
   connection.isHeldByAnswers = true;
   context.counts[COUNT.publishersPaused] += 1;
@@ -80,7 +81,7 @@ export function throttleByAnswers(context: ShardContext, connection: Connection)
 }
 
 /** It was answered: half of our Receive Maximum is left. */
-export function releaseByAnswers(context: ShardContext, connection: Connection): void {
+export function releaseByAnswers(context: ShardContext, connection: TopicConnection): void {
   if (!connection.isHeldByAnswers || connection.unacknowledged.length * 2 > connection.receiveMax) return;
   connection.isHeldByAnswers = false;
   resume(context, connection);

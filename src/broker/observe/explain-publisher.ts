@@ -1,6 +1,6 @@
 import { DROP_REASONS } from '../../telemetry/metrics/drops.js';
-import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { topicToAsk } from '../delayed/delayed-topic.js';
 import { SHED } from '../flow/overload.js';
@@ -67,7 +67,7 @@ export function explainPublisher(context: ShardContext, session: Session, route:
   };
 }
 
-function pausesOf({ heldBy, isHeldByJournal, isHeldByLink, isHeldByMeter, isHeldByAnswers }: Connection): PublisherPause[] {
+function pausesOf({ heldBy, isHeldByJournal, isHeldByLink, isHeldByMeter, isHeldByAnswers }: TopicConnection): PublisherPause[] {
   const pauses: readonly (readonly [PublisherPause, boolean])[] = [
     ['receivers', heldBy !== null],
     ['disk', isHeldByJournal],

@@ -1,4 +1,5 @@
 import { keepAliveMsOf } from '../clients/keep-alive.js';
+import { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import type { HeldTopics } from '../streams/held-topics.js';
 import { addClient, addUse } from './client-sums.js';
@@ -99,7 +100,7 @@ function factsOf(context: ShardContext, { connection, identity }: ClientConnecti
     shard: context.peers.self,
     connectedAtMs: connection.session?.claimedAtMs ?? connection.activity?.connectedAtMs ?? 0,
     lastActivityAtMs,
-    keepAliveSeconds: Math.floor(keepAliveMsOf(connection.silenceTicksMax) / 1000),
+    keepAliveSeconds: connection instanceof TopicConnection ? Math.floor(keepAliveMsOf(connection.silenceTicksMax) / 1000) : 0,
     messagesInRate,
     messagesOutRate,
     outputBytes: context.transport.outputBytesOf(connection.id),

@@ -1,4 +1,5 @@
 import type { AccessRule, Rights, RuleChanges } from '../../auth/ports.js';
+import { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { type ConnectionUse, usesOf, verdictOn } from './connection-uses.js';
 import { ANY_CLIENT, type ClientConnection, clientKeyOf, forEachConnection } from './matching-connections.js';
@@ -69,7 +70,7 @@ export async function predictRuleImpact(context: ShardContext, { tenant, deleted
 
 function usesWithWill(context: ShardContext, { connection }: ClientConnection): ConnectionUse[] {
   const uses = usesOf(context, connection);
-  const { will } = connection;
+  const will = connection instanceof TopicConnection ? connection.will : null;
   if (will !== null) uses.push({ action: 'publish', name: will.topic, qos: will.qos, isRetained: will.retain });
   return uses;
 }

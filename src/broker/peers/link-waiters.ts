@@ -1,6 +1,7 @@
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ConnectionId } from '../../transport/ports.js';
-import type { Connection } from '../clients/connection.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
+import { topicConnectionAt } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { pause, resume } from '../flow/throttle.js';
 import type { ShardId } from '../model.js';
@@ -15,7 +16,7 @@ export class LinkWaiters implements LinkThrottle {
     this.#context = context;
   }
 
-  hold(connection: Connection, shard: ShardId): void {
+  hold(connection: TopicConnection, shard: ShardId): void {
     if (connection.isHeldByLink) return;
     connection.isHeldByLink = true;
     const waiters = this.#byShard.get(shard) ?? [];
@@ -30,8 +31,8 @@ export class LinkWaiters implements LinkThrottle {
     const waiters = this.#byShard.get(shard) ?? [];
     this.#byShard.delete(shard);
     for (const id of waiters) {
-      const connection = this.#context.connections[id];
-      if (connection === null || connection === undefined || !connection.isHeldByLink) continue;
+      const connection = topicConnectionAt(this.#context.connections, id);
+      if (connection === null || !connection.isHeldByLink) continue;
       connection.isHeldByLink = false;
       resume(this.#context, connection);
     }

@@ -1,8 +1,8 @@
 import { assert } from '../../base/assert.js';
 import type { GroupId } from '../../journal/ports.js';
 import { packetIdOf } from '../../wire/frame/frame.js';
-import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { findRepeated } from '../cursors/repeated-ids.js';
 import type { LogTarget, ShardId } from '../model.js';
@@ -59,7 +59,7 @@ export class RemoteAppends implements AppendLink {
    */
   onShardReplaced(shard: ShardId): void {
     const context = this.#context;
-    const publishers = new Set<Connection>();
+    const publishers = new Set<TopicConnection>();
     for (const [ticket, pending] of [...this.#unanswered]) {
       const { target, connection } = pending;
       if (target === null || this.#ownerOf(target.group) !== shard) continue;
@@ -79,7 +79,7 @@ export class RemoteAppends implements AppendLink {
   }
 
   /** The runs of a client that has gone on through another node would come twice and out of order. */
-  #releaseIfStillHeld(connection: Connection): void {
+  #releaseIfStillHeld(connection: TopicConnection): void {
     const context = this.#context;
     let hasAnswer = false;
     openLine(context, connection).unshift({ orderUs: 0, maybeRelease: () => hasAnswer });

@@ -1,5 +1,5 @@
-import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
 import type { LogTarget, ShardId } from '../model.js';
 import type { Appended } from '../publish/appended.js';
 
@@ -12,6 +12,6 @@ export interface AppendLink {
 
 /** Holds publishers back while the link to a shard is congested. */
 export interface LinkThrottle {
-  hold(connection: Connection, shard: ShardId): void;
+  hold(connection: TopicConnection, shard: ShardId): void;
   release(shard: ShardId): void;
 }

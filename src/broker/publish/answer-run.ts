@@ -1,6 +1,6 @@
-import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { settle } from './settle.js';
 
@@ -10,7 +10,7 @@ import { settle } from './settle.js';
  * The run in `context.run` waits for nothing, but its answer does for what the client published earlier (MQTT-4.6.0-2, MQTT-4.6.0-3).
  * @param reason what the answer says, as a number of the publisher's protocol.
  */
-export function answerInLine(context: ShardContext, connection: Connection, reason: number): void {
+export function answerInLine(context: ShardContext, connection: TopicConnection, reason: number): void {
   const { offset, length, qos } = context.run;
   const pending = line(context, connection, connection.session, qos, offset, length, context.run.count);
   pending.ackReason = reason;
@@ -18,7 +18,7 @@ export function answerInLine(context: ShardContext, connection: Connection, reas
 }
 
 /** The run in `context.run` is acknowledged when what is returned is called, and what the client published earlier is answered. */
-export function acknowledgeWhen(context: ShardContext, connection: Connection, isUnheard: boolean): () => void {
+export function acknowledgeWhen(context: ShardContext, connection: TopicConnection, isUnheard: boolean): () => void {
   const { offset, length, count, qos } = context.run;
   const pending = line(context, connection, connection.session, qos, offset, length, count);
   pending.isUnheard = isUnheard;
@@ -26,7 +26,13 @@ export function acknowledgeWhen(context: ShardContext, connection: Connection, i
 }
 
 /** What was taken before on an earlier connection may not be durable yet: then the answer waits until it is. */
-export function acknowledgeRepeated(context: ShardContext, connection: Connection, session: Session, offset: number, length: number): void {
+export function acknowledgeRepeated(
+  context: ShardContext,
+  connection: TopicConnection,
+  session: Session,
+  offset: number,
+  length: number,
+): void {
   const pending = line(context, connection, session, 2, offset, length, 1);
   if (session.pendingQos2 > 0) session.repeated.push(pending);
   else settle(context, pending);
@@ -34,7 +40,7 @@ export function acknowledgeRepeated(context: ShardContext, connection: Connectio
 
 function line(
   context: ShardContext,
-  connection: Connection,
+  connection: TopicConnection,
   session: Session | null,
   qos: 0 | 1 | 2,
   offset: number,

@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.js';
 import { packetIdOf, topicBytesOf } from '../../wire/frame/frame.js';
-import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { findRepeated } from '../cursors/repeated-ids.js';
 import { pause, resume } from '../flow/throttle.js';
@@ -53,7 +53,7 @@ export function holdRun(context: ShardContext, pending: PendingRun, reason: Hold
 }
 
 /** The connection's line. The caller must add to it at once. */
-export function openLine(context: ShardContext, connection: Connection | null): HeldRun[] {
+export function openLine(context: ShardContext, connection: TopicConnection | null): HeldRun[] {
   const line = context.heldRuns.get(connection) ?? [];
   if (line.length === 0 && connection?.phase === 'connected') pause(context, connection);
   context.heldRuns.set(connection, line);
@@ -61,7 +61,7 @@ export function openLine(context: ShardContext, connection: Connection | null): 
 }
 
 /** Whether an earlier publish of the connection is held. */
-export function isHeld({ heldRuns }: ShardContext, connection: Connection | null): boolean {
+export function isHeld({ heldRuns }: ShardContext, connection: TopicConnection | null): boolean {
   return heldRuns.size > 0 && heldRuns.has(connection);
 }
 
@@ -70,7 +70,7 @@ export function releaseRuns(context: ShardContext): void {
   for (const connection of context.heldRuns.keys()) releaseLine(context, connection);
 }
 
-export function releaseLine(context: ShardContext, connection: Connection | null): void {
+export function releaseLine(context: ShardContext, connection: TopicConnection | null): void {
   const line = context.heldRuns.get(connection);
   if (line === undefined) return;
   while (line.length > 0 && line[0].maybeRelease()) line.shift();

@@ -2,9 +2,9 @@ import { assert } from '../../base/assert.js';
 import type { TopicId } from '../../transport/ports.js';
 import { PUBLISH_DUPLICATE } from '../../wire/frame/constants.js';
 import { frameLength, packetIdOf } from '../../wire/frame/frame.js';
-import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { isDirect } from '../direct/ports.js';
 import type { LogTarget } from '../model.js';
@@ -30,7 +30,7 @@ import { routeOf } from './spread.js';
  */
 export function logRun(
   context: ShardContext,
-  connection: Connection | null,
+  connection: TopicConnection | null,
   topic: TopicId,
   route: Route<Session>,
   target: LogTarget,
@@ -86,7 +86,7 @@ function stageFrame(context: ShardContext, tenant: Tenant<Session>, topic: Topic
 /** QoS 2: what was taken before is acknowledged again when its commit is durable, and not appended (§4.3.3). */
 function logQos2(
   context: ShardContext,
-  connection: Connection,
+  connection: TopicConnection,
   topic: TopicId,
   route: Route<Session>,
   target: LogTarget,
@@ -121,7 +121,7 @@ function logQos2(
 /** The owner of the log knows, message by message, what it has of the session: also what an earlier process took. */
 function logDurableQos2(
   context: ShardContext,
-  connection: Connection,
+  connection: TopicConnection,
   session: Session,
   topic: TopicId,
   route: Route<Session>,
@@ -144,7 +144,7 @@ function logDurableQos2(
 
 function logStretch(
   context: ShardContext,
-  connection: Connection | null,
+  connection: TopicConnection | null,
   topic: TopicId,
   route: Route<Session>,
   target: LogTarget,

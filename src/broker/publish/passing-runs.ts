@@ -1,5 +1,5 @@
-import type { Connection } from '../clients/connection.js';
 import type { PendingRun } from '../clients/pending-runs.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { pause, resume } from '../flow/throttle.js';
 import type { LogTarget } from '../model.js';
@@ -17,16 +17,16 @@ import type { LogTarget } from '../model.js';
 const PASSING_BYTES_MAX = 256 * 1024;
 
 /** Whether a run that is delivered at once could overtake an earlier one of the connection. It may say so needlessly. */
-export function mayOvertake({ unacknowledged: line }: Connection, { group }: LogTarget): boolean {
+export function mayOvertake({ unacknowledged: line }: TopicConnection, { group }: LogTarget): boolean {
   return line.length + line.passing > 0 && (line.groups & (1 << group)) !== 0;
 }
 
 /** Notes a run of the connection that goes to a log group, before it joins the line. Shifts take the group's number modulo 32. */
-export function noteGroup({ unacknowledged: line }: Connection, { group }: LogTarget): void {
+export function noteGroup({ unacknowledged: line }: TopicConnection, { group }: LogTarget): void {
   line.groups = (line.length + line.passing > 0 ? line.groups : 0) | (1 << group);
 }
 
-export function beginPassing(context: ShardContext, connection: Connection, pending: PendingRun): void {
+export function beginPassing(context: ShardContext, connection: TopicConnection, pending: PendingRun): void {
   const line = connection.unacknowledged;
   pending.isPassing = true;
   line.passing += 1;
@@ -35,7 +35,7 @@ export function beginPassing(context: ShardContext, connection: Connection, pend
   if (line.passingBytes >= PASSING_BYTES_MAX) pause(context, connection);
 }
 
-export function endPassing(context: ShardContext, connection: Connection): void {
+export function endPassing(context: ShardContext, connection: TopicConnection): void {
   const line = connection.unacknowledged;
   line.passing -= 1;
   if (line.passing > 0) return;

@@ -4,8 +4,8 @@ import type { TopicId } from '../../transport/ports.js';
 import { frameLength, packetIdOf } from '../../wire/frame/frame.js';
 import { hasDisallowedCodePoint } from '../../wire/utf8.js';
 import { CAUSE, type Cause } from '../cause.js';
-import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { delayRun } from '../delayed/delay-run.js';
 import { isDelayedTopic } from '../delayed/delayed-topic.js';
@@ -37,7 +37,7 @@ import { retainLast, routeOf, spread } from './spread.js';
  * The run in `context.run`, of a client of this shard. Its bytes are in a space of the transport.
  * @param hasProperties it is one frame with properties.
  */
-export function publishRun(context: ShardContext, connection: Connection, topic: TopicId, hasProperties: boolean): void {
+export function publishRun(context: ShardContext, connection: TopicConnection, topic: TopicId, hasProperties: boolean): void {
   const run = context.run;
   const tenant = tenantOf(connection);
   const route = routeOf(context, tenant, topic);
@@ -60,7 +60,7 @@ export function publishRun(context: ShardContext, connection: Connection, topic:
 /** @returns why nothing of the run was taken; CAUSE.none: it was. */
 function take(
   context: ShardContext,
-  connection: Connection,
+  connection: TopicConnection,
   topic: TopicId,
   route: Route<Session>,
   tenant: Tenant<Session>,
@@ -87,7 +87,7 @@ function take(
 }
 
 /** Topics that begin with $ and mean something of their own, and topics with a code point that MQTT clients reject. */
-function takeSetApart(context: ShardContext, connection: Connection, { topic }: Route<Session>, tenant: Tenant<Session>): Cause {
+function takeSetApart(context: ShardContext, connection: TopicConnection, { topic }: Route<Session>, tenant: Tenant<Session>): Cause {
   if (hasDisallowedCodePoint(topic)) return refused(context, connection, topic, 'disallowedText', CAUSE.topicInvalid);
   if (!isDelayedTopic(topic)) return refused(context, connection, topic, 'reservedTopic', CAUSE.notAuthorized);
   if (tenant.isStorageFull) return refused(context, connection, topic, 'storageFull', CAUSE.storageFull);
@@ -97,7 +97,7 @@ function takeSetApart(context: ShardContext, connection: Connection, { topic }: 
     : refused(context, connection, topic, cause === CAUSE.notAuthorized ? 'publisherDenied' : 'notStored', cause);
 }
 
-function refused(context: ShardContext, connection: Connection, topic: string, drop: DropName, cause: Cause): Cause {
+function refused(context: ShardContext, connection: TopicConnection, topic: string, drop: DropName, cause: Cause): Cause {
   const { count } = context.run;
   context.counts[DROP[drop]] += count;
   notePublishRefused(context, connection, topic, drop, count);
@@ -105,7 +105,7 @@ function refused(context: ShardContext, connection: Connection, topic: string, d
 }
 
 /** Some of the run may be within its rate and the rest beyond. */
-function publishOneByOne(context: ShardContext, connection: Connection, topic: TopicId, hasProperties: boolean): void {
+function publishOneByOne(context: ShardContext, connection: TopicConnection, topic: TopicId, hasProperties: boolean): void {
   const { run } = context;
   const { space, bytes, offset, count, version } = run;
   let position = offset;
@@ -120,7 +120,7 @@ function publishOneByOne(context: ShardContext, connection: Connection, topic: T
 }
 
 /** QoS 2 without a log, delivered once, however often they are sent before they are released (MQTT 5 §4.3.3). */
-function passOnce(context: ShardContext, connection: Connection, topic: TopicId, route: Route<Session>): void {
+function passOnce(context: ShardContext, connection: TopicConnection, topic: TopicId, route: Route<Session>): void {
   const { run } = context;
   const { space, bytes, offset, length: runLength, count, version } = run;
   const received = sessionOf(connection).openReceived();
@@ -146,7 +146,7 @@ function passOnce(context: ShardContext, connection: Connection, topic: TopicId,
 
 function passStretch(
   context: ShardContext,
-  connection: Connection,
+  connection: TopicConnection,
   topic: TopicId,
   route: Route<Session>,
   offset: number,
@@ -163,19 +163,19 @@ function passStretch(
 }
 
 /** QoS 0 or 1 with RETAIN, without a log: acknowledged when the owner of the topic has the last one. */
-function passRetained(context: ShardContext, connection: Connection, topic: TopicId, route: Route<Session>): void {
+function passRetained(context: ShardContext, connection: TopicConnection, topic: TopicId, route: Route<Session>): void {
   const { offset, length, count, qos } = context.run;
   const onStored = qos === 0 ? () => {} : acknowledgeWhen(context, connection, route.isUnheard);
   spread(context, connection, topic, route);
   retainLast(context, route.routing, offset, length, count, onStored);
 }
 
-function tenantOf({ tenant }: Connection): Tenant<Session> {
+function tenantOf({ tenant }: TopicConnection): Tenant<Session> {
   assert(tenant !== null, 'who is connected has a tenant');
   return tenant;
 }
 
-function sessionOf({ session }: Connection): Session {
+function sessionOf({ session }: TopicConnection): Session {
   assert(session !== null, 'only who is connected publishes');
   return session;
 }

@@ -1,9 +1,9 @@
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { frameLength, packetIdOf, topicOfFrame } from '../../wire/frame/frame.js';
 import { CAUSE } from '../cause.js';
-import type { Connection } from '../clients/connection.js';
 import { OWN_FRONT, type PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { mayRefuse } from '../cursors/received-ids.js';
 import { releaseByAnswers } from '../flow/throttle.js';
@@ -47,7 +47,7 @@ function settleQos2(context: ShardContext, session: Session): void {
 }
 
 /** Acknowledgements leave in the order of the publishes, whatever the order of their commits (MQTT-4.6.0-2, MQTT-4.6.0-3). */
-function acknowledgeInOrder(context: ShardContext, connection: Connection): void {
+function acknowledgeInOrder(context: ShardContext, connection: TopicConnection): void {
   const line = connection.unacknowledged;
   for (let pending = line.shiftReady(); pending !== null; pending = line.shiftReady()) {
     acknowledge(context, connection, pending);
@@ -56,7 +56,7 @@ function acknowledgeInOrder(context: ShardContext, connection: Connection): void
   releaseByAnswers(context, connection);
 }
 
-function acknowledge(context: ShardContext, connection: Connection, pending: PendingRun): void {
+function acknowledge(context: ShardContext, connection: TopicConnection, pending: PendingRun): void {
   const { session } = pending;
   if (pending.outcome !== APPENDED.durable) {
     forgetReceived(pending);
@@ -68,7 +68,7 @@ function acknowledge(context: ShardContext, connection: Connection, pending: Pen
 }
 
 /** The client may try again, if its protocol can tell it why. */
-function refuse(context: ShardContext, connection: Connection, pending: PendingRun): void {
+function refuse(context: ShardContext, connection: TopicConnection, pending: PendingRun): void {
   const { count, outcome, refusal, slab, offset } = pending;
   context.counts[DROP.notStored] += count;
   if (slab !== null) notePublishRefused(context, connection, topicOfFrame(slab.bytes, offset), 'notStored', count);

@@ -3,8 +3,8 @@ import type { GroupLog } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import type { TopicId } from '../../transport/ports.js';
 import { frameLength, topicBytesOf } from '../../wire/frame/frame.js';
-import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import type { ShardId } from '../model.js';
 import { NO_GROUP, NO_PUBLISHER, NOT_LOGGED, type Route } from '../ports.js';
@@ -28,7 +28,7 @@ export function routeOf(context: ShardContext, { routes }: Tenant<Session>, topi
  * The run in `context.run` to everybody: receivers of this shard, then the other shards that have some.
  * @param connection who published, to be held back if a link is congested; null if nobody of this shard.
  */
-export function spread(context: ShardContext, connection: Connection | null, topic: TopicId, route: Route<Session>): void {
+export function spread(context: ShardContext, connection: TopicConnection | null, topic: TopicId, route: Route<Session>): void {
   const plan = planOf(context, route);
   deliver(context, plan);
   if (plan.taps !== null) context.live?.onRun(plan.taps, plan.topic, context.run, context.nowMs);
@@ -55,7 +55,7 @@ function noteQueues({ run }: ShardContext, { queues }: Plan): void {
 /** Shared subscriptions take turns message by message, so the run is taken apart. */
 function spreadShared(
   context: ShardContext,
-  connection: Connection | null,
+  connection: TopicConnection | null,
   topic: TopicId,
   route: Route<Session>,
   { shared, topicHash, tenantNumber }: Plan,
@@ -91,7 +91,7 @@ function spreadShared(
 
 function forwardRun(
   context: ShardContext,
-  connection: Connection | null,
+  connection: TopicConnection | null,
   tenant: number,
   shard: ShardId,
   group: number,
@@ -120,7 +120,7 @@ function forwardRun(
 /** `takeFrames` of one: a will, or a PUBLISH whose alias was resolved. */
 export function takeFrame(
   context: ShardContext,
-  connection: Connection | null,
+  connection: TopicConnection | null,
   topicBytes: Uint8Array,
   frame: Uint8Array,
   version: 4 | 5,
@@ -134,7 +134,7 @@ export function takeFrame(
  */
 export function takeFrames(
   context: ShardContext,
-  connection: Connection | null,
+  connection: TopicConnection | null,
   topicBytes: Uint8Array,
   frames: Uint8Array,
   count: number,

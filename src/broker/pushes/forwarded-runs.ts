@@ -1,6 +1,7 @@
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { topicHashOf, topicOfFrame } from '../../wire/frame/frame.js';
 import type { Session } from '../clients/session.js';
+import { topicConnectionAt } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import type { ShardId } from '../model.js';
 import { type ForwardedRun, NO_GROUP } from '../ports.js';
@@ -31,8 +32,8 @@ export class ForwardedRuns {
     run.logGroup = forwarded.logGroup;
     run.sequence = forwarded.sequence;
     run.orderUs = forwarded.orderUs;
-    const connection = publisher < 0 ? null : context.connections[publisher];
-    if (connection !== null && connection !== undefined && connection.openedUs < forwarded.orderUs) {
+    const connection = publisher < 0 ? null : topicConnectionAt(context.connections, publisher);
+    if (connection !== null && connection.openedUs < forwarded.orderUs) {
       run.connection = connection.id;
       run.session = connection.session;
     }

@@ -4,8 +4,8 @@ import type { TopicId } from '../../transport/ports.js';
 import { FIELD_BYTES_MAX } from '../../wire/frame/constants.js';
 import { behindTopicOf, frameLength } from '../../wire/frame/frame.js';
 import { WireWriter } from '../../wire/writer.js';
-import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { takeFrames } from '../publish/spread.js';
 import type { Will } from '../sessions/will.js';
@@ -29,7 +29,7 @@ const REMAINING_MAX = 268_435_455;
  * The run in `context.run` gets the topic that the rules give it.
  * @returns the number of the topic to go on with: the same where no rule is about it, NO_TOPIC where it is refused.
  */
-export function rewriteRun(context: ShardContext, connection: Connection, rules: RewriteRules, topic: TopicId): TopicId {
+export function rewriteRun(context: ShardContext, connection: TopicConnection, rules: RewriteRules, topic: TopicId): TopicId {
   const generation = context.transport.topicGenerations[topic];
   const outcome = rules.recall(topic, generation) ?? rules.decide(topic, generation, context.transport.topicName(topic));
   const { rewritten } = outcome;
@@ -91,7 +91,7 @@ function filterFor(rules: RewriteRules, session: Session, filter: string): strin
     : filter.slice(0, filter.length - inner.length) + target;
 }
 
-function bytesFor({ session }: Connection, parts: TargetParts): Uint8Array | null {
+function bytesFor({ session }: TopicConnection, parts: TargetParts): Uint8Array | null {
   const target = session === null ? null : targetFor(parts, namesOf(session));
   return target === null ? null : Buffer.from(target);
 }

@@ -1,7 +1,7 @@
 import type { Identity } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
-import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { fetchFlights } from '../cursors/flights.js';
 import { noteProgress, whenSaved } from '../cursors/turn.js';
@@ -34,7 +34,7 @@ import { keepOrphan } from './take-over.js';
  */
 export function claimSession(
   context: ShardContext,
-  connection: Connection,
+  connection: TopicConnection,
   key: string,
   identity: Identity,
   discard: boolean,
@@ -56,7 +56,7 @@ export function claimSession(
 /** @param expirySeconds that the session outlives the connection; 0: it ends with it. */
 export function attachSession(
   context: ShardContext,
-  connection: Connection,
+  connection: TopicConnection,
   session: Session,
   identity: Identity,
   expirySeconds: number,
@@ -81,7 +81,7 @@ export function attachSession(
  */
 export function whenReady(
   context: ShardContext,
-  connection: Connection,
+  connection: TopicConnection,
   session: Session,
   prepare: (done: () => void) => void,
   enter: () => void,
@@ -123,7 +123,7 @@ export function bringOnline(context: ShardContext, session: Session, resend: (()
 }
 
 /** Parts session and connection: the will is scheduled, the session waits for its client or ends. @param willIsDue false where the client took its will back. */
-export function detachSession(context: ShardContext, connection: Connection, willIsDue: boolean): void {
+export function detachSession(context: ShardContext, connection: TopicConnection, willIsDue: boolean): void {
   const { session } = connection;
   if (session === null) return;
   context.rates.settle(connection.id);

@@ -1,12 +1,12 @@
 import type { Rights, RightsBook } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
+import type { Admission, Login } from '../../broker/admission/ports.js';
 import type { Cause } from '../../broker/cause.js';
 import { Connection } from '../../broker/clients/connection.js';
 import type { ShardContext } from '../../broker/context.js';
 import { isTurnSpent } from '../../broker/turn-budget.js';
 import type { CommandSink, ConnectionId } from '../../transport/ports.js';
 import { type Client, KnownRights, tenantOf } from './client.js';
-import { Login } from './login.js';
 import type { RefusedSequences } from './refused-sequences.js';
 
 /** So many requests of a connection may be unanswered; clients have five. Then it is not read on. */
@@ -55,7 +55,9 @@ interface ConfirmedProducer {
  */
 export class KafkaConnection extends Connection implements Client {
   readonly version = 0;
-  readonly login: Login = new Login();
+  readonly login: Login;
+  /** The next frames are messages of the SASL mechanism, without Kafka's headers. */
+  isSaslBare = false;
   /** Of the client. */
   readonly address: string;
   /** The producer id that the coordinator confirmed for a transactional id. It never passes to another transactional id. */
@@ -84,12 +86,13 @@ export class KafkaConnection extends Connection implements Client {
   #isScheduled = false;
   readonly #rights = new KnownRights();
 
-  constructor(id: ConnectionId, listener: number, address: string, broker: ShardContext, reader: FrameReader) {
+  constructor(id: ConnectionId, listener: number, broker: ShardContext, admission: Admission, reader: FrameReader) {
     super(id, listener);
-    this.address = address;
+    this.address = broker.originOf(id).address;
     this.#broker = broker;
     this.#reader = reader;
     this.#commands = broker.commands;
+    this.login = admission.enter(this);
   }
 
   get protocol(): string {
@@ -260,27 +263,5 @@ export class KafkaConnection extends Connection implements Client {
     this.#isScheduled = false;
     if (this.isGone && this.#queued.length === 0) this.close();
     else this.#update();
-  }
-
-  /* Records come as whole batches, which are answered by whoever stored them. */
-
-  override get receiveMax(): number {
-    return 0;
-  }
-
-  override acceptRun(): void {
-    assert(false, 'it publishes no runs');
-  }
-
-  override refuseRun(): void {
-    assert(false, 'it publishes no runs');
-  }
-
-  override acknowledge(): void {
-    assert(false, 'it publishes no runs');
-  }
-
-  override refuse(): void {
-    assert(false, 'it publishes no runs');
   }
 }

@@ -1,6 +1,5 @@
-import { assert } from '../../base/assert.js';
+import type { Admission } from '../../broker/admission/ports.js';
 import type { BrokerEngine } from '../../broker/engine.js';
-import { leaveQuotas } from '../../broker/flow/entry.js';
 import type { Streams } from '../../broker/streams/ports.js';
 import { COUNT, LISTENERS_MAX } from '../../telemetry/metrics/slots.js';
 import {
@@ -64,6 +63,7 @@ export class KafkaEngine implements ProtocolEngine {
   readonly connectionOptions: ConnectionOptions = OPTIONS;
   onReleased: (connection: ConnectionId) => void = () => {};
   readonly #context: KafkaContext;
+  readonly #admission: Admission;
   readonly #connections = new Map<ConnectionId, KafkaConnection>();
   readonly #loginDeadlines = new LoginDeadlines<KafkaConnection>();
   readonly #routes: Routes;
@@ -81,7 +81,8 @@ export class KafkaEngine implements ProtocolEngine {
   readonly #requests: RequestCounts;
   readonly #fetchRoom = new FetchRoom();
 
-  constructor({ context: broker }: BrokerEngine, topics: Streams, node: KafkaNode, catalogue: KafkaCatalogue) {
+  constructor({ context: broker }: BrokerEngine, admission: Admission, topics: Streams, node: KafkaNode, catalogue: KafkaCatalogue) {
+    this.#admission = admission;
     this.#context = { broker, topics, node, catalogue };
     this.#requests = new RequestCounts(broker.metrics);
     this.#routes = new Routes(
@@ -97,20 +98,13 @@ export class KafkaEngine implements ProtocolEngine {
 
   onOpen(id: ConnectionId, listenerTag: number): void {
     const { broker } = this.#context;
-    const { connections, counts, clock } = broker;
-    const { address, listener, certificate, pskIdentity } = broker.originOf(id);
-    // A client with a certificate or a pre-shared key logs in with its first request, whatever that is.
-    const needsLogin = !broker.authenticator.takesAnonymous(listener) && certificate === null && pskIdentity === '';
-    const opened = new KafkaConnection(id, Math.min(listenerTag, LISTENERS_MAX - 1), address, broker, this.#frameReader);
+    // A client that needs no SASL logs in with its first request, whatever that is.
+    const needsLogin = this.#admission.needsSasl(id);
+    const opened = new KafkaConnection(id, Math.min(listenerTag, LISTENERS_MAX - 1), broker, this.#admission, this.#frameReader);
     this.#connections.set(id, opened);
-    this.#loginDeadlines.add(opened, needsLogin, clock.monotonicMs());
+    this.#loginDeadlines.add(opened, needsLogin, broker.clock.monotonicMs());
     if (!needsLogin) this.#allowLongRequests(opened);
     this.#isUsed = true;
-    while (connections.length <= id) connections.push(null);
-    assert(connections[id] === null, 'a number is not given out before it is released');
-    connections[id] = opened;
-    counts[COUNT.connections + opened.listener] += 1;
-    counts[COUNT.kafkaConnectionsAccepted] += 1;
     if (broker.unavailable !== null) opened.close();
   }
 
@@ -146,23 +140,15 @@ export class KafkaEngine implements ProtocolEngine {
   }
 
   #forget(connection: KafkaConnection): void {
-    const { broker } = this.#context;
     this.#connections.delete(connection.id);
     this.#loginDeadlines.delete(connection);
-    if (connection.identity !== null) {
-      broker.authenticator.letGo(connection.id);
-      broker.recentEvents.noteClient(connection.identity, 'disconnected', `Kafka, from ${connection.address}`, broker.nowMs);
-    }
-    leaveQuotas(broker, connection);
-    broker.connections[connection.id] = null;
-    broker.counts[COUNT.connections + connection.listener] -= 1;
-    broker.commands.release(connection.id);
+    this.#admission.leave(connection);
     this.onReleased(connection.id);
   }
 
   /** What cannot be read, or is not offered, ends the connection, as Kafka does it; but for the question of what is offered. */
   #onFrame(connection: KafkaConnection, arena: Uint8Array, from: number, to: number): void {
-    if (connection.login.isBare) {
+    if (connection.isSaslBare) {
       this.#onBareWord(connection, arena.slice(from, to));
       return;
     }
@@ -211,9 +197,8 @@ export class KafkaEngine implements ProtocolEngine {
 
   /** Logs in a client that sends a request without SASL. @returns whether it is in already; otherwise the connection is held or closed. */
   #letIn(connection: KafkaConnection, clientId: string): boolean {
-    const { broker } = this.#context;
     connection.hold();
-    connection.login.withoutWords(broker, connection, clientId, (outcome) => {
+    connection.login.withoutSasl(clientId, (outcome) => {
       if ('refusal' in outcome) connection.close();
       else this.#welcome(connection);
     });
@@ -232,12 +217,12 @@ export class KafkaEngine implements ProtocolEngine {
   #onBareWord(connection: KafkaConnection, bytes: Uint8Array): void {
     const place = connection.expectAnswer();
     connection.hold();
-    connection.login.step(this.#context.broker, connection, '', bytes, (outcome) => {
+    connection.login.step('', bytes, (outcome) => {
       if ('refusal' in outcome) {
         connection.close(); // There are no words for it.
         return;
       }
-      connection.login.isBare = !outcome.isIn;
+      connection.isSaslBare = !outcome.isIn;
       const answer = Buffer.alloc(LENGTH_BYTES + outcome.bytes.length);
       answer.writeUInt32BE(outcome.bytes.length);
       answer.set(outcome.bytes, LENGTH_BYTES);

@@ -1,7 +1,7 @@
 import type { AuthExchange, ExchangeStep } from '../../auth/ports.js';
 import { CAUSE, type Cause } from '../../broker/cause.js';
-import { Connection } from '../../broker/clients/connection.js';
 import type { PendingRun } from '../../broker/clients/pending-runs.js';
+import { TopicConnection } from '../../broker/clients/topic-connection.js';
 import type { Stranger } from '../../broker/observe/turned-away.js';
 import type { ConnectionId } from '../../transport/ports.js';
 import { acknowledgeRun, answerRun, refusePending } from './acknowledge.js';
@@ -17,7 +17,7 @@ import type { MqttSession } from './session.js';
 const VERSION_NAMES = { 3: '3.1', 4: '3.1.1', 5: '5.0' } as const;
 
 /** The connection of one MQTT client. */
-export class MqttConnection extends Connection {
+export class MqttConnection extends TopicConnection {
   declare session: MqttSession | null;
   /** From CONNECT: 3 is MQTT 3.1, 4 is 3.1.1. */
   version: 3 | 4 | 5 = 4;

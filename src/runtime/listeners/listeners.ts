@@ -1,6 +1,7 @@
 import { authorityOf } from '../../base/authority.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
+import { PROTOCOLS } from '../../base/protocols.js';
 import type { ShardId } from '../../broker/model.js';
 import type { HttpSettings } from '../../settings/http-schema.js';
 import {
@@ -32,10 +33,6 @@ import { HttpPort } from './http-port.js';
 const NONE = -1;
 /** It was one. */
 const CLOSED = -2;
-const SCHEMES = {
-  mqtt: { tcp: 'mqtt', tls: 'mqtts', ws: 'ws', wss: 'wss', unix: 'unix' },
-  kafka: { tcp: 'kafka', tls: 'kafka+tls', ws: '', wss: '', unix: '' },
-} as const;
 
 export interface OpenListener {
   /** Name in the settings. */
@@ -279,7 +276,7 @@ export class Listeners {
       const where = kind === 'unix' ? `//${socket}` : `//${authorityOf(host, port)}${engine === null ? '' : path}`;
       const shown = {
         name,
-        url: `${SCHEMES[protocol][kind]}:${where}`,
+        url: `${PROTOCOLS[protocol].schemes[kind]}:${where}`,
         host: kind === 'unix' ? socket : host,
         port,
         isTls: isTlsKind(kind),

@@ -11,7 +11,7 @@ import type { Settings } from '../../settings/schema.js';
 import { LocalCarrier, openSocket } from './bridge-carriers.js';
 import { bridgeHostOf } from './bridge-host.js';
 import type { ShardHandOver } from './orders.js';
-import { ENGINES, type ShardParts } from './parts.js';
+import type { ShardParts } from './parts.js';
 
 /** Tags of bridges' connections begin here: behind those of any listener. */
 const TAG_FIRST = 0x8000;
@@ -117,7 +117,7 @@ function identityOf({ name, tenant, local_user: user, queue_messages_max, queue_
 }
 
 function bridgeOf(parts: ShardParts, { settings, brokerId }: ShardHandOver, bridge: BridgeSettings, tag: number): Bridge {
-  const { transport, mqtt, origins, connections, clock, log } = parts;
+  const { transport, engines, origins, connections, clock, log } = parts;
   const clusterId = parts.directory?.plan.clusterId;
   const owner = clusterId?.slice(0, CLUSTER_ID_LENGTH) ?? settings.node.id;
   return new Bridge({
@@ -135,10 +135,10 @@ function bridgeOf(parts: ShardParts, { settings, brokerId }: ShardHandOver, brid
     in: rulesOf(bridge.topics, 'in'),
     openRemote: (client) => openSocket(bridge, client, clock),
     openLocal: (client) => {
-      const carrier = new LocalCarrier(transport, mqtt.connectionOptions, client, clock);
+      const carrier = new LocalCarrier(transport, engines.mqtt.connectionOptions, client, clock);
       if (carrier.connection >= 0) {
         origins.note(carrier.connection, tag);
-        connections.open(carrier.connection, ENGINES.mqtt, tag);
+        connections.open(carrier.connection, engines.mqtt, tag);
       }
       return carrier;
     },

@@ -9,11 +9,11 @@ import type { Turns } from './turns.js';
 
 /** Has the parts of a shard do as the catalogue says: now, and with each change of it. @returns a function that ends that. */
 export function followCatalogue(parts: ShardParts, catalogue: ThreadCatalogue, turns: Turns): () => void {
-  const { broker, journal, engine, mqtt, resolver, access } = parts;
+  const { broker, journal, engine, engines, resolver, access } = parts;
   const takeTenants = (): void => engine.onTenantsChanged(tenantFacts(catalogue));
   const takeTopicRules = (): void => {
     engine.onRewritesChanged(catalogue.topicRewrites);
-    mqtt.onAutoSubscriptionsChanged(catalogue.autoSubscriptions);
+    engines.mqtt.onAutoSubscriptionsChanged(catalogue.autoSubscriptions);
   };
   const takeClientQuotas = (): void => engine.onClientQuotasChanged(catalogue.clientQuotas);
   access.rules.takeStreams(new ResolvedStreams(resolver));

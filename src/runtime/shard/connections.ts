@@ -38,11 +38,13 @@ export class Connections {
   }
 
   /** Gives a new connection to its protocol. */
-  open(connection: ConnectionId, engine: number, listenerTag: number): void {
+  open(connection: ConnectionId, engine: ProtocolEngine, listenerTag: number): void {
+    const owner = this.#engines.indexOf(engine);
+    assert(owner >= 0, 'the engine belongs to this shard');
     if (connection >= this.#owners.length) this.#grow(connection + 1);
-    this.#owners[connection] = engine;
-    if (engine !== 0) this.#isOfOne = false;
-    this.#engines[engine].onOpen(connection, listenerTag);
+    this.#owners[connection] = owner;
+    if (owner !== 0) this.#isOfOne = false;
+    engine.onOpen(connection, listenerTag);
   }
 
   /** Hands rows out: consecutive rows of one engine in one call. */

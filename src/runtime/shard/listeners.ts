@@ -201,7 +201,7 @@ export class ShardListeners {
   }
 
   #optionsOf({ protocol }: ListenerDefinition): ConnectionOptions {
-    return this.#parts[protocol].connectionOptions;
+    return this.#parts.engines[protocol].connectionOptions;
   }
 
   #enter(listener: ListenerDefinition, connection: ConnectionId): void {

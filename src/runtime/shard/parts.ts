@@ -10,12 +10,9 @@ import { ShardBroker } from '../../broker/shard-broker.js';
 import { ShardStreams } from '../../broker/streams/shard-streams.js';
 import { StreamResolver } from '../../broker/streams/stream-resolver.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
-import { KafkaEngine } from '../../protocols/kafka/engine.js';
-import { MqttEngine } from '../../protocols/mqtt/adapter.js';
 import { CONNECT_BYTES_MAX } from '../../protocols/mqtt/limits.js';
 import type { MqttRules } from '../../protocols/mqtt/rules.js';
 import type { ProtocolEngine } from '../../protocols/ports.js';
-import type { ListenerDefinition } from '../../settings/listeners.js';
 import { CONNECTIONS_ROOM } from '../../settings/live-settings.js';
 import type { SegmentStore } from '../../storage/ports.js';
 import { SpareTime } from '../../storage/wal/spare-time.js';
@@ -33,6 +30,7 @@ import { ThreadCells } from '../threads/thread-cells.js';
 import { AccessBooks } from './access-books.js';
 import { AuthLink } from './auth-link.js';
 import { Connections } from './connections.js';
+import { type Engines, openEngines } from './engines.js';
 import { applySettings, openJournal, openLaneJournal, storageUse } from './journal-parts.js';
 import { type CatalogueRequests, ShardCatalogue } from './kafka-catalogue.js';
 import { AdvertisedNode } from './kafka-node.js';
@@ -67,8 +65,7 @@ export interface ShardParts {
   readonly journal: ShardJournal;
   readonly resolver: StreamResolver;
   readonly engine: BrokerEngine;
-  readonly mqtt: MqttEngine;
-  readonly kafka: KafkaEngine;
+  readonly engines: Engines;
   readonly kafkaNode: AdvertisedNode;
   readonly auth: AuthLink;
   readonly connections: Connections;
@@ -82,7 +79,7 @@ export interface ShardParts {
 }
 
 /** What the broker and the protocols stand on. */
-type BaseParts = Omit<ShardParts, 'broker' | 'engine' | 'mqtt' | 'kafka' | 'connections'>;
+type BaseParts = Omit<ShardParts, 'broker' | 'engine' | 'engines' | 'connections'>;
 
 /** The place of a shard in a cluster. */
 export interface ClusterSite {
@@ -94,10 +91,6 @@ export interface ClusterSite {
 
 /** Opens a protocol on a shard. `take` gives it one of its connections, within a turn. */
 export type OpenProtocol = (broker: BrokerEngine, take: (connection: ConnectionId) => void) => ProtocolEngine;
-
-/** Indexes of engines in `connections`; others follow. */
-export const ENGINES: Readonly<Record<ListenerDefinition['protocol'], number>> = { mqtt: 0, kafka: 1 };
-const FURTHER_ENGINES = 2;
 
 /** Opens and wires everything of one shard. What follows from the catalogue is told afterwards: catalogue-changes.ts. */
 export function buildShard(
@@ -156,20 +149,18 @@ export function buildShard(
   const broker = openBroker(base, handOver, catalogue);
   const rules = mqttRules(handOver);
   const engine = openEngine(base, broker, rules, front?.engine.context.arrivals ?? platform.openArrivals(handOver.clockAnchor));
-  const mqtt = new MqttEngine(engine, { ...rules, connectionsOfNode: () => base.listenerCells.total });
-  const kafka = new KafkaEngine(
-    engine,
-    new ShardStreams(
-      engine.context,
-      resolver,
-      streamRegistry(base.streamRequests, catalogue, () => handOver.settings.journal),
-    ),
-    base.kafkaNode,
-    new ShardCatalogue(catalogue.reader, base.catalogueRequests),
-  );
-  const others = protocols.map((open, i) => open(engine, (connection) => connections.open(connection, FURTHER_ENGINES + i, 0)));
-  const connections: Connections = new Connections([mqtt, kafka, ...others]);
-  const parts: ShardParts = { ...base, broker, engine, mqtt, kafka, connections };
+  const registry = streamRegistry(base.streamRequests, catalogue, () => handOver.settings.journal);
+  const engines = openEngines({
+    broker: engine,
+    streams: new ShardStreams(engine.context, resolver, registry),
+    mqttRules: rules,
+    connectionsOfNode: () => base.listenerCells.total,
+    kafkaNode: base.kafkaNode,
+    kafkaCatalogue: new ShardCatalogue(catalogue.reader, base.catalogueRequests),
+  });
+  const others: ProtocolEngine[] = protocols.map((open, i) => open(engine, (connection) => connections.open(connection, others[i], 0)));
+  const connections: Connections = new Connections([...Object.values(engines), ...others]);
+  const parts: ShardParts = { ...base, broker, engine, engines, connections };
   wire(parts, post);
   return parts;
 }

@@ -22,12 +22,12 @@ const MS_PER_SECOND = 1000;
  */
 export function takeSettings(parts: ShardParts, handOver: ShardHandOver, before: Settings): void {
   const { settings } = handOver;
-  const { engine, mqtt, broker, links, journal, delayed, accessEvents, auth } = parts;
+  const { engine, engines, broker, links, journal, delayed, accessEvents, auth } = parts;
   const isEntrySame = isSame(before.auth, settings.auth) && isSame(before.security, settings.security);
   if (!isEntrySame) auth.takeSettings(settings);
   const rules = mqttRules(handOver);
   engine.takeRules(rules, isEntrySame ? null : (listener, identity) => auth.letsStay(listener, identity));
-  mqtt.takeRules(rules);
+  engines.mqtt.takeRules(rules);
   broker.takeRules(brokerLimits(settings));
   journal.takeLimits(journalLimits(settings));
   delayed.messagesMax = delayedMax(settings, links.shardCount);

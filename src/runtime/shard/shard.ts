@@ -16,7 +16,7 @@ import { Member } from './member.js';
 import { memoryMaxBytes } from './memory-budgets.js';
 import { MemoryWatch } from './memory-watch.js';
 import type { Membership, ShardHandOver, ShardNotice, ShardOrder } from './orders.js';
-import { buildShard, ENGINES, type OpenProtocol, type ShardParts } from './parts.js';
+import { buildShard, type OpenProtocol, type ShardParts } from './parts.js';
 import type { ShardPlatform } from './platform.js';
 import type { ShardQuestion } from './questions.js';
 import { setBudgets, takeSettings } from './settings.js';
@@ -146,9 +146,9 @@ export class Shard {
 
   #openListeners(): ShardListeners {
     const { shard } = this.#handOver;
-    const { cells, rings, mqtt, kafka, connections } = this.#parts;
+    const { cells, rings, engines, connections } = this.#parts;
     const listeners = new ShardListeners(this.#parts, this.#handOver, (connection, { protocol, tag }) => {
-      if (this.#isOpenFor(connection)) connections.open(connection, ENGINES[protocol], tag);
+      if (this.#isOpenFor(connection)) connections.open(connection, engines[protocol], tag);
     });
     assert(rings !== null, 'a shard with connections has a ring from main');
     rings.onAccepted = (tag, descriptors) => {
@@ -156,7 +156,7 @@ export class Shard {
       listeners.adopt(tag, descriptors, descriptors.length);
       this.#publishCount();
     };
-    for (const engine of [mqtt, kafka]) engine.onReleased = (connection) => listeners.onReleased(connection);
+    for (const engine of Object.values(engines)) engine.onReleased = (connection) => listeners.onReleased(connection);
     return listeners;
   }
 
@@ -215,7 +215,7 @@ export class Shard {
   }
 
   #onOrder(order: ShardOrder): void {
-    const { rings, links, transport, engine, mqtt } = this.#parts;
+    const { rings, links, transport, engine, engines } = this.#parts;
     switch (order.kind) {
       case 'mode':
         return;
@@ -273,7 +273,7 @@ export class Shard {
         return;
       case 'traces':
         this.#tellTraced();
-        this.#turns.run(() => mqtt.setTraces(order.specs));
+        this.#turns.run(() => engines.mqtt.setTraces(order.specs));
         return;
       case 'listen':
         this.#tellEvents();
@@ -330,7 +330,7 @@ export class Shard {
   }
 
   #tellTraced(): void {
-    const parts = this.#parts.mqtt.takeTraces();
+    const parts = this.#parts.engines.mqtt.takeTraces();
     if (parts.length > 0) this.#post({ kind: 'traced', parts });
   }
 

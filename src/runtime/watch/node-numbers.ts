@@ -1,7 +1,9 @@
 import type { DropRow, NodeRates, NodeTotals, ProtocolTraffic, Traffic } from '../../admin/questions/overview.js';
 import { RATE_SERIES, type RatesAnswer } from '../../admin/questions/rates.js';
 import type { Clock } from '../../base/clock.js';
-import { COUNT, LISTENERS_MAX, QOS_LEVELS } from '../../telemetry/metrics/slots.js';
+import { PROTOCOL_NAMES } from '../../base/protocols.js';
+import { PROTOCOL_SLOTS } from '../../telemetry/metrics/protocol-slots.js';
+import { COUNT, LISTENERS_MAX } from '../../telemetry/metrics/slots.js';
 import { BusyMeter, type LoopTime } from '../threads/busy-meter.js';
 import { residentBytes } from '../threads/resident-memory.js';
 import type { ShardCounters } from '../threads/shard-counters.js';
@@ -10,21 +12,6 @@ import { RateHistory } from './rate-history.js';
 import { type Sampler, SubjectHistory } from './subject-history.js';
 
 const SECOND_MS = 1000;
-/** The counters of each protocol. A protocol that is listed here appears in the overview and its charts. */
-const TRAFFIC_SLOTS: Readonly<Record<string, Readonly<Record<keyof Traffic, readonly [first: number, length?: number]>>>> = {
-  mqtt: {
-    messagesIn: [COUNT.messagesReceived, QOS_LEVELS],
-    messagesOut: [COUNT.messagesTaken, QOS_LEVELS],
-    bytesIn: [COUNT.mqttBytesReceived],
-    bytesOut: [COUNT.mqttBytesSent],
-  },
-  kafka: {
-    messagesIn: [COUNT.kafkaRecordsReceived],
-    messagesOut: [COUNT.kafkaRecordsSent],
-    bytesIn: [COUNT.kafkaBytesReceived],
-    bytesOut: [COUNT.kafkaBytesSent],
-  },
-};
 const NOTHING: NodeRates = { messagesIn: 0, messagesOut: 0, bytesIn: 0, bytesOut: 0, drops: 0 };
 
 type Counters = Pick<ShardCounters, 'metrics' | 'transports'>;
@@ -36,7 +23,7 @@ type Counters = Pick<ShardCounters, 'metrics' | 'transports'>;
 export class NodeNumbers {
   /** Per second, as of the last one. */
   rates: NodeRates = NOTHING;
-  byProtocol: readonly ProtocolTraffic[] = Object.keys(TRAFFIC_SLOTS).map((protocol) => ({ protocol, ...trafficOf(() => 0) }));
+  byProtocol: readonly ProtocolTraffic[] = PROTOCOL_NAMES.map((protocol) => ({ protocol, ...trafficOf(() => 0) }));
   readonly #counters: Counters;
   readonly #clock: Clock;
   readonly #loopTimeOf: (shard: number) => LoopTime;
@@ -134,7 +121,11 @@ function trafficOf(figureOf: (name: keyof Traffic) => number): Traffic {
 
 /** The traffic of each protocol since the node started. */
 function sumsOf({ metrics }: Counters): ProtocolTraffic[] {
-  return Object.entries(TRAFFIC_SLOTS).map(([protocol, slots]) => ({ protocol, ...trafficOf((name) => sumOf(metrics, ...slots[name])) }));
+  return PROTOCOL_NAMES.map((protocol) => {
+    const slots = PROTOCOL_SLOTS[protocol];
+    const lengths = { messagesIn: slots.qosLevels, messagesOut: slots.qosLevels, bytesIn: 1, bytesOut: 1 };
+    return { protocol, ...trafficOf((name) => sumOf(metrics, slots[name], lengths[name])) };
+  });
 }
 
 /** Names each figure as its series, such as `kafka.messagesIn`. */

@@ -1,9 +1,11 @@
+import { PROTOCOL_NAMES } from '../../base/protocols.js';
 import { DROP, DROP_REASONS } from './drops.js';
 import type { FamilyKind, Labels } from './exposition.js';
 import { HISTOGRAM } from './histogram.js';
 import { KAFKA_APIS } from './kafka-apis.js';
-import { AUTHENTICATION, ENDING, ENDING_REASONS, OF_KAFKA, REFUSAL, REFUSAL_REASONS } from './refusals.js';
-import { COUNT, keysOf, QOS_LEVELS } from './slots.js';
+import { authenticationSlot, PROTOCOL_SLOTS } from './protocol-slots.js';
+import { AUTHENTICATION, ENDING, ENDING_REASONS, REFUSAL, REFUSAL_REASONS } from './refusals.js';
+import { COUNT, keysOf } from './slots.js';
 
 /* What the slots mean: the families of `/metrics` that come from the memory of shards. Labels have few values, all of them known here. */
 
@@ -15,7 +17,6 @@ export interface SlotFamily {
 }
 
 const MQTT: Labels = { protocol: 'mqtt' };
-const KAFKA: Labels = { protocol: 'kafka' };
 
 const PACKET_NAMES: readonly (readonly [name: string, type: number])[] = [
   ['connect', 1],
@@ -38,16 +39,16 @@ export const SLOT_FAMILIES: readonly SlotFamily[] = [
     name: 'robustmq_messages_received_total',
     kind: 'counter',
     help: 'Messages that clients published',
-    samples: [...byQos(COUNT.messagesReceived), [KAFKA, COUNT.kafkaRecordsReceived]],
+    samples: messagesOfAll('messagesIn'),
   },
   {
     name: 'robustmq_messages_sent_total',
     kind: 'counter',
     help: 'Messages sent to clients, not counting MQTT retransmissions',
-    samples: [...byQos(COUNT.messagesTaken), [KAFKA, COUNT.kafkaRecordsSent]],
+    samples: messagesOfAll('messagesOut'),
   },
-  both('robustmq_received_bytes_total', 'Bytes received from clients', COUNT.mqttBytesReceived, COUNT.kafkaBytesReceived),
-  both('robustmq_sent_bytes_total', 'Bytes sent to clients', COUNT.mqttBytesSent, COUNT.kafkaBytesSent),
+  ofAll('robustmq_received_bytes_total', 'Bytes received from clients', 'bytesIn'),
+  ofAll('robustmq_sent_bytes_total', 'Bytes sent to clients', 'bytesOut'),
   {
     name: 'robustmq_messages_dropped_total',
     kind: 'counter',
@@ -60,7 +61,7 @@ export const SLOT_FAMILIES: readonly SlotFamily[] = [
     help: 'MQTT control packets from clients, by type',
     samples: PACKET_NAMES.map(([type, number]) => [{ ...MQTT, type }, COUNT.packetsReceived + number] as const),
   },
-  both('robustmq_connections_accepted_total', 'Connections accepted', COUNT.connectionsAccepted, COUNT.kafkaConnectionsAccepted),
+  ofAll('robustmq_connections_accepted_total', 'Connections accepted', 'connectionsAccepted'),
   {
     name: 'robustmq_connections_refused_total',
     kind: 'counter',
@@ -77,10 +78,9 @@ export const SLOT_FAMILIES: readonly SlotFamily[] = [
     name: 'robustmq_authentications_total',
     kind: 'counter',
     help: 'Authentications, by result',
-    samples: keysOf(AUTHENTICATION).flatMap((result) => [
-      [{ ...MQTT, result }, AUTHENTICATION[result]] as const,
-      [{ ...KAFKA, result }, AUTHENTICATION[result] + OF_KAFKA] as const,
-    ]),
+    samples: keysOf(AUTHENTICATION).flatMap((result) =>
+      PROTOCOL_NAMES.map((protocol) => [{ protocol, result }, authenticationSlot(protocol, result)] as const),
+    ),
   },
   single('robustmq_sessions_taken_over_total', 'counter', 'Sessions taken over by another connection', COUNT.sessionsTakenOver),
   single('robustmq_keep_alive_expired_total', 'counter', 'Connections closed because the keep-alive expired', COUNT.keepAliveExpired),
@@ -173,19 +173,18 @@ export const HISTOGRAM_FAMILIES: readonly HistogramFamily[] = [
   },
 ];
 
-function byQos(first: number): SlotFamily['samples'] {
-  return Array.from({ length: QOS_LEVELS }, (_, qos) => [{ ...MQTT, qos: String(qos) }, first + qos] as const);
+/** A protocol with levels of QoS has a sample for each level. */
+function messagesOfAll(counter: 'messagesIn' | 'messagesOut'): SlotFamily['samples'] {
+  return PROTOCOL_NAMES.flatMap((protocol): SlotFamily['samples'] => {
+    const { [counter]: first, qosLevels } = PROTOCOL_SLOTS[protocol];
+    if (qosLevels === 1) return [[{ protocol }, first]];
+    return Array.from({ length: qosLevels }, (_, qos) => [{ protocol, qos: String(qos) }, first + qos]);
+  });
 }
 
-/** A counter of both protocols. */
-function both(name: string, help: string, ofMqtt: number, ofKafka: number): SlotFamily {
-  return {
-    ...{ name, kind: 'counter', help },
-    samples: [
-      [MQTT, ofMqtt],
-      [KAFKA, ofKafka],
-    ],
-  };
+/** A counter that every protocol has. */
+function ofAll(name: string, help: string, counter: 'bytesIn' | 'bytesOut' | 'connectionsAccepted'): SlotFamily {
+  return { name, kind: 'counter', help, samples: PROTOCOL_NAMES.map((protocol) => [{ protocol }, PROTOCOL_SLOTS[protocol][counter]]) };
 }
 
 function single(name: string, kind: SlotFamily['kind'], help: string, slot: number): SlotFamily {

@@ -1,5 +1,3 @@
-import { COUNT } from './slots.js';
-
 /* Why a connection was not let in, what became of authentications, and why we ended connections. Slots of the rows
    COUNT.connectionsRefused, COUNT.authentications and COUNT.connectionsEnded. */
 
@@ -40,9 +38,6 @@ export const AUTHENTICATION = {
   unavailable: 77,
   'bad-method': 78,
 } as const;
-
-/** Those of Kafka's clients are so many slots behind. */
-export const OF_KAFKA: number = COUNT.kafkaAuthentications - COUNT.authentications;
 
 /** Of connections that were let in. */
 export const ENDING = {

@@ -1,6 +1,8 @@
 import { assert } from '../../base/assert.js';
+import { PROTOCOL_NAMES } from '../../base/protocols.js';
 import { DROP } from './drops.js';
 import { HISTOGRAMS_CELLS, observe } from './histogram.js';
+import { PROTOCOL_SLOTS } from './protocol-slots.js';
 import { COUNT, COUNTS_COUNT, GAUGES_FIRST, keysOf, QOS_LEVELS } from './slots.js';
 
 /** The counters and histograms of one shard, in memory that main has too. It outlives the shard. */
@@ -32,13 +34,20 @@ export class ShardMetrics {
   }
 
   /**
-   * Bytes of MQTT's clients are those that Kafka's have no part in. A part of a frame is the transport's before it is anybody's, so what was told once
-   * stays.
+   * The other protocols count their own bytes, and MQTT gets the rest of the transport's totals. The transport counts a part of a frame before
+   * its protocol does, so the rest can shrink; the counter never does.
    */
   settleBytes(received: number, sent: number): void {
+    this.#settleRest('bytesIn', received);
+    this.#settleRest('bytesOut', sent);
+  }
+
+  #settleRest(counter: 'bytesIn' | 'bytesOut', total: number): void {
     const { counts } = this;
-    counts[COUNT.mqttBytesReceived] = Math.max(counts[COUNT.mqttBytesReceived], received - counts[COUNT.kafkaBytesReceived]);
-    counts[COUNT.mqttBytesSent] = Math.max(counts[COUNT.mqttBytesSent], sent - counts[COUNT.kafkaBytesSent]);
+    let rest = total;
+    for (const protocol of PROTOCOL_NAMES) if (protocol !== 'mqtt') rest -= counts[PROTOCOL_SLOTS[protocol][counter]];
+    const slot = PROTOCOL_SLOTS.mqtt[counter];
+    counts[slot] = Math.max(counts[slot], rest);
   }
 
   /** The shard is gone, and with it what the gauges told of. */

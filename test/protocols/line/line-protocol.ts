@@ -1,10 +1,10 @@
 import type { Identity } from '../../../src/auth/ports.js';
 import { DEFAULT_TENANT, routingFilter, sessionKey } from '../../../src/base/tenant-names.js';
 import { CAUSE, type Cause } from '../../../src/broker/cause.js';
-import { Connection } from '../../../src/broker/clients/connection.js';
 import type { PendingRun } from '../../../src/broker/clients/pending-runs.js';
 import type { FanOut, Protocol } from '../../../src/broker/clients/protocol.js';
 import { Session } from '../../../src/broker/clients/session.js';
+import { TopicConnection } from '../../../src/broker/clients/topic-connection.js';
 import type { ShardContext } from '../../../src/broker/context.js';
 import type { BrokerEngine } from '../../../src/broker/engine.js';
 import { REFUSED } from '../../../src/broker/homes/ports.js';
@@ -94,7 +94,7 @@ class LineSession extends Session {
   onReceivedReleased(): void {}
 }
 
-class LineConnection extends Connection {
+class LineConnection extends TopicConnection {
   readonly version = 1;
   declare session: LineSession | null;
   readonly receiveMax = 65535;

@@ -2,9 +2,13 @@ import { assert } from '../../../base/assert.js';
 import type { Client } from '../client.js';
 import { KafkaConnection } from '../connection.js';
 import { ERROR } from '../error-codes.js';
-import { mechanismsOf } from '../login.js';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../messages/connection.js';
 import { type Route, route } from '../route.js';
+
+/*
+  A client logs in with SaslHandshake and then SaslAuthenticate, as often as its mechanism needs (KIP-43, KIP-152), and may repeat that as
+  the same user (KIP-368). Without SASL, its first other request logs it in (engine.ts).
+*/
 
 /** After this version of SaslHandshake the mechanism's bytes come without Kafka's headers. */
 const BARE_AFTER = 0;
@@ -13,20 +17,26 @@ const NO_BYTES = new Uint8Array(0);
 /** @param welcome what came meanwhile is answered. */
 export function saslRoutes(welcome: (connection: KafkaConnection) => void): readonly Route[] {
   return [
-    route(SASL_HANDSHAKE, ({ mechanism }, { kafka, client, version, answer }) => {
+    route(SASL_HANDSHAKE, ({ mechanism }, { client, version, answer }) => {
       const connection = connectionOf(client);
-      const mechanisms = [...mechanismsOf(kafka.broker, kafka.broker.originOf(connection.id).listener)];
-      const isOffered = mechanisms.includes(mechanism);
-      connection.login.begin(isOffered ? mechanism : null, version === BARE_AFTER);
-      answer({ errorCode: isOffered ? ERROR.none : ERROR.unsupportedSaslMechanism, mechanisms });
+      const isOffered = connection.login.begin(mechanism);
+      connection.isSaslBare = isOffered && version === BARE_AFTER;
+      answer({ errorCode: isOffered ? ERROR.none : ERROR.unsupportedSaslMechanism, mechanisms: connection.login.mechanisms });
     }),
     route(SASL_AUTHENTICATE, ({ authBytes }, { kafka, client, clientId, answer }) => {
       const connection = connectionOf(client);
+      const refuse = (errorMessage: string): void => {
+        answer({ errorCode: ERROR.saslAuthenticationFailed, errorMessage, authBytes: NO_BYTES });
+        connection.close();
+      };
       connection.hold();
-      connection.login.step(kafka.broker, connection, clientId, Uint8Array.from(authBytes), (outcome) => {
+      if (connection.login.mechanism === null) {
+        refuse('SaslHandshake must be sent first');
+        return;
+      }
+      connection.login.step(clientId, Uint8Array.from(authBytes), (outcome) => {
         if ('refusal' in outcome) {
-          answer({ errorCode: ERROR.saslAuthenticationFailed, errorMessage: outcome.refusal, authBytes: NO_BYTES });
-          connection.close();
+          refuse(outcome.refusal);
           return;
         }
         const { expiresAtMs } = connection;

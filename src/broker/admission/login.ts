@@ -1,0 +1,182 @@
+import type { AuthExchange, ConnectFacts, Identity, RefusalKind } from '../../auth/ports.js';
+import { assert } from '../../base/assert.js';
+import { PROTOCOLS, type ProtocolName } from '../../base/protocols.js';
+import { DEFAULT_TENANT } from '../../base/tenant-names.js';
+import { authenticationSlot } from '../../telemetry/metrics/protocol-slots.js';
+import type { Connection } from '../clients/connection.js';
+import type { ShardContext } from '../context.js';
+import { enterByIdentity, enterByOrigin } from '../flow/entry.js';
+import { chooseTenant } from '../tenants/tenant-choice.js';
+import type { Login, LoginOutcome } from './ports.js';
+import { BAD_TOKEN, BEARER, type Credentials, PLAIN, readBearer, readPlain } from './sasl-messages.js';
+
+type Done = (outcome: LoginOutcome) => void;
+
+interface Refused {
+  readonly why: RefusalKind;
+  readonly sentence: string;
+}
+
+const NO_BYTES = new Uint8Array(0);
+const NO_CREDENTIALS: Credentials = { userName: null, password: null };
+const WRONG_CREDENTIALS = 'bad user name or password';
+/** The client gets these in place of the exact reason, which would tell it whether the account exists. */
+const SENTENCES: Partial<Record<RefusalKind, string>> = { 'bad-credentials': WRONG_CREDENTIALS, 'not-authorized': 'not authorized' };
+
+export class ConnectionLogin implements Login {
+  mechanism: string | null = null;
+  readonly #context: ShardContext;
+  readonly #protocol: ProtocolName;
+  readonly #connection: Connection;
+  /** The exchange of a mechanism with several steps, such as SCRAM. */
+  #exchange: AuthExchange | null = null;
+  /** Why the client's token was refused. It is told with the client's next message. */
+  #tokenRefusal: LoginOutcome | null = null;
+  #abandonCheck: (() => void) | null = null;
+
+  constructor(context: ShardContext, protocol: ProtocolName, connection: Connection) {
+    this.#context = context;
+    this.#protocol = protocol;
+    this.#connection = connection;
+  }
+
+  get mechanisms(): readonly string[] {
+    const { listener } = this.#context.originOf(this.#connection.id);
+    return [PLAIN, ...this.#context.authenticator.methodsOf(listener), BEARER];
+  }
+
+  begin(mechanism: string): boolean {
+    this.abandon();
+    this.mechanism = this.mechanisms.includes(mechanism) ? mechanism : null;
+    this.#tokenRefusal = null;
+    return this.mechanism !== null;
+  }
+
+  step(clientId: string, bytes: Uint8Array, done: Done): void {
+    assert(this.mechanism !== null, 'a mechanism is chosen before its first message');
+    if (this.mechanism === PLAIN) this.#stepPlain(clientId, bytes, done);
+    else if (this.mechanism === BEARER) this.#stepBearer(clientId, bytes, done);
+    else this.#stepExchange(this.mechanism, clientId, bytes, done);
+  }
+
+  withoutSasl(clientId: string, done: Done): void {
+    this.#check(clientId, NO_CREDENTIALS, done);
+  }
+
+  abandon(): void {
+    this.#exchange?.abandon();
+    this.#exchange = null;
+    this.#abandonCheck?.();
+    this.#abandonCheck = null;
+  }
+
+  #stepPlain(clientId: string, bytes: Uint8Array, done: Done): void {
+    const credentials = readPlain(bytes);
+    if (credentials === null) done({ refusal: WRONG_CREDENTIALS });
+    else this.#check(clientId, credentials, done);
+  }
+
+  #stepBearer(clientId: string, bytes: Uint8Array, done: Done): void {
+    const credentials = readBearer(bytes);
+    if (this.#tokenRefusal !== null) done(this.#tokenRefusal);
+    else if (credentials === null) done({ refusal: 'no token' });
+    else
+      this.#check(clientId, credentials, (outcome) => {
+        if ('refusal' in outcome) this.#tokenRefusal = outcome;
+        done('refusal' in outcome ? { bytes: BAD_TOKEN, isIn: false } : outcome);
+      });
+  }
+
+  #stepExchange(mechanism: string, clientId: string, bytes: Uint8Array, done: Done): void {
+    if (this.#exchange === null) {
+      const facts = this.#factsOf(clientId, NO_CREDENTIALS);
+      if ('refusal' in facts) {
+        done(facts);
+        return;
+      }
+      this.#exchange = this.#context.authenticator.beginExchange(mechanism, facts);
+    }
+    const exchange = this.#exchange;
+    exchange.step(bytes, (step) => {
+      if (this.#exchange !== exchange) return; // The exchange was abandoned.
+      if (step.kind === 'continue') {
+        done({ bytes: step.data, isIn: false });
+        return;
+      }
+      this.#exchange = null;
+      done(step.kind === 'admitted' ? this.#admit(step.identity, step.data) : this.#refuse(clientId, '', step));
+    });
+  }
+
+  #check(clientId: string, credentials: Credentials, done: Done): void {
+    const { authenticator } = this.#context;
+    const facts = this.#factsOf(clientId, credentials);
+    if ('refusal' in facts) {
+      done(facts);
+      return;
+    }
+    let isAnswered = false;
+    const ticket = authenticator.authenticate(facts, (verdict) => {
+      isAnswered = true;
+      this.#abandonCheck = null;
+      if (verdict.kind === 'admitted') done(this.#admit(verdict.identity, NO_BYTES));
+      else done(this.#refuse(facts.clientId, facts.userName ?? '', verdict));
+    });
+    if (!isAnswered) this.#abandonCheck = () => authenticator.abandon(ticket);
+  }
+
+  /** Refuses a client that cannot enter the tenant that it names. */
+  #factsOf(clientId: string, { userName, password }: Credentials): ConnectFacts | { readonly refusal: string } {
+    const origin = this.#context.originOf(this.#connection.id);
+    const choice = chooseTenant(this.#context.tenants.facts, { clientId, username: userName, tenant: null }, origin);
+    if (typeof choice !== 'string') return { ...origin, protocol: this.#protocol, ...choice, password };
+    this.#refuse(clientId, userName ?? '', { why: 'not-authorized', sentence: choice });
+    return { refusal: choice };
+  }
+
+  #admit(identity: Identity, bytes: Uint8Array): LoginOutcome {
+    const context = this.#context;
+    const connection = this.#connection;
+    const { tenant, clientId, user, address } = identity;
+    const before = connection.identity;
+    if (before !== null && (before.user !== user || before.tenant !== tenant))
+      return { refusal: 're-authentication must not change the user' };
+    const ban = context.bans.banOf(tenant, clientId, user, address, context.nowMs);
+    if (ban !== null) {
+      context.accessEvents.refused({ what: 'ban', why: ban.reason, tenant, clientId, user, address });
+      context.turnedAway.note('refused', identity, 'banned', context.nowMs);
+      return { refusal: 'banned' };
+    }
+    if (before === null) {
+      const itsTenant = context.tenantOf(tenant);
+      const excess =
+        enterByOrigin(context, connection, context.originOf(connection.id)) ?? enterByIdentity(context, connection, itsTenant, identity);
+      if (excess !== null) {
+        context.turnedAway.note('refused', identity, excess.sentence, context.nowMs);
+        return { refusal: excess.sentence };
+      }
+      connection.tenant = itsTenant;
+      connection.observe(context);
+      context.recentEvents.noteClient(identity, 'connected', `${PROTOCOLS[this.#protocol].title}, from ${address}`, context.nowMs);
+    }
+    context.counts[authenticationSlot(this.#protocol, 'admitted')] += 1;
+    connection.identity = identity;
+    connection.expiresAtMs = identity.expiresAtMs;
+    connection.phase = 'connected';
+    context.authenticator.keep(connection.id, identity);
+    return { bytes, isIn: true };
+  }
+
+  #refuse(clientId: string, user: string, { why, sentence }: Refused): LoginOutcome {
+    const context = this.#context;
+    const protocol = this.#protocol;
+    const { id, identity } = this.#connection;
+    const tenant = identity?.tenant ?? DEFAULT_TENANT;
+    const { address } = context.originOf(id);
+    context.counts[authenticationSlot(protocol, why)] += 1;
+    context.accessEvents.refused({ what: 'authentication', why, tenant, clientId, user, address });
+    context.turnedAway.note('refused', { tenant, clientId, user, address }, sentence, context.nowMs);
+    context.log.debug('client.not-admitted', sentence, { connection: id, protocol, why, client: clientId, user, address });
+    return { refusal: SENTENCES[why] ?? sentence };
+  }
+}

@@ -1,0 +1,49 @@
+import { assert } from '../../base/assert.js';
+import { PROTOCOLS, type ProtocolName } from '../../base/protocols.js';
+import { PROTOCOL_SLOTS } from '../../telemetry/metrics/protocol-slots.js';
+import { COUNT } from '../../telemetry/metrics/slots.js';
+import type { ConnectionId } from '../../transport/ports.js';
+import type { Connection } from '../clients/connection.js';
+import type { ShardContext } from '../context.js';
+import { leaveQuotas } from '../flow/entry.js';
+import { ConnectionLogin } from './login.js';
+import type { Admission, Login } from './ports.js';
+
+export class ShardAdmission implements Admission {
+  readonly #context: ShardContext;
+  readonly #protocol: ProtocolName;
+
+  constructor(context: ShardContext, protocol: ProtocolName) {
+    this.#context = context;
+    this.#protocol = protocol;
+  }
+
+  needsSasl(connection: ConnectionId): boolean {
+    const { listener, certificate, pskIdentity } = this.#context.originOf(connection);
+    return !this.#context.authenticator.takesAnonymous(listener) && certificate === null && pskIdentity === '';
+  }
+
+  enter(connection: Connection): Login {
+    const { connections, counts } = this.#context;
+    while (connections.length <= connection.id) connections.push(null);
+    assert(connections[connection.id] === null, 'a number is not given out before it is released');
+    connections[connection.id] = connection;
+    counts[COUNT.connections + connection.listener] += 1;
+    counts[PROTOCOL_SLOTS[this.#protocol].connectionsAccepted] += 1;
+    return new ConnectionLogin(this.#context, this.#protocol, connection);
+  }
+
+  leave(connection: Connection): void {
+    const context = this.#context;
+    const { id, identity, listener } = connection;
+    if (identity !== null) {
+      context.authenticator.letGo(id);
+      const from = `${PROTOCOLS[this.#protocol].title}, from ${identity.address}`;
+      context.recentEvents.noteClient(identity, 'disconnected', from, context.nowMs);
+    }
+    leaveQuotas(context, connection);
+    context.connections[id] = null;
+    context.counts[COUNT.connections + listener] -= 1;
+    context.commands.release(id);
+  }
+}

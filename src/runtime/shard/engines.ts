@@ -1,0 +1,28 @@
+import type { ProtocolName } from '../../base/protocols.js';
+import { ShardAdmission } from '../../broker/admission/shard-admission.js';
+import type { BrokerEngine } from '../../broker/engine.js';
+import type { Streams } from '../../broker/streams/ports.js';
+import { KafkaEngine } from '../../protocols/kafka/engine.js';
+import type { KafkaCatalogue, KafkaNode } from '../../protocols/kafka/ports.js';
+import { MqttEngine } from '../../protocols/mqtt/adapter.js';
+import type { MqttRules } from '../../protocols/mqtt/rules.js';
+import type { ProtocolEngine } from '../../protocols/ports.js';
+
+/** The engine of each protocol on one shard. Bridges and traces need that of MQTT itself. */
+export type Engines = Readonly<Record<ProtocolName, ProtocolEngine>> & { readonly mqtt: MqttEngine };
+
+export interface EngineParts {
+  readonly broker: BrokerEngine;
+  readonly streams: Streams;
+  readonly mqttRules: MqttRules;
+  readonly connectionsOfNode: () => number;
+  readonly kafkaNode: KafkaNode;
+  readonly kafkaCatalogue: KafkaCatalogue;
+}
+
+export function openEngines({ broker, streams, mqttRules, connectionsOfNode, kafkaNode, kafkaCatalogue }: EngineParts): Engines {
+  return {
+    mqtt: new MqttEngine(broker, { ...mqttRules, connectionsOfNode }),
+    kafka: new KafkaEngine(broker, new ShardAdmission(broker.context, 'kafka'), streams, kafkaNode, kafkaCatalogue),
+  };
+}
