@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { asMeant, type Remark, type SchemaNode } from './as-meant.js';
 import { nearest } from './nearest.js';
+import { nodeWideNameOf } from './node-wide-names.js';
 import type { Places } from './places.js';
 import { SETTINGS_SCHEMA } from './schema.js';
 import { shownSetting } from './secrets.js';
@@ -53,13 +54,18 @@ export const LEAF_NODES: ReadonlyMap<string, SchemaNode> = collectLeaves();
 /** Every setting that has a value, with the form of its value. */
 export const LEAF_KINDS: ReadonlyMap<string, LeafKind> = new Map([...LEAF_NODES].map(([path, node]) => [path, kindOf(node)]));
 
-const TABLES: ReadonlySet<string> = new Set([...LEAF_KINDS.keys()].flatMap(prefixesOf));
+/** The path of each setting, by every name that it can be given by. */
+const PATH_BY_NAME: ReadonlyMap<string, string> = new Map(
+  [...LEAF_KINDS.keys()].flatMap((path) => [[path, path] as const, [nodeWideNameOf(path) ?? path, path] as const]),
+);
+
+const TABLES: ReadonlySet<string> = new Set([...PATH_BY_NAME.keys()].flatMap(prefixesOf));
 
 /** Both spellings: dots as one underscore, and as two. */
 const PATH_BY_VARIABLE: ReadonlyMap<string, string> = new Map(
-  [...LEAF_KINDS.keys()].flatMap((path) => [
-    [variableOf(path, '_'), path],
-    [variableOf(path, '__'), path],
+  [...PATH_BY_NAME].flatMap(([name, path]) => [
+    [variableOf(name, '_'), path],
+    [variableOf(name, '__'), path],
   ]),
 );
 
@@ -104,11 +110,18 @@ export function fromTable(table: object, source: SettingSource, whereOf: (path: 
   const layer: Layer = { entries: [], problems: [], warnings: [] };
   const walk = (node: object, prefix: string): void => {
     for (const [key, value] of Object.entries(node)) {
-      const path = prefix === '' ? key : `${prefix}.${key}`;
-      if (LEAF_KINDS.has(path)) layer.entries.push({ path, value, source: { ...source, where: whereOf(path) }, whereOf });
-      else if (!TABLES.has(path)) layer.problems.push({ where: whereOf(path), what: unknownKey(path) });
-      else if (typeof value === 'object' && value !== null && !Array.isArray(value)) walk(value, path);
-      else layer.problems.push({ where: whereOf(path), what: `${path} is a table: write [${path}] and its keys below it` });
+      const name = prefix === '' ? key : `${prefix}.${key}`;
+      const path = PATH_BY_NAME.get(name);
+      const where = whereOf(name);
+      if (path !== undefined) {
+        const earlier = layer.entries.find((entry) => entry.path === path);
+        if (earlier !== undefined)
+          layer.problems.push({ where, what: `${name} is already set by its other name, at ${earlier.source.where}` });
+        // The file has no position for the path of a setting that it gives by its other name.
+        layer.entries.push({ path, value, source: { ...source, where }, whereOf: name === path ? whereOf : () => where });
+      } else if (!TABLES.has(name)) layer.problems.push({ where, what: unknownKey(name) });
+      else if (typeof value === 'object' && value !== null && !Array.isArray(value)) walk(value, name);
+      else layer.problems.push({ where, what: `${name} is a table: write [${name}] and its keys below it` });
     }
   };
   walk(table, '');
@@ -135,7 +148,8 @@ export function fromEnvironment(environment: Readonly<Record<string, string | un
 export function fromAssignment(assignment: string): Layer {
   const layer: Layer = { entries: [], problems: [], warnings: [] };
   const equals = assignment.indexOf('=');
-  const path = assignment.slice(0, equals === -1 ? undefined : equals).trim();
+  const name = assignment.slice(0, equals === -1 ? undefined : equals).trim();
+  const path = PATH_BY_NAME.get(name) ?? name;
   const value = equals === -1 ? '' : typedValue(path, assignment.slice(equals + 1).trim());
   const where = `--set ${shownAssignment(assignment, path, value)}`;
   if (equals === -1) layer.problems.push({ where, what: 'must have the form section.key=value' });
@@ -153,7 +167,7 @@ function shownAssignment(assignment: string, path: string, value: unknown): stri
 }
 
 function unknownKey(path: string): string {
-  const near = nearest(path, [...LEAF_KINDS.keys(), ...TABLES]);
+  const near = nearest(path, [...PATH_BY_NAME.keys(), ...TABLES]);
   return `unknown key ${path}${near === null ? '' : `; did you mean ${near}?`}`;
 }
 

@@ -28,6 +28,9 @@ relative to the working directory, that one is used, with a warning. \`~/\` is t
 
 **Secrets** can come from a file (\`token_file\`, \`password_file\`) or from a variable (\`"\${NAME}"\`): see [secrets](running.md#secrets).
 
+**Limits for all protocols** have two names: \`[mqtt.limits]\` is also \`[limits]\`, \`[mqtt.overload]\` is also \`[overload]\`, and
+\`mqtt.connections_max\` is also \`limits.connections_max\`. This page, messages and reports use the names under \`mqtt\`.
+
 **Takes effect.** *At once*: \`robust-server reload\` applies a change while clients stay connected. *After a restart*: \`reload\` names the change, and the old
 value applies until then.
 `;

@@ -245,3 +245,23 @@ test('settings: the example file is valid and holds the defaults', () => {
   const { settings } = load({ toml: readFileSync('config/server.toml', 'utf8') });
   assert.deepEqual(settings, load().settings);
 });
+
+test('settings: limits for all protocols can be given by their names outside mqtt, in every layer', () => {
+  const { settings, sources } = load({
+    toml: '[limits]\nconnections_max = 500\n[limits.user]\nconnections = 7\n[mqtt.limits.address]\nconnections = 1\n',
+    environment: { ROBUST_MQ_SERVER_OVERLOAD_LAG_MAX: '3s' },
+    assignments: ['limits.address.connections=9'],
+  });
+  const { connections_max, limits, overload } = settings.mqtt;
+  assert.deepEqual([connections_max, limits.user.connections, limits.address.connections, overload.lag_max], [500, 7, 9, 3000]);
+  assert.deepEqual(sources.get('mqtt.limits.user.connections'), { kind: 'file', where: 'server.toml:4:1' });
+});
+
+test('settings: a mistake under the other name of a limit is reported with its line, and so is a limit that a file sets twice', () => {
+  assert.match(failure({ toml: '\n[limits.user]\nconnections = -1\n' }).message, /server.toml:3:1: mqtt.limits.user.connections/);
+  assert.match(failure({ assignments: ['overload.lag_mx=1s'] }).message, /did you mean overload.lag_max/);
+  assert.match(
+    failure({ toml: '[mqtt]\nconnections_max = 5\n[limits]\nconnections_max = 6\n' }).message,
+    /server.toml:4:1: limits.connections_max is already set by its other name, at server.toml:2:1/,
+  );
+});
