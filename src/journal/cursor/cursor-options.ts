@@ -71,6 +71,8 @@ export interface RecordReader {
 export interface CursorOptions {
   /** In which order released records come back: by their place in the log, or as they were released. Before everything else in any case. */
   readonly redelivery: 'offset' | 'release';
+  /** After a restore, a released record does not overtake an earlier one that was held. With locks that is always so. */
+  readonly restoresOrder: boolean;
   /** A record whose deliveries failed so often is rejected instead of delivered again. 0: no limit. */
   readonly deliveriesMax: number;
   /** Records held at a time. */
@@ -104,6 +106,7 @@ export interface CursorOptions {
 
 export const CURSOR_DEFAULTS: CursorOptions = {
   redelivery: 'offset',
+  restoresOrder: false,
   deliveriesMax: 0,
   heldMax: 2 ** 20,
   recordsMax: 2 ** 20,

@@ -100,6 +100,7 @@ export class Selection {
     while (again.length > 0) {
       const slot = isPicky ? again.search(options.scanAhead, this.#isDecided) : again.first;
       if (slot === NONE) return 'empty';
+      if (!isPicky && ledger.slab.offsets[slot] > this.#unreadFirst) return 'empty';
       if (!isPicky) this.#verdict = this.#judge(slot);
       const offset = ledger.slab.offsets[slot];
       if (this.#verdict === 'take') {
@@ -124,12 +125,13 @@ export class Selection {
   }
 
   /**
-   * With locks, after a crash: the first record that was delivered before and came back as unread. What waits behind it may be of the same key, so
+   * With locks or `restoresOrder`, after a crash: the first record that was delivered before and came back as unread. What waits behind it may be of the same key, so
    * it has to wait a bit more; unless there is no room for unread ones.
    */
   #restoredUnread(): number {
     const ledger = this.#ledger;
-    if (!ledger.options.hasLocks || ledger.readHead >= ledger.deliveredBelow || ledger.slab.isFull) return Number.POSITIVE_INFINITY;
+    const { hasLocks, restoresOrder } = ledger.options;
+    if (!(hasLocks || restoresOrder) || ledger.readHead >= ledger.deliveredBelow || ledger.slab.isFull) return Number.POSITIVE_INFINITY;
     const unread = ledger.nextUnread();
     return unread < ledger.deliveredBelow && unread < ledger.tail ? unread : Number.POSITIVE_INFINITY;
   }
