@@ -29,6 +29,7 @@ const SLOW = [
   'test/broker/cursors/lives.test.ts',
   'test/broker/cursors/other-streams.test.ts',
   'test/broker/pushes/live-pushes.test.ts',
+  'test/broker/queues/kills.test.ts',
   'test/clients/bridge.test.ts',
   'test/clients/events.test.ts',
   'test/clients/long-texts.test.ts',

@@ -1,6 +1,7 @@
 import type { Clock } from '../../../src/base/clock.js';
 import type { EventLoop, Timer } from '../../../src/base/event-loop.js';
 import { type Random, SeededRandom } from '../../../src/base/random.js';
+import type { OpenProtocol } from '../../../src/runtime/shard/parts.js';
 import { crc32c } from '../../../src/wire/crc32c.js';
 import { EventQueue } from '../event-queue.js';
 
@@ -16,6 +17,8 @@ export class Scheduler implements Clock {
   readonly trace: ((line: string) => void) | null;
   /** An error that nobody caught. It ends the run. */
   crash: { readonly actor: string; readonly error: unknown } | null = null;
+  /** The protocols of tests that each shard of the run serves. */
+  protocolsOf: (thread: Actor) => readonly OpenProtocol[] = () => [];
   readonly #seed: number;
   readonly #epochMs: number;
   readonly #uses = new Map<string, number>();

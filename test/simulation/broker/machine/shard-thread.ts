@@ -106,7 +106,7 @@ export class ShardThread implements Thread<ShardOrder> {
       },
     };
     try {
-      this.#shard = await startShard(handOver, port, this.#platform(surroundings));
+      this.#shard = await startShard(handOver, port, this.#platform(surroundings), this.actor.scheduler.protocolsOf(this.actor));
     } catch (error) {
       // A lane that needs a new segment cannot open on a full disk.
       if (error instanceof BrokerError && error.code === 'RMQ-1018' && surroundings.disk.space !== 'free') this.#exit(1);

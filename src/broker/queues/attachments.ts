@@ -1,0 +1,114 @@
+import type { Front } from '../peers/ports.js';
+import type { Hold } from './level.js';
+import type { ConsumerOptions } from './ports.js';
+
+/** The bytes that may be on their way to one consumer. Without it, a large credit would fill the link to its front. */
+const WINDOW_BYTES = 2 ** 20;
+
+/** A consumer, as the leader of its queue knows it. */
+export class Attachment {
+  readonly front: Front;
+  readonly number: number;
+  readonly options: ConsumerOptions;
+  /** By tag, oldest first. */
+  readonly holds: Map<number, { readonly hold: Hold; readonly sinceMs: number }> = new Map();
+  /** Each gets the credit that was left. */
+  readonly drains: ((credit: number) => void)[] = [];
+  credit: number;
+  windowBytes: number = WINDOW_BYTES;
+  lastTag = 0;
+  isCancelled = false;
+
+  constructor(front: Front, number: number, options: ConsumerOptions, credit: number) {
+    this.front = front;
+    this.number = number;
+    this.options = options;
+    this.credit = credit;
+  }
+
+  get mayTake(): boolean {
+    return !this.isCancelled && this.credit > 0 && this.windowBytes > 0;
+  }
+
+  /** Infinity if it cannot time out now. */
+  get timeoutAtMs(): number {
+    const { holdMsMax } = this.options;
+    const oldest = this.holds.values().next().value;
+    return holdMsMax === null || oldest === undefined ? Number.POSITIVE_INFINITY : oldest.sinceMs + holdMsMax;
+  }
+}
+
+/** The consumers of one queue, and which of them gets the next message. */
+export class Attachments {
+  readonly all: Set<Attachment> = new Set();
+  readonly #hasSingleActive: boolean;
+  /** Those that count as consumers, in the order of their arrival. */
+  readonly #consumers = new Set<Attachment>();
+  /** Those that may take a message, by priority. Each set is in the order of their turns. */
+  readonly #lines = new Map<number, Set<Attachment>>();
+  /** With a single active consumer: the one that should be active, and the one that is. */
+  #wanted: Attachment | null = null;
+  #active: Attachment | null = null;
+
+  constructor(hasSingleActive: boolean) {
+    this.#hasSingleActive = hasSingleActive;
+  }
+
+  get consumerCount(): number {
+    return this.#consumers.size;
+  }
+
+  admits({ mode }: ConsumerOptions): boolean {
+    const first = this.#consumers.values().next().value;
+    return mode === 'pull' || first === undefined || (mode === 'shared' && first.options.mode === 'shared');
+  }
+
+  add(attachment: Attachment): void {
+    this.all.add(attachment);
+    if (attachment.options.mode !== 'pull') {
+      this.#consumers.add(attachment);
+      this.#consider(attachment);
+    }
+    this.update(attachment);
+  }
+
+  cancel(attachment: Attachment): void {
+    attachment.isCancelled = true;
+    this.#consumers.delete(attachment);
+    this.update(attachment);
+    if (attachment !== this.#wanted) return;
+    this.#wanted = null;
+    for (const consumer of this.#consumers) this.#consider(consumer);
+  }
+
+  remove(attachment: Attachment): void {
+    this.cancel(attachment);
+    this.all.delete(attachment);
+  }
+
+  /** Call it when `mayTake` may have changed. @param hadTurn it goes to the end of its line. */
+  update(attachment: Attachment, hadTurn = false): void {
+    const { priority, mode } = attachment.options;
+    if (this.#hasSingleActive && mode !== 'pull') return;
+    const line = this.#lines.get(priority) ?? new Set();
+    if (hadTurn || !attachment.mayTake) line.delete(attachment);
+    if (attachment.mayTake) line.add(attachment);
+    if (line.size === 0) this.#lines.delete(priority);
+    else this.#lines.set(priority, line);
+  }
+
+  /** @returns null if none may take a message. */
+  next(): Attachment | null {
+    // A consumer that is displaced by a higher priority first settles what it holds, so that two never work at the same time.
+    if (this.#active === null || this.#active.isCancelled || this.#active.holds.size === 0) this.#active = this.#wanted;
+    if (this.#active !== null && this.#active === this.#wanted && this.#active.mayTake) return this.#active;
+    let highest = Number.NEGATIVE_INFINITY;
+    for (const priority of this.#lines.keys()) highest = Math.max(highest, priority);
+    return this.#lines.get(highest)?.values().next().value ?? null;
+  }
+
+  #consider(consumer: Attachment): void {
+    if (this.#hasSingleActive && (this.#wanted === null || consumer.options.priority > this.#wanted.options.priority))
+      this.#wanted = consumer;
+  }
+}

@@ -1,0 +1,164 @@
+/*
+  Queues, for protocols whose consumers compete for messages and settle them one by one. A queue lives in the log group that its name hashes
+  to, and can be used from any shard of any node. Call everything within a turn. Callbacks come within a turn, possibly within the call.
+*/
+
+/** Unique among all tenants and protocols, and at most QUEUE_NAME_LENGTH_MAX long. The protocol builds it. */
+export type QueueName = string;
+
+export const QUEUE_NAME_LENGTH_MAX = 1024;
+export const PRIORITY_MAX = 255;
+/** The limit of key, headers and value together. */
+export const MESSAGE_BYTES_MAX: number = 16 * 2 ** 20;
+
+/** They are stored as JSON, and do not change while the queue exists. Null means no limit. */
+export interface QueueOptions {
+  /** A message with a higher priority counts as having this one. 0: the queue has no priorities. */
+  readonly priorityMax: number;
+  /** Released messages come back before all others of their priority: in their first order, or in the order of their release. */
+  readonly redelivery: 'offset' | 'release';
+  readonly messageTtlMs: number | null;
+  /** The queue is deleted when it has had no consumer and no declaration for so long. The time starts again with each new leader. */
+  readonly unusedMsMax: number | null;
+  /** These limit the messages that are ready, and the bytes of their values. Messages that consumers hold do not count. */
+  readonly lengthMax: number | null;
+  readonly bytesMax: number | null;
+  readonly overflow: 'drop-head' | 'reject-publish' | 'reject-publish-dlx';
+  /** A message becomes a dead letter when so many of its deliveries have failed. */
+  readonly failuresMax: number | null;
+  readonly hasSingleActiveConsumer: boolean;
+  /** Null: dead letters are dropped. */
+  readonly deadLetters: {
+    /** It is passed to the `DeadLetterRouter`. */
+    readonly route: string;
+    /** A queue that refuses publishes at its limit takes these dead letters all the same. */
+    readonly isGuaranteed: boolean;
+  } | null;
+  /** The protocol's own description of the queue, for example to compare with a later declaration. */
+  readonly definition: string;
+}
+
+export const QUEUE_DEFAULTS: QueueOptions = {
+  priorityMax: 0,
+  redelivery: 'offset',
+  messageTtlMs: null,
+  unusedMsMax: null,
+  lengthMax: null,
+  bytesMax: null,
+  overflow: 'drop-head',
+  failuresMax: null,
+  hasSingleActiveConsumer: false,
+  deadLetters: null,
+  definition: '',
+};
+
+/** The parts of a record. */
+export interface QueueRecord {
+  readonly key: Uint8Array;
+  /** Encoded as in a record batch, with their count in front. Null: none. */
+  readonly headers: Uint8Array | null;
+  readonly value: Uint8Array;
+}
+
+export interface QueueMessage extends QueueRecord {
+  readonly priority: number;
+  /** The lesser of this and the queue's `messageTtlMs` applies. With 0 the message expires unless a consumer can take it at once. */
+  readonly ttlMs: number | null;
+}
+
+export interface QueueState {
+  readonly options: QueueOptions;
+  readonly ready: number;
+  readonly readyBytes: number;
+  /** Messages that are delivered, and neither settled nor released. */
+  readonly held: number;
+  readonly consumers: number;
+}
+
+/** `stored`: the message is durable. `refused`: the queue is at its limit. `no-room`: the disk is full. `unknown`: it may be stored. */
+export type PublishOutcome = 'stored' | 'refused' | 'no-queue' | 'too-large' | 'no-room' | 'unknown';
+
+export interface Delivery extends QueueRecord {
+  readonly priority: number;
+  readonly enqueuedAtMs: number;
+  /** It was delivered before, or may have been before a crash. */
+  readonly isRedelivered: boolean;
+  /** Earlier deliveries that count as failed. */
+  readonly failures: number;
+  /** These two name the delivery in `settle`. */
+  readonly attachment: number;
+  readonly tag: number;
+}
+
+export type Settlement =
+  | { readonly kind: 'accept' }
+  /** The message becomes a dead letter. */
+  | { readonly kind: 'reject' }
+  | { readonly kind: 'release'; readonly isFailure: boolean; readonly delayMs: number };
+
+export interface ConsumerOptions {
+  /** Consumers with a higher priority get messages while they have credit. Those of one priority take turns. */
+  readonly priority: number;
+  /** `exclusive`: the queue has no other consumer. `pull`: it asks for single messages, and does not count as a consumer of the queue. */
+  readonly mode: 'shared' | 'exclusive' | 'pull';
+  /** Messages are accepted when they are sent, so a lost connection can lose them. */
+  readonly acceptsAtOnce: boolean;
+  /** The consumer is ended when it has held a message for so long. */
+  readonly holdMsMax: number | null;
+}
+
+/** `in-use`: the consumer or another one is exclusive. After `timeout` the consumer's messages are released. */
+export type ConsumerEnd = 'no-queue' | 'in-use' | 'timeout';
+
+export interface ConsumerEvents {
+  /** It comes once, before the first delivery. */
+  onStarted(): void;
+  /** The bytes are valid during the call alone. */
+  onDeliveries(deliveries: readonly Delivery[]): void;
+  onEnded(why: ConsumerEnd): void;
+}
+
+/** It outlives a change of the queue's leader. The messages that it held then are delivered again, and settling the old deliveries does nothing. */
+export interface Consumer {
+  /** Allows so many further deliveries. A consumer begins with none. */
+  grant(messages: number): void;
+  /** Delivers the ready messages that the credit allows, takes back the rest of the credit, and then calls back. */
+  drain(done: () => void): void;
+  /** @param done gets true if every one of the deliveries was still held, and their settlement is durable. */
+  settle(deliveries: readonly Pick<Delivery, 'attachment' | 'tag'>[], settlement: Settlement, done?: (isDurable: boolean) => void): void;
+  /** No delivery comes after `done`. The consumer keeps the messages that it holds, until it settles them or is closed. */
+  cancel(done: () => void): void;
+  /** Releases the messages that it holds. No event comes afterwards. Every consumer that has not ended must be closed. */
+  close(isFailure: boolean): void;
+}
+
+export interface DeadLetter {
+  readonly queue: QueueName;
+  readonly route: string;
+  readonly reason: 'rejected' | 'expired' | 'length' | 'limit';
+  readonly record: QueueRecord;
+  readonly priority: number;
+  readonly nowMs: number;
+}
+
+/** Says which queues get a dead letter, and in which form. It runs on the queue's leader, and must break cycles itself. */
+export type DeadLetterRouter = (letter: DeadLetter) => readonly { readonly queue: QueueName; readonly message: QueueMessage }[];
+
+export interface DeleteConditions {
+  readonly ifUnused: boolean;
+  readonly ifEmpty: boolean;
+}
+
+/** The requests of one shard to one queue take effect in the order of their calls. An answer comes when the change is durable. */
+export interface Queues {
+  /** Creates the queue unless it exists. The caller compares the options. @param done gets `no-room` if the log group has too many queues. */
+  declare(queue: QueueName, options: QueueOptions, done: (state: QueueState | 'no-room') => void): void;
+  describe(queue: QueueName, done: (state: QueueState | 'no-queue') => void): void;
+  /** The bytes are copied within the call. The caller limits how many of its messages are unanswered. @param done gets an outcome for each. */
+  publish(queue: QueueName, messages: readonly QueueMessage[], done: (outcomes: readonly PublishOutcome[]) => void): void;
+  /** Removes the ready messages, without dead letters. @param done gets their number. */
+  purge(queue: QueueName, done: (removed: number | 'no-queue' | 'unknown') => void): void;
+  /** Ends the queue's consumers with `no-queue`. @param done gets the number of messages that were ready. */
+  delete(queue: QueueName, when: DeleteConditions, done: (removed: number | 'no-queue' | 'in-use' | 'not-empty' | 'unknown') => void): void;
+  consume(queue: QueueName, options: ConsumerOptions, events: ConsumerEvents): Consumer;
+}

@@ -1,0 +1,268 @@
+import { NEVER } from '../../journal/cursor/cursor-options.js';
+import { type Attachment, Attachments } from './attachments.js';
+import { Level, type Pause, type TakenMessage } from './level.js';
+import type {
+  DeadLetter,
+  Delivery,
+  PublishOutcome,
+  QueueMessage,
+  QueueName,
+  QueueOptions,
+  QueueRecord,
+  QueueState,
+  Settlement,
+} from './ports.js';
+import type { OwnedPartition } from './queue-rows.js';
+import { sizeOf } from './records.js';
+
+/** One step of a queue delivers, drops or buries at most so many messages. */
+const STEP_MESSAGES_MAX = 1024;
+const STEP_BYTES_MAX = 4 * 2 ** 20;
+/** What a delivery counts in the window of its consumer, beside its own bytes. */
+const DELIVERY_BYTES = 64;
+const ACCEPT: Settlement = { kind: 'accept' };
+
+/** What a queue needs of its log group. */
+export interface QueueHost {
+  readonly nowMs: number;
+  /** Whether the outbox takes another dead letter. */
+  readonly mayBury: boolean;
+  allocate(queue: QueueName, priority: number): OwnedPartition | null;
+  bury(queue: Queue, record: QueueRecord, priority: number, reason: DeadLetter['reason']): void;
+  send(queue: Queue, to: Attachment, deliveries: readonly Delivery[], windowBytes: number): void;
+  onLoss(queue: QueueName, why: string): void;
+}
+
+/** `outbox`: dead letters wait for room in the outbox. */
+export type StepPause = Pause | 'outbox';
+
+/** One queue on the leader of its log group. Changes take effect for consumers, and reach the rows, with the next `step`. */
+export class Queue {
+  readonly name: QueueName;
+  readonly options: QueueOptions;
+  readonly attachments: Attachments;
+  /** Highest priority first. */
+  readonly levels: Level[] = [];
+  /** The attachments that wait for the end of a drain. */
+  readonly draining: Set<Attachment> = new Set();
+  usedAtMs: number;
+  readonly #host: QueueHost;
+  #messagesLeft = 0;
+  #bytesLeft = 0;
+
+  constructor(host: QueueHost, name: QueueName, options: QueueOptions) {
+    this.#host = host;
+    this.name = name;
+    this.options = options;
+    this.attachments = new Attachments(options.hasSingleActiveConsumer);
+    this.usedAtMs = host.nowMs;
+  }
+
+  get state(): QueueState {
+    return {
+      options: this.options,
+      ready: this.#sum(({ length }) => length),
+      readyBytes: this.#sum(({ readyBytes }) => readyBytes),
+      held: this.#sum(({ cursor }) => cursor.stats().unacked),
+      consumers: this.attachments.consumerCount,
+    };
+  }
+
+  /** Infinity while the queue is in use, or has no such limit. */
+  get unusedAtMs(): number {
+    const { unusedMsMax } = this.options;
+    return unusedMsMax === null || this.attachments.consumerCount > 0 ? Number.POSITIVE_INFINITY : this.usedAtMs + unusedMsMax;
+  }
+
+  /** When a message expires or its delay ends. */
+  get nextStepMs(): number {
+    const times = this.levels.flatMap(({ cursor, headExpiresAtMs }) => [cursor.nextDeadline, headExpiresAtMs]);
+    return Math.min(...times.filter((ms) => ms !== NEVER));
+  }
+
+  addLevel(partition: OwnedPartition, rows: ReadonlyMap<string, Uint8Array>): Level {
+    const level = new Level(partition, rows, this.options, (why) => this.#host.onLoss(this.name, why));
+    this.levels.push(level);
+    this.levels.sort((left, right) => right.partition.priority - left.partition.priority);
+    return level;
+  }
+
+  /** @param mayRefuse false: the message is taken although the queue is at its limit. */
+  append(message: QueueMessage, mayRefuse: boolean): Extract<PublishOutcome, 'stored' | 'refused' | 'no-room'> {
+    const host = this.#host;
+    const { overflow, priorityMax, messageTtlMs } = this.options;
+    const priority = Math.min(message.priority, priorityMax);
+    if (mayRefuse && overflow !== 'drop-head' && this.#exceeds(this.#sum(({ length }) => length) + 1, message.value.length)) {
+      if (overflow === 'reject-publish-dlx' && host.mayBury) host.bury(this, message, priority, 'length');
+      return 'refused';
+    }
+    let level = this.levels.find(({ partition }) => partition.priority === priority);
+    if (level === undefined) {
+      const partition = host.allocate(this.name, priority);
+      if (partition === null) return 'no-room';
+      level = this.addLevel(partition, new Map());
+    }
+    const ttlMs = message.ttlMs === null ? messageTtlMs : Math.min(message.ttlMs, messageTtlMs ?? message.ttlMs);
+    level.append(message, host.nowMs, ttlMs);
+    return 'stored';
+  }
+
+  /** @returns whether the attachment held all of them. */
+  settle(attachment: Attachment, tags: Iterable<number>, settlement: Settlement): boolean {
+    let wereAllHeld = true;
+    for (const tag of tags) {
+      const hold = attachment.holds.get(tag)?.hold;
+      attachment.holds.delete(tag);
+      hold?.level.settle(hold, settlement, this.#host.nowMs);
+      wereAllHeld &&= hold !== undefined;
+    }
+    return wereAllHeld;
+  }
+
+  /** Delivers, expires, drops and buries what is due, and saves the result. @returns why it stopped early, or null. */
+  step(): StepPause | null {
+    this.#renewAllowance();
+    for (const level of this.levels) level.followLog();
+    // Consumers come first: a message that one of them takes at once neither expires nor counts against a limit.
+    const delivering = this.#deliver();
+    if (delivering === null) this.#endDrains();
+    const expiring = delivering ?? this.#expire();
+    // Burying has an allowance of its own, so that rejected messages cannot pile up behind busy consumers.
+    this.#renewAllowance();
+    const burying = this.#buryAll();
+    const pause = burying === 'outbox' && delivering !== null ? delivering : (burying ?? expiring ?? this.#dropExcess());
+    for (const level of this.levels) level.save();
+    return pause;
+  }
+
+  #deliver(): Pause | null {
+    const { attachments } = this;
+    const { nowMs } = this.#host;
+    const batches = new Map<Attachment, { readonly deliveries: Delivery[]; bytes: number }>();
+    let pause: Pause | null = null;
+    for (let to = attachments.next(); to !== null; to = attachments.next()) {
+      const taken = this.#take();
+      if (taken === null || typeof taken === 'string') {
+        pause = taken;
+        break;
+      }
+      const { hold, message, isRedelivered, count } = taken;
+      const { key, headers, value, enqueuedAtMs } = message;
+      const { priority } = hold.level.partition;
+      const bytes = sizeOf(message) + DELIVERY_BYTES;
+      const batch = batches.get(to) ?? { deliveries: [], bytes: 0 };
+      batches.set(to, batch);
+      to.lastTag += 1;
+      batch.deliveries.push({
+        key,
+        headers,
+        value,
+        priority,
+        enqueuedAtMs,
+        isRedelivered,
+        failures: count - 1,
+        attachment: to.number,
+        tag: to.lastTag,
+      });
+      batch.bytes += bytes;
+      if (to.options.acceptsAtOnce) hold.level.settle(hold, ACCEPT, nowMs);
+      else to.holds.set(to.lastTag, { hold, sinceMs: nowMs });
+      to.credit -= 1;
+      to.windowBytes -= bytes;
+      attachments.update(to, true);
+    }
+    for (const [to, { deliveries, bytes }] of batches) this.#host.send(this, to, deliveries, bytes);
+    return pause;
+  }
+
+  #endDrains(): void {
+    for (const attachment of this.draining) {
+      // A full window may hide further messages. The drain goes on when the front has answered.
+      if (attachment.credit > 0 && attachment.windowBytes <= 0 && !attachment.isCancelled) continue;
+      this.draining.delete(attachment);
+      for (const done of attachment.drains.splice(0)) {
+        done(attachment.credit);
+        attachment.credit = 0;
+      }
+      this.attachments.update(attachment);
+    }
+  }
+
+  #take(): TakenMessage | Pause | null {
+    if (this.#isStepSpent) return 'more';
+    for (const level of this.levels) {
+      const taken = level.take(this.#host.nowMs);
+      if (taken === null) continue;
+      if (typeof taken !== 'string') this.#spend(taken.message);
+      return taken;
+    }
+    return null;
+  }
+
+  #expire(): Pause | null {
+    let pause: Pause | null = null;
+    for (const level of this.levels) {
+      const wasDelayed = level.cursor.stats().delayed;
+      pause = level.expire(this.#host.nowMs) ?? pause;
+      if (level.cursor.stats().delayed < wasDelayed) pause ??= 'more'; // Consumers may want the messages whose delay has ended.
+    }
+    return pause;
+  }
+
+  #buryAll(): StepPause | null {
+    const host = this.#host;
+    for (const level of this.levels)
+      while (level.cursor.stats().rejected > 0) {
+        if (this.#isStepSpent) return 'more';
+        if (this.options.deadLetters !== null && !host.mayBury) return 'outbox';
+        const buried = level.buryNext((message, reason) => {
+          this.#spend(message);
+          host.bury(this, message, level.partition.priority, reason);
+        });
+        if (buried === 'later') return buried;
+      }
+    return null;
+  }
+
+  /** The head is the message that a consumer would get next. */
+  #dropExcess(): StepPause | null {
+    if (this.options.overflow !== 'drop-head') return null;
+    while (
+      this.#exceeds(
+        this.#sum(({ cursor }) => cursor.stats().ready),
+        0,
+      )
+    ) {
+      const taken = this.#take();
+      if (taken === null || typeof taken === 'string') return taken ?? this.#buryAll();
+      taken.hold.level.settle(taken.hold, { kind: 'overflow' }, this.#host.nowMs);
+      const pause = this.#buryAll();
+      if (pause !== null) return pause;
+    }
+    return null;
+  }
+
+  #exceeds(length: number, addedBytes: number): boolean {
+    const { lengthMax, bytesMax } = this.options;
+    if (lengthMax !== null && length > lengthMax) return true;
+    return bytesMax !== null && this.#sum(({ readyBytes }) => readyBytes) + addedBytes > bytesMax;
+  }
+
+  #renewAllowance(): void {
+    this.#messagesLeft = STEP_MESSAGES_MAX;
+    this.#bytesLeft = STEP_BYTES_MAX;
+  }
+
+  get #isStepSpent(): boolean {
+    return this.#messagesLeft <= 0 || this.#bytesLeft <= 0;
+  }
+
+  #spend(record: QueueRecord): void {
+    this.#messagesLeft -= 1;
+    this.#bytesLeft -= sizeOf(record);
+  }
+
+  #sum(of: (level: Level) => number): number {
+    return this.levels.reduce((sum, level) => sum + of(level), 0);
+  }
+}

@@ -1,0 +1,141 @@
+import { assert } from '../../base/assert.js';
+import type { GroupId, GroupLog } from '../../journal/ports.js';
+import type { ShardContext } from '../context.js';
+import type { Call } from '../peers/ports.js';
+import { mayAppend } from '../publish/source-group.js';
+import { type Attached, GroupQueues } from './group-queues.js';
+import { type DeadLetterRouter, MESSAGE_BYTES_MAX, type PublishOutcome, type QueueMessage } from './ports.js';
+import type { Queue } from './queue.js';
+import { sizeOf } from './records.js';
+import { ATTACH, COMMAND, type Command, type CommandAnswer, DEAD_LETTER, DECLARE, DELETE, DESCRIBE, PUBLISH, PURGE } from './requests.js';
+
+/** Restores the queues of the groups that this shard leads, and serves the requests about them. */
+export function serveQueues(context: ShardContext, routeDeadLetter: DeadLetterRouter): ReadonlyMap<GroupId, GroupQueues> {
+  const { peers, outbox, journal } = context;
+  const groups = context.leadership.add((log) => new GroupQueues(context, log, routeDeadLetter), 'on-disk');
+  const groupOf = ({ id }: GroupLog): GroupQueues => {
+    const group = groups.get(id);
+    assert(group !== undefined, 'queues live in groups on the disk');
+    return group;
+  };
+  const answerDurably = <Answer>(call: Call<Answer>, answer: Answer): void =>
+    groupOf(call.log).commits.whenDurable(() => call.answer(answer));
+  const answerCurrent = <Answer>(call: Call<Answer>, answer: Answer): void =>
+    groupOf(call.log).commits.whenCurrent(() => call.answer(answer));
+
+  peers.serve(DECLARE, ({ queue: name, options }, call) => {
+    const group = groupOf(call.log);
+    const queue = group.find(name) ?? group.create(name, options);
+    if (queue !== null) {
+      queue.usedAtMs = context.nowMs;
+      group.step(queue);
+    }
+    answerDurably(call, queue?.state ?? 'no-room');
+  });
+
+  peers.serve(DESCRIBE, ({ queue: name }, call) => {
+    const group = groupOf(call.log);
+    // The wait comes first, so that the answer shows what earlier publishes have caused.
+    group.commits.whenCurrent(() => call.answer(group.find(name)?.state ?? 'no-queue'));
+  });
+
+  peers.serve(PUBLISH, ({ queue: name, messages }, call) => {
+    const group = groupOf(call.log);
+    const queue = group.find(name);
+    const outcomes = messages.map((message) => publish(context, queue, message));
+    if (queue !== undefined) group.onAppended(queue);
+    (outcomes.includes('stored') ? answerDurably : answerCurrent)(call, outcomes);
+  });
+
+  peers.serve(PURGE, ({ queue: name }, call) => {
+    const group = groupOf(call.log);
+    const queue = group.find(name);
+    const removed = queue?.levels.reduce((sum, level) => sum + level.purge(), 0);
+    if (queue !== undefined) group.step(queue);
+    answerDurably(call, removed ?? 'no-queue');
+  });
+
+  peers.serve(DELETE, ({ queue: name, ifUnused, ifEmpty }, call) => {
+    const group = groupOf(call.log);
+    const queue = group.find(name);
+    if (queue === undefined) return answerDurably(call, 'no-queue');
+    const { ready, consumers } = queue.state;
+    if (ifUnused && consumers > 0) return answerCurrent(call, 'in-use');
+    if (ifEmpty && ready > 0) return answerCurrent(call, 'not-empty');
+    group.delete(queue);
+    answerDurably(call, ready);
+  });
+
+  peers.serve(ATTACH, (request, call) => {
+    const group = groupOf(call.log);
+    const queue = group.find(request.queue);
+    if (queue === undefined) return answerCurrent(call, 'no-queue');
+    if (!queue.attachments.admits(request.options)) return answerCurrent(call, 'in-use');
+    group.attach(queue, call.from, request);
+    answerCurrent(call, 'attached');
+    group.step(queue);
+  });
+
+  peers.serve(COMMAND, ({ attachment, command }, call) => {
+    const group = groupOf(call.log);
+    const attached = group.attachedAs(call.from, attachment);
+    // The answer waits, so that it cannot overtake the notice of why the attachment has ended.
+    if (attached === undefined) return answerCurrent(call, 'detached');
+    obey(group, attached, command, call);
+    group.step(attached.queue);
+  });
+
+  outbox.handle(DEAD_LETTER, ({ queue: name, message, isGuaranteed }, log) => {
+    const group = groupOf(log);
+    const queue = group.find(name);
+    if (queue === undefined) return true;
+    if (!mayAppend(journal, true)) return false;
+    if (queue.append(message, !isGuaranteed) === 'no-room') return false;
+    group.onAppended(queue);
+    return true;
+  });
+
+  peers.onFrontLost((front) => {
+    for (const group of groups.values()) group.onFrontLost(front);
+  });
+  return groups;
+}
+
+function publish({ journal }: ShardContext, queue: Queue | undefined, message: QueueMessage): PublishOutcome {
+  if (queue === undefined) return 'no-queue';
+  if (sizeOf(message) > MESSAGE_BYTES_MAX) return 'too-large';
+  return journal.state === 'writable' ? queue.append(message, true) : 'no-room';
+}
+
+function obey(group: GroupQueues, attached: Attached, command: Command, call: Call<CommandAnswer>): void {
+  const { queue, attachment } = attached;
+  const { commits } = group;
+  switch (command.kind) {
+    case 'grant':
+      attachment.credit += command.messages;
+      queue.attachments.update(attachment);
+      return;
+    case 'drain':
+      // The wait lets the messages count that were published before.
+      commits.whenCurrent(() => {
+        if (!queue.attachments.all.has(attachment)) return call.answer('detached');
+        attachment.drains.push((credit) => commits.whenCurrent(() => call.answer(credit)));
+        queue.draining.add(attachment);
+        queue.usedAtMs = group.nowMs;
+        group.step(queue);
+      });
+      return;
+    case 'settle': {
+      const wereAllHeld = queue.settle(attachment, command.tags, command.settlement);
+      if (call.isOpen) commits.whenDurable(() => call.answer(wereAllHeld ? 'done' : 'stale'));
+      return;
+    }
+    case 'cancel':
+      queue.attachments.cancel(attachment);
+      queue.usedAtMs = group.nowMs;
+      commits.whenCurrent(() => call.answer('done'));
+      return;
+    case 'close':
+      group.detach(attached, command.isFailure);
+  }
+}

@@ -1,0 +1,108 @@
+import { assert } from '../../base/assert.js';
+import type { GroupId } from '../../journal/ports.js';
+import type { ShardContext } from '../context.js';
+import type { RequestKind } from '../peers/ports.js';
+import { FrontConsumer } from './front-consumer.js';
+import type { GroupQueues } from './group-queues.js';
+import {
+  type Consumer,
+  type ConsumerEvents,
+  type ConsumerOptions,
+  type DeadLetterRouter,
+  type DeleteConditions,
+  PRIORITY_MAX,
+  type PublishOutcome,
+  QUEUE_NAME_LENGTH_MAX,
+  type QueueMessage,
+  type QueueName,
+  type QueueOptions,
+  type QueueState,
+  type Queues,
+} from './ports.js';
+import { DECLARE, DELETE, DELIVER, DESCRIBE, DETACH, groupOfQueue, PUBLISH, PURGE } from './requests.js';
+import { serveQueues } from './serve-queues.js';
+
+/** Both halves of the queues on one shard. Every shard must open it before it starts, because any of them may lead a queue. */
+export class ShardQueues implements Queues {
+  readonly #context: ShardContext;
+  readonly #groups: ReadonlyMap<GroupId, GroupQueues>;
+  readonly #consumers = new Map<number, FrontConsumer>();
+
+  constructor(context: ShardContext, routeDeadLetter: DeadLetterRouter) {
+    const { peers } = context;
+    const consumers = this.#consumers;
+    this.#context = context;
+    this.#groups = serveQueues(context, routeDeadLetter);
+    peers.serveFront(DELIVER, ({ attachment, deliveries }, answer) => {
+      consumers.get(attachment)?.onDeliveries(deliveries);
+      answer(true);
+    });
+    peers.serveFront(DETACH, ({ attachment, why }) => {
+      if (why === 'lead-ended') consumers.get(attachment)?.attach();
+      else consumers.get(attachment)?.onEnded(why);
+    });
+    peers.onNewLeader({
+      after: (groups) => {
+        for (const consumer of [...consumers.values()]) if (groups.includes(consumer.group)) consumer.attach();
+      },
+    });
+  }
+
+  /** Every 100 ms, within a turn. */
+  onTick(): void {
+    for (const group of this.#groups.values()) group.onTick();
+  }
+
+  declare(queue: QueueName, options: QueueOptions, done: (state: QueueState | 'no-room') => void): void {
+    assert(queue.length <= QUEUE_NAME_LENGTH_MAX, 'the protocol limits the names of queues');
+    assert(options.priorityMax >= 0 && options.priorityMax <= PRIORITY_MAX, 'the protocol limits the priorities of a queue');
+    assert(options.failuresMax === null || options.failuresMax >= 1, 'a message is delivered at least once');
+    this.#askUntilAnswered(DECLARE, { queue, options }, done);
+  }
+
+  describe(queue: QueueName, done: (state: QueueState | 'no-queue') => void): void {
+    this.#askUntilAnswered(DESCRIBE, { queue }, done);
+  }
+
+  publish(queue: QueueName, messages: readonly QueueMessage[], done: (outcomes: readonly PublishOutcome[]) => void): void {
+    this.#ask(PUBLISH, { queue, messages }, (outcomes) => done(outcomes ?? messages.map(() => 'unknown')));
+  }
+
+  purge(queue: QueueName, done: (removed: number | 'no-queue' | 'unknown') => void): void {
+    this.#ask(PURGE, { queue }, (removed) => done(removed ?? 'unknown'));
+  }
+
+  delete(
+    queue: QueueName,
+    when: DeleteConditions,
+    done: (removed: number | 'no-queue' | 'in-use' | 'not-empty' | 'unknown') => void,
+  ): void {
+    this.#ask(DELETE, { queue, ifUnused: when.ifUnused, ifEmpty: when.ifEmpty }, (removed) => done(removed ?? 'unknown'));
+  }
+
+  consume(queue: QueueName, options: ConsumerOptions, events: ConsumerEvents): Consumer {
+    const consumer = new FrontConsumer(this.#context, this.#consumers, queue, options, events);
+    consumer.attach();
+    return consumer;
+  }
+
+  #ask<Request extends { readonly queue: QueueName }, Answer>(
+    kind: RequestKind<Request, Answer>,
+    request: Request,
+    done: (answer: Answer | null) => void,
+  ): void {
+    const { peers, journal } = this.#context;
+    peers.ask(kind, groupOfQueue(journal, request.queue), request, done);
+  }
+
+  #askUntilAnswered<Request extends { readonly queue: QueueName }, Answer>(
+    kind: RequestKind<Request, Answer>,
+    request: Request,
+    done: (answer: Answer) => void,
+  ): void {
+    this.#ask(kind, request, (answer) => {
+      assert(answer !== null, 'the request is repeated until it is answered');
+      done(answer);
+    });
+  }
+}
