@@ -38,12 +38,14 @@ export interface Choices {
   readonly nodes?: number;
   /** Each stream gets one of these tiers; absent for a broker without a remote store. */
   readonly tiers?: readonly Tier[];
+  readonly hasQueues?: boolean;
 }
 
 export const ANY: Choices = { faults: FAULTS, shards: null };
 
 export function drawPlan(seed: number, choices: Choices = ANY): Plan {
-  const plan = new Planner(seed, choices).plan();
+  const drawn = new Planner(seed, choices).plan();
+  const plan = choices.hasQueues === true ? { ...drawn, setup: { ...drawn.setup, hasQueues: true } } : drawn;
   return choices.tiers === undefined ? plan : withTiers(plan, choices.tiers, choices.faults);
 }
 

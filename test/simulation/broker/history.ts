@@ -1,4 +1,5 @@
 import type { Fault, Qos } from './plan.js';
+import { QueueHistory } from './queues/queue-history.js';
 import { StoreHistory } from './store/store-history.js';
 
 /* What the clients of a run did and saw. Checkers judge it, and know nothing else of the broker. Times are those of the scheduler. */
@@ -131,6 +132,8 @@ export class History {
   readonly unequalCopies: string[] = [];
   /** Empty if no stream is tiered. */
   readonly store: StoreHistory = new StoreHistory();
+  /** Empty if the run has no queues. */
+  readonly queues: QueueHistory = new QueueHistory();
   /** When a subscriber last got a message. */
   lastDeliveryMs = 0;
 }

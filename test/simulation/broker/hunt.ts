@@ -4,14 +4,15 @@ import { parseArgs } from 'node:util';
 import { CLUSTER_MUTANTS } from './cluster/mutants.js';
 import { flagsFor } from './mutant-hooks.js';
 import { type BrokerMutant, MUTANTS } from './mutants.js';
+import { QUEUE_MUTANTS } from './queues/mutants.js';
 import { TIERING_MUTANTS } from './store/mutants.js';
 
 /*
-  node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults] [--cluster | --tiering] [WORD...]
+  node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults] [--cluster | --tiering | --queues] [WORD...]
 
   Plants each bug in turn (or those with a WORD in their names), and plays seeds until one fails: first the known one, then N from 1 on.
   Fails if a bug survives. --all-faults draws from all faults, as a normal run does, and not only from those that the bug needs.
-  --cluster hunts the bugs of a cluster, in three nodes. --tiering hunts those of tiering, in a broker by itself.
+  --cluster hunts the bugs of a cluster, in three nodes. --tiering and --queues hunt those of tiering and of queues, in a broker by itself.
 */
 
 const RUNNER = fileURLToPath(new URL('./run.js', import.meta.url));
@@ -55,14 +56,16 @@ const { values, positionals: words } = parseArgs({
     seeds: { type: 'string', default: '200' },
     'all-faults': { type: 'boolean', default: false },
     cluster: { type: 'boolean', default: false },
+    queues: { type: 'boolean', default: false },
     tiering: { type: 'boolean', default: false },
   },
 });
-const [mutants, modeFlags] = values.cluster
-  ? [CLUSTER_MUTANTS, ['--nodes', '3']]
-  : values.tiering
-    ? [TIERING_MUTANTS, ['--tiers', 'behind']]
-    : [MUTANTS, []];
+const MODES: readonly (readonly [isChosen: boolean, mutants: readonly BrokerMutant[], flags: readonly string[]])[] = [
+  [values.cluster, CLUSTER_MUTANTS, ['--nodes', '3']],
+  [values.tiering, TIERING_MUTANTS, ['--tiers', 'behind']],
+  [values.queues, QUEUE_MUTANTS, ['--queues']],
+];
+const [, mutants, modeFlags] = MODES.find(([isChosen]) => isChosen) ?? [true, MUTANTS, []];
 const chosen = mutants.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)));
 let survivors = 0;
 for (const mutant of chosen) {

@@ -70,6 +70,8 @@ export interface Setup {
   readonly hasMixedRoles?: boolean;
   /** Absent if the broker has no remote store. */
   readonly tiering?: TierSetup;
+  /** Each front also publishes to queues and consumes from them. */
+  readonly hasQueues?: boolean;
 }
 
 export interface MqttProfile {

@@ -7,6 +7,7 @@ import { History } from './history.js';
 import { Machine } from './machine/machine.js';
 import { ORDERS } from './machine/settings.js';
 import { describeStep, isFault, type Plan, type Step } from './plan.js';
+import { QueueCrowd } from './queues/queue-clients.js';
 import { Actor, type Scheduler } from './scheduler.js';
 import { TieredWorld } from './store/tiered-world.js';
 
@@ -21,11 +22,14 @@ export class World implements Stage {
   readonly #director: Actor;
   readonly #crowd: Crowd;
   readonly #tiered: TieredWorld | null;
+  readonly #queues: QueueCrowd | null;
 
   constructor(plan: Plan, scheduler: Scheduler) {
     this.scheduler = scheduler;
     if (plan.setup.nodes !== undefined) this.history.networkMsMax = NETWORK_MS_MAX;
     this.#tiered = plan.setup.tiering === undefined ? null : new TieredWorld(this, plan.setup.tiering);
+    this.#queues = plan.setup.hasQueues === true ? new QueueCrowd(this.history, plan.setup.nodes !== undefined) : null;
+    scheduler.protocolsOf = (thread) => this.#queues?.protocolsOf(thread) ?? [];
     this.machine = new (plan.setup.nodes === undefined ? Machine : Cluster)(scheduler, plan.setup, this.history, this.#tiered);
     this.#plan = plan;
     this.#director = new Actor(scheduler, 'director');
@@ -54,7 +58,9 @@ export class World implements Stage {
       else if (machine instanceof Machine) this.#take(machine, step);
       else if (!machine.take(step)) this.#crowd.take(step);
     }
+    this.history.queues.isEnding = true;
     await this.#crowd.settle();
+    if (this.#queues !== null && this.history.unfinished.length === 0) await this.#queues.audit(director);
     await this.#crowd.inspect();
     if (tiered !== null && this.history.unfinished.length === 0) await tiered.finish();
     if (machine instanceof Cluster && this.history.unfinished.length === 0) await machine.compareCopies();

@@ -9,6 +9,7 @@ import { checkLive } from './live.js';
 import { checkLog } from './log.js';
 import { checkOffsets } from './offsets.js';
 import { checkProgress } from './progress.js';
+import { checkQueues } from './queues.js';
 import { checkRefusals } from './refusals.js';
 import { checkRetained } from './retained.js';
 import { checkSessions } from './sessions.js';
@@ -31,6 +32,7 @@ export const CHECKERS: readonly Checker[] = [
   checkWills,
   checkRetained,
   checkDelays,
+  checkQueues,
   checkRefusals,
   checkAnswers,
   checkCopies,

@@ -1,0 +1,49 @@
+import type { BrokerMutant } from '../mutants.js';
+
+/* Planted bugs of the queues. They are hunted with `--queues`. */
+
+const QUEUES = 'src/broker/queues';
+
+export const QUEUE_MUTANTS: readonly BrokerMutant[] = [
+  {
+    name: 'publish is confirmed before its commit',
+    rule: 2,
+    breaks: 'a message that was reported as stored is lost',
+    file: `${QUEUES}/serve-queues.js`,
+    find: "(outcomes.includes('stored') ? answerDurably : answerCurrent)(call, outcomes);",
+    replace: 'call.answer(outcomes);',
+    faults: ['kill-process', 'end-lead'],
+    seed: 1,
+  },
+  {
+    name: 'settlement is confirmed before its commit',
+    rule: 2,
+    breaks: 'an accepted message is delivered again',
+    file: `${QUEUES}/serve-queues.js`,
+    find: "commits.whenDurable(() => call.answer(wereAllHeld ? 'done' : 'stale'));",
+    replace: "call.answer(wereAllHeld ? 'done' : 'stale');",
+    faults: ['kill-process', 'end-lead'],
+    seed: 1,
+  },
+  {
+    name: 'dead letter is written after its cause',
+    rule: 3,
+    breaks: 'a rejected message is neither in its queue nor a dead letter',
+    file: `${QUEUES}/group-queues.js`,
+    find: 'outbox.send(this.#log, groupOfQueue(journal, queue), DEAD_LETTER, { queue, message, isGuaranteed });',
+    replace:
+      'this.commits.whenDurable(() => outbox.send(this.#log, groupOfQueue(journal, queue), DEAD_LETTER, { queue, message, isGuaranteed }));',
+    faults: ['kill-process', 'end-lead'],
+    seed: 3,
+  },
+  {
+    name: 'consumers of a dead front keep their messages',
+    rule: 4,
+    breaks: 'messages that a lost consumer held are never delivered again',
+    file: `${QUEUES}/serve-queues.js`,
+    find: 'group.onFrontLost(front);',
+    replace: ';',
+    faults: ['kill-shard'],
+    seed: 1,
+  },
+];
