@@ -10,7 +10,7 @@ import { type Client, KnownRights, tenantOf } from './client.js';
 import { ConfirmedResponse } from './deposed-leaders.js';
 import { END_TXN, INIT_PRODUCER_ID } from './messages/transactions.js';
 import type { Placement } from './ports.js';
-import { isRedirected } from './redirects.js';
+import { redirectsOf } from './redirects.js';
 import { type Exchange, HERE, type KafkaContext, type Leader, type Places, type Route } from './route.js';
 import { AnswerWriter } from './wire/answer-writer.js';
 import { BudgetExceeded, RESPONSE_BYTES_MAX } from './wire/budget.js';
@@ -231,6 +231,7 @@ export class Peers {
 
   #placesFor({ tenantName, listener }: Client): Places {
     const { broker, topics, node } = this.#context;
+    const isRedirected = redirectsOf(node, listener);
     const leadersWhere = (isMeant: (placement: Placement, self: number) => boolean): readonly Leader[] => {
       const { self, placementOf } = node.clusterFor(listener);
       return broker.peers.leaders.filter((group) => isMeant(placementOf(group), self)).map((group) => this.#leaderOf(group));
@@ -243,7 +244,7 @@ export class Peers {
         const topic = name === null || name === '' ? topics.findById(tenantName, topicId) : topics.find(tenantName, name);
         const isThere = topic !== null && partition >= 0 && partition < topic.partitionCount;
         const target = isThere ? topics.logOf(tenantName, topic, partition) : null;
-        return target === null || isRedirected(node, listener, target.group) ? HERE : this.#leaderOf(target.group);
+        return target === null || isRedirected(target.group) ? HERE : this.#leaderOf(target.group);
       },
     };
   }

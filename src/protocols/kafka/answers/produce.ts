@@ -12,7 +12,7 @@ import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { KafkaConnection } from '../connection.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { PRODUCE } from '../messages/records.js';
-import { isRedirected } from '../redirects.js';
+import { redirectsOf } from '../redirects.js';
 import { RefusedSequences } from '../refused-sequences.js';
 import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
 import { ADDS_PARTITIONS, ProduceAdmission } from '../transactions/produce-admission.js';
@@ -218,7 +218,7 @@ class Produce {
     const isThere = topic !== null && answer.index >= 0 && answer.index < topic.partitionCount;
     const target = isThere ? topics.logOf(tenant, topic, answer.index) : null;
     // A producer that expects no response would never send a refused batch again.
-    const mustMove = target !== null && this.#acks !== 0 && isRedirected(kafka.node, client.listener, target.group);
+    const mustMove = target !== null && this.#acks !== 0 && redirectsOf(kafka.node, client.listener)(target.group);
     if (topic === null || target === null || mustMove) {
       // In a cluster, the node that told the client of the partition may be ahead of this one.
       if (broker.peers.isClustered) this.#connection.refusedSequences ??= new RefusedSequences();
