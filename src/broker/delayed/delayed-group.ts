@@ -47,6 +47,7 @@ export class DelayedGroup implements DueMessages, GroupRole {
   #taken: Taken[] = [];
   /** The last message whose publication is committed. */
   #passed: Taken = { dueMs: 0, place: 0 };
+  #cancellationsUncommitted = 0;
 
   /** Restores what the journal has. */
   constructor(journal: JournalView, leads: Leads, log: GroupLog) {
@@ -128,6 +129,8 @@ export class DelayedGroup implements DueMessages, GroupRole {
 
   /** Bodies that nobody waits for may go. */
   trim(): void {
+    // A message whose cancellation is lost in a crash waits again, and then needs its body.
+    if (this.#cancellationsUncommitted > 0) return;
     for (const [kind, partition] of this.#partitions.entries()) {
       const log = this.log.find(partitionKeyOf(DELAYED_STREAM, partition));
       if (log === undefined) continue;
@@ -139,6 +142,10 @@ export class DelayedGroup implements DueMessages, GroupRole {
   cancel(place: number): boolean {
     if (!this.#heap.remove(place)) return false;
     this.#chunks[classOf(place)].remove(offsetOf(place));
+    this.#cancellationsUncommitted += 1;
+    this.#whenCommitted(() => {
+      this.#cancellationsUncommitted -= 1;
+    });
     return true;
   }
 

@@ -196,30 +196,35 @@ async function step(world: World, random: SeededRandom): Promise<void> {
   } else await world.crash();
 }
 
-test('delayed: through random crashes and full disks each message that was acknowledged is published once, and none before its time', async () => {
-  const seed = Number(process.env.TEST_SEED ?? Math.floor(Math.random() * 2 ** 31));
-  for (let run = 0; run < RUNS; run += 1) {
-    const random = new SeededRandom(seed + run);
-    const world = new World(random);
-    for (let i = 0; i < STEPS; i += 1) await step(world, random);
-    for (let round = 0; round < 500; round += 1) {
-      world.advance(10_000);
-      world.publishDue();
-      await world.settle();
-      if (world.delayed.count === 0) break;
-    }
-    assert.equal(world.delayed.count, 0, `seed ${seed + run}: nothing waits for ever`);
-    const published = world.published();
-    const times = new Map<number, number>();
-    for (const id of published) times.set(id, (times.get(id) ?? 0) + 1);
-    for (const { id, state } of world.messages) {
-      const count = times.get(id) ?? 0;
-      if (state === 'acknowledged') assert.equal(count, 1, `seed ${seed + run}: message ${id} was acknowledged`);
-      else if (state === 'cancelled') assert.equal(count, 0, `seed ${seed + run}: message ${id} was cancelled`);
-      else assert.ok(count <= 1, `seed ${seed + run}: message ${id} came ${count} times`);
-    }
+async function checkHistory(seed: number): Promise<void> {
+  const random = new SeededRandom(seed);
+  const world = new World(random);
+  for (let i = 0; i < STEPS; i += 1) await step(world, random);
+  for (let round = 0; round < 500; round += 1) {
+    world.advance(10_000);
+    world.publishDue();
+    await world.settle();
+    if (world.delayed.count === 0) break;
   }
+  assert.equal(world.delayed.count, 0, `seed ${seed}: nothing waits for ever`);
+  const published = world.published();
+  const times = new Map<number, number>();
+  for (const id of published) times.set(id, (times.get(id) ?? 0) + 1);
+  for (const { id, state } of world.messages) {
+    const count = times.get(id) ?? 0;
+    if (state === 'acknowledged') assert.equal(count, 1, `seed ${seed}: message ${id} was acknowledged`);
+    else if (state === 'cancelled') assert.equal(count, 0, `seed ${seed}: message ${id} was cancelled`);
+    else assert.ok(count <= 1, `seed ${seed}: message ${id} came ${count} times`);
+  }
+}
+
+const SEED = Number(process.env.TEST_SEED ?? Math.floor(Math.random() * 2 ** 31));
+
+test(`delayed: through random crashes and full disks each message that was acknowledged is published once, and none before its time (TEST_SEED=${SEED})`, async () => {
+  for (let run = 0; run < RUNS; run += 1) await checkHistory(SEED + run);
 });
+
+test('delayed: a message keeps its body until its cancellation is committed', () => checkHistory(83));
 
 test('delayed: the bodies of what was published go with their segments, those that wait stay', async () => {
   const world = new World(new SeededRandom(3));
