@@ -6,7 +6,16 @@ import type { Front } from '../peers/ports.js';
 import { readLater } from '../read-later.js';
 import { Attachment } from './attachments.js';
 import { Commits } from './commits.js';
-import type { ConsumerEnd, DeadLetter, DeadLetterRouter, Delivery, QueueName, QueueOptions, QueueRecord } from './ports.js';
+import {
+  type ConsumerEnd,
+  type DeadLetter,
+  type DeadLetterRouter,
+  type Delivery,
+  QUEUE_DELETED,
+  type QueueName,
+  type QueueOptions,
+  type QueueRecord,
+} from './ports.js';
 import { Queue, type QueueHost } from './queue.js';
 import { type OwnedPartition, QueueRows } from './queue-rows.js';
 import { type Attach, DEAD_LETTER, DELIVER, DETACH, groupOfQueue } from './requests.js';
@@ -62,20 +71,31 @@ export class GroupQueues implements GroupRole, QueueHost {
     return this.#context.outbox.hasRoom(this.#log);
   }
 
+  get hasRoom(): boolean {
+    return this.#queues.size < QUEUES_MAX;
+  }
+
   find(name: QueueName): Queue | undefined {
     return this.#queues.get(name);
   }
 
-  /** @returns null if the group has too many queues. */
-  create(name: QueueName, options: QueueOptions): Queue | null {
-    if (this.#queues.size >= QUEUES_MAX) return null;
+  create(name: QueueName, options: QueueOptions): Queue {
     const queue = new Queue(this, name, options);
     this.#queues.set(name, queue);
     this.#rows.putQueue(name, options);
     return queue;
   }
 
-  delete(queue: Queue): void {
+  configure(queue: Queue, options: QueueOptions): void {
+    const { priorityMax, redelivery, hasSingleActiveConsumer } = queue.options;
+    queue.configure({ ...options, priorityMax, redelivery, hasSingleActiveConsumer });
+    this.#rows.putQueue(queue.name, queue.options);
+    this.step(queue);
+  }
+
+  delete(queue: Queue, mayNotify = true): void {
+    const { notifies } = queue.options;
+    if (mayNotify && notifies !== null) this.#context.outbox.send(this.#log, notifies, QUEUE_DELETED, { queue: queue.name });
     const partitions = queue.levels.map(({ partition }) => partition);
     const ends = partitions.map(({ log }) => log.nextOffset);
     for (const attachment of [...queue.attachments.all]) this.#end(attachment, 'no-queue');

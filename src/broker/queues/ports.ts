@@ -1,3 +1,6 @@
+import type { GroupId, GroupLog } from '../../journal/ports.js';
+import type { OutboxKind, OutboxOutcome } from '../outbox/ports.js';
+
 /*
   Queues, for protocols whose consumers compete for messages and settle them one by one. A queue lives in the log group that its name hashes
   to, and can be used from any shard of any node. Call everything within a turn. Callbacks come within a turn, possibly within the call.
@@ -11,7 +14,7 @@ export const PRIORITY_MAX = 255;
 /** The limit of key, headers and value together. */
 export const MESSAGE_BYTES_MAX: number = 16 * 2 ** 20;
 
-/** They are stored as JSON, and do not change while the queue exists. Null means no limit. */
+/** They are stored as JSON. An order can change all but `priorityMax`, `redelivery` and `hasSingleActiveConsumer`. Null means no limit. */
 export interface QueueOptions {
   /** A message with a higher priority counts as having this one. 0: the queue has no priorities. */
   readonly priorityMax: number;
@@ -34,6 +37,10 @@ export interface QueueOptions {
     /** A queue that refuses publishes at its limit takes these dead letters all the same. */
     readonly isGuaranteed: boolean;
   } | null;
+  /** The queue is deleted when its last consumer has gone, but not before it has had one. */
+  readonly isAutoDelete: boolean;
+  /** This log group gets `QUEUE_DELETED` when the queue is deleted by anything but an order. */
+  readonly notifies: GroupId | null;
   /** The protocol's own description of the queue, for example to compare with a later declaration. */
   readonly definition: string;
 }
@@ -49,6 +56,8 @@ export const QUEUE_DEFAULTS: QueueOptions = {
   failuresMax: null,
   hasSingleActiveConsumer: false,
   deadLetters: null,
+  isAutoDelete: false,
+  notifies: null,
   definition: '',
 };
 
@@ -73,7 +82,21 @@ export interface QueueState {
   /** Messages that are delivered, and neither settled nor released. */
   readonly held: number;
   readonly consumers: number;
+  /** Messages since the queue's leader began, for rates. */
+  readonly published: number;
+  readonly delivered: number;
+  readonly accepted: number;
 }
+
+/** `put` creates the queue or changes its options. It is not refused for the number of queues, so the sender limits that. */
+export type QueueOrder =
+  | { readonly kind: 'put'; readonly queue: QueueName; readonly options: QueueOptions }
+  /** Changes the options of a queue that exists. */
+  | { readonly kind: 'configure'; readonly queue: QueueName; readonly options: QueueOptions }
+  | { readonly kind: 'delete'; readonly queue: QueueName };
+
+/** The protocol that sets `notifies` handles this kind. */
+export const QUEUE_DELETED: OutboxKind<{ readonly queue: QueueName }> = { name: 'queue-deleted' };
 
 /** `stored`: the message is durable. `refused`: the queue is at its limit. `no-room`: the disk is full. `unknown`: it may be stored. */
 export type PublishOutcome = 'stored' | 'refused' | 'no-queue' | 'too-large' | 'no-room' | 'unknown';
@@ -153,7 +176,10 @@ export interface DeleteConditions {
 export interface Queues {
   /** Creates the queue unless it exists. The caller compares the options. @param done gets `no-room` if the log group has too many queues. */
   declare(queue: QueueName, options: QueueOptions, done: (state: QueueState | 'no-room') => void): void;
-  describe(queue: QueueName, done: (state: QueueState | 'no-queue') => void): void;
+  /** Changes a queue through the outbox of another log group, so that the change commits together with its cause. */
+  order(source: GroupLog, order: QueueOrder, onOutcome?: (outcome: OutboxOutcome) => void): void;
+  /** @param isUse the time of `unusedMsMax` begins again. */
+  describe(queue: QueueName, done: (state: QueueState | 'no-queue') => void, isUse?: boolean): void;
   /** The bytes are copied within the call. The caller limits how many of its messages are unanswered. @param done gets an outcome for each. */
   publish(queue: QueueName, messages: readonly QueueMessage[], done: (outcomes: readonly PublishOutcome[]) => void): void;
   /** Removes the ready messages, without dead letters. @param done gets their number. */

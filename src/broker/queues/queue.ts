@@ -39,7 +39,7 @@ export type StepPause = Pause | 'outbox';
 /** One queue on the leader of its log group. Changes take effect for consumers, and reach the rows, with the next `step`. */
 export class Queue {
   readonly name: QueueName;
-  readonly options: QueueOptions;
+  options: QueueOptions;
   readonly attachments: Attachments;
   /** Highest priority first. */
   readonly levels: Level[] = [];
@@ -47,6 +47,9 @@ export class Queue {
   readonly draining: Set<Attachment> = new Set();
   usedAtMs: number;
   readonly #host: QueueHost;
+  #published = 0;
+  #delivered = 0;
+  #accepted = 0;
   #messagesLeft = 0;
   #bytesLeft = 0;
 
@@ -65,6 +68,9 @@ export class Queue {
       readyBytes: this.#sum(({ readyBytes }) => readyBytes),
       held: this.#sum(({ cursor }) => cursor.stats().unacked),
       consumers: this.attachments.consumerCount,
+      published: this.#published,
+      delivered: this.#delivered,
+      accepted: this.#accepted,
     };
   }
 
@@ -78,6 +84,10 @@ export class Queue {
   get nextStepMs(): number {
     const times = this.levels.flatMap(({ cursor, headExpiresAtMs }) => [cursor.nextDeadline, headExpiresAtMs]);
     return Math.min(...times.filter((ms) => ms !== NEVER));
+  }
+
+  configure(options: QueueOptions): void {
+    this.options = options;
   }
 
   addLevel(partition: OwnedPartition, rows: ReadonlyMap<string, Uint8Array>): Level {
@@ -104,6 +114,7 @@ export class Queue {
     }
     const ttlMs = message.ttlMs === null ? messageTtlMs : Math.min(message.ttlMs, messageTtlMs ?? message.ttlMs);
     level.append(message, host.nowMs, ttlMs);
+    this.#published += 1;
     return 'stored';
   }
 
@@ -114,6 +125,7 @@ export class Queue {
       const hold = attachment.holds.get(tag)?.hold;
       attachment.holds.delete(tag);
       hold?.level.settle(hold, settlement, this.#host.nowMs);
+      if (hold !== undefined && settlement.kind === 'accept') this.#accepted += 1;
       wereAllHeld &&= hold !== undefined;
     }
     return wereAllHeld;
@@ -167,6 +179,7 @@ export class Queue {
       batch.bytes += bytes;
       if (to.options.acceptsAtOnce) hold.level.settle(hold, ACCEPT, nowMs);
       else to.holds.set(to.lastTag, { hold, sinceMs: nowMs });
+      this.#delivered += 1;
       to.credit -= 1;
       to.windowBytes -= bytes;
       attachments.update(to, true);

@@ -11,6 +11,7 @@ import type {
   QueueMessage,
   QueueName,
   QueueOptions,
+  QueueOrder,
   QueueState,
   Settlement,
 } from './ports.js';
@@ -39,7 +40,10 @@ export const DECLARE: RequestKind<AboutQueue & { readonly options: QueueOptions 
   name: 'queue-declare',
   whenLeadEnds: 'ask-again',
 };
-export const DESCRIBE: RequestKind<AboutQueue, QueueState | 'no-queue'> = { name: 'queue-describe', whenLeadEnds: 'ask-again' };
+export const DESCRIBE: RequestKind<AboutQueue & { readonly isUse: boolean }, QueueState | 'no-queue'> = {
+  name: 'queue-describe',
+  whenLeadEnds: 'ask-again',
+};
 export const PUBLISH: RequestKind<AboutQueue & { readonly messages: readonly QueueMessage[] }, readonly PublishOutcome[]> = {
   name: 'queue-publish',
   whenLeadEnds: 'unknown',
@@ -77,6 +81,7 @@ export const DELIVER: FrontKind<{ readonly attachment: number; readonly deliveri
 };
 export const DETACH: FrontKind<{ readonly attachment: number; readonly why: ConsumerEnd | 'lead-ended' }, never> = { name: 'queue-detach' };
 
+export const ORDER: OutboxKind<QueueOrder> = { name: 'queue-order' };
 export const DEAD_LETTER: OutboxKind<AboutQueue & { readonly message: QueueMessage; readonly isGuaranteed: boolean }> = {
   name: 'queue-dead-letter',
 };

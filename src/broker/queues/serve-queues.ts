@@ -7,7 +7,19 @@ import { type Attached, GroupQueues } from './group-queues.js';
 import { type DeadLetterRouter, MESSAGE_BYTES_MAX, type PublishOutcome, type QueueMessage } from './ports.js';
 import type { Queue } from './queue.js';
 import { sizeOf } from './records.js';
-import { ATTACH, COMMAND, type Command, type CommandAnswer, DEAD_LETTER, DECLARE, DELETE, DESCRIBE, PUBLISH, PURGE } from './requests.js';
+import {
+  ATTACH,
+  COMMAND,
+  type Command,
+  type CommandAnswer,
+  DEAD_LETTER,
+  DECLARE,
+  DELETE,
+  DESCRIBE,
+  ORDER,
+  PUBLISH,
+  PURGE,
+} from './requests.js';
 
 /** Restores the queues of the groups that this shard leads, and serves the requests about them. */
 export function serveQueues(context: ShardContext, routeDeadLetter: DeadLetterRouter): ReadonlyMap<GroupId, GroupQueues> {
@@ -25,7 +37,7 @@ export function serveQueues(context: ShardContext, routeDeadLetter: DeadLetterRo
 
   peers.serve(DECLARE, ({ queue: name, options }, call) => {
     const group = groupOf(call.log);
-    const queue = group.find(name) ?? group.create(name, options);
+    const queue = group.find(name) ?? (group.hasRoom ? group.create(name, options) : null);
     if (queue !== null) {
       queue.usedAtMs = context.nowMs;
       group.step(queue);
@@ -33,8 +45,10 @@ export function serveQueues(context: ShardContext, routeDeadLetter: DeadLetterRo
     answerDurably(call, queue?.state ?? 'no-room');
   });
 
-  peers.serve(DESCRIBE, ({ queue: name }, call) => {
+  peers.serve(DESCRIBE, ({ queue: name, isUse }, call) => {
     const group = groupOf(call.log);
+    const used = isUse ? group.find(name) : undefined;
+    if (used !== undefined) used.usedAtMs = context.nowMs;
     // The wait comes first, so that the answer shows what earlier publishes have caused.
     group.commits.whenCurrent(() => call.answer(group.find(name)?.state ?? 'no-queue'));
   });
@@ -83,6 +97,16 @@ export function serveQueues(context: ShardContext, routeDeadLetter: DeadLetterRo
     if (attached === undefined) return answerCurrent(call, 'detached');
     obey(group, attached, command, call);
     group.step(attached.queue);
+  });
+
+  outbox.handle(ORDER, (order, log) => {
+    const group = groupOf(log);
+    const queue = group.find(order.queue);
+    if (queue === undefined) {
+      if (order.kind === 'put') group.step(group.create(order.queue, order.options));
+    } else if (order.kind === 'delete') group.delete(queue, false);
+    else group.configure(queue, order.options);
+    return true;
   });
 
   outbox.handle(DEAD_LETTER, ({ queue: name, message, isGuaranteed }, log) => {

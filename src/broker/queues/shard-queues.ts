@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.js';
-import type { GroupId } from '../../journal/ports.js';
+import type { GroupId, GroupLog } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
+import type { OutboxOutcome } from '../outbox/ports.js';
 import type { RequestKind } from '../peers/ports.js';
 import { FrontConsumer } from './front-consumer.js';
 import type { GroupQueues } from './group-queues.js';
@@ -16,10 +17,11 @@ import {
   type QueueMessage,
   type QueueName,
   type QueueOptions,
+  type QueueOrder,
   type QueueState,
   type Queues,
 } from './ports.js';
-import { DECLARE, DELETE, DELIVER, DESCRIBE, DETACH, groupOfQueue, PUBLISH, PURGE } from './requests.js';
+import { DECLARE, DELETE, DELIVER, DESCRIBE, DETACH, groupOfQueue, ORDER, PUBLISH, PURGE } from './requests.js';
 import { serveQueues } from './serve-queues.js';
 
 /** Both halves of the queues on one shard. Every shard must open it before it starts, because any of them may lead a queue. */
@@ -60,8 +62,13 @@ export class ShardQueues implements Queues {
     this.#askUntilAnswered(DECLARE, { queue, options }, done);
   }
 
-  describe(queue: QueueName, done: (state: QueueState | 'no-queue') => void): void {
-    this.#askUntilAnswered(DESCRIBE, { queue }, done);
+  order(source: GroupLog, order: QueueOrder, onOutcome?: (outcome: OutboxOutcome) => void): void {
+    const { outbox, journal } = this.#context;
+    outbox.send(source, groupOfQueue(journal, order.queue), ORDER, order, onOutcome);
+  }
+
+  describe(queue: QueueName, done: (state: QueueState | 'no-queue') => void, isUse = false): void {
+    this.#askUntilAnswered(DESCRIBE, { queue, isUse }, done);
   }
 
   publish(queue: QueueName, messages: readonly QueueMessage[], done: (outcomes: readonly PublishOutcome[]) => void): void {

@@ -1,0 +1,52 @@
+import type { Identity } from '../../../auth/ports.js';
+import type { Refusal } from '../message/refusal.js';
+
+/** A virtual host is a tenant. */
+export interface Vhost {
+  /** As clients write it: `/` for the default tenant. */
+  readonly name: string;
+  readonly tenant: string;
+  /** Never that of another vhost, not even of an earlier one with the same name. Stored state is keyed by it. */
+  readonly id: number;
+  readonly defaultQueueType: 'classic' | 'quorum' | 'stream';
+}
+
+/** The vhosts that this shard knows. */
+export interface Vhosts {
+  all(): readonly Vhost[];
+  find(name: string): Vhost | null;
+  findById(id: number): Vhost | null;
+  /** True only if the vhost has certainly been deleted. A catalogue that lags behind does not know a new vhost either. */
+  isDeleted(id: number): boolean;
+}
+
+export type Right = 'configure' | 'write' | 'read';
+
+/** What one client may do in its vhost. Every call follows the current rules, and a refusal is counted and audited. */
+export interface Access {
+  readonly vhost: Vhost;
+  /** The name that `user-id` must have. */
+  readonly user: string;
+  readonly identity: Identity;
+  readonly mayImpersonate: boolean;
+  /** Changes whenever an answer of this object may have changed, so that callers can cache answers. */
+  readonly version: number;
+  /** The default exchange is named `amq.default`. `any` is for a passive declaration. @returns null if the client has the right. */
+  check(right: Right | 'any', kind: 'queue' | 'exchange', name: string): Refusal | null;
+  /** Checks the routing key of a publish to a topic exchange, or of a binding from one. */
+  checkTopic(right: 'write' | 'read', exchange: string, routingKey: string): Refusal | null;
+  /** Counts published messages against rates and quotas. That may pause the connection. */
+  meter(messages: number, bytes: number): void;
+}
+
+/** The login of one connection. AMQP names the vhost after the credentials. `done` is not called after `abandon`. */
+export interface AmqpLogin {
+  readonly mechanisms: readonly string[];
+  /** Takes the client's next SASL message. `false`: the login has failed, or the mechanism is not offered. */
+  step(mechanism: string, response: Uint8Array, done: (outcome: boolean | { readonly challenge: Uint8Array }) => void): void;
+  /** Follows a successful `step`. @param vhost null for the default one. @param clientName what the client calls its connection. */
+  open(vhost: string | null, clientName: string, done: (access: Access | Refusal) => void): void;
+  /** Renews a token that expires. The connection keeps its `Access`. */
+  updateSecret(secret: Uint8Array, done: (refusal: Refusal | null) => void): void;
+  abandon(): void;
+}

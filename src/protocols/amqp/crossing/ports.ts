@@ -1,0 +1,39 @@
+import type { QueueMessage, QueueName } from '../../../broker/queues/ports.js';
+import type { Access, Vhost } from '../access/ports.js';
+import type { Message, Outcome } from '../message/ports.js';
+import type { Refusal } from '../message/refusal.js';
+import type { Delivery, Done, SubscribeOptions, Subscription, SubscriptionEvents } from '../model/ports.js';
+import type { QueueEntry, QueueSpec, Routing } from '../topology/ports.js';
+
+/** A subscription to a stream. */
+export interface StreamReader extends Omit<Subscription, 'queue'> {
+  close(): void;
+}
+
+export interface StreamEvents extends Pick<SubscriptionEvents, 'onEnded'> {
+  onMessages(messages: readonly Pick<Delivery, 'message' | 'offset'>[]): void;
+}
+
+/**
+ * The destinations of a message that are no queues of the broker: streams, MQTT subscribers and delayed exchanges. The model checks the
+ * rights of AMQP; the rules about streams and MQTT topics are checked here.
+ */
+export interface Crossing {
+  /** Refuses a message that the client may not send to the streams or the MQTT topic of its routing. */
+  check(access: Access, routing: Routing, message: Message): Refusal | null;
+  /** Whether an MQTT subscriber or a stream takes a message that reaches `amq.topic`. */
+  isHeard(vhost: Vhost, message: Message): boolean;
+  /** Sends the message to the streams, topics and delayed exchanges of its routing. The bytes are valid until `flush`. */
+  publish(access: Access, routing: Routing, message: Message, done: (outcome: Outcome) => void): void;
+  flush(): void;
+  /** The same for a dead letter, which can only go to queues: returns the messages for internal queues that pass it on. */
+  relay(vhostId: number, routing: Routing, message: Message): readonly { readonly queue: QueueName; readonly message: QueueMessage }[];
+  /** Any stream of the tenant as a stream queue, also one that was never declared over AMQP. */
+  findStream(vhost: Vhost, name: string): QueueEntry | undefined;
+  /** Creates the stream unless it exists. The topology gets its entry afterwards. */
+  createStream(access: Access, queue: QueueSpec, done: Done<null>): void;
+  deleteStream(access: Access, queue: QueueEntry, done: Done<null>): void;
+  /** `done` gets the number of its messages. */
+  countStream(vhost: Vhost, queue: QueueEntry, done: (messages: number) => void): void;
+  readStream(access: Access, queue: QueueEntry, options: SubscribeOptions, events: StreamEvents, done: Done<StreamReader>): void;
+}

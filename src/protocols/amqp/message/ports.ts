@@ -1,0 +1,13 @@
+/** A message in the form that both versions of AMQP share. */
+export interface Message {
+  readonly exchange: string;
+  readonly routingKey: string;
+  /** The property flags and the property list of a 0-9-1 content header. A message of AMQP 1.0 has them too, converted. */
+  readonly properties: Uint8Array;
+  readonly body: Uint8Array;
+  /** What AMQP 1.0 needs beside the body to deliver its own message byte for byte. Only `standard/` looks into it. */
+  readonly sections: Uint8Array | null;
+}
+
+/** `released`: no queue was found. `refused`: a queue is at its limit. `failed`: the message was not stored, or may not have been. */
+export type Outcome = 'accepted' | 'released' | 'refused' | 'failed';

@@ -1,0 +1,62 @@
+/** A value of an AMQP 0-9-1 field table. The type is RabbitMQ's tag, which is kept so that a table encodes back to the same bytes. */
+export type FieldValue =
+  | { readonly type: 't'; readonly value: boolean }
+  | { readonly type: 'b' | 'B' | 's' | 'u' | 'I' | 'i' | 'f' | 'd'; readonly value: number }
+  /** A signed 64-bit integer, and a timestamp in seconds. */
+  | { readonly type: 'l' | 'T'; readonly value: bigint }
+  /** A long string and a byte array. Neither has to be UTF-8. */
+  | { readonly type: 'S' | 'x'; readonly value: Uint8Array }
+  | { readonly type: 'D'; readonly value: { readonly scale: number; readonly digits: number } }
+  | { readonly type: 'A'; readonly value: readonly FieldValue[] }
+  | { readonly type: 'F'; readonly value: FieldTable }
+  | { readonly type: 'V'; readonly value: null };
+
+/** The fields in the order of the wire. A name may occur twice; the first one counts. */
+export type FieldTable = readonly (readonly [name: string, value: FieldValue])[];
+
+/** The properties of class `basic`. One that the message does not have is undefined. */
+export interface Properties {
+  readonly contentType?: string;
+  readonly contentEncoding?: string;
+  readonly headers?: FieldTable;
+  readonly deliveryMode?: number;
+  readonly priority?: number;
+  readonly correlationId?: string;
+  readonly replyTo?: string;
+  readonly expiration?: string;
+  readonly messageId?: string;
+  /** Seconds since the epoch. */
+  readonly timestamp?: bigint;
+  readonly type?: string;
+  readonly userId?: string;
+  readonly appId?: string;
+  readonly clusterId?: string;
+}
+
+export function fieldOf(table: FieldTable | undefined, name: string): FieldValue | undefined {
+  return table?.find(([known]) => known === name)?.[1];
+}
+
+/** Replaces the field, or adds it at the end. Null removes it. */
+export function withField(table: FieldTable | undefined, name: string, value: FieldValue | null): FieldTable {
+  const others = (table ?? []).filter(([known]) => known !== name);
+  return value === null ? others : [...others, [name, value]];
+}
+
+export function textField(text: string): FieldValue {
+  return { type: 'S', value: Buffer.from(text) };
+}
+
+export function longField(value: number): FieldValue {
+  return { type: 'l', value: BigInt(value) };
+}
+
+/** Returns undefined unless the value is a long string. */
+export function textOf(field: FieldValue | undefined): string | undefined {
+  return field?.type === 'S' ? Buffer.from(field.value.buffer, field.value.byteOffset, field.value.length).toString() : undefined;
+}
+
+/** Returns undefined unless the value is an integer of any width. One beyond 2^53 is rounded. */
+export function integerOf(field: FieldValue | undefined): number | undefined {
+  return field !== undefined && 'bBsuIil'.includes(field.type) ? Number(field.value) : undefined;
+}
