@@ -7,6 +7,10 @@ export interface Message {
   readonly body: Uint8Array;
   /** What AMQP 1.0 needs beside the body to deliver its own message byte for byte. Only `standard/` looks into it. */
   readonly sections: Uint8Array | null;
+  /** The routing keys of the removed BCC header, which still route a dead letter. */
+  readonly blindKeys?: readonly string[];
+  /** The broker has written its `x-death`. Otherwise that is a header like any other. */
+  readonly isDeadLetter?: boolean;
 }
 
 /** `released`: no queue was found. `refused`: a queue is at its limit. `failed`: the message was not stored, or may not have been. */

@@ -1,0 +1,92 @@
+import type { QueueMessage, QueueRecord } from '../../../broker/queues/ports.js';
+import type { Message } from './ports.js';
+
+/*
+  A message in a queue. The record's value is the body, it has no headers, and its key has all the rest:
+
+    flags u8 | exchange | routing key | [count u16, blind keys] | length u32, properties | [sections]
+
+  A name is a length u16 and UTF-8. This layout is part of the data format.
+*/
+const HAS_SECTIONS = 1;
+const HAS_BLIND_KEYS = 2;
+const IS_DEAD_LETTER = 4;
+const QUORUM_PRIORITY_DEFAULT = 4;
+const NO_KEYS: readonly string[] = [];
+
+export function toQueueMessage(message: Message, priority: number, ttlMs: number | null): QueueMessage {
+  const { exchange, routingKey, properties, sections, blindKeys = NO_KEYS } = message;
+  let length = 9 + Buffer.byteLength(exchange) + Buffer.byteLength(routingKey) + properties.length + (sections?.length ?? 0);
+  if (blindKeys.length > 0) length += blindKeys.reduce((sum, name) => sum + 2 + Buffer.byteLength(name), 2);
+  const key = Buffer.allocUnsafe(length);
+  key[0] =
+    (sections === null ? 0 : HAS_SECTIONS) | (blindKeys.length > 0 ? HAS_BLIND_KEYS : 0) | (message.isDeadLetter ? IS_DEAD_LETTER : 0);
+  let at = writeName(key, writeName(key, 1, exchange), routingKey);
+  if (blindKeys.length > 0) at = blindKeys.reduce((from, name) => writeName(key, from, name), key.writeUInt16BE(blindKeys.length, at));
+  at = key.writeUInt32BE(properties.length, at);
+  key.set(properties, at);
+  if (sections !== null) key.set(sections, at + properties.length);
+  return { key, headers: null, value: message.body, priority, ttlMs };
+}
+
+/** A message without a priority has 4 in a quorum queue, and 0 in a classic one. */
+export function priorityIn(queue: { readonly type: string }, priority: number | null): number {
+  return priority ?? (queue.type === 'quorum' ? QUORUM_PRIORITY_DEFAULT : 0);
+}
+
+export function queueMessageFor(
+  queue: { readonly type: string },
+  message: Message,
+  priority: number | null,
+  ttlMs: number | null,
+): QueueMessage {
+  return toQueueMessage(message, priorityIn(queue, priority), ttlMs);
+}
+
+/** The message shares its bytes with the record. */
+export function messageOf({ key: bytes, value }: QueueRecord): Message {
+  const key = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const flags = key[0];
+  const keyAt = endOfName(key, 1);
+  let at = endOfName(key, keyAt);
+  let blindKeys = NO_KEYS;
+  if (flags & HAS_BLIND_KEYS) {
+    const count = key.readUInt16BE(at);
+    at += 2;
+    blindKeys = Array.from({ length: count }, () => {
+      const from = at;
+      at = endOfName(key, from);
+      return readName(key, from);
+    });
+  }
+  const end = at + 4 + key.readUInt32BE(at);
+  return {
+    exchange: readName(key, 1),
+    routingKey: readName(key, keyAt),
+    properties: key.subarray(at + 4, end),
+    body: value,
+    sections: flags & HAS_SECTIONS ? key.subarray(end) : null,
+    blindKeys,
+    isDeadLetter: (flags & IS_DEAD_LETTER) !== 0,
+  };
+}
+
+/** Returns the message in memory of its own. */
+export function copyOfMessage(message: Message): Message {
+  const { properties, body, sections } = message;
+  return { ...message, properties: Buffer.from(properties), body: Buffer.from(body), sections: sections && Buffer.from(sections) };
+}
+
+function writeName(key: Buffer, at: number, name: string): number {
+  const length = name === '' ? 0 : key.write(name, at + 2);
+  key.writeUInt16BE(length, at);
+  return at + 2 + length;
+}
+
+function endOfName(key: Buffer, at: number): number {
+  return at + 2 + key.readUInt16BE(at);
+}
+
+function readName(key: Buffer, at: number): string {
+  return key.toString('utf8', at + 2, endOfName(key, at));
+}
