@@ -18,6 +18,7 @@ const LONG_FILES: Readonly<Record<string, string>> = {};
 /** Files and folders that no entry reaches yet, and who will. */
 const WAITING_FILES: Readonly<Record<string, string>> = {
   'src/protocols/kafka/messages/all.ts': 'tests read and write all of them',
+  'src/admin/amqp/': 'the management port is not open yet',
   'src/protocols/amqp/': 'the engine is not registered yet',
   'src/broker/queues/': 'AMQP will open them; until then tests and the simulator do',
 };
