@@ -1,9 +1,14 @@
+/** The tag and the bytes of a value that would be encoded differently: a boolean other than 0 or 1, a NaN, or an integer tagged `L`. */
+interface Unusual {
+  readonly original?: Uint8Array;
+}
+
 /** A value of an AMQP 0-9-1 field table. The type is RabbitMQ's tag, which is kept so that a table encodes back to the same bytes. */
 export type FieldValue =
-  | { readonly type: 't'; readonly value: boolean }
-  | { readonly type: 'b' | 'B' | 's' | 'u' | 'I' | 'i' | 'f' | 'd'; readonly value: number }
+  | ({ readonly type: 't'; readonly value: boolean } & Unusual)
+  | ({ readonly type: 'b' | 'B' | 's' | 'u' | 'I' | 'i' | 'f' | 'd'; readonly value: number } & Unusual)
   /** A signed 64-bit integer, and a timestamp in seconds. */
-  | { readonly type: 'l' | 'T'; readonly value: bigint }
+  | ({ readonly type: 'l' | 'T'; readonly value: bigint } & Unusual)
   /** A long string and a byte array. Neither has to be UTF-8. */
   | { readonly type: 'S' | 'x'; readonly value: Uint8Array }
   | { readonly type: 'D'; readonly value: { readonly scale: number; readonly digits: number } }

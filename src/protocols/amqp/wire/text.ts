@@ -1,0 +1,35 @@
+import { scanUtf8, TEXT_MALFORMED } from '../../../wire/utf8.js';
+
+/*
+  RabbitMQ passes routing keys, properties and field names on as bytes, even if they are not UTF-8. To do the same with strings, such text
+  is decoded byte by byte, and a byte above 127 becomes the lone surrogate U+DC80 to U+DCFF. Valid UTF-8 never decodes to one.
+*/
+const ESCAPE_BASE = 0xdc00;
+const ESCAPED_BYTE = /([\udc80-\udcff])/u;
+
+export const SHORT_TEXT_BYTES_MAX = 255;
+
+export function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+/** Decodes any bytes so that `encodeText` gives them back. */
+export function decodeText(bytes: Uint8Array, from: number, to: number): string {
+  if (from === to) return '';
+  const text = asBuffer(bytes).toString('utf8', from, to);
+  if (!text.includes('\ufffd') || scanUtf8(bytes, from, to) !== TEXT_MALFORMED) return text;
+  let escaped = '';
+  for (let at = from; at < to; at += 1) escaped += String.fromCharCode(bytes[at] < 0x80 ? bytes[at] : ESCAPE_BASE + bytes[at]);
+  return escaped;
+}
+
+export function encodeText(text: string): Buffer {
+  if (isUtf8(text)) return Buffer.from(text);
+  const parts = text.split(ESCAPED_BYTE);
+  return Buffer.concat(parts.map((part, index) => (index % 2 === 0 ? Buffer.from(part) : Buffer.of(part.charCodeAt(0) - ESCAPE_BASE))));
+}
+
+/** Whether the bytes that `decodeText` made this text from were UTF-8. */
+export function isUtf8(text: string): boolean {
+  return !ESCAPED_BYTE.test(text);
+}
