@@ -23,6 +23,9 @@ import { type Attach, DEAD_LETTER, DELIVER, DETACH, groupOfQueue } from './reque
 const QUEUES_MAX = 2 ** 15;
 /** Every so many ticks the queues that were active give back disk space and memory. */
 const TIDY_TICKS = 10;
+const ROUTE_RETRY_MS = 500;
+/** A front whose link has broken attaches its consumers again, so their auto-delete queues wait for this long. */
+const LOST_FRONT_GRACE_MS = 30_000;
 
 export interface Attached {
   readonly queue: Queue;
@@ -119,14 +122,22 @@ export class GroupQueues implements GroupRole, QueueHost {
     return this.#attached.get(keyOf(front, number));
   }
 
+  /** The attachment gets no further messages. The caller lets the queue take a step. */
+  cancel({ queue, attachment }: Attached, graceMs = 0): void {
+    const wasConsumer = !attachment.isCancelled && attachment.options.mode !== 'pull';
+    queue.attachments.cancel(attachment);
+    queue.usedAtMs = this.nowMs;
+    if (wasConsumer && queue.options.isAutoDelete) queue.abandonedAtMs = this.nowMs + graceMs;
+  }
+
   /** Releases what it holds. The caller lets the queue take a step. */
   detach(attached: Attached, isFailure: boolean): void {
     const { queue, attachment } = attached;
+    if (!attachment.isCancelled) this.cancel(attached);
     this.#attached.delete(keyOf(attachment.front, attachment.number));
     this.#timeouts.delete(attached);
     queue.attachments.remove(attachment);
     queue.settle(attachment, [...attachment.holds.keys()], { kind: 'release', isFailure, delayMs: 0 });
-    queue.usedAtMs = this.nowMs;
     queue.draining.delete(attachment);
     for (const done of attachment.drains.splice(0)) done(attachment.credit);
   }
@@ -134,6 +145,7 @@ export class GroupQueues implements GroupRole, QueueHost {
   /** The consumers are not to blame, so their deliveries do not count as failed. */
   onFrontLost(front: Front): void {
     const lost = [...this.#attached.values()].filter(({ attachment }) => attachment.front === front);
+    for (const attached of lost) this.cancel(attached, LOST_FRONT_GRACE_MS);
     for (const attached of lost) this.detach(attached, false);
     for (const queue of new Set(lost.map(({ queue }) => queue))) this.step(queue);
   }
@@ -141,13 +153,17 @@ export class GroupQueues implements GroupRole, QueueHost {
   /** Follows every change of a queue within its turn. */
   step(queue: Queue): void {
     if (this.#hasEnded || this.#queues.get(queue.name) !== queue) return;
+    if (queue.attachments.consumerCount === 0 && queue.abandonedAtMs <= this.nowMs) {
+      this.delete(queue);
+      return;
+    }
     const context = this.#context;
     const pause = queue.step();
     this.#active.add(queue);
-    const dueMs = Math.min(queue.nextStepMs, queue.unusedAtMs);
+    const dueMs = Math.min(queue.nextStepMs, queue.unusedAtMs, pause === 'route' ? this.nowMs + ROUTE_RETRY_MS : Number.POSITIVE_INFINITY);
     if (Number.isFinite(dueMs)) this.#deadlines.set(queue, Math.max(dueMs, this.nowMs + 1));
     else this.#deadlines.delete(queue);
-    if (pause === null || this.#paused[pause].has(queue)) return;
+    if (pause === null || pause === 'route' || this.#paused[pause].has(queue)) return;
     this.#paused[pause].add(queue);
     const resume = (): void => {
       this.#paused[pause].delete(queue);
@@ -193,20 +209,16 @@ export class GroupQueues implements GroupRole, QueueHost {
     return this.#rows.allocate(queue, priority);
   }
 
-  bury({ name, options: { deadLetters } }: Queue, record: QueueRecord, priority: number, reason: DeadLetter['reason']): void {
-    if (deadLetters === null) return;
+  bury({ name, options: { deadLetters } }: Queue, record: QueueRecord, priority: number, reason: DeadLetter['reason']): boolean {
+    if (deadLetters === null) return true;
     const { journal, outbox, nowMs } = this.#context;
     const { route, isGuaranteed } = deadLetters;
     const { key, headers, value } = record;
-    for (const { queue, message } of this.#routeDeadLetter({
-      queue: name,
-      route,
-      reason,
-      record: { key, headers, value },
-      priority,
-      nowMs,
-    }))
+    const letter = { queue: name, route, isGuaranteed, reason, record: { key, headers, value }, priority, nowMs };
+    const targets = this.#routeDeadLetter(letter);
+    for (const { queue, message } of targets ?? [])
       outbox.send(this.#log, groupOfQueue(journal, queue), DEAD_LETTER, { queue, message, isGuaranteed });
+    return targets !== null;
   }
 
   /** Deliveries leave after the commit that notes them, so that a repetition after a crash is marked as one. */

@@ -165,23 +165,21 @@ export class Level implements RecordReader {
 
   /**
    * Settles the next rejected message. What `bury` writes commits together with that.
-   * @returns whether there was one.
+   * @param bury returns false if the message has to stay.
+   * @returns whether there was one, or why it has stayed.
    */
-  buryNext(bury: (message: StoredMessage, reason: DeadLetter['reason']) => void): boolean | 'later' {
+  buryNext(bury: (message: StoredMessage, reason: DeadLetter['reason']) => boolean): boolean | 'later' | 'route' {
     const { cursor } = this;
     if (!cursor.nextRejected(this.#rejected)) return false;
     const { offset, reason } = this.#rejected;
     const message = this.page.at(offset);
-    if (message === 'later') {
+    if (message === 'later' || (message !== 'gone' && !bury(message, reason))) {
       cursor.keepRejected(offset);
-      return 'later';
+      return message === 'later' ? 'later' : 'route';
     }
     cursor.settleRejected(offset);
     if (message === 'gone') this.#onLoss('the journal no longer has a message that was to become a dead letter');
-    else {
-      this.#count(-message.value.length);
-      bury(message, reason);
-    }
+    else this.#count(-message.value.length);
     return true;
   }
 

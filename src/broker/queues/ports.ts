@@ -11,8 +11,8 @@ export type QueueName = string;
 
 export const QUEUE_NAME_LENGTH_MAX = 1024;
 export const PRIORITY_MAX = 255;
-/** The limit of key, headers and value together. */
-export const MESSAGE_BYTES_MAX: number = 16 * 2 ** 20;
+/** The limit of key, headers and value together. It leaves room for the properties of a body of 16 MiB. */
+export const MESSAGE_BYTES_MAX: number = 17 * 2 ** 20;
 
 /** They are stored as JSON. An order can change all but `priorityMax`, `redelivery` and `hasSingleActiveConsumer`. Null means no limit. */
 export interface QueueOptions {
@@ -158,14 +158,18 @@ export interface Consumer {
 export interface DeadLetter {
   readonly queue: QueueName;
   readonly route: string;
+  readonly isGuaranteed: boolean;
   readonly reason: 'rejected' | 'expired' | 'length' | 'limit';
   readonly record: QueueRecord;
   readonly priority: number;
   readonly nowMs: number;
 }
 
-/** Says which queues get a dead letter, and in which form. It runs on the queue's leader, and must break cycles itself. */
-export type DeadLetterRouter = (letter: DeadLetter) => readonly { readonly queue: QueueName; readonly message: QueueMessage }[];
+/**
+ * Says which queues get a dead letter, and in which form. It runs on the queue's leader, and must break cycles itself.
+ * Null means that it cannot be routed now. The queue keeps it, and asks again later.
+ */
+export type DeadLetterRouter = (letter: DeadLetter) => readonly { readonly queue: QueueName; readonly message: QueueMessage }[] | null;
 
 export interface DeleteConditions {
   readonly ifUnused: boolean;

@@ -28,13 +28,14 @@ export interface QueueHost {
   /** Whether the outbox takes another dead letter. */
   readonly mayBury: boolean;
   allocate(queue: QueueName, priority: number): OwnedPartition | null;
-  bury(queue: Queue, record: QueueRecord, priority: number, reason: DeadLetter['reason']): void;
+  /** @returns false if the dead letter cannot be routed now. */
+  bury(queue: Queue, record: QueueRecord, priority: number, reason: DeadLetter['reason']): boolean;
   send(queue: Queue, to: Attachment, deliveries: readonly Delivery[], windowBytes: number): void;
   onLoss(queue: QueueName, why: string): void;
 }
 
-/** `outbox`: dead letters wait for room in the outbox. */
-export type StepPause = Pause | 'outbox';
+/** `outbox`: dead letters wait for room in the outbox. `route`: they wait until they can be routed. */
+export type StepPause = Pause | 'outbox' | 'route';
 
 /** One queue on the leader of its log group. Changes take effect for consumers, and reach the rows, with the next `step`. */
 export class Queue {
@@ -46,6 +47,8 @@ export class Queue {
   /** The attachments that wait for the end of a drain. */
   readonly draining: Set<Attachment> = new Set();
   usedAtMs: number;
+  /** When an auto-delete queue is deleted unless it has a consumer. It is set when one has gone. */
+  abandonedAtMs: number = Number.POSITIVE_INFINITY;
   readonly #host: QueueHost;
   #published = 0;
   #delivered = 0;
@@ -77,7 +80,8 @@ export class Queue {
   /** Infinity while the queue is in use, or has no such limit. */
   get unusedAtMs(): number {
     const { unusedMsMax } = this.options;
-    return unusedMsMax === null || this.attachments.consumerCount > 0 ? Number.POSITIVE_INFINITY : this.usedAtMs + unusedMsMax;
+    if (this.attachments.consumerCount > 0) return Number.POSITIVE_INFINITY;
+    return Math.min(this.abandonedAtMs, this.usedAtMs + (unusedMsMax ?? Number.POSITIVE_INFINITY));
   }
 
   /** When a message expires or its delay ends. */
@@ -88,6 +92,7 @@ export class Queue {
 
   configure(options: QueueOptions): void {
     this.options = options;
+    for (const { cursor } of this.levels) cursor.limitDeliveries(options.failuresMax ?? 0);
   }
 
   addLevel(partition: OwnedPartition, rows: ReadonlyMap<string, Uint8Array>): Level {
@@ -142,7 +147,8 @@ export class Queue {
     // Burying has an allowance of its own, so that rejected messages cannot pile up behind busy consumers.
     this.#renewAllowance();
     const burying = this.#buryAll();
-    const pause = burying === 'outbox' && delivering !== null ? delivering : (burying ?? expiring ?? this.#dropExcess());
+    const isBlocked = burying === 'outbox' || burying === 'route';
+    const pause = isBlocked && expiring !== null ? expiring : (burying ?? expiring ?? this.#dropExcess());
     for (const level of this.levels) level.save();
     return pause;
   }
@@ -230,9 +236,9 @@ export class Queue {
         if (this.options.deadLetters !== null && !host.mayBury) return 'outbox';
         const buried = level.buryNext((message, reason) => {
           this.#spend(message);
-          host.bury(this, message, level.partition.priority, reason);
+          return host.bury(this, message, level.partition.priority, reason);
         });
-        if (buried === 'later') return buried;
+        if (typeof buried === 'string') return buried;
       }
     return null;
   }

@@ -50,7 +50,11 @@ export function serveQueues(context: ShardContext, routeDeadLetter: DeadLetterRo
     const used = isUse ? group.find(name) : undefined;
     if (used !== undefined) used.usedAtMs = context.nowMs;
     // The wait comes first, so that the answer shows what earlier publishes have caused.
-    group.commits.whenCurrent(() => call.answer(group.find(name)?.state ?? 'no-queue'));
+    group.commits.whenCurrent(() => {
+      const queue = group.find(name);
+      if (queue !== undefined && queue.nextStepMs <= context.nowMs) group.step(queue);
+      call.answer(queue?.state ?? 'no-queue');
+    });
   });
 
   peers.serve(PUBLISH, ({ queue: name, messages }, call) => {
@@ -155,8 +159,7 @@ function obey(group: GroupQueues, attached: Attached, command: Command, call: Ca
       return;
     }
     case 'cancel':
-      queue.attachments.cancel(attachment);
-      queue.usedAtMs = group.nowMs;
+      group.cancel(attached);
       commits.whenCurrent(() => call.answer('done'));
       return;
     case 'close':

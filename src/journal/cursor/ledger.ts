@@ -30,7 +30,7 @@ export const KEEP_NONE = 0;
   tells the journal. Who asks for a move has checked that it may be: here only our own mistakes are found.
 */
 export class Ledger {
-  readonly options: CursorOptions;
+  options: CursorOptions;
   readonly settled: SettledPages = new SettledPages();
   readonly slab: RecordSlab;
   readonly again: SlotHeap;

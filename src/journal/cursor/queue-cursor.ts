@@ -239,6 +239,11 @@ export class QueueCursor {
 
   // Time and administration.
 
+  /** Changes the option `deliveriesMax`. */
+  limitDeliveries(deliveriesMax: number): void {
+    this.#ledger.options = { ...this.#ledger.options, deliveriesMax };
+  }
+
   /**
    * Deadlines and delays that have come, at most `limit`: what was held goes back as a failed delivery, what was delayed is ready. Waiters whose
    * time is up leave the line. @returns how many records.

@@ -1,0 +1,34 @@
+import type { DeadLetter, DeadLetterRouter } from '../../../broker/queues/ports.js';
+import { type Death, isCycle, recordDeath } from '../message/dead-letter.js';
+import { messageOf, queueMessageFor } from '../message/record.js';
+import { decodeProperties } from '../wire/properties.js';
+import type { ModelParts } from './parts.js';
+
+const REASONS: Readonly<Record<DeadLetter['reason'], Death['reason']>> = {
+  rejected: 'rejected',
+  expired: 'expired',
+  length: 'maxlen',
+  limit: 'delivery_limit',
+};
+
+/** Routes a dead letter on the leader of its queue, by that shard's copy of the topology. */
+export function routeDeadLetter({ topology, crossing }: ModelParts, letter: DeadLetter): ReturnType<DeadLetterRouter> {
+  if (!topology.isReady) return null;
+  const source = topology.queueByStorage(letter.queue);
+  // The queue is being deleted, or a policy has just changed it. Its own options follow within moments.
+  if (source === undefined || source.settings.deadLetterExchange === null) return null;
+  const { deadLetterExchange: exchange, deadLetterRoutingKey: routingKey } = source.settings;
+  const view = topology.view(source.vhostId);
+  if (view.exchange(exchange) === undefined) return letter.isGuaranteed ? null : [];
+
+  const death = { queue: source.name, reason: REASONS[letter.reason], nowMs: letter.nowMs, exchange, routingKey };
+  const { message, keys, priority, deaths } = recordDeath(messageOf(letter.record), death);
+  const found = view.route(exchange, keys, () => decodeProperties(message.properties));
+  if (letter.isGuaranteed && found.queues.length === 0 && !found.reachesTopics && found.delayedBy.length === 0) return null;
+  const routing = { ...found, queues: found.queues.filter(({ name }) => !isCycle(deaths, name)) };
+  const direct = routing.queues
+    .filter(({ type }) => type !== 'stream')
+    .map((queue) => ({ queue: queue.storage, message: queueMessageFor(queue, message, priority, null) }));
+  const crosses = direct.length < routing.queues.length || routing.reachesTopics || routing.delayedBy.length > 0;
+  return crosses ? [...direct, ...crossing.relay(source.vhostId, routing, message)] : direct;
+}

@@ -1,0 +1,19 @@
+import type { Random } from '../../../base/random.js';
+import type { FrontRequests } from '../../../broker/peers/ports.js';
+import type { Queues } from '../../../broker/queues/ports.js';
+import type { Vhosts } from '../access/ports.js';
+import type { Crossing } from '../crossing/ports.js';
+import type { Topology } from '../topology/ports.js';
+
+/** What the model of a shard stands on. */
+export interface ModelParts {
+  readonly queues: Queues;
+  readonly topology: Topology;
+  readonly crossing: Crossing;
+  readonly peers: FrontRequests;
+  readonly vhosts: Vhosts;
+  readonly random: Random;
+  /** Runs the work in a later turn. */
+  later(work: () => void): void;
+  settings(): { readonly messageBytesMax: number };
+}

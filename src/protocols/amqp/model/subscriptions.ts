@@ -1,0 +1,313 @@
+import type { Consumer, ConsumerEnd, ConsumerOptions, Delivery as QueueDelivery, Settlement } from '../../../broker/queues/ports.js';
+import type { StreamReader } from '../crossing/ports.js';
+import type { Message } from '../message/ports.js';
+import { messageOf } from '../message/record.js';
+import type { QueueEntry } from '../topology/ports.js';
+import type { ModelContext } from './context.js';
+import { replyQueue } from './direct-replies.js';
+import type { Delivery, SubscribeOptions, Subscription, SubscriptionEnd, SubscriptionEvents } from './ports.js';
+
+const ACCEPT: Settlement = { kind: 'accept' };
+
+/** The channel of a subscription. */
+export interface SourceOwner {
+  readonly sources: Set<Source>;
+  readonly isClosed: boolean;
+}
+
+/** What the three kinds of subscription share. It stays with its channel until it has stopped and holds nothing. */
+export abstract class Source implements Subscription {
+  abstract readonly queue: QueueEntry;
+  readonly options: SubscribeOptions;
+  /** It gets no further messages. */
+  isStopped = false;
+  isClosed = false;
+  protected readonly context: ModelContext;
+  protected readonly events: SubscriptionEvents;
+  protected readonly owner: SourceOwner;
+
+  constructor(context: ModelContext, owner: SourceOwner, options: SubscribeOptions, events: SubscriptionEvents) {
+    this.context = context;
+    this.options = options;
+    this.events = events;
+    this.owner = owner;
+    owner.sources.add(this);
+  }
+
+  /** The number of deliveries that a queue still waits to have settled. */
+  get held(): number {
+    return 0;
+  }
+
+  abstract grant(messages: number): void;
+  abstract drain(done: () => void): void;
+  abstract cancel(done: () => void): void;
+
+  settle(_deliveries: readonly Delivery[], _settlement: Settlement, done?: (isDurable: boolean) => void): void {
+    done?.(true);
+  }
+
+  /** The first step of closing a channel. */
+  stop(): void {
+    this.isStopped = true;
+  }
+
+  close(_isFailure: boolean): void {
+    this.isStopped = true;
+    this.isClosed = true;
+    this.owner.sources.delete(this);
+  }
+
+  /** Closes it, and tells the wire unless that has cancelled it. */
+  end(why: SubscriptionEnd): void {
+    const wasStopped = this.isStopped;
+    this.close(false);
+    if (!wasStopped) this.events.onEnded(why);
+    this.context.flush();
+  }
+
+  /** Passes on messages that need no settlement. */
+  protected pass(messages: readonly Pick<Delivery, 'message' | 'offset'>[]): void {
+    this.events.onDeliveries(
+      messages.map(({ message, offset }) => ({ message, source: this, isRedelivered: false, failures: 0, offset, attachment: 0, tag: 0 })),
+    );
+    this.context.flush();
+  }
+}
+
+/** A consumer of a classic or quorum queue. */
+export class QueueSource extends Source {
+  override readonly queue: QueueEntry;
+  hasStarted = false;
+  #consumer: Consumer | null = null;
+  #held = 0;
+  #credit = 0;
+  #accepted: Delivery[] = [];
+  /** Its cancellation is confirmed, so no delivery is on its way. */
+  #isCancelled = false;
+
+  constructor(context: ModelContext, owner: SourceOwner, queue: QueueEntry, options: SubscribeOptions, events: SubscriptionEvents) {
+    super(context, owner, options, events);
+    this.queue = queue;
+  }
+
+  override get held(): number {
+    return this.#held;
+  }
+
+  /** @param done gets null, or why the consumer was refused. It is never called within this call. */
+  start(options: ConsumerOptions, done: (refused: ConsumerEnd | null) => void): void {
+    this.#consumer = this.context.parts.queues.consume(this.queue.storage, options, {
+      onStarted: () => {
+        this.hasStarted = true;
+        done(null);
+      },
+      onDeliveries: (deliveries) => this.#deliver(deliveries),
+      onEnded: (why) => {
+        if (this.hasStarted) this.end(why === 'timeout' ? 'timeout' : 'deleted');
+        else {
+          this.close(false);
+          done(why);
+        }
+      },
+    });
+  }
+
+  override grant(messages: number): void {
+    this.#credit += messages;
+    this.context.unflushed.add(this);
+  }
+
+  override drain(done: () => void): void {
+    const answer = this.context.answering<void>(this.owner, done);
+    this.context.inOrder(() => this.#consumer?.drain(answer));
+  }
+
+  override cancel(done: () => void): void {
+    this.isStopped = true;
+    this.context.flush();
+    this.#consumer?.cancel(() => {
+      this.finishPulling();
+      whenAutoDeleted(this.context, this.queue, this.context.answering<void>(this.owner, done));
+    });
+  }
+
+  /** No delivery is on its way any more, so the consumer is closed with its last settlement. */
+  finishPulling(): void {
+    this.isStopped = true;
+    this.#isCancelled = true;
+    this.context.unflushed.add(this);
+  }
+
+  override settle(deliveries: readonly Delivery[], settlement: Settlement, done?: (isDurable: boolean) => void): void {
+    const consumer = this.#consumer;
+    if (consumer === null || this.isClosed) {
+      done?.(false);
+      return;
+    }
+    if (settlement.kind === 'accept' && done === undefined) for (const delivery of deliveries) this.#accepted.push(delivery);
+    else {
+      this.context.flush();
+      this.#settleNow(consumer, deliveries, settlement, done);
+    }
+    this.#held -= deliveries.length;
+    this.context.unflushed.add(this);
+  }
+
+  flush(): void {
+    if (this.isClosed) return;
+    this.#sendAccepted();
+    const credit = this.#credit;
+    this.#credit = 0;
+    if (credit > 0 && !this.isStopped) this.#consumer?.grant(credit);
+    if (this.#isCancelled && this.#held === 0) this.close(false);
+  }
+
+  override stop(): void {
+    if (!this.isStopped) this.#consumer?.cancel(() => {});
+    super.stop();
+  }
+
+  override close(isFailure: boolean): void {
+    if (this.isClosed) return;
+    this.#sendAccepted();
+    super.close(isFailure);
+    this.#consumer?.close(isFailure);
+  }
+
+  #sendAccepted(): void {
+    if (this.#accepted.length === 0) return;
+    const accepted = this.#accepted;
+    this.#accepted = [];
+    this.#consumer?.settle(accepted, ACCEPT);
+  }
+
+  #settleNow(consumer: Consumer, deliveries: readonly Delivery[], settlement: Settlement, done?: (isDurable: boolean) => void): void {
+    const retry = this.context.parts.topology.queueByStorage(this.queue.storage)?.settings.delayedRetry ?? null;
+    const isDelayed =
+      settlement.kind === 'release' &&
+      settlement.delayMs === 0 &&
+      retry !== null &&
+      retry.type !== (settlement.isFailure ? 'returned' : 'failed');
+    if (!isDelayed) {
+      consumer.settle(deliveries, settlement, done);
+      return;
+    }
+    const each = allOf(deliveries.length, done);
+    for (const delivery of deliveries) {
+      const count = Math.max(1, delivery.failures + (settlement.isFailure ? 1 : 0));
+      consumer.settle([delivery], { ...settlement, delayMs: Math.min(retry.minMs * count, retry.maxMs) }, each);
+    }
+  }
+
+  #deliver(deliveries: readonly QueueDelivery[]): void {
+    if (!this.options.acceptsAtOnce) this.#held += deliveries.length;
+    this.events.onDeliveries(
+      deliveries.map((delivery) => {
+        const { isRedelivered, failures, attachment, tag } = delivery;
+        return { message: messageOf(delivery), source: this, isRedelivered, failures, offset: -1, attachment, tag };
+      }),
+    );
+    this.context.flush();
+  }
+}
+
+/** A consumer of a stream. Nothing is removed, so settling does nothing. */
+export class StreamSource extends Source {
+  override readonly queue: QueueEntry;
+  reader: StreamReader | null = null;
+
+  constructor(context: ModelContext, owner: SourceOwner, queue: QueueEntry, options: SubscribeOptions, events: SubscriptionEvents) {
+    super(context, owner, options, events);
+    this.queue = queue;
+  }
+
+  onMessages(messages: readonly Pick<Delivery, 'message' | 'offset'>[]): void {
+    if (!this.isClosed) this.pass(messages);
+  }
+
+  onEnded(why: SubscriptionEnd): void {
+    this.end(why);
+  }
+
+  override grant(messages: number): void {
+    this.reader?.grant(messages);
+  }
+
+  override drain(done: () => void): void {
+    this.reader?.drain(this.context.answering<void>(this.owner, done));
+  }
+
+  override cancel(done: () => void): void {
+    this.close(false);
+    done();
+  }
+
+  override close(isFailure: boolean): void {
+    super.close(isFailure);
+    this.reader?.close();
+    this.reader = null;
+  }
+}
+
+/** The consumer of a direct reply-to. A reply that finds no credit is dropped, as in RabbitMQ. */
+export class ReplySource extends Source {
+  override readonly queue: QueueEntry;
+  #credit = 0;
+
+  constructor(context: ModelContext, owner: SourceOwner, vhostId: number, options: SubscribeOptions, events: SubscriptionEvents) {
+    super(context, owner, options, events);
+    this.queue = replyQueue(vhostId, context.replies.open({ vhostId, take: (message) => this.#take(message) }));
+  }
+
+  override grant(messages: number): void {
+    this.#credit += messages;
+  }
+
+  override drain(done: () => void): void {
+    this.#credit = 0;
+    done();
+  }
+
+  override cancel(done: () => void): void {
+    this.close(false);
+    done();
+  }
+
+  override close(isFailure: boolean): void {
+    super.close(isFailure);
+    this.context.replies.close(this.queue.name);
+  }
+
+  #take(message: Message): void {
+    if (this.#credit <= 0) return;
+    this.#credit -= 1;
+    this.pass([{ message, offset: -1 }]);
+  }
+}
+
+/** Returns a callback that calls `done` after so many calls, with whether all of them had true. */
+export function allOf(count: number, done?: (isTrue: boolean) => void): ((isTrue: boolean) => void) | undefined {
+  if (done === undefined) return undefined;
+  let left = count;
+  let areAllTrue = true;
+  if (count === 0) done(true);
+  return (isTrue) => {
+    areAllTrue &&= isTrue;
+    left -= 1;
+    if (left === 0) done(areAllTrue);
+  };
+}
+
+/** If the queue has gone with its last consumer, waits until no shard knows it any more. */
+export function whenAutoDeleted({ parts }: ModelContext, queue: QueueEntry, done: () => void): void {
+  const vhost = queue.isAutoDelete && queue.storage !== '' ? parts.vhosts.findById(queue.vhostId) : null;
+  if (vhost === null) {
+    done();
+    return;
+  }
+  parts.queues.describe(queue.storage, (state) => {
+    if (state === 'no-queue') parts.topology.change(vhost, { kind: 'delete-queue', storage: queue.storage }, () => done());
+    else done();
+  });
+}
