@@ -209,12 +209,18 @@ export class GroupQueues implements GroupRole, QueueHost {
     return this.#rows.allocate(queue, priority);
   }
 
-  bury({ name, options: { deadLetters } }: Queue, record: QueueRecord, priority: number, reason: DeadLetter['reason']): boolean {
+  bury(
+    { name, options: { deadLetters } }: Queue,
+    record: QueueRecord,
+    priority: number,
+    reason: DeadLetter['reason'],
+    note: Uint8Array | null,
+  ): boolean {
     if (deadLetters === null) return true;
     const { journal, outbox, nowMs } = this.#context;
     const { route, isGuaranteed } = deadLetters;
     const { key, headers, value } = record;
-    const letter = { queue: name, route, isGuaranteed, reason, record: { key, headers, value }, priority, nowMs };
+    const letter = { queue: name, route, isGuaranteed, reason, record: { key, headers, value }, note, priority, nowMs };
     const targets = this.#routeDeadLetter(letter);
     for (const { queue, message } of targets ?? [])
       outbox.send(this.#log, groupOfQueue(journal, queue), DEAD_LETTER, { queue, message, isGuaranteed });

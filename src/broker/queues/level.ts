@@ -12,6 +12,7 @@ import { createCursor, type QueueCursor } from '../../journal/cursor/queue-curso
 import { Waiter } from '../../journal/cursor/waiter.js';
 import type { Offset } from '../../journal/ports.js';
 import { WireViolation } from '../../wire/violation.js';
+import { isNoteRow, Notes } from './notes.js';
 import type { DeadLetter, QueueOptions, QueueRecord, Settlement } from './ports.js';
 import { decodeJson, encodeJson, type OwnedPartition } from './queue-rows.js';
 import { appendMessage, MessagePage, type StoredMessage } from './records.js';
@@ -44,6 +45,7 @@ export class Level implements RecordReader {
   readonly partition: OwnedPartition;
   readonly cursor: QueueCursor;
   readonly page: MessagePage;
+  readonly notes: Notes;
   /** The messages from this offset on have just been committed, and have not had their chance of a consumer yet. */
   newFrom: Offset = NOTHING_IS_NEW;
   /** When the oldest ready message expires, as of `expire`. */
@@ -65,6 +67,7 @@ export class Level implements RecordReader {
   constructor(partition: OwnedPartition, rows: ReadonlyMap<string, Uint8Array>, options: QueueOptions, onLoss: (why: string) => void) {
     this.partition = partition;
     this.page = new MessagePage(partition.log);
+    this.notes = new Notes(partition.sink, rows);
     this.#onLoss = onLoss;
     const totals = rows.get(TOTALS_ROW);
     if (totals !== undefined) [this.#bytes, this.#mayExpire] = decodeJson<Totals>(totals);
@@ -75,7 +78,7 @@ export class Level implements RecordReader {
       keepsRejected: true,
     };
     this.cursor = this.#restore(
-      [...rows].filter(([key]) => key !== TOTALS_ROW),
+      [...rows].filter(([key]) => key !== TOTALS_ROW && !isNoteRow(key)),
       cursorOptions,
     );
     // The journal does not reuse the offsets of a lost commit. They must not count as messages.
@@ -140,7 +143,9 @@ export class Level implements RecordReader {
 
   settle({ offset, token, bytes }: Hold, settlement: Settlement | { readonly kind: 'overflow' }, nowMs: number): void {
     this.#heldBytes -= bytes;
+    if ('note' in settlement && settlement.note instanceof Uint8Array) this.notes.put(offset, settlement.note);
     if (settlement.kind === 'accept') {
+      this.notes.delete(offset);
       this.cursor.settle(offset, token);
       this.#count(-bytes);
     } else if (settlement.kind === 'release')
@@ -168,16 +173,17 @@ export class Level implements RecordReader {
    * @param bury returns false if the message has to stay.
    * @returns whether there was one, or why it has stayed.
    */
-  buryNext(bury: (message: StoredMessage, reason: DeadLetter['reason']) => boolean): boolean | 'later' | 'route' {
+  buryNext(bury: (message: StoredMessage, reason: DeadLetter['reason'], note: Uint8Array | null) => boolean): boolean | 'later' | 'route' {
     const { cursor } = this;
     if (!cursor.nextRejected(this.#rejected)) return false;
     const { offset, reason } = this.#rejected;
     const message = this.page.at(offset);
-    if (message === 'later' || (message !== 'gone' && !bury(message, reason))) {
+    if (message === 'later' || (message !== 'gone' && !bury(message, reason, this.notes.of(offset)))) {
       cursor.keepRejected(offset);
       return message === 'later' ? 'later' : 'route';
     }
     cursor.settleRejected(offset);
+    this.notes.delete(offset);
     if (message === 'gone') this.#onLoss('the journal no longer has a message that was to become a dead letter');
     else this.#count(-message.value.length);
     return true;
@@ -190,6 +196,7 @@ export class Level implements RecordReader {
     // The cursor may run ahead of the log here, because it has nothing left to read.
     cursor.append(Math.max(floor, this.partition.log.nextOffset));
     const removed = cursor.purge();
+    this.notes.deleteBelow(cursor.floor);
     this.#count(this.#heldBytes - this.#bytes);
     return removed;
   }

@@ -108,16 +108,19 @@ export interface Delivery extends QueueRecord {
   readonly isRedelivered: boolean;
   /** Earlier deliveries that count as failed. */
   readonly failures: number;
+  /** What the latest settlement with a note has left on the message. */
+  readonly note: Uint8Array | null;
   /** These two name the delivery in `settle`. */
   readonly attachment: number;
   readonly tag: number;
 }
 
+/** A note replaces the message's earlier one. It is dropped if the notes of the priority would exceed 4 MiB. */
 export type Settlement =
   | { readonly kind: 'accept' }
   /** The message becomes a dead letter. */
-  | { readonly kind: 'reject' }
-  | { readonly kind: 'release'; readonly isFailure: boolean; readonly delayMs: number };
+  | { readonly kind: 'reject'; readonly note?: Uint8Array }
+  | { readonly kind: 'release'; readonly isFailure: boolean; readonly delayMs: number; readonly note?: Uint8Array };
 
 export interface ConsumerOptions {
   /** Consumers with a higher priority get messages while they have credit. Those of one priority take turns. */
@@ -161,6 +164,7 @@ export interface DeadLetter {
   readonly isGuaranteed: boolean;
   readonly reason: 'rejected' | 'expired' | 'length' | 'limit';
   readonly record: QueueRecord;
+  readonly note: Uint8Array | null;
   readonly priority: number;
   readonly nowMs: number;
 }

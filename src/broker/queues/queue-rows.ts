@@ -9,7 +9,7 @@ import type { QueueName, QueueOptions } from './ports.js';
 
     q<name>               the queue's options, JSON
     p<partition>          its owner, and the offset at which the owner's records begin, JSON
-    c<partition>.<row>    the rows of the owner's cursor (journal/cursor), and `n`: the totals of level.ts
+    c<partition>.<row>    the rows of the owner's cursor (journal/cursor), `n`: the totals of level.ts, and `a<offset>`: notes.ts
 */
 export const QUEUE_STREAM: StreamId = 0x3fff_fffe;
 const TABLE = 'queues';

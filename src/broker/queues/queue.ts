@@ -29,7 +29,7 @@ export interface QueueHost {
   readonly mayBury: boolean;
   allocate(queue: QueueName, priority: number): OwnedPartition | null;
   /** @returns false if the dead letter cannot be routed now. */
-  bury(queue: Queue, record: QueueRecord, priority: number, reason: DeadLetter['reason']): boolean;
+  bury(queue: Queue, record: QueueRecord, priority: number, reason: DeadLetter['reason'], note: Uint8Array | null): boolean;
   send(queue: Queue, to: Attachment, deliveries: readonly Delivery[], windowBytes: number): void;
   onLoss(queue: QueueName, why: string): void;
 }
@@ -108,7 +108,7 @@ export class Queue {
     const { overflow, priorityMax, messageTtlMs } = this.options;
     const priority = Math.min(message.priority, priorityMax);
     if (mayRefuse && overflow !== 'drop-head' && this.#exceeds(this.#sum(({ length }) => length) + 1, message.value.length)) {
-      if (overflow === 'reject-publish-dlx' && host.mayBury) host.bury(this, message, priority, 'length');
+      if (overflow === 'reject-publish-dlx' && host.mayBury) host.bury(this, message, priority, 'length', null);
       return 'refused';
     }
     let level = this.levels.find(({ partition }) => partition.priority === priority);
@@ -179,6 +179,7 @@ export class Queue {
         enqueuedAtMs,
         isRedelivered,
         failures: count - 1,
+        note: isRedelivered ? hold.level.notes.of(hold.offset) : null,
         attachment: to.number,
         tag: to.lastTag,
       });
@@ -234,9 +235,9 @@ export class Queue {
       while (level.cursor.stats().rejected > 0) {
         if (this.#isStepSpent) return 'more';
         if (this.options.deadLetters !== null && !host.mayBury) return 'outbox';
-        const buried = level.buryNext((message, reason) => {
+        const buried = level.buryNext((message, reason, note) => {
           this.#spend(message);
-          return host.bury(this, message, level.partition.priority, reason);
+          return host.bury(this, message, level.partition.priority, reason, note);
         });
         if (typeof buried === 'string') return buried;
       }

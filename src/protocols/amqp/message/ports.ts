@@ -11,6 +11,8 @@ export interface Message {
   readonly blindKeys?: readonly string[];
   /** The broker has written its `x-death`. Otherwise that is a header like any other. */
   readonly isDeadLetter?: boolean;
+  /** A consumer has added headers to `properties`, which `sections` does not have. */
+  readonly isAnnotated?: boolean;
 }
 
 /** `released`: no queue was found. `refused`: a queue is at its limit. `failed`: the message was not stored, or may not have been. */

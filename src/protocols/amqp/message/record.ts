@@ -1,4 +1,5 @@
 import type { QueueMessage, QueueRecord } from '../../../broker/queues/ports.js';
+import { asBuffer, decodeText, encodeText } from '../wire/text.js';
 import type { Message } from './ports.js';
 
 /*
@@ -6,7 +7,7 @@ import type { Message } from './ports.js';
 
     flags u8 | exchange | routing key | [count u16, blind keys] | length u32, properties | [sections]
 
-  A name is a length u16 and UTF-8. This layout is part of the data format.
+  A name is a length u16 and its bytes. This layout is part of the data format.
 */
 const HAS_SECTIONS = 1;
 const HAS_BLIND_KEYS = 2;
@@ -16,8 +17,8 @@ const NO_KEYS: readonly string[] = [];
 
 export function toQueueMessage(message: Message, priority: number, ttlMs: number | null): QueueMessage {
   const { exchange, routingKey, properties, sections, blindKeys = NO_KEYS } = message;
-  let length = 9 + Buffer.byteLength(exchange) + Buffer.byteLength(routingKey) + properties.length + (sections?.length ?? 0);
-  if (blindKeys.length > 0) length += blindKeys.reduce((sum, name) => sum + 2 + Buffer.byteLength(name), 2);
+  let length = 9 + lengthOf(exchange) + lengthOf(routingKey) + properties.length + (sections?.length ?? 0);
+  if (blindKeys.length > 0) length += blindKeys.reduce((sum, name) => sum + 2 + lengthOf(name), 2);
   const key = Buffer.allocUnsafe(length);
   key[0] =
     (sections === null ? 0 : HAS_SECTIONS) | (blindKeys.length > 0 ? HAS_BLIND_KEYS : 0) | (message.isDeadLetter ? IS_DEAD_LETTER : 0);
@@ -45,7 +46,7 @@ export function queueMessageFor(
 
 /** The message shares its bytes with the record. */
 export function messageOf({ key: bytes, value }: QueueRecord): Message {
-  const key = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const key = asBuffer(bytes);
   const flags = key[0];
   const keyAt = endOfName(key, 1);
   let at = endOfName(key, keyAt);
@@ -77,8 +78,19 @@ export function copyOfMessage(message: Message): Message {
   return { ...message, properties: Buffer.from(properties), body: Buffer.from(body), sections: sections && Buffer.from(sections) };
 }
 
+function isAscii(name: string): boolean {
+  for (let at = 0; at < name.length; at += 1) if (name.charCodeAt(at) > 0x7f) return false;
+  return true;
+}
+
+function lengthOf(name: string): number {
+  return isAscii(name) ? name.length : encodeText(name).length;
+}
+
 function writeName(key: Buffer, at: number, name: string): number {
-  const length = name === '' ? 0 : key.write(name, at + 2);
+  let length = name.length;
+  if (isAscii(name)) for (let index = 0; index < length; index += 1) key[at + 2 + index] = name.charCodeAt(index);
+  else length = encodeText(name).copy(key, at + 2);
   key.writeUInt16BE(length, at);
   return at + 2 + length;
 }
@@ -88,5 +100,5 @@ function endOfName(key: Buffer, at: number): number {
 }
 
 function readName(key: Buffer, at: number): string {
-  return key.toString('utf8', at + 2, endOfName(key, at));
+  return decodeText(key, at + 2, endOfName(key, at));
 }

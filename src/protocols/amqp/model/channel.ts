@@ -1,9 +1,10 @@
 import type { ConsumerOptions, QueueMessage, Settlement } from '../../../broker/queues/ports.js';
+import { noteWith } from '../message/annotations.js';
 import type { Message } from '../message/ports.js';
 import { copyOfMessage, priorityIn, toQueueMessage } from '../message/record.js';
 import { Refusal } from '../message/refusal.js';
 import type { QueueEntry } from '../topology/ports.js';
-import { fieldOf, integerOf } from '../wire/fields.js';
+import { type FieldTable, fieldOf, integerOf } from '../wire/fields.js';
 import type { ModelContext } from './context.js';
 import { REPLY_QUEUE } from './direct-replies.js';
 import { cleanName, type Names } from './names.js';
@@ -24,6 +25,8 @@ import { allOf, QueueSource, ReplySource, type Source, StreamSource } from './su
 
 /** The limit of the consumers of one channel, together with its unacknowledged results of `basic.get`. */
 const SOURCES_MAX = 2 ** 17;
+
+const QUORUM_CONSUMER_TIMEOUT_MS = 30 * 60_000;
 
 type Got = { readonly delivery: Delivery; readonly ready: number } | null;
 
@@ -155,6 +158,11 @@ export class ModelChannel implements Channel {
     for (const run of runs) (run[0].source as Source).settle(run, settlement, each);
   }
 
+  settleWithHeaders(delivery: Delivery, settlement: Exclude<Settlement, { kind: 'accept' }>, headers: FieldTable): void {
+    const note = noteWith(delivery.note, headers);
+    this.settle([delivery], note === undefined ? settlement : { ...settlement, note });
+  }
+
   #pull(queue: QueueEntry, acceptsAtOnce: boolean, answer: Done<Got>): void {
     let delivery: Delivery | null = null;
     const options = { queue: queue.name, name: '', prefetch: 0, isExclusive: false, acceptsAtOnce, arguments: [] };
@@ -164,7 +172,7 @@ export class ModelChannel implements Channel {
       },
       onEnded: () => {},
     });
-    source.start({ priority: 0, mode: 'pull', acceptsAtOnce, holdMsMax: queue.settings.consumerTimeoutMs }, (refused) => {
+    source.start({ priority: 0, mode: 'pull', acceptsAtOnce, holdMsMax: holdMsMaxOf(queue) }, (refused) => {
       if (refused !== null) answer(this.#host.names.missing('queue', queue.name));
     });
     source.grant(1);
@@ -191,7 +199,7 @@ export class ModelChannel implements Channel {
       const text = this.#host.names.text('queue', queue.name);
       return new Refusal('PRECONDITION_FAILED', `invalid arg '${name}' for ${text}: "expected integer, got ${typeNameOf(field)}"`);
     }
-    const { hasSingleActiveConsumer, consumerTimeoutMs } = queue.settings;
+    const { hasSingleActiveConsumer } = queue.settings;
     if (isExclusive && hasSingleActiveConsumer) return this.#inExclusiveUse(queue);
     const timeoutMs = queue.type === 'quorum' ? (integerOf(fieldOf(table, 'x-consumer-timeout')) ?? 0) : 0;
     return {
@@ -199,7 +207,7 @@ export class ModelChannel implements Channel {
       priority: hasSingleActiveConsumer && queue.type === 'classic' ? 0 : (integerOf(fieldOf(table, 'x-priority')) ?? 0),
       mode: isExclusive ? 'exclusive' : 'shared',
       acceptsAtOnce,
-      holdMsMax: timeoutMs > 0 ? timeoutMs : consumerTimeoutMs,
+      holdMsMax: timeoutMs > 0 ? timeoutMs : holdMsMaxOf(queue),
     };
   }
 
@@ -245,4 +253,8 @@ export class ModelChannel implements Channel {
       };
     return this.#receipts;
   }
+}
+
+function holdMsMaxOf({ type, settings }: QueueEntry): number | null {
+  return settings.consumerTimeoutMs ?? (type === 'quorum' ? QUORUM_CONSUMER_TIMEOUT_MS : null);
 }

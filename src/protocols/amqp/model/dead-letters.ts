@@ -1,4 +1,5 @@
 import type { DeadLetter, DeadLetterRouter } from '../../../broker/queues/ports.js';
+import { annotated } from '../message/annotations.js';
 import { type Death, isCycle, recordDeath } from '../message/dead-letter.js';
 import { messageOf, queueMessageFor } from '../message/record.js';
 import { decodeProperties } from '../wire/properties.js';
@@ -22,7 +23,7 @@ export function routeDeadLetter({ topology, crossing }: ModelParts, letter: Dead
   if (view.exchange(exchange) === undefined) return letter.isGuaranteed ? null : [];
 
   const death = { queue: source.name, reason: REASONS[letter.reason], nowMs: letter.nowMs, exchange, routingKey };
-  const { message, keys, priority, deaths } = recordDeath(messageOf(letter.record), death);
+  const { message, keys, priority, deaths } = recordDeath(annotated(messageOf(letter.record), letter.note), death);
   const found = view.route(exchange, keys, () => decodeProperties(message.properties));
   if (letter.isGuaranteed && found.queues.length === 0 && !found.reachesTopics && found.delayedBy.length === 0) return null;
   const routing = { ...found, queues: found.queues.filter(({ name }) => !isCycle(deaths, name)) };

@@ -46,6 +46,8 @@ export interface Delivery {
   readonly failures: number;
   /** The offset in a stream, else -1. */
   readonly offset: number;
+  /** The annotations that earlier consumers have left. `message` has them already. */
+  readonly note: Uint8Array | null;
   readonly attachment: number;
   readonly tag: number;
 }
@@ -105,6 +107,8 @@ export interface Channel {
   get(queue: string, acceptsAtOnce: boolean, done: Done<{ readonly delivery: Delivery; readonly ready: number } | null>): void;
   /** Settle each delivery once. The model applies `x-delayed-retry`. @param done gets whether the settlement is durable. */
   settle(deliveries: readonly Delivery[], settlement: Settlement, done?: (isDurable: boolean) => void): void;
+  /** Releases or rejects a delivery, and adds headers to its message. They are dropped if they exceed 4 KiB with the earlier ones. */
+  settleWithHeaders(delivery: Delivery, settlement: Exclude<Settlement, { kind: 'accept' }>, headers: FieldTable): void;
 }
 
 /** One connection in its vhost. */

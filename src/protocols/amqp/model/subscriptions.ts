@@ -1,5 +1,6 @@
 import type { Consumer, ConsumerEnd, ConsumerOptions, Delivery as QueueDelivery, Settlement } from '../../../broker/queues/ports.js';
 import type { StreamReader } from '../crossing/ports.js';
+import { annotated } from '../message/annotations.js';
 import type { Message } from '../message/ports.js';
 import { messageOf } from '../message/record.js';
 import type { QueueEntry } from '../topology/ports.js';
@@ -69,7 +70,16 @@ export abstract class Source implements Subscription {
   /** Passes on messages that need no settlement. */
   protected pass(messages: readonly Pick<Delivery, 'message' | 'offset'>[]): void {
     this.events.onDeliveries(
-      messages.map(({ message, offset }) => ({ message, source: this, isRedelivered: false, failures: 0, offset, attachment: 0, tag: 0 })),
+      messages.map(({ message, offset }) => ({
+        message,
+        source: this,
+        isRedelivered: false,
+        failures: 0,
+        offset,
+        note: null,
+        attachment: 0,
+        tag: 0,
+      })),
     );
     this.context.flush();
   }
@@ -205,7 +215,8 @@ export class QueueSource extends Source {
     this.events.onDeliveries(
       deliveries.map((delivery) => {
         const { isRedelivered, failures, attachment, tag } = delivery;
-        return { message: messageOf(delivery), source: this, isRedelivered, failures, offset: -1, attachment, tag };
+        const note = delivery.note && Uint8Array.from(delivery.note);
+        return { message: annotated(messageOf(delivery), note), source: this, isRedelivered, failures, offset: -1, note, attachment, tag };
       }),
     );
     this.context.flush();
