@@ -19,8 +19,7 @@ const LONG_FILES: Readonly<Record<string, string>> = {};
 const WAITING_FILES: Readonly<Record<string, string>> = {
   'src/protocols/kafka/messages/all.ts': 'tests read and write all of them',
   'src/admin/amqp/': 'the management port is not open yet',
-  'src/protocols/amqp/': 'the engine is not registered yet',
-  'src/broker/queues/': 'AMQP will open them; until then tests and the simulator do',
+  'src/protocols/amqp/': 'its parts are being connected',
 };
 
 /** What a room may import, beside its own files. `*ports` is any `ports.ts`; `*` is everything below the entries. */
@@ -239,9 +238,7 @@ test('tidy: every file is reached from an entry', () => {
   const dead = PRODUCT.map(({ path }) => path).filter((path) => !reached.has(path) && !isWaiting(path));
   expectNone(dead, 'dead files: import, delete, or list as waiting with the reason');
   expectNone(
-    Object.keys(WAITING_FILES).filter((waiting) =>
-      [...reached].some((path) => path === waiting || (waiting.endsWith('/') && path.startsWith(waiting))),
-    ),
+    Object.keys(WAITING_FILES).filter((waiting) => PRODUCT.every(({ path }) => reached.has(path) || !path.startsWith(waiting))),
     'no longer waiting: take it off the list',
   );
   for (const { path } of SOURCES) if (path.endsWith('.test.ts')) walk(path);

@@ -7,4 +7,6 @@ export const FREE_PORTS: readonly string[] = [
   'grpc.port=0',
   'http.port=0',
   'kafka.tcp.port=0',
+  'amqp.tcp.port=0',
+  'amqp.management.port=0',
 ];

@@ -8,7 +8,7 @@
 */
 
 /** In the order in which they are shown, and in which their listeners are numbered. */
-export const PROTOCOL_NAMES = ['mqtt', 'kafka'] as const;
+export const PROTOCOL_NAMES = ['mqtt', 'kafka', 'amqp'] as const;
 
 export type ProtocolName = (typeof PROTOCOL_NAMES)[number];
 
@@ -22,4 +22,5 @@ export interface ProtocolDescriptor {
 export const PROTOCOLS: Readonly<Record<ProtocolName, ProtocolDescriptor>> = {
   mqtt: { title: 'MQTT', schemes: { tcp: 'mqtt', tls: 'mqtts', ws: 'ws', wss: 'wss', unix: 'unix' } },
   kafka: { title: 'Kafka', schemes: { tcp: 'kafka', tls: 'kafka+tls' } },
+  amqp: { title: 'AMQP', schemes: { tcp: 'amqp', tls: 'amqps' } },
 };

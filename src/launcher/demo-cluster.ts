@@ -17,7 +17,7 @@ import { cannotBeUsed, isLocked, makeDataDirectory } from './data-lock.js';
 const HOST = '127.0.0.1';
 const NAMES = ['n1', 'n2', 'n3'] as const;
 /** The ports of the first node. Each further node adds 100. */
-const PORTS = { mqtt: 1883, kafka: 9092, http: 58_080, grpc: 1228 } as const;
+const PORTS = { mqtt: 1883, kafka: 9092, amqp: 5672, management: 15_672, http: 58_080, grpc: 1228 } as const;
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const FORMING_MS_MAX = 30_000;
 const ANSWER_MS_MAX = 10_000;
@@ -73,6 +73,8 @@ async function writeSettings(folder: string, takesAnyPorts: boolean): Promise<vo
     nodes.push({
       mqtt: await pick(PORTS.mqtt),
       kafka: await pick(PORTS.kafka),
+      amqp: await pick(PORTS.amqp),
+      management: await pick(PORTS.management),
       http: await pick(PORTS.http),
       grpc: await pick(PORTS.grpc),
     });
@@ -81,7 +83,7 @@ async function writeSettings(folder: string, takesAnyPorts: boolean): Promise<vo
   const peers = nodes.map(({ grpc }, at) => `"${NAMES[at]}=${HOST}:${grpc}"`).join(', ');
   const token = randomBytes(24).toString('base64url');
   makeDataDirectory(folder);
-  for (const [at, { mqtt, kafka, http, grpc }] of nodes.entries()) {
+  for (const [at, { mqtt, kafka, amqp, management, http, grpc }] of nodes.entries()) {
     const lines = [
       ...[`data_path = "${NAMES[at]}"`, `node.id = "${NAMES[at]}"`, 'runtime.shards = 1'],
       ...[
@@ -91,6 +93,8 @@ async function writeSettings(folder: string, takesAnyPorts: boolean): Promise<vo
         ...(takesAnyPorts ? ['cluster.port = 0'] : []),
       ],
       ...[`http.port = ${http}`, `kafka.tcp.port = ${kafka}`, `mqtt.tcp.port = ${mqtt}`],
+      `amqp.tcp.port = ${amqp}`,
+      `amqp.management.port = ${management}`,
       ...['mqtt.tls.enabled = false', 'mqtt.ws.enabled = false', 'mqtt.wss.enabled = false'],
     ];
     const path = join(folder, `${NAMES[at]}.toml`);
@@ -130,12 +134,12 @@ async function untilFormed(dataPaths: readonly string[], signal: AbortSignal): P
 
 function bannerOf(folder: string, inputs: readonly SettingsInput[]): string {
   const rows = inputs.map((input) => {
-    const { node, mqtt, kafka, http } = loadSettings(input).settings;
-    return [node.id, `${HOST}:${mqtt.tcp.port}`, `${HOST}:${kafka.tcp.port}`, `http://${HOST}:${http.port}`];
+    const { node, mqtt, kafka, amqp, http } = loadSettings(input).settings;
+    return [node.id, `${HOST}:${mqtt.tcp.port}`, `${HOST}:${kafka.tcp.port}`, `${HOST}:${amqp.tcp.port}`, `http://${HOST}:${http.port}`];
   });
   return [
     'Three nodes run as one broker.\n',
-    columns(['NODE', 'MQTT', 'KAFKA', 'HTTP'], rows),
+    columns(['NODE', 'MQTT', 'KAFKA', 'AMQP', 'HTTP'], rows),
     `See the cluster   robust-ctl cluster status --data-path ${join(folder, 'n1')}`,
     `Sign in           robust-ctl dashboard --data-path ${join(folder, 'n1')}`,
     `Stop a node       robust-server stop ${join(folder, 'n2.toml')}`,

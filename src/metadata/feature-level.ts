@@ -11,16 +11,19 @@ import type { CatalogueReader } from './ports.js';
     0   nodes share the catalogue, and each is a separate broker
     1   nodes form one broker, with copies of its lanes
     2   streams may be tiered: lanes have manifests, and records that are only in the remote store
+    3   AMQP: lanes have queues and exchanges, and shards ask each other about them
 */
 
 /** The first version of each level from 1 on, as major and minor number. */
 const FIRST_VERSIONS: readonly (readonly [major: number, minor: number])[] = [
   [0, 4],
   [0, 5],
+  [0, 6],
 ];
 
 export const LEVEL_ONE_BROKER = 1;
 export const LEVEL_TIERING = 2;
+export const LEVEL_AMQP = 3;
 /** The highest level that this build can do. */
 export const LEVEL_MAX: number = FIRST_VERSIONS.length;
 

@@ -37,6 +37,8 @@ export function contradictionsIn(settings: Settings): (readonly [path: string, w
   faults.push(...faultsOfFilters(settings));
   faults.push(...faultsOfStorage(settings.storage));
   if ((http.tls.cert === '') !== (http.tls.key === '')) report('http.tls.cert', 'and key must be set together');
+  const managementTls = settings.amqp.management.tls;
+  if ((managementTls.cert === '') !== (managementTls.key === '')) report('amqp.management.tls.cert', 'and key must be set together');
   return faults;
 }
 
@@ -55,7 +57,10 @@ function doubtsOfHttp({ http }: Settings): (readonly [path: string, what: string
 export function exposureOf(settings: Settings): string | null {
   const { auth, security } = settings;
   if (security.profile === 'open') return null;
-  const open = listenersOf(settings).find(({ name, kind, host }) => {
+  const { management } = settings.amqp;
+  const hasManagement = management.enabled !== false && settings.roles.includes('broker');
+  const managementPort = hasManagement ? [{ name: 'amqp.management', kind: 'tcp', host: management.host }] : [];
+  const open = [...listenersOf(settings), ...managementPort].find(({ name, kind, host }) => {
     return kind !== 'unix' && !isLoopback(host) && takesAnonymous(auth, security.profile, name);
   });
   return open === undefined ? null : `${open.name}.host = "${open.host}"`;

@@ -25,7 +25,7 @@ export interface HttpSettings {
 }
 
 const { cert, key, version_min, version_max, ciphers, sni } = TLS_FIELDS;
-const HTTP_TLS_SCHEMA: TableSchema<HttpTlsSettings> = z.strictObject({
+export const HTTP_TLS_SCHEMA: TableSchema<HttpTlsSettings> = z.strictObject({
   enabled: z.boolean().default(false).describe('Serve this port over TLS (https)'),
   ...{ cert, key, version_min, version_max, ciphers, sni },
 });

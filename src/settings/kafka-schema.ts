@@ -2,7 +2,14 @@ import { z } from 'zod';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
 import { host } from './hosts.js';
 import { PARTITIONS_MAX } from './journal-schema.js';
-import { type BaseListenerSettings, baseFields, type TableSchema, TLS_FIELDS, type TlsListenerSettings } from './listener-schema.js';
+import {
+  type BaseListenerSettings,
+  baseFields,
+  enabledOrAuto,
+  type TableSchema,
+  TLS_FIELDS,
+  type TlsListenerSettings,
+} from './listener-schema.js';
 
 /* Settings of Kafka's protocol. */
 
@@ -44,12 +51,7 @@ function listenerFields(what: string, port: number) {
 const SCHEMAS: { readonly tcp: TableSchema<KafkaSettings['tcp']>; readonly tls: TableSchema<KafkaSettings['tls']> } = {
   tcp: z.strictObject({
     ...listenerFields(', Kafka over TCP', 9092),
-    enabled: z
-      .union([z.boolean(), z.enum(['auto', 'true', 'false'])])
-      .transform((value) => (typeof value === 'string' && value !== 'auto' ? value === 'true' : value))
-      .default('auto')
-      .meta({ usually: '"auto"' })
-      .describe('Open this listener, Kafka over TCP; auto: unless another program has its port'),
+    enabled: enabledOrAuto('Open this listener, Kafka over TCP'),
   }),
   tls: z.strictObject({ ...listenerFields(', Kafka over TLS', 9093), ...TLS_FIELDS }),
 };

@@ -263,3 +263,13 @@ function faultsOf(listener: ListenerDefinition): readonly (readonly [key: string
   if (kind === 'wss' && listener.engine === 'uws') faults.push(['engine', 'must be "ws" with TLS']);
   return faults;
 }
+
+/** The `enabled` of a listener that by default gives way to another program on its port. */
+export function enabledOrAuto(meaning: string): z.ZodType<boolean | 'auto', boolean | 'auto' | 'true' | 'false' | undefined> {
+  return z
+    .union([z.boolean(), z.enum(['auto', 'true', 'false'])])
+    .transform((value) => (typeof value === 'string' && value !== 'auto' ? value === 'true' : value))
+    .default('auto')
+    .meta({ usually: '"auto"' })
+    .describe(`${meaning}; auto: unless another program has its port`);
+}

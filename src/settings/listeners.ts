@@ -1,4 +1,5 @@
 import { PROTOCOL_NAMES, type ProtocolName } from '../base/protocols.js';
+import type { AmqpSection } from './amqp-schema.js';
 import type { HttpSettings } from './http-schema.js';
 import type { AdvertisedSettings, KafkaSettings } from './kafka-schema.js';
 import type {
@@ -12,7 +13,17 @@ import type {
 /* The listeners that settings come to. Apart from the schema, which threads that only run them need not load. */
 
 /** Those that are there without a word. */
-export const DEFAULT_NAMES: readonly string[] = ['mqtt.tcp', 'mqtt.tls', 'mqtt.ws', 'mqtt.wss', 'kafka.tcp', 'kafka.tls'];
+export const DEFAULT_NAMES: readonly string[] = [
+  'mqtt.tcp',
+  'mqtt.tls',
+  'mqtt.ws',
+  'mqtt.wss',
+  'kafka.tcp',
+  'kafka.tls',
+  'amqp.tcp',
+  'amqp.tls',
+  'amqp.management',
+];
 
 const NO_WEB: WebListenerSettings = { path: '/mqtt', engine: 'auto' };
 const NO_TLS: TlsListenerSettings = {
@@ -38,6 +49,7 @@ export interface ListenedSettings {
   readonly roles?: readonly string[];
   readonly mqtt: ListenersSettings;
   readonly kafka: KafkaSettings;
+  readonly amqp: AmqpSection;
 }
 
 /** A listener that is there. */
@@ -64,6 +76,11 @@ const LISTENERS: Readonly<Record<ProtocolName, (settings: ListenedSettings) => r
   kafka: ({ kafka: { tcp, tls } }) => [
     { ...UNUSED, ...tcp, name: 'kafka.tcp', kind: 'tcp', enabled: tcp.enabled !== false, isOptional: tcp.enabled === 'auto' },
     { ...UNUSED, ...tls, name: 'kafka.tls', kind: 'tls' },
+  ],
+  // The management API is HTTP, and the main thread serves it.
+  amqp: ({ amqp: { tcp, tls } }) => [
+    { ...UNUSED, ...tcp, name: 'amqp.tcp', kind: 'tcp', enabled: tcp.enabled !== false, isOptional: tcp.enabled === 'auto' },
+    { ...UNUSED, ...tls, name: 'amqp.tls', kind: 'tls' },
   ],
 };
 

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { LOG_LEVELS, type LogLevel } from '../base/logger.js';
 import { MACHINE } from '../base/machine.js';
 import { AUDIT_SCHEMA, type AuditSettings, FLAPPING_SCHEMA, type FlappingSettings } from './access-schema.js';
+import { AMQP_SCHEMA, type AmqpSection } from './amqp-schema.js';
 import { AUTH_SCHEMA, type AuthSettings } from './auth-schema.js';
 import { BRIDGES_SCHEMA, type BridgeSettings } from './bridge-schema.js';
 import { CLUSTER_SCHEMA, type ClusterSettings } from './cluster-schema.js';
@@ -86,6 +87,7 @@ export interface Settings {
   readonly http: HttpSettings;
   readonly mqtt: MqttSettings;
   readonly kafka: KafkaSettings;
+  readonly amqp: AmqpSection;
   readonly alarms: AlarmSettings;
 }
 
@@ -201,5 +203,6 @@ export const SETTINGS_SCHEMA: z.ZodType<Settings> = z.strictObject({
   http: HTTP_SCHEMA.prefault({}),
   mqtt: mqtt.prefault({}),
   kafka: KAFKA_SCHEMA.prefault({}),
+  amqp: AMQP_SCHEMA.prefault({}),
   alarms: ALARMS_SCHEMA,
 });

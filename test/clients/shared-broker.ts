@@ -30,6 +30,8 @@ export const WITHOUT: readonly string[] = [
   'grpc.enabled=false',
   'http.enabled=false',
   'kafka.tcp.enabled=false',
+  'amqp.tcp.enabled=false',
+  'amqp.management.enabled=false',
 ];
 
 /** A machine that is busy with other tests is no reason to turn clients away. */

@@ -60,7 +60,15 @@ export class LocalNode {
     this.#settings = [
       // One shard: several nodes run on one machine.
       ...[`node.id=${name}`, `data_path=${this.dataPath}`, `grpc.port=${grpcPort}`, `metadata.token=${TOKEN}`, 'runtime.shards=1'],
-      ...['cluster.port=0', 'http.port=0', 'mqtt.tcp.port=0', 'kafka.tcp.port=0', 'log.format=json'],
+      ...[
+        'cluster.port=0',
+        'http.port=0',
+        'mqtt.tcp.port=0',
+        'kafka.tcp.port=0',
+        'amqp.tcp.port=0',
+        'amqp.management.port=0',
+        'log.format=json',
+      ],
       ...['mqtt.ws.enabled=false', 'mqtt.tls.enabled=false', 'mqtt.wss.enabled=false', ...settings],
     ];
   }

@@ -140,6 +140,8 @@ export class TestCluster {
           ...[
             'mqtt.tcp.port=0',
             'kafka.tcp.enabled=false',
+            'amqp.tcp.enabled=false',
+            'amqp.management.enabled=false',
             'mqtt.ws.enabled=false',
             'mqtt.tls.enabled=false',
             'mqtt.wss.enabled=false',

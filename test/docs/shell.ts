@@ -17,6 +17,8 @@ const NAMED_PORTS = {
   58080: 'HTTP',
   1228: 'GRPC',
   9092: 'KAFKA_TCP',
+  5672: 'AMQP_TCP',
+  15672: 'AMQP_MANAGEMENT',
 } as const;
 /** Of the second and third node of a cluster. */
 const FURTHER_PORTS = [1229, 1230, 1885, 1886, 9192, 9292] as const;

@@ -102,6 +102,8 @@ export class DurableBroker {
       'mqtt.tls.enabled=false',
       'mqtt.wss.enabled=false',
       'kafka.tcp.enabled=false',
+      'amqp.tcp.enabled=false',
+      'amqp.management.enabled=false',
       'grpc.enabled=false',
       'http.enabled=false',
       'log.format=json',

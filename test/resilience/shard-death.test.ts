@@ -129,6 +129,7 @@ test('shard death: the other shard does not pause, its sessions and retained mes
     data_path: directory,
     runtime: { shards: SHARDS },
     kafka: { tcp: { enabled: false } },
+    amqp: { tcp: { enabled: false }, management: { enabled: false } },
     mqtt: { tcp: { port: 0 }, ws: { enabled: false }, tls: { enabled: false }, wss: { enabled: false }, overload: { enabled: false } },
     grpc: { enabled: false },
     http: { enabled: false },

@@ -26,6 +26,7 @@ test(`shard death: after ${DEATHS} of them no message of a shared subscription i
     data_path: directory,
     runtime: { shards: SHARDS },
     kafka: { tcp: { enabled: false } },
+    amqp: { tcp: { enabled: false }, management: { enabled: false } },
     mqtt: {
       tcp: { port: 0 },
       tls: { enabled: false },

@@ -41,6 +41,7 @@ export function settingsWithAllPorts(transport: 'native' | 'node', shards: numbe
     grpc: { port: 0 },
     http: { port: 0 },
     kafka: { tcp: { enabled: false } },
+    amqp: { tcp: { enabled: false }, management: { enabled: false } },
   });
 }
 

@@ -51,7 +51,14 @@ export class LocalCluster {
   async start(node: number): Promise<void> {
     const peers = NAMES.map((name, at) => `${name}=127.0.0.1:${this.#grpcPorts[at]}`).join(',');
     const own = [`node.id=${NAMES[node]}`, `grpc.port=${this.#grpcPorts[node]}`, `http.port=${this.#httpPorts[node]}`];
-    const shared = [`metadata.peers=${peers}`, 'cluster.port=0', 'kafka.tcp.enabled=false', ...this.#settings];
+    const shared = [
+      `metadata.peers=${peers}`,
+      'cluster.port=0',
+      'kafka.tcp.enabled=false',
+      'amqp.tcp.enabled=false',
+      'amqp.management.enabled=false',
+      ...this.#settings,
+    ];
     this.#running.set(node, await NodeProcess.start(join(this.#folder, NAMES[node]), ...own, ...shared));
   }
 

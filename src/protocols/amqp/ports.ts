@@ -1,6 +1,9 @@
+import type { Login } from '../../broker/admission/ports.js';
+import type { Connection } from '../../broker/host/ports.js';
+import type { PeerAddress } from '../../transport/ports.js';
 import type { AmqpLogin } from './access/ports.js';
 import type { Refusal } from './message/refusal.js';
-import type { Model } from './model/ports.js';
+import type { Client, Model } from './model/ports.js';
 
 /* The engine owns the sockets, reads the protocol header, and gives each connection to the wire of its version of AMQP. */
 
@@ -9,6 +12,7 @@ export interface AmqpSettings {
   readonly channelMax: number;
   readonly frameMax: number;
   readonly heartbeatSeconds: number;
+  readonly handshakeMs: number;
   readonly messageBytesMax: number;
   /** Clients choose features by these two. */
   readonly product: string;
@@ -24,7 +28,7 @@ export interface Socket {
   readonly settings: AmqpSettings;
   readonly model: Model;
   readonly login: AmqpLogin;
-  /** Monotonic milliseconds, as of this turn. */
+  /** Monotonic milliseconds. */
   readonly nowMs: number;
   /** When the last byte came. It is `nowMs` while the broker does not read, so that a pause is not taken for a missed heartbeat. */
   readonly receivedAtMs: number;
@@ -41,7 +45,7 @@ export interface Socket {
   /** Counts bytes that the wire keeps beyond the turn, such as an incomplete body. @returns false if the shard has no room for them. */
   reserve(bytes: number): boolean;
   unreserve(bytes: number): void;
-  /** The handshake is complete. Until then the connection has 10 s and may buffer 16 KiB. @param software the client library. */
+  /** The handshake is complete. Until then the connection has `handshakeMs` and may buffer 16 KiB. @param software the client library. */
   opened(software: string): void;
   /** `onTimer` is called once, at this time or up to 100 ms later. It replaces the previous time. */
   wakeAt(atMs: number): void;
@@ -67,3 +71,27 @@ export interface Wire {
 
 /** Called when the protocol header has been taken. The wire sends its own header or first frame. */
 export type OpenWire = (socket: Socket, header: Uint8Array) => Wire;
+
+/** A connection, as operators see it. */
+export interface OpenSocket {
+  readonly connection: Connection;
+  /** What the wire got from `model.connect`. Null during the handshake. */
+  readonly client: Client | null;
+  readonly peer: PeerAddress;
+  /** Milliseconds since the epoch. */
+  readonly connectedAtMs: number;
+  /** Tells the client why, and closes. A text is sent as CONNECTION_FORCED. */
+  end(reason: string | Refusal): void;
+}
+
+/** What the runtime gives to the engine. */
+export interface WireParts {
+  readonly model: Model;
+  readonly wires: { readonly classic: OpenWire; readonly standard: OpenWire };
+  settings(): AmqpSettings;
+  openLogin(connection: Connection, login: Login): AmqpLogin;
+  /** Why AMQP is not served now although other protocols are, or null. */
+  whyUnavailable(): string | null;
+  /** Every 100 ms, within a turn. */
+  onTick(): void;
+}

@@ -28,6 +28,7 @@ import { PortLogger } from '../threads/port-logger.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import { ThreadCells } from '../threads/thread-cells.js';
 import { AccessBooks } from './access-books.js';
+import { AmqpParts } from './amqp-parts.js';
 import { AuthLink } from './auth-link.js';
 import { Connections } from './connections.js';
 import { type Engines, openEngines } from './engines.js';
@@ -66,6 +67,7 @@ export interface ShardParts {
   readonly resolver: StreamResolver;
   readonly engine: BrokerEngine;
   readonly engines: Engines;
+  readonly amqp: AmqpParts;
   readonly kafkaNode: AdvertisedNode;
   readonly auth: AuthLink;
   readonly connections: Connections;
@@ -79,7 +81,7 @@ export interface ShardParts {
 }
 
 /** What the broker and the protocols stand on. */
-type BaseParts = Omit<ShardParts, 'broker' | 'engine' | 'engines' | 'connections'>;
+type BaseParts = Omit<ShardParts, 'broker' | 'engine' | 'engines' | 'amqp' | 'connections'>;
 
 /** The place of a shard in a cluster. */
 export interface ClusterSite {
@@ -90,7 +92,11 @@ export interface ClusterSite {
 }
 
 /** Opens a protocol on a shard. `take` gives it one of its connections, within a turn. */
-export type OpenProtocol = (broker: BrokerEngine, take: (connection: ConnectionId) => void) => ProtocolEngine;
+export type OpenProtocol = (
+  broker: BrokerEngine,
+  take: (connection: ConnectionId) => void,
+  queues: Pick<AmqpParts, 'queues' | 'routeDeadLetter'>,
+) => ProtocolEngine;
 
 /** Opens and wires everything of one shard. What follows from the catalogue is told afterwards: catalogue-changes.ts. */
 export function buildShard(
@@ -150,17 +156,22 @@ export function buildShard(
   const rules = mqttRules(handOver);
   const engine = openEngine(base, broker, rules, front?.engine.context.arrivals ?? platform.openArrivals(handOver.clockAnchor));
   const registry = streamRegistry(base.streamRequests, catalogue, () => handOver.settings.journal);
+  const streams = new ShardStreams(engine.context, resolver, registry);
+  const amqp = new AmqpParts({ context: engine.context, streams, catalogue, settings: () => handOver.settings });
   const engines = openEngines({
     broker: engine,
-    streams: new ShardStreams(engine.context, resolver, registry),
+    streams,
+    amqp,
     mqttRules: rules,
     connectionsOfNode: () => base.listenerCells.total,
     kafkaNode: base.kafkaNode,
     kafkaCatalogue: new ShardCatalogue(catalogue.reader, base.catalogueRequests),
   });
-  const others: ProtocolEngine[] = protocols.map((open, i) => open(engine, (connection) => connections.open(connection, others[i], 0)));
+  const others: ProtocolEngine[] = protocols.map((open, i) =>
+    open(engine, (connection) => connections.open(connection, others[i], 0), amqp),
+  );
   const connections: Connections = new Connections([...Object.values(engines), ...others]);
-  const parts: ShardParts = { ...base, broker, engine, engines, connections };
+  const parts: ShardParts = { ...base, broker, engine, engines, amqp, connections };
   wire(parts, post);
   return parts;
 }

@@ -35,6 +35,15 @@ export const PROTOCOL_SLOTS: Readonly<Record<ProtocolName, ProtocolSlots>> = {
     connectionsAccepted: COUNT.kafkaConnectionsAccepted,
     authentications: COUNT.kafkaAuthentications,
   },
+  amqp: {
+    messagesIn: COUNT.amqpMessagesReceived,
+    messagesOut: COUNT.amqpMessagesSent,
+    qosLevels: 1,
+    bytesIn: COUNT.amqpBytesReceived,
+    bytesOut: COUNT.amqpBytesSent,
+    connectionsAccepted: COUNT.amqpConnectionsAccepted,
+    authentications: COUNT.amqpAuthentications,
+  },
 };
 
 export function authenticationSlot(protocol: ProtocolName, result: keyof typeof AUTHENTICATION): number {

@@ -73,19 +73,26 @@ export const COUNT = {
   /** What transports counted and Kafka's clients have no part in, as of the last tick of the shard. */
   mqttBytesReceived: 1341,
   mqttBytesSent: 1342,
+  /** Row, by refusals.ts, as that of MQTT. */
+  amqpAuthentications: 1344,
+  amqpConnectionsAccepted: 1352,
+  amqpMessagesReceived: 1353,
+  amqpMessagesSent: 1354,
+  amqpBytesReceived: 1355,
+  amqpBytesSent: 1356,
 
   /** Gauges from here on. */
-  sessions: 1344,
-  subscriptions: 1345,
-  retained: 1346,
-  linkBytesWaiting: 1347,
-  journalPendingBytes: 1348,
+  sessions: 1376,
+  subscriptions: 1377,
+  retained: 1378,
+  linkBytesWaiting: 1379,
+  journalPendingBytes: 1380,
   /** 1: its disk is full. */
-  journalFull: 1349,
+  journalFull: 1381,
   /** Row, by the listener's tag. */
-  connections: 1352,
+  connections: 1384,
   /** Row, by the listener's tag: TLS handshakes under way or in line. */
-  handshakesWaiting: 1416,
+  handshakesWaiting: 1448,
 } as const;
 
 export const GAUGES_FIRST: number = COUNT.sessions;

@@ -1,8 +1,8 @@
 import type { ShardContext } from '../../../src/broker/context.js';
 import type { BrokerEngine } from '../../../src/broker/engine.js';
-import type { ConsumerOptions, DeadLetterRouter, QueueMessage, QueueRecord } from '../../../src/broker/queues/ports.js';
-import { ShardQueues } from '../../../src/broker/queues/shard-queues.js';
+import type { ConsumerOptions, DeadLetterRouter, QueueMessage, QueueRecord, Queues } from '../../../src/broker/queues/ports.js';
 import type { ProtocolEngine } from '../../../src/protocols/ports.js';
+import type { OpenProtocol } from '../../../src/runtime/shard/parts.js';
 import { type ConnectionOptions, FRAMING } from '../../../src/transport/ports.js';
 
 export const SHARED: ConsumerOptions = { priority: 0, mode: 'shared', acceptsAtOnce: false, holdMsMax: null };
@@ -19,7 +19,7 @@ export function textOf({ value }: QueueRecord): string {
   return Buffer.from(value).toString();
 }
 
-/** A protocol without connections. It opens the queues of its shard, so that tests can use their port. */
+/** A protocol without connections. It takes over the queues of its shard, so that tests can use their port. */
 export class QueueEngine implements ProtocolEngine {
   readonly name = 'queues';
   readonly connectionOptions: ConnectionOptions = {
@@ -32,14 +32,15 @@ export class QueueEngine implements ProtocolEngine {
   };
   readonly connectionCount = 0;
   readonly context: ShardContext;
-  readonly queues: ShardQueues;
+  readonly queues: Queues;
   isDraining = false;
   onReleased = (): void => {};
   afterTick = (): void => {};
 
-  constructor({ context }: BrokerEngine) {
+  constructor({ context }: BrokerEngine, opened: Parameters<OpenProtocol>[2]) {
     this.context = context;
-    this.queues = new ShardQueues(context, routeByName);
+    this.queues = opened.queues;
+    opened.routeDeadLetter = routeByName;
   }
 
   onOpen(): void {}
@@ -47,7 +48,6 @@ export class QueueEngine implements ProtocolEngine {
   onRows(): void {}
 
   onTick(): void {
-    this.queues.onTick();
     this.afterTick();
   }
 

@@ -56,8 +56,8 @@ export class Scene {
 
   private constructor(scheduler: Scheduler) {
     scheduler.protocolsOf = () => [
-      (broker) => {
-        const engine = new QueueEngine(broker);
+      (broker, _take, queues) => {
+        const engine = new QueueEngine(broker, queues);
         this.#engines[broker.context.peers.self] = engine;
         return engine;
       },

@@ -53,8 +53,8 @@ function consume(queues: Queues, queue: string): void {
 
 runThread(isShardHandOver, (handOver, port) =>
   runShard(handOver, port, [
-    (broker) => {
-      const engine = new QueueEngine(broker);
+    (broker, _take, opened) => {
+      const engine = new QueueEngine(broker, opened);
       const { queues } = engine;
       const own = `jobs-${handOver.shard}`;
       engine.afterTick = () => {

@@ -20,6 +20,7 @@ const BASE: Settings = loadSettings({
   environment: {},
   assignments: [
     'kafka.tcp.enabled=true',
+    'amqp.tcp.enabled=false',
     'kafka.request_bytes_max=1MiB',
     'mqtt.packet_bytes_max=64KiB',
     'mqtt.topics_max=1024',

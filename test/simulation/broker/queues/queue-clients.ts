@@ -33,8 +33,8 @@ export class QueueCrowd {
 
   protocolsOf(thread: Actor): OpenProtocol[] {
     return [
-      (broker) => {
-        const engine = new QueueEngine(broker);
+      (broker, _take, queues) => {
+        const engine = new QueueEngine(broker, queues);
         this.#clients.push(new QueueClient(`client ${this.#clients.length}`, engine, thread, this.#history, this.#isCluster));
         return engine;
       },

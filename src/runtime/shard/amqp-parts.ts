@@ -1,0 +1,86 @@
+import { PRODUCT_VERSION } from '../../base/version.js';
+import type { Login } from '../../broker/admission/ports.js';
+import type { Connection } from '../../broker/clients/connection.js';
+import type { ShardContext } from '../../broker/context.js';
+import type { DeadLetterRouter } from '../../broker/queues/ports.js';
+import { ShardQueues } from '../../broker/queues/shard-queues.js';
+import type { Streams } from '../../broker/streams/ports.js';
+import type { AmqpLogin } from '../../protocols/amqp/access/ports.js';
+import type { Model } from '../../protocols/amqp/model/ports.js';
+import type { AmqpSettings, OpenWire, WireParts } from '../../protocols/amqp/ports.js';
+import type { Settings } from '../../settings/schema.js';
+import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
+
+/** What AMQP is built on. */
+export interface AmqpGround {
+  readonly context: ShardContext;
+  readonly streams: Streams;
+  readonly catalogue: ThreadCatalogue;
+  readonly settings: () => Settings;
+}
+
+const refuseConnection: OpenWire = (socket) => {
+  socket.close('this version of AMQP is not served');
+  return { onInput: (_bytes, _from, to) => to, onTimer() {}, onFlowChanged() {}, end() {}, onClosed() {} };
+};
+
+function missing(): never {
+  throw new Error('no wire is connected that could call this');
+}
+
+/** The parts of AMQP on one shard, built and connected. The shard of a lane has them too, because it leads queues. */
+export class AmqpParts implements WireParts {
+  readonly queues: ShardQueues;
+  readonly model: Model;
+  readonly wires: WireParts['wires'] = {
+    classic: refuseConnection,
+    // AMQP 1.0.
+    standard: refuseConnection,
+  };
+  /** Tests of the queues alone replace it. */
+  routeDeadLetter: DeadLetterRouter = () => [];
+  readonly #ground: AmqpGround;
+  #converted: { readonly from: Settings; readonly settings: AmqpSettings } | null = null;
+
+  constructor(ground: AmqpGround) {
+    const { context } = ground;
+    this.#ground = ground;
+    this.queues = new ShardQueues(context, (letter) => this.routeDeadLetter(letter));
+    this.model = { isReady: true, whenReady: (done) => done(), connect: missing, flush() {} };
+  }
+
+  settings(): AmqpSettings {
+    const from = this.#ground.settings();
+    if (this.#converted?.from !== from) this.#converted = { from, settings: amqpSettingsOf(from, this.#ground.catalogue) };
+    return this.#converted.settings;
+  }
+
+  openLogin(_connection: Connection, login: Login): AmqpLogin {
+    return { mechanisms: [], step: missing, open: missing, updateSecret: missing, abandon: () => login.abandon() };
+  }
+
+  whyUnavailable(): string | null {
+    return null;
+  }
+
+  onTick(): void {
+    this.queues.onTick();
+  }
+}
+
+function amqpSettingsOf({ amqp, node }: Settings, catalogue: ThreadCatalogue): AmqpSettings {
+  return {
+    channelMax: amqp.channel_max,
+    frameMax: amqp.frame_max,
+    heartbeatSeconds: Math.ceil(amqp.heartbeat / 1000),
+    handshakeMs: amqp.handshake_timeout,
+    messageBytesMax: amqp.message_bytes_max,
+    product: amqp.product,
+    version: amqp.version,
+    platform: `RobustMQ ${PRODUCT_VERSION}`,
+    get clusterName(): string {
+      return catalogue.reader.get('cluster', {})?.id ?? node.id;
+    },
+    nodeName: node.id,
+  };
+}

@@ -1,0 +1,75 @@
+import { z } from 'zod';
+import { count, duration, MIB, SECOND, size } from './forms.js';
+import { host } from './hosts.js';
+import { HTTP_TLS_SCHEMA, type HttpTlsSettings } from './http-schema.js';
+import {
+  type BaseListenerSettings,
+  baseFields,
+  enabledOrAuto,
+  type TableSchema,
+  TLS_FIELDS,
+  type TlsListenerSettings,
+} from './listener-schema.js';
+
+/* Settings of AMQP 0-9-1 and 1.0, which share their listeners, and of RabbitMQ's management API. */
+
+export interface AmqpManagementSettings {
+  /** auto: if its port is free. */
+  readonly enabled: boolean | 'auto';
+  readonly host: string;
+  readonly port: number;
+  readonly tls: HttpTlsSettings;
+}
+
+export interface AmqpSection {
+  readonly tcp: Omit<BaseListenerSettings, 'enabled'> & { readonly enabled: boolean | 'auto' };
+  readonly tls: BaseListenerSettings & TlsListenerSettings;
+  readonly management: AmqpManagementSettings;
+  readonly channel_max: number;
+  readonly frame_max: number;
+  /** Milliseconds. */
+  readonly heartbeat: number;
+  /** Milliseconds. */
+  readonly handshake_timeout: number;
+  readonly message_bytes_max: number;
+  readonly product: string;
+  readonly version: string;
+}
+
+const KIB = 1024;
+const U16_MAX = 65_535;
+
+const TCP_SCHEMA: TableSchema<AmqpSection['tcp']> = z.strictObject({
+  ...baseFields(', AMQP over TCP', 5672),
+  enabled: enabledOrAuto('Open this listener, AMQP over TCP'),
+});
+
+const TLS_SCHEMA: TableSchema<AmqpSection['tls']> = z.strictObject({
+  ...baseFields(', AMQP over TLS', 5671),
+  enabled: z.boolean().default(false).describe('Open this listener, AMQP over TLS'),
+  ...TLS_FIELDS,
+});
+
+const MANAGEMENT_SCHEMA: TableSchema<AmqpManagementSettings> = z.strictObject({
+  enabled: enabledOrAuto("Serve RabbitMQ's management API over HTTP"),
+  host: host('listen', 'Address to listen on'),
+  port: count(15_672, 0, U16_MAX, 'Port to listen on; 0 picks a free one'),
+  tls: HTTP_TLS_SCHEMA.prefault({}),
+});
+
+export const AMQP_SCHEMA: z.ZodType<AmqpSection, Partial<Record<keyof AmqpSection, unknown>>> = z.strictObject({
+  tcp: TCP_SCHEMA.prefault({}),
+  tls: TLS_SCHEMA.prefault({}),
+  management: MANAGEMENT_SCHEMA.prefault({}),
+  channel_max: count(2047, 1, U16_MAX, "Channels of one AMQP 0-9-1 connection (RabbitMQ's channel_max)"),
+  frame_max: size(128 * KIB, 8 * KIB, MIB, "Size of the largest frame (RabbitMQ's frame_max)"),
+  heartbeat: duration(60 * SECOND, 0, U16_MAX * SECOND, 'Heartbeat timeout that the broker proposes, rounded up to seconds; 0: none'),
+  handshake_timeout: duration(10 * SECOND, 100, 600 * SECOND, 'Time in which a new connection must log in and open its virtual host'),
+  message_bytes_max: size(16 * MIB, 1, 16 * MIB, "Size of the largest message (RabbitMQ's max_message_size)"),
+  product: z.string().min(1).max(64).default('RabbitMQ').describe('Product name that clients are told; some choose features by it'),
+  version: z
+    .string()
+    .regex(/^\d+\.\d+\.\d+[\w.+-]{0,32}$/, 'must be a version such as 4.3.0')
+    .default('4.3.0')
+    .describe('Version that clients are told: the release of RabbitMQ whose behavior the broker follows'),
+});
