@@ -174,3 +174,32 @@ test('queues: a consumer is told of a deletion, or goes on if the deletion is lo
     }
     assert.ok(outcomes.has('stored'), 'a deletion was lost');
   }));
+
+test('queues: an auto-delete queue goes with its last consumer, and neither with a pull nor with a change of the lead', () =>
+  Scene.play(async (scene) => {
+    await scene.declare('jobs', { isAutoDelete: true });
+    await (await scene.consume('jobs', 1, { mode: 'pull' })).use((consumer) => consumer.close(false));
+    const first = await scene.consume('jobs', 1);
+    const second = await scene.consume('jobs', 1, {}, 2);
+    await scene.endAllLeads();
+    await first.use((consumer) => consumer.close(false));
+    assert.deepEqual(await scene.counts('jobs'), [0, 0, 0]);
+    await second.use((consumer) => consumer.cancel(() => {}));
+    assert.equal(await scene.counts('jobs'), 'no-queue');
+  }));
+
+test('queues: the note of a release stays with its message through a kill, and a later note replaces it', () =>
+  Scene.play(async (scene) => {
+    const withNote = (text: string) => ({ kind: 'release', isFailure: false, delayMs: 0, note: Buffer.from(text) }) as const;
+    await scene.declare('jobs');
+    await scene.publish('jobs', 'a', 'b');
+    await (await scene.consume('jobs', 2)).settle(withNote('first'), 0);
+    await scene.killProcess();
+    const reader = await scene.consume('jobs', 3);
+    await reader.settle(withNote('second'), 0);
+    assert.equal(reader.texts, 'a* b* a*');
+    assert.deepEqual(
+      reader.deliveries.map(({ note }) => note && Buffer.from(note).toString()),
+      ['first', null, 'second'],
+    );
+  }));

@@ -21,6 +21,9 @@ test('queues: options, messages, settlements and failures outlive a kill and a c
       readyBytes: 8,
       held: 0,
       consumers: 0,
+      published: 0,
+      delivered: 0,
+      accepted: 0,
     });
     const after = await scene.consume('jobs', 9);
     assert.match(after.texts, /^a\* ccc\* dddd/);
