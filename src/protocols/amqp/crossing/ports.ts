@@ -1,9 +1,8 @@
-import type { QueueMessage, QueueName } from '../../../broker/queues/ports.js';
 import type { Access, Vhost } from '../access/ports.js';
 import type { Message, Outcome } from '../message/ports.js';
 import type { Refusal } from '../message/refusal.js';
 import type { Delivery, Done, SubscribeOptions, Subscription, SubscriptionEvents } from '../model/ports.js';
-import type { QueueEntry, QueueSpec, Routing } from '../topology/ports.js';
+import type { BindingSpec, QueueEntry, QueueSpec, Routing } from '../topology/ports.js';
 
 /** A subscription to a stream. */
 export interface StreamReader extends Omit<Subscription, 'queue'> {
@@ -26,8 +25,15 @@ export interface Crossing {
   /** Sends the message to the streams, topics and delayed exchanges of its routing. The bytes are valid until `flush`. */
   publish(access: Access, routing: Routing, message: Message, done: (outcome: Outcome) => void): void;
   flush(): void;
-  /** The same for a dead letter, which can only go to queues: returns the messages for internal queues that pass it on. */
-  relay(vhostId: number, routing: Routing, message: Message): readonly { readonly queue: QueueName; readonly message: QueueMessage }[];
+  /**
+   * The same for a dead letter of `source`, within the `DeadLetterRouter`. It commits together with the settlement, and has the rights of
+   * whoever declared the queue.
+   */
+  relay(source: QueueEntry, routing: Routing, message: Message): void;
+  /** Describes the client for `QueueEntry.declaredBy`. */
+  principalOf(access: Access): string;
+  /** Precedes every bind. It refuses a binding from `amq.topic` or to a stream that the rules forbid. `done` often comes within the call. */
+  admitBinding(access: Access, binding: BindingSpec, done: Done<null>): void;
   /** Any stream of the tenant as a stream queue, also one that was never declared over AMQP. */
   findStream(vhost: Vhost, name: string): QueueEntry | undefined;
   /** Creates the stream unless it exists. The topology gets its entry afterwards. */
