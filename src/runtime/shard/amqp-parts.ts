@@ -6,6 +6,7 @@ import type { DeadLetterRouter } from '../../broker/queues/ports.js';
 import { ShardQueues } from '../../broker/queues/shard-queues.js';
 import type { Streams } from '../../broker/streams/ports.js';
 import type { AmqpLogin } from '../../protocols/amqp/access/ports.js';
+import { openClassic } from '../../protocols/amqp/classic/connection.js';
 import type { Model } from '../../protocols/amqp/model/ports.js';
 import type { AmqpSettings, OpenWire, WireParts } from '../../protocols/amqp/ports.js';
 import type { Settings } from '../../settings/schema.js';
@@ -33,7 +34,7 @@ export class AmqpParts implements WireParts {
   readonly queues: ShardQueues;
   readonly model: Model;
   readonly wires: WireParts['wires'] = {
-    classic: refuseConnection,
+    classic: openClassic,
     // AMQP 1.0.
     standard: refuseConnection,
   };

@@ -1,9 +1,9 @@
 import { WireReader } from '../../../wire/reader.js';
 import { WireViolation } from '../../../wire/violation.js';
 import { FieldWriter } from './field-writer.js';
-import type { Properties } from './fields.js';
-import { decodeTable, readShortText, skipValue, writeTable } from './tables.js';
-import { asBuffer } from './text.js';
+import type { FieldTable, Properties } from './fields.js';
+import { decodeTable, readShortText, skipValue, writeFields, writeTable } from './tables.js';
+import { asBuffer, isAsciiText } from './text.js';
 
 /*
   properties => flags:u16 value*          One value for each flag that is set, from the highest bit down. AMQP 0-9-1 §4.2.6.1
@@ -60,6 +60,27 @@ export function encodeProperties(properties: Properties): Uint8Array {
   return writer.written;
 }
 
+/** Writes valid properties with these headers added, in place of any of the same name. The names must be ASCII. */
+export function writeWithHeaders(writer: FieldWriter, bytes: Uint8Array, added: FieldTable): void {
+  const reader = new WireReader(bytes, 0, bytes.length);
+  const flags = reader.readU16();
+  if (flags & FLAG.contentType) reader.skip(reader.readU8());
+  if (flags & FLAG.contentEncoding) reader.skip(reader.readU8());
+  writer.writeU16(flags | FLAG.headers);
+  writer.writeBytes(bytes, 2, reader.position);
+  const length = writer.beginLength();
+  const headersEnd = flags & FLAG.headers ? reader.readU32() + reader.position : reader.position;
+  while (reader.position < headersEnd) {
+    const nameLength = reader.readU8();
+    const at = reader.skip(nameLength);
+    skipValue(reader, 1);
+    if (!added.some(([name]) => isAsciiText(bytes, at, nameLength, name))) writer.writeBytes(bytes, at - 1, reader.position);
+  }
+  writeFields(writer, added, 1);
+  writer.endLength(length);
+  writer.writeBytes(bytes, headersEnd);
+}
+
 /** What routing needs of the properties. One view is used for many messages, and `read` allocates only the three strings. */
 export class PropertiesView {
   /** -1 if the message has none. */
@@ -109,18 +130,12 @@ export class PropertiesView {
     while (reader.remaining > 0) {
       const length = reader.readU8();
       const at = reader.skip(length);
-      if (isNamed(bytes, at, length, 'CC') || isNamed(bytes, at, length, 'BCC')) this.hasCopies = true;
-      else if (isNamed(bytes, at, length, 'x-delay')) this.hasDelay = true;
+      if (isAsciiText(bytes, at, length, 'CC') || isAsciiText(bytes, at, length, 'BCC')) this.hasCopies = true;
+      else if (isAsciiText(bytes, at, length, 'x-delay')) this.hasDelay = true;
       skipValue(reader, 1);
     }
     reader.end = end;
   }
-}
-
-function isNamed(bytes: Uint8Array, at: number, length: number, name: string): boolean {
-  if (length !== name.length) return false;
-  for (let i = 0; i < length; i += 1) if (bytes[at + i] !== name.charCodeAt(i)) return false;
-  return true;
 }
 
 function readFlags(reader: WireReader): number {

@@ -161,7 +161,7 @@ function readValue(reader: WireReader, depth: number): FieldValue {
   }
 }
 
-function writeFields(writer: FieldWriter, table: FieldTable, depth: number): void {
+export function writeFields(writer: FieldWriter, table: FieldTable, depth: number): void {
   checkDepth(depth);
   for (const [name, value] of table) {
     writer.writeShortText(name);

@@ -33,3 +33,20 @@ export function encodeText(text: string): Buffer {
 export function isUtf8(text: string): boolean {
   return !ESCAPED_BYTE.test(text);
 }
+
+/** Whether the bytes are this text, and it is ASCII. */
+export function isAsciiText(bytes: Uint8Array, at: number, length: number, text: string): boolean {
+  if (length !== text.length) return false;
+  for (let i = 0; i < length; i += 1) if (bytes[at + i] !== text.charCodeAt(i) || bytes[at + i] >= 0x80) return false;
+  return true;
+}
+
+/** Shortens a text that does not fit a short string, and marks that with three dots. */
+export function clipText(text: string): string {
+  if (3 * text.length <= SHORT_TEXT_BYTES_MAX) return text;
+  const bytes = encodeText(text);
+  if (bytes.length <= SHORT_TEXT_BYTES_MAX) return text;
+  let end = SHORT_TEXT_BYTES_MAX - 3;
+  while (end > 0 && (bytes[end] & 0xc0) === 0x80) end -= 1;
+  return `${decodeText(bytes, 0, end)}...`;
+}
