@@ -31,5 +31,6 @@ export function routeDeadLetter({ topology, crossing }: ModelParts, letter: Dead
     .filter(({ type }) => type !== 'stream')
     .map((queue) => ({ queue: queue.storage, message: queueMessageFor(queue, message, priority, null) }));
   const crosses = direct.length < routing.queues.length || routing.reachesTopics || routing.delayedBy.length > 0;
-  return crosses ? [...direct, ...crossing.relay(source.vhostId, routing, message)] : direct;
+  if (crosses) crossing.relay(source, routing, message);
+  return direct;
 }
