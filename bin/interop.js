@@ -6,6 +6,8 @@
 
     KAFKA_BROKER=127.0.0.1:9092 npm run interop    with another broker, such as a real Kafka
     npm run interop -- histories                   only the comparison with Apache Kafka
+    AMQP_PORT=5672 npm run interop -- celery       with another AMQP broker on 127.0.0.1, such as a real RabbitMQ
+    npm run interop -- amqp-histories              only the comparison with RabbitMQ
 */
 
 const { spawn, spawnSync } = require('node:child_process');
@@ -18,10 +20,11 @@ const { buildIfStale, ROOT } = require('./build.js');
 
 const SOURCES = path.join(ROOT, 'test/interop');
 const CACHE = path.join(ROOT, 'node_modules/.cache/interop');
-const JOB_MS_MAX = 120_000;
+const JOB_MS_MAX = 300_000;
 /** The first time it comes from a registry, and is compiled. */
 const INSTALL_MS_MAX = 900_000;
 const HISTORIES = 'histories';
+const AMQP_HISTORIES = 'amqp-histories';
 const REFERENCE_VERSION = '4.4.0';
 
 const go = (name) => ({
@@ -34,6 +37,20 @@ const node = (name) => ({
   copies: true,
   install: [['npm', 'install', '--no-audit', '--no-fund', '--loglevel=error']],
   jobs: [['node', path.join(CACHE, name, 'main.mjs')]],
+});
+const python = (name) => ({
+  needs: 'python3',
+  install: [
+    ['python3', '-m', 'venv', '--clear', path.join(CACHE, name)],
+    [path.join(CACHE, name, 'bin/pip'), 'install', '--quiet', '-r', 'requirements.txt'],
+  ],
+  jobs: [[path.join(CACHE, name, 'bin/python'), '-B', 'main.py']],
+});
+/** Main.java, with the packages of the pom.xml beside it. */
+const maven = (name) => ({
+  needs: 'mvn',
+  install: [['mvn', '-B', '-q', 'dependency:copy-dependencies', `-DoutputDirectory=${path.join(CACHE, name)}`]],
+  jobs: [['java', '-cp', `${path.join(CACHE, name)}/*`, 'Main.java']],
 });
 
 function copyPackages(version, folder) {
@@ -73,18 +90,14 @@ function java(version) {
 const CLIENTS = {
   'franz-go': go('franz-go'),
   sarama: go('sarama'),
-  'confluent-kafka': {
-    needs: 'python3',
-    install: [
-      ['python3', '-m', 'venv', '--clear', path.join(CACHE, 'confluent-kafka')],
-      [path.join(CACHE, 'confluent-kafka/bin/pip'), 'install', '--quiet', '-r', 'requirements.txt'],
-    ],
-    jobs: [[path.join(CACHE, 'confluent-kafka/bin/python'), 'main.py']],
-  },
+  'confluent-kafka': python('confluent-kafka'),
   kafkajs: node('kafkajs'),
   platformatic: node('platformatic'),
   'java-3.9.2': java('3.9.2'),
   'java-4.4.0': java('4.4.0'),
+  celery: python('celery'),
+  'spring-amqp': maven('spring-amqp'),
+  'amqp-tools': { needs: 'amqp-publish', install: [], jobs: [['bash', 'main.sh']] },
 };
 
 /** A port that nobody has now. */
@@ -99,9 +112,10 @@ function freePort() {
 
 async function startBroker() {
   const data = fs.mkdtempSync(path.join(os.tmpdir(), 'robustmq-interop-'));
-  const port = await freePort();
-  const ports = ['mqtt.tcp', 'mqtt.tls', 'mqtt.ws', 'mqtt.wss', 'grpc', 'http'].map((listener) => `${listener}.port=0`);
+  const [port, amqpPort] = await Promise.all([freePort(), freePort()]);
+  const ports = ['mqtt.tcp', 'mqtt.tls', 'mqtt.ws', 'mqtt.wss', 'grpc', 'http', 'amqp.management'].map((listener) => `${listener}.port=0`);
   const settings = [`data_path=${data}`, 'runtime.shards=3', ...ports, 'kafka.tcp.enabled=true', `kafka.tcp.port=${port}`];
+  settings.push('amqp.tcp.enabled=true', `amqp.tcp.port=${amqpPort}`);
   const server = spawn('node', [
     path.join(ROOT, 'bin/robust-server'),
     'start',
@@ -122,7 +136,7 @@ async function startBroker() {
     await ended;
     fs.rmSync(data, { recursive: true, force: true });
   };
-  return { address: `127.0.0.1:${port}`, port, stop };
+  return { address: `127.0.0.1:${port}`, port, amqpPort, stop };
 }
 
 /** @returns what it said, if it failed. */
@@ -175,13 +189,36 @@ async function compareHistories() {
   }
 }
 
+/** The same for AMQP 0-9-1, against RabbitMQ. */
+async function compareAmqpHistories() {
+  process.stdout.write(`\n${AMQP_HISTORIES}\n`);
+  const { RABBITMQ_PORT: given } = process.env;
+  const rabbitmq = (verb) =>
+    spawnSync(path.join(ROOT, 'test/clients/amqp/rabbitmq.sh'), [verb, path.join(CACHE, 'rabbitmq')], { stdio: 'inherit' }).status;
+  const status = given === undefined ? rabbitmq('start') : 0;
+  if (status === 3) process.stdout.write('left out: RabbitMQ could not be installed\n');
+  if (status !== 0) return status === 3;
+  let broker;
+  try {
+    broker = await startBroker();
+    const player = spawn('node', [path.join(ROOT, 'dist/test/interop/amqp-histories/run.js'), String(broker.amqpPort), given ?? '25672'], {
+      stdio: 'inherit',
+    });
+    return (await new Promise((resolve) => player.once('exit', resolve))) === 0;
+  } finally {
+    await broker?.stop();
+    if (given === undefined) rabbitmq('stop');
+  }
+}
+
 async function main() {
   if (!buildIfStale(false)) throw new Error('RMQ-1007 build failed (see above).');
   const wanted = process.argv.slice(2);
-  const unknown = wanted.find((name) => CLIENTS[name] === undefined && name !== HISTORIES);
-  if (unknown !== undefined) throw new Error(`${unknown} is none of ${[...Object.keys(CLIENTS), HISTORIES].join(', ')}`);
-  const { KAFKA_BROKER: given } = process.env;
-  const broker = given === undefined ? await startBroker() : { address: given, stop: async () => {} };
+  const known = [...Object.keys(CLIENTS), HISTORIES, AMQP_HISTORIES];
+  const unknown = wanted.find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new Error(`${unknown} is none of ${known.join(', ')}`);
+  const { KAFKA_BROKER: given, AMQP_PORT: givenAmqpPort } = process.env;
+  const broker = await startBroker();
   const failed = [];
   for (const [name, client] of Object.entries(CLIENTS)) {
     if (wanted.length > 0 && !wanted.includes(name)) continue;
@@ -190,7 +227,11 @@ async function main() {
       process.stdout.write(`left out: ${client.needs} is not installed\n`);
       continue;
     }
-    const environment = { BROKER: broker.address, TOPIC: `interop-${name}-${Date.now()}` };
+    const environment = {
+      BROKER: given ?? broker.address,
+      AMQP_PORT: givenAmqpPort ?? String(broker.amqpPort),
+      TOPIC: `interop-${name}-${Date.now()}`,
+    };
     const cwd = client.copies ? path.join(CACHE, name) : path.join(SOURCES, client.source ?? name);
     const faults = [install(name, client), ...client.jobs.map((job) => () => run(job, cwd, environment))];
     for (const fault of faults) {
@@ -202,8 +243,9 @@ async function main() {
     }
   }
   await broker.stop();
-  const compares = wanted.length === 0 ? given === undefined : wanted.includes(HISTORIES);
-  if (compares && !(await compareHistories())) failed.push(HISTORIES);
+  const compares = (name) => (wanted.length === 0 ? (given ?? givenAmqpPort) === undefined : wanted.includes(name));
+  if (compares(HISTORIES) && !(await compareHistories())) failed.push(HISTORIES);
+  if (compares(AMQP_HISTORIES) && !(await compareAmqpHistories())) failed.push(AMQP_HISTORIES);
   process.stdout.write(failed.length === 0 ? '\nall did their jobs\n' : `\nfailed: ${failed.join(', ')}\n`);
   process.exitCode = failed.length === 0 ? 0 : 1;
 }

@@ -78,6 +78,7 @@ const SLOW = [
   'test/launcher/ctl-tier.test.ts',
   'test/launcher/ctl-all-protocols.test.ts',
   'test/launcher/ctl-users.test.ts',
+  'test/protocols/amqp/histories.test.ts',
   'test/protocols/kafka/crossing-faults.test.ts',
   'test/protocols/kafka/crossing-records.test.ts',
   'test/protocols/kafka/fuzz.test.ts',
