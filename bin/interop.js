@@ -95,6 +95,9 @@ const CLIENTS = {
   platformatic: node('platformatic'),
   'java-3.9.2': java('3.9.2'),
   'java-4.4.0': java('4.4.0'),
+};
+
+const AMQP_CLIENTS = {
   celery: python('celery'),
   'spring-amqp': maven('spring-amqp'),
   'amqp-tools': { needs: 'amqp-publish', install: [], jobs: [['bash', 'main.sh']] },
@@ -214,22 +217,24 @@ async function compareAmqpHistories() {
 async function main() {
   if (!buildIfStale(false)) throw new Error('RMQ-1007 build failed (see above).');
   const wanted = process.argv.slice(2);
-  const known = [...Object.keys(CLIENTS), HISTORIES, AMQP_HISTORIES];
+  const known = [...Object.keys(CLIENTS), ...Object.keys(AMQP_CLIENTS), HISTORIES, AMQP_HISTORIES];
   const unknown = wanted.find((name) => !known.includes(name));
   if (unknown !== undefined) throw new Error(`${unknown} is none of ${known.join(', ')}`);
   const { KAFKA_BROKER: given, AMQP_PORT: givenAmqpPort } = process.env;
-  const broker = await startBroker();
+  const isForeign = (given ?? givenAmqpPort) !== undefined;
+  const broker = isForeign ? { address: given, amqpPort: givenAmqpPort, stop: async () => {} } : await startBroker();
   const failed = [];
-  for (const [name, client] of Object.entries(CLIENTS)) {
+  for (const [name, client] of Object.entries({ ...CLIENTS, ...AMQP_CLIENTS })) {
     if (wanted.length > 0 && !wanted.includes(name)) continue;
+    if ((name in AMQP_CLIENTS ? broker.amqpPort : broker.address) === undefined) continue;
     process.stdout.write(`\n${name}\n`);
     if (spawnSync(client.needs, ['version']).error !== undefined) {
       process.stdout.write(`left out: ${client.needs} is not installed\n`);
       continue;
     }
     const environment = {
-      BROKER: given ?? broker.address,
-      AMQP_PORT: givenAmqpPort ?? String(broker.amqpPort),
+      BROKER: broker.address,
+      AMQP_PORT: String(broker.amqpPort),
       TOPIC: `interop-${name}-${Date.now()}`,
     };
     const cwd = client.copies ? path.join(CACHE, name) : path.join(SOURCES, client.source ?? name);
@@ -243,7 +248,7 @@ async function main() {
     }
   }
   await broker.stop();
-  const compares = (name) => (wanted.length === 0 ? (given ?? givenAmqpPort) === undefined : wanted.includes(name));
+  const compares = (name) => (wanted.length === 0 ? !isForeign : wanted.includes(name));
   if (compares(HISTORIES) && !(await compareHistories())) failed.push(HISTORIES);
   if (compares(AMQP_HISTORIES) && !(await compareAmqpHistories())) failed.push(AMQP_HISTORIES);
   process.stdout.write(failed.length === 0 ? '\nall did their jobs\n' : `\nfailed: ${failed.join(', ')}\n`);
