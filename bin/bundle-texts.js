@@ -37,7 +37,8 @@ exports.TEXTS = {
   name: 'texts',
   setup(build) {
     build.onLoad({ filter: /\.ts$|node_modules\/(lmdb|msgpackr)\/.*\.js$/, namespace: 'file' }, ({ path: file }) => {
-      const place = path.relative(ROOT, file);
+      // node_modules may be a link to another folder, which esbuild follows.
+      const place = path.relative(ROOT, file).replace(/^\.\.\/.*?node_modules\//, 'node_modules/');
       const before = fs.readFileSync(file, 'utf8');
       let text = before;
       for (const [old, wanted] of REPLACED[place] ?? []) {

@@ -94,7 +94,7 @@ const ENTRIES = [
 const FORBIDDEN_WORDS = /util|helper|manager|handler|service|common|misc/i;
 
 /** How many files of the broker other than `ports.ts` the first protocols import. The numbers may only fall; a new protocol has none. */
-const INNER_BROKER_FILES: Readonly<Record<string, number>> = { 'protocols/kafka': 19, 'protocols/mqtt': 47 };
+const INNER_BROKER_FILES: Readonly<Record<string, number>> = { 'protocols/kafka': 18, 'protocols/mqtt': 47 };
 
 const SOURCES: readonly Source[] = [
   ...['src', 'workers', 'bench', 'test'].flatMap((folder) => listFiles(folder, '.ts')),

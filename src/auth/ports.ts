@@ -1,4 +1,4 @@
-import type { NamedAction, TopicAction } from '../base/access-actions.js';
+import { AMQP_ACTIONS, type AmqpAction, type NamedAction, type TopicAction } from '../base/access-actions.js';
 import type { ProtocolName } from '../base/protocols.js';
 import type { StoredAclRule } from '../metadata/ports.js';
 
@@ -11,6 +11,8 @@ import type { StoredAclRule } from '../metadata/ports.js';
 
 /** The user of a client that gave no name, where anonymous clients are allowed. */
 export const ANONYMOUS = '';
+/** The name and password to which RabbitMQ's clients default. */
+export const GUEST = 'guest';
 
 /** What a verified client certificate says. */
 export interface CertificateIdentity {
@@ -89,6 +91,20 @@ export interface Identity {
   readonly rules: readonly AccessRule[] | null;
   /** Instead of those for all sessions. */
   readonly queueLimits?: QueueLimits;
+  /** Who logged in, if the client chose its tenant afterwards, as AMQP clients do. See `identityIn`. */
+  readonly account?: { readonly tenant: string; readonly user: string };
+}
+
+/**
+ * The identity of a client that has logged in and now enters a tenant. A user of another tenant is named `tenant@user` there, so that it
+ * is not taken for a namesake. It is no superuser there, and the rules of its source stay behind.
+ */
+export function identityIn(tenant: string, loggedIn: Identity, clientId: string): Identity {
+  const { user } = loggedIn;
+  if (tenant === loggedIn.tenant) return { ...loggedIn, clientId, account: { tenant, user } };
+  const visitor = { ...loggedIn, tenant, clientId, isSuperuser: false, rules: null };
+  if (user === ANONYMOUS) return { ...visitor, account: { tenant, user } };
+  return { ...visitor, user: `${loggedIn.tenant}@${user}`, account: { tenant: loggedIn.tenant, user } };
 }
 
 export type RefusalKind =
@@ -234,10 +250,50 @@ export interface RightsBook {
   /** Raised by every change of a rule, or of streams that rules depend on. Rights are then compiled again. */
   readonly version: number;
   compile(identity: Identity): Rights;
+  /** See `Permissions`. */
+  permissionOf(identity: Identity): VhostPermission | null;
   /** @returns a `compile` for clients of the tenant, as it would be after the changes. No rule is changed. */
   preview(tenant: string, changes: RuleChanges): (identity: Identity) => Rights;
   /** Called after `version` was raised. Set once by the broker. */
   onChanged: () => void;
+}
+
+export type PermissionRight = 'configure' | 'write' | 'read';
+
+/** The values of the variables in topic permissions. One that is missing stays as it is written. */
+export interface TopicVariables {
+  readonly username: string;
+  readonly vhost: string;
+  readonly client_id?: string;
+}
+
+/** RabbitMQ's permission of one user in one vhost. */
+export interface VhostPermission {
+  /** False: the user may not enter the vhost, and nothing is allowed. */
+  readonly isGranted: boolean;
+  readonly isUnlimited: boolean;
+  allows(right: PermissionRight | 'any', name: string): boolean;
+  /** Whether `allowsTopic` can be false for this exchange. */
+  limitsTopics(right: 'write' | 'read', exchange: string): boolean;
+  allowsTopic(right: 'write' | 'read', exchange: string, routingKey: string, variables: TopicVariables): boolean;
+}
+
+/** A change of a permission raises the version of the `RightsBook`. */
+export interface Permissions {
+  /** Null: the client is in its own tenant and has no permission there, or is a superuser. Then the access rules alone decide. */
+  of(identity: Identity): VhostPermission | null;
+}
+
+/**
+ * Whether a client has a right to a queue or an exchange. A rule that denies it always counts. Then the user's permission decides, and
+ * without one a rule that allows it. With neither, it is allowed only where no rule limits topics or streams either.
+ */
+export function isAllowedInAmqp(rights: Rights, permission: VhostPermission | null, action: AmqpAction, name: string): boolean {
+  const { verdict } = rights.rulingOn(action, name);
+  if (verdict === 'deny') return false;
+  if (permission !== null) return permission.allows(AMQP_ACTIONS[action], name);
+  if (verdict !== 'open') return verdict === 'allow';
+  return !rights.hasTopicRules && rights.rulingOn('read-stream', '').verdict === 'open';
 }
 
 export interface BanVerdict {
@@ -258,7 +314,7 @@ export interface BanBook {
 
 /** A client that was refused, as a whole or in what it wanted. */
 export interface Refused {
-  readonly what: 'authentication' | 'ban' | 'session' | 'publish' | 'subscribe' | 'will';
+  readonly what: 'authentication' | 'ban' | 'session' | 'publish' | 'subscribe' | 'will' | 'vhost' | 'resource';
   /** A word or a sentence; of publishes and subscriptions the topic. */
   readonly why: string;
   readonly tenant: string;

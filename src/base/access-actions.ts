@@ -24,6 +24,13 @@ export const ACCESS_ACTIONS = {
   'delete-group': 'group',
   'use-transaction': 'transaction',
   'describe-transaction': 'transaction',
+  /** The rights of AMQP, as RabbitMQ defines them. */
+  'configure-queue': 'queue',
+  'write-queue': 'queue',
+  'read-queue': 'queue',
+  'configure-exchange': 'exchange',
+  'write-exchange': 'exchange',
+  'read-exchange': 'exchange',
 } as const;
 
 export type AccessAction = keyof typeof ACCESS_ACTIONS;
@@ -31,6 +38,18 @@ export type AccessThing = (typeof ACCESS_ACTIONS)[AccessAction];
 export type TopicAction = 'publish' | 'subscribe';
 /** About something that has a name. */
 export type NamedAction = Exclude<AccessAction, TopicAction>;
+
+/** The actions on queues and exchanges, each with the pattern of a permission that gives it. */
+export const AMQP_ACTIONS = {
+  'configure-queue': 'configure',
+  'write-queue': 'write',
+  'read-queue': 'read',
+  'configure-exchange': 'configure',
+  'write-exchange': 'write',
+  'read-exchange': 'read',
+} as const;
+
+export type AmqpAction = keyof typeof AMQP_ACTIONS;
 
 export function isAccessAction(text: string): text is AccessAction {
   return Object.hasOwn(ACCESS_ACTIONS, text);

@@ -99,3 +99,8 @@ function halvesOf(word: number): readonly number[] {
 function isMapped(words: readonly number[]): boolean {
   return words[0] === 0 && words[1] === 0 && words[2] === MAPPED_WORD;
 }
+
+/** Whether a client with this address is on the broker's machine. That of a unix socket is empty. */
+export function isLocalAddress(address: string): boolean {
+  return address === '' || address === '::1' || /^(?:::ffff:)?127\./.test(address);
+}

@@ -1,3 +1,4 @@
+import { hasAmqpRecords, isAmqpCommand } from './amqp-rules.js';
 import type { Command } from './catalogue/commands.js';
 import { RECORDS_MAX } from './catalogue/limits.js';
 import { wasEverTiered } from './catalogue/stream-tier.js';
@@ -11,7 +12,7 @@ import type { CatalogueReader } from './ports.js';
     0   nodes share the catalogue, and each is a separate broker
     1   nodes form one broker, with copies of its lanes
     2   streams may be tiered: lanes have manifests, and records that are only in the remote store
-    3   AMQP: lanes have queues and exchanges, and shards ask each other about them
+    3   AMQP: lanes have queues and exchanges, and shards ask each other about them; the catalogue has permissions, tags and vhosts
 */
 
 /** The first version of each level from 1 on, as major and minor number. */
@@ -52,7 +53,16 @@ export function faultOfVersion(reader: CatalogueReader, version: string): string
   const known = levelOfVersion(version);
   // A node that is alone may have tiered streams without a recorded level.
   const lacksTiering = known < LEVEL_TIERING && reader.list('stream', { limit: RECORDS_MAX.stream }).some(wasEverTiered);
-  const needed = Math.max(levelOf(reader), lacksTiering ? LEVEL_TIERING : 0);
+  const needed = Math.max(levelOf(reader), lacksTiering ? LEVEL_TIERING : 0, known < LEVEL_AMQP && hasAmqpRecords(reader) ? LEVEL_AMQP : 0);
   if (known >= needed) return null;
   return `the cluster is at feature level ${needed}, and version ${version} supports only level ${known}; upgrade the node`;
+}
+
+/** Why a command cannot be proposed yet. Null if every node can apply it. If the level is not recorded yet, the versions decide. */
+export function faultOfCommandLevel(reader: CatalogueReader, command: Command): string | null {
+  if (!isAmqpCommand(command) || levelOf(reader) >= LEVEL_AMQP) return null;
+  const nodes = liveNodes(reader);
+  const old = nodes.filter(({ version }) => levelOfVersion(version) < LEVEL_AMQP).map(({ name }) => name);
+  if (nodes.length < 2 || old.length === 0) return null;
+  return `this change needs feature level ${LEVEL_AMQP}; upgrade these nodes first: ${old.join(', ')}`;
 }

@@ -1,3 +1,4 @@
+import type { PermissionValue } from './catalogue/amqp-resources.js';
 import type { Command } from './catalogue/commands.js';
 import type {
   AclRuleValue,
@@ -12,6 +13,7 @@ import type {
 /** The one form of a rule of access, and of a ban: authentication judges by it, and operators see and write it. */
 export type StoredAclRule = AclRuleValue;
 export type StoredBan = BanValue;
+export type StoredPermission = PermissionValue;
 export type StoredClientQuota = ClientQuotaValue;
 
 export type OperatorRole = Role;

@@ -32,6 +32,7 @@ export interface AmqpSection {
   /** Milliseconds. */
   readonly handshake_timeout: number;
   readonly message_bytes_max: number;
+  readonly guest: 'loopback' | 'anywhere' | 'off';
   readonly product: string;
   readonly version: string;
 }
@@ -66,6 +67,10 @@ export const AMQP_SCHEMA: z.ZodType<AmqpSection, Partial<Record<keyof AmqpSectio
   heartbeat: duration(60 * SECOND, 0, U16_MAX * SECOND, 'Heartbeat timeout that the broker proposes, rounded up to seconds; 0: none'),
   handshake_timeout: duration(10 * SECOND, 100, 600 * SECOND, 'Time in which a new connection must log in and open its virtual host'),
   message_bytes_max: size(16 * MIB, 1, 16 * MIB, "Size of the largest message (RabbitMQ's max_message_size)"),
+  guest: z
+    .enum(['loopback', 'anywhere', 'off'])
+    .default('loopback')
+    .describe('From where the user guest may log in. Unless that user is created, it is an anonymous client with the password guest'),
   product: z.string().min(1).max(64).default('RabbitMQ').describe('Product name that clients are told; some choose features by it'),
   version: z
     .string()

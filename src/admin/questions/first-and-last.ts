@@ -33,6 +33,8 @@ const NAMED = {
   stream: 'streams',
   group: 'consumer groups',
   transaction: 'transactional ids',
+  queue: 'queues',
+  exchange: 'exchanges',
 } as const satisfies Record<Exclude<AccessThing, 'topic'>, string>;
 
 /** @param rule the first about its kind of thing. Empty: it changes nothing for others. */

@@ -1,5 +1,16 @@
 import type { AccessThing } from '../../base/access-actions.js';
-import { type AccessRule, type Identity, type Rights, type RightsBook, type RuleChanges, type StreamIndex, UNLIMITED } from '../ports.js';
+import { PermittedRights } from '../permissions/permitted-rights.js';
+import {
+  type AccessRule,
+  type Identity,
+  type Permissions,
+  type Rights,
+  type RightsBook,
+  type RuleChanges,
+  type StreamIndex,
+  UNLIMITED,
+  type VhostPermission,
+} from '../ports.js';
 import { ClientRights } from './client-rights.js';
 import { NamedRights } from './named-rights.js';
 import { byOrder, type ParsedRule, parseRule, ruleFor } from './parsed-rule.js';
@@ -31,6 +42,12 @@ export class RulesBook implements RightsBook {
   /** Some rights that were compiled since the last change must be compiled again when the streams change. */
   #dependsOnStreams = false;
 
+  readonly #permissions: Permissions;
+
+  constructor(permissions: Permissions = { of: () => null }) {
+    this.#permissions = permissions;
+  }
+
   get version(): number {
     return this.#version;
   }
@@ -60,6 +77,11 @@ export class RulesBook implements RightsBook {
     this.#isDirty = true;
   }
 
+  /** A permission has changed, so the next `commit` raises the version. */
+  touch(): void {
+    this.#isDirty = true;
+  }
+
   /** What was put and deleted since the last time counts. */
   commit(): void {
     if (!this.#isDirty) return;
@@ -82,12 +104,22 @@ export class RulesBook implements RightsBook {
   compile(identity: Identity): Rights {
     const rights = this.#compileWith(this.#tenants.get(identity.tenant), identity);
     if (rights instanceof StreamRights) this.#dependsOnStreams = true;
-    return rights;
+    return this.#permitted(rights, identity);
+  }
+
+  permissionOf(identity: Identity): VhostPermission | null {
+    return this.#permissions.of(identity);
   }
 
   preview(tenant: string, changes: RuleChanges): (identity: Identity) => Rights {
     const changed = (this.#tenants.get(tenant) ?? new RuleSet()).changedBy(changes);
-    return (identity) => this.#compileWith(changed, identity);
+    return (identity) => this.#permitted(this.#compileWith(changed, identity), identity);
+  }
+
+  #permitted(rights: Rights, identity: Identity): Rights {
+    const permission = this.#permissions.of(identity);
+    if (permission === null || permission.isUnlimited) return rights;
+    return new PermittedRights(rights, permission, identity, (id) => this.#streams.byId(id)?.name);
   }
 
   #compileWith(set: TenantRules | undefined, identity: Identity): Rights {

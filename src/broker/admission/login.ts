@@ -6,8 +6,10 @@ import { authenticationSlot } from '../../telemetry/metrics/protocol-slots.js';
 import type { Connection } from '../clients/connection.js';
 import type { ShardContext } from '../context.js';
 import { enterByIdentity, enterByOrigin } from '../flow/entry.js';
+import { banOf, takeAccount } from '../sessions/entry-checks.js';
 import { chooseTenant } from '../tenants/tenant-choice.js';
-import type { Login, LoginOutcome } from './ports.js';
+import { ConnectionEntry } from './deferred-entry.js';
+import type { DeferredEntry, Login, LoginOutcome } from './ports.js';
 import { BAD_TOKEN, BEARER, type Credentials, PLAIN, readBearer, readPlain } from './sasl-messages.js';
 
 type Done = (outcome: LoginOutcome) => void;
@@ -19,6 +21,7 @@ interface Refused {
 
 const NO_BYTES = new Uint8Array(0);
 const NO_CREDENTIALS: Credentials = { userName: null, password: null };
+const UNCHECKED: Refused = { why: 'bad-credentials', sentence: 'no authentication source knows this client' };
 const WRONG_CREDENTIALS = 'bad user name or password';
 /** The client gets these in place of the exact reason, which would tell it whether the account exists. */
 const SENTENCES: Partial<Record<RefusalKind, string>> = { 'bad-credentials': WRONG_CREDENTIALS, 'not-authorized': 'not authorized' };
@@ -70,6 +73,14 @@ export class ConnectionLogin implements Login {
     this.#abandonCheck = null;
   }
 
+  deferEntry(): DeferredEntry {
+    return new ConnectionEntry(this.#context, this.#connection, {
+      withPassword: (userName, password, done) => this.#check('', { userName, password }, done),
+      noteRefusal: (userName, sentence) => void this.#refuse('', userName, { why: 'bad-credentials', sentence }),
+      enter: (identity) => this.#enter(identity),
+    });
+  }
+
   #stepPlain(clientId: string, bytes: Uint8Array, done: Done): void {
     const credentials = readPlain(bytes);
     if (credentials === null) done({ refusal: WRONG_CREDENTIALS });
@@ -119,8 +130,10 @@ export class ConnectionLogin implements Login {
     const ticket = authenticator.authenticate(facts, (verdict) => {
       isAnswered = true;
       this.#abandonCheck = null;
-      if (verdict.kind === 'admitted') done(this.#admit(verdict.identity, NO_BYTES));
-      else done(this.#refuse(facts.clientId, facts.userName ?? '', verdict));
+      const refuse = (refused: Refused): void => done(this.#refuse(facts.clientId, facts.userName ?? '', refused));
+      if (verdict.kind === 'refused') refuse(verdict);
+      else if (this.#connection.deferred !== null && facts.password !== null && verdict.identity.source === '') refuse(UNCHECKED);
+      else done(this.#admit(verdict.identity, NO_BYTES));
     });
     if (!isAnswered) this.#abandonCheck = () => authenticator.abandon(ticket);
   }
@@ -137,23 +150,37 @@ export class ConnectionLogin implements Login {
   #admit(identity: Identity, bytes: Uint8Array): LoginOutcome {
     const context = this.#context;
     const connection = this.#connection;
-    const { tenant, clientId, user, address } = identity;
-    const before = connection.identity;
-    if (before !== null && (before.user !== user || before.tenant !== tenant))
+    const before = connection.deferred?.account ?? connection.identity;
+    if (before !== null && (before.user !== identity.user || before.tenant !== identity.tenant))
       return { refusal: 're-authentication must not change the user' };
-    const ban = context.bans.banOf(tenant, clientId, user, address, context.nowMs);
+    if (connection.deferred !== null) {
+      takeAccount(context, connection, identity);
+      return { bytes, isIn: true };
+    }
+    const refusal = this.#enter(identity);
+    if (refusal !== null) return { refusal };
+    context.authenticator.keep(connection.id, identity);
+    return { bytes, isIn: true };
+  }
+
+  /** Applies bans and quotas. @returns why the client is refused, or null if it is connected now. */
+  #enter(identity: Identity): string | null {
+    const context = this.#context;
+    const connection = this.#connection;
+    const { tenant, clientId, user, address } = identity;
+    const ban = banOf(context, identity);
     if (ban !== null) {
       context.accessEvents.refused({ what: 'ban', why: ban.reason, tenant, clientId, user, address });
       context.turnedAway.note('refused', identity, 'banned', context.nowMs);
-      return { refusal: 'banned' };
+      return 'banned';
     }
-    if (before === null) {
+    if (connection.identity === null) {
       const itsTenant = context.tenantOf(tenant);
       const excess =
         enterByOrigin(context, connection, context.originOf(connection.id)) ?? enterByIdentity(context, connection, itsTenant, identity);
       if (excess !== null) {
         context.turnedAway.note('refused', identity, excess.sentence, context.nowMs);
-        return { refusal: excess.sentence };
+        return excess.sentence;
       }
       connection.tenant = itsTenant;
       connection.observe(context);
@@ -163,8 +190,7 @@ export class ConnectionLogin implements Login {
     connection.identity = identity;
     connection.expiresAtMs = identity.expiresAtMs;
     connection.phase = 'connected';
-    context.authenticator.keep(connection.id, identity);
-    return { bytes, isIn: true };
+    return null;
   }
 
   #refuse(clientId: string, user: string, { why, sentence }: Refused): LoginOutcome {

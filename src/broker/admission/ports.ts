@@ -1,3 +1,4 @@
+import type { Identity, Origin } from '../../auth/ports.js';
 import type { ConnectionId } from '../../transport/ports.js';
 import type { Connection } from '../clients/connection.js';
 
@@ -28,6 +29,29 @@ export interface Login {
   /** Logs in by the client's certificate or pre-shared key, or anonymously if the listener allows that. */
   withoutSasl(clientId: string, done: (outcome: LoginOutcome) => void): void;
   abandon(): void;
+  /** For a protocol that names the tenant after the credentials. From now on `isIn` only says that the credentials are good. */
+  deferEntry(): DeferredEntry;
+}
+
+/** The second half of a login: the protocol decides which tenant the account may enter, and the broker applies bans and quotas. */
+export interface DeferredEntry {
+  readonly origin: Origin;
+  /** Whether the listener lets in clients without credentials. */
+  readonly takesAnonymous: boolean;
+  /** Who has logged in. Null until the credentials are good. */
+  readonly account: Identity | null;
+  /** The account in the tenant that it has entered. Null until then. */
+  readonly identity: Identity | null;
+  /** Called within a turn, when `identity` has been replaced. */
+  onChanged: () => void;
+  /** Logs in, or in again. Credentials that no source has checked are refused. */
+  withPassword(userName: string | null, password: Uint8Array, done: (outcome: LoginOutcome) => void): void;
+  /** Counts and audits a login that the protocol itself refuses. */
+  noteRefusal(userName: string, sentence: string): void;
+  /** @returns why the client is refused, or null if it is connected now. */
+  enter(tenant: string, clientId: string): string | null;
+  /** Counts messages of the client against its rates. That may pause the connection. */
+  meter(messages: number, bytes: number): void;
 }
 
 /** The connections of one protocol on one shard. */

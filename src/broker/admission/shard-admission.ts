@@ -36,8 +36,8 @@ export class ShardAdmission implements Admission {
   leave(connection: Connection): void {
     const context = this.#context;
     const { id, identity, listener } = connection;
+    if (identity !== null || connection.deferred !== null) context.authenticator.letGo(id);
     if (identity !== null) {
-      context.authenticator.letGo(id);
       const from = `${PROTOCOLS[this.#protocol].title}, from ${identity.address}`;
       context.recentEvents.noteClient(identity, 'disconnected', from, context.nowMs);
     }

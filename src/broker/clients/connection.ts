@@ -28,6 +28,8 @@ export abstract class Connection implements ObservedConnection {
   session: Session | null = null;
   /** Of a client without a session; the session has that of others. */
   identity: Identity | null = null;
+  /** Who has logged in, if its protocol names the tenant after the credentials. `onChanged` follows a change of `identity`. */
+  deferred: { account: Identity | null; onChanged: () => void } | null = null;
   /** Of its tenant; null before that is known. */
   tenant: Tenant<Session> | null = null;
   /** How many reasons there are to leave its bytes in the kernel. */

@@ -1,11 +1,11 @@
-import { type CharacterSet, ExpressionFault, type ExpressionNode, parseExpression } from './expression-syntax.js';
+import { type CharacterSet, ExpressionFault, type ExpressionNode, parseExpression } from '../../base/expression-syntax.js';
 
 /*
   A regular expression that is matched in time linear in the text, whatever it is: no operator can write one that stalls a shard, and no client
   can find a topic that makes it slow. All ways through the expression are walked at once, character by character (Thompson 1968, with the
   groups of Pike), where JavaScript tries one after the other.
 
-    expression --> tree (expression-syntax.ts) --> program:  set | split | jump | save | begin | end | match
+    expression --> tree (base/expression-syntax.ts) --> program:  set | split | jump | save | begin | end | match
 
   The first match is taken, and of those at the same place the one that JavaScript would find. One thing differs: a group inside a repetition
   keeps what it matched last, where JavaScript forgets it in a round that passes it by.

@@ -1,7 +1,7 @@
+import { ExpressionFault } from '../../base/expression-syntax.js';
 import { matchesFilter } from '../../base/filter-match.js';
 import { type ClientNames, nameFor, type Placeholder } from '../topics/placeholders.js';
 import { Expression } from './expression.js';
-import { ExpressionFault } from './expression-syntax.js';
 
 /** As in the catalogue: TopicRewriteValue of metadata/catalogue/resources.ts. */
 export interface RewriteSettings {

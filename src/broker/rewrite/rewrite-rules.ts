@@ -1,7 +1,7 @@
+import { ExpressionFault } from '../../base/expression-syntax.js';
 import type { Logger } from '../../base/logger.js';
 import type { TopicId } from '../../transport/ports.js';
 import { topicToAsk } from '../delayed/delayed-topic.js';
-import { ExpressionFault } from './expression-syntax.js';
 import { RewriteRule, type RewriteSettings, type Rewritten, UNCHANGED } from './rewrite-rule.js';
 
 /*

@@ -1,6 +1,8 @@
-import type { Identity } from '../../auth/ports.js';
+import { type BanVerdict, type Identity, identityIn } from '../../auth/ports.js';
+import { assert } from '../../base/assert.js';
 import type { ConnectionId } from '../../transport/ports.js';
 import { CAUSE } from '../cause.js';
+import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { takeIdentity } from './rights.js';
@@ -37,9 +39,27 @@ export function endBanned(context: ShardContext): void {
   for (const connection of context.connections) {
     const identity = connection?.session?.identity ?? connection?.identity ?? null;
     if (connection === null || identity === null || connection.phase !== 'connected') continue;
-    const ban = context.bans.banOf(identity.tenant, identity.clientId, identity.user, identity.address, context.nowMs);
-    if (ban !== null) connection.end(CAUSE.administrative, 'banned');
+    if (banOf(context, identity) !== null) connection.end(CAUSE.administrative, 'banned');
   }
+}
+
+/** A ban in the tenant of the client, or in the one that has its account. */
+export function banOf({ bans, nowMs }: ShardContext, { tenant, clientId, user, address, account }: Identity): BanVerdict | null {
+  const ban = bans.banOf(tenant, clientId, user, address, nowMs);
+  if (ban !== null || account === undefined || account.tenant === tenant) return ban;
+  return bans.banOf(account.tenant, clientId, account.user, address, nowMs);
+}
+
+/** A connection that names its tenant after the credentials has logged in, or its account has changed. */
+export function takeAccount(context: ShardContext, connection: Connection, account: Identity): void {
+  const { deferred, identity } = connection;
+  assert(deferred !== null, 'only a deferred entry has an account');
+  deferred.account = account;
+  connection.expiresAtMs = account.expiresAtMs;
+  context.authenticator.keep(connection.id, account);
+  if (identity === null) return;
+  connection.identity = identityIn(identity.tenant, account, identity.clientId);
+  deferred.onChanged();
 }
 
 /** Others may come in now, or by other ways: whoever could not come in as it did goes. Many are looked at in many pieces of work. */
@@ -62,9 +82,10 @@ export function onIdentityChanged(context: ShardContext, connectionId: Connectio
   const connection = context.connections[connectionId] ?? null;
   if (connection === null || connection.phase === 'closing') return;
   const { session } = connection;
-  if (session === null && connection.identity === null) return;
+  if (session === null && connection.identity === null && connection.deferred === null) return;
   if (now === null) connection.end(CAUSE.notAuthorized, 'the account was changed or deleted');
   else if (session !== null) takeIdentity(context, connection, session, now);
+  else if (connection.deferred !== null) takeAccount(context, connection, now);
   else {
     connection.identity = now;
     connection.expiresAtMs = now.expiresAtMs;

@@ -1,4 +1,4 @@
-import type { Identity, Rights, RightsBook } from '../../auth/ports.js';
+import { type Identity, isAllowedInAmqp, type Rights, type RightsBook } from '../../auth/ports.js';
 import type { NamedAction } from '../../base/access-actions.js';
 import { isSessionKey } from '../../base/tenant-names.js';
 import type { ShardContext } from '../context.js';
@@ -117,6 +117,13 @@ export function may(context: ShardContext, client: Claimant, action: NamedAction
       return mayUseTransaction(context, client, name);
     case 'describe-transaction':
       return mayDescribeTransaction(context, client, name);
+    default:
+      return isAllowedInAmqp(
+        client.rightsBy(context.rights),
+        client.identity === null ? null : context.rights.permissionOf(client.identity),
+        action,
+        name,
+      );
   }
 }
 

@@ -1,3 +1,4 @@
+import type { Identity } from '../../auth/ports.js';
 import { CAUSE } from '../cause.js';
 import type { ShardContext } from '../context.js';
 import { clearDelayed } from '../operator/delayed.js';
@@ -29,8 +30,9 @@ export function changeTenants(context: ShardContext, tenants: ReadonlyMap<string
 
 /** Connections without a session, such as Kafka's, would otherwise belong to the next tenant of that name. */
 function endConnectionsOf(context: ShardContext, tenants: ReadonlySet<string>): void {
+  const isInOne = (identity: Identity | null | undefined): boolean => tenants.has(identity?.tenant ?? '');
   for (const connection of context.connections)
-    if (connection?.phase === 'connected' && connection.identity !== null && tenants.has(connection.identity.tenant))
+    if (connection !== null && connection.phase !== 'closing' && (isInOne(connection.identity) || isInOne(connection.deferred?.account)))
       connection.end(CAUSE.administrative, 'the tenant was deleted');
 }
 

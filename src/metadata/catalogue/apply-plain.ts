@@ -1,4 +1,5 @@
 import { ACCESS_ACTIONS, thingOf } from '../../base/access-actions.js';
+import { faultOfAmqpUser, faultOfPermission, faultOfVhost } from './apply-amqp.js';
 import type { CommandOutcome, Expected, PlainKind, Refused } from './commands.js';
 import { type Edit, faultOfExpected, refuse } from './edit.js';
 import {
@@ -73,6 +74,9 @@ const CHECKS: { readonly [K in PlainKind]: Check<K> } = {
     faultOfName('name', value.name) ??
     (TOKEN_HASH.test(value.hash) ? null : refuse('invalid', 'hash is not a hexadecimal SHA-256')) ??
     faultOfLength('comment', value.comment, COMMENT_LENGTH_MAX),
+  vhost: faultOfVhost,
+  'amqp-user': faultOfAmqpUser,
+  permission: faultOfPermission,
   setting: (edit, value) => faultOfScope(edit, value.scope) ?? faultOfName('key', value.key) ?? faultOfJson('value', value.value),
 };
 
@@ -84,11 +88,19 @@ export function putPlain<K extends PlainKind>(edit: Edit, kind: K, value: ValueB
   return edit.accept();
 }
 
-export function deletePlain<K extends PlainKind>(edit: Edit, kind: K, key: KeyByKind[K], expected: Expected): CommandOutcome {
+/** @param deleteDependents deletes the records that must not outlive this one. */
+export function deletePlain<K extends PlainKind>(
+  edit: Edit,
+  kind: K,
+  key: KeyByKind[K],
+  expected: Expected,
+  deleteDependents?: (edit: Edit, key: KeyByKind[K]) => void,
+): CommandOutcome {
   const current = edit.tables.get(kind, key);
   if (current === null) return refuse('not-found', 'does not exist');
   const fault = faultOfExpected(current, expected);
   if (fault !== null) return fault;
+  deleteDependents?.(edit, key);
   edit.delete(kind, key);
   return edit.accept();
 }

@@ -1,3 +1,5 @@
+import { AMQP_KINDS } from './amqp-resources.js';
+import { forgetVhost } from './apply-amqp.js';
 import type { Command, CommandOutcome } from './commands.js';
 import { type Edit, faultOfExpected, refuse } from './edit.js';
 import { keyRange, TENANT_KINDS } from './keys.js';
@@ -56,6 +58,7 @@ function deleteWhole(edit: Edit, name: string): CommandOutcome {
   for (const { id } of edit.tables.between('stream', keyRange(name))) edit.put('deleted-stream', { id, deletedAtMs: edit.atMs });
   for (const kind of TENANT_KINDS) for (const record of edit.tables.between(kind, keyRange(name))) edit.delete(kind, record);
   for (const kind of OPERATOR_KINDS) for (const record of operatorsOf(edit, kind, name)) edit.delete(kind, record);
+  forgetVhost(edit, name);
   edit.delete('tenant', { name });
   return edit.accept();
 }
@@ -70,10 +73,13 @@ function systemStreamsOf({ tables }: Edit, tenant: string): readonly ResourceRec
   return [...tables.between('stream', keyRange(tenant))].filter(({ origin }) => origin === 'system');
 }
 
-/** Subjects without schemas only remember a number, and go with the tenant. */
+/** Subjects without schemas only remember a number, and go with the tenant. So do its settings as a vhost. */
 function contentOf(edit: Edit, tenant: string): string {
   const without = { 'schema-subject': edit.tables.countIn('schema-subject', tenant), stream: systemStreamsOf(edit, tenant).length };
-  const goWithIt: ReadonlyMap<string, number> = new Map(Object.entries(without));
+  const goWithIt: ReadonlyMap<string, number> = new Map([
+    ...Object.entries(without),
+    ...AMQP_KINDS.map((kind) => [kind, edit.tables.countIn(kind, tenant)] as const),
+  ]);
   const ofKinds = TENANT_KINDS.map((kind) => ({ kind, count: edit.tables.countIn(kind, tenant) - (goWithIt.get(kind) ?? 0) }));
   const parts = [...ofKinds, ...OPERATOR_KINDS.map((kind) => ({ kind, count: operatorsOf(edit, kind, tenant).length }))]
     .filter(({ count }) => count > 0)

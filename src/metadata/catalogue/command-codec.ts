@@ -132,6 +132,12 @@ const COMMANDS: { readonly [K in CommandKind]: CommandForm<K> } = {
   'delete-operator': { number: 53, form: record({ kind: constant('delete-operator'), key: KEYS.operator, expected }) },
   'put-api-token': { number: 54, form: record({ kind: constant('put-api-token'), value: VALUES['api-token'], expected }) },
   'delete-api-token': { number: 55, form: record({ kind: constant('delete-api-token'), key: KEYS['api-token'], expected }) },
+  'put-vhost': { number: 56, form: record({ kind: constant('put-vhost'), value: VALUES.vhost, expected }) },
+  'delete-vhost': { number: 57, form: record({ kind: constant('delete-vhost'), key: KEYS.vhost, expected }) },
+  'put-amqp-user': { number: 58, form: record({ kind: constant('put-amqp-user'), value: VALUES['amqp-user'], expected }) },
+  'delete-amqp-user': { number: 59, form: record({ kind: constant('delete-amqp-user'), key: KEYS['amqp-user'], expected }) },
+  'put-permission': { number: 60, form: record({ kind: constant('put-permission'), value: VALUES.permission, expected }) },
+  'delete-permission': { number: 61, form: record({ kind: constant('delete-permission'), key: KEYS.permission, expected }) },
 };
 
 export const COMMAND_KINDS: readonly CommandKind[] = keysOf(COMMANDS);

@@ -32,7 +32,10 @@ export type PlainKind =
   | 'setting'
   | 'client-quota'
   | 'operator'
-  | 'api-token';
+  | 'api-token'
+  | 'vhost'
+  | 'amqp-user'
+  | 'permission';
 
 interface Put<K extends keyof ValueByKind> {
   readonly value: ValueByKind[K];

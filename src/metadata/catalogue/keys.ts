@@ -58,6 +58,9 @@ const KEY_RULES: { readonly [K in ResourceKind]: KeyRule<K> } = {
   'client-quota': { isInTenant: true, text: ({ tenant, user, client }) => join(tenant, user, client) },
   operator: { isInTenant: false, text: ({ name }) => name },
   'api-token': { isInTenant: false, text: ({ name }) => name },
+  vhost: { isInTenant: true, text: ({ tenant }) => join(tenant, '') },
+  'amqp-user': NAMED,
+  permission: { isInTenant: true, text: ({ tenant, user, vhostTenant }) => join(tenant, user, vhostTenant) },
   setting: { isInTenant: false, text: ({ scope, key }) => join(digits(scope, ID_DIGITS), key) },
 };
 

@@ -9,6 +9,8 @@ export const NAME_LENGTH_MAX = 255;
 export const COMMENT_LENGTH_MAX = 1024;
 export const PASSWORD_HASH_LENGTH_MAX = 1024;
 export const SCRAM_KEYS_MAX = 8;
+export const TAGS_MAX = 64;
+export const TOPIC_PERMISSIONS_MAX = 100;
 export const ADDRESS_LENGTH_MAX = 512;
 export const FILTER_LENGTH_MAX = 65_535;
 export const PATTERN_LENGTH_MAX = 4096;
@@ -58,4 +60,7 @@ export const RECORDS_MAX: Readonly<Record<ResourceKind, number>> = {
   'client-quota': MANY,
   operator: 10_000,
   'api-token': 10_000,
+  vhost: 100_000,
+  'amqp-user': MANY,
+  permission: MANY,
 };

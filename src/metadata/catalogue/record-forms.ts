@@ -1,6 +1,7 @@
 import type { AccessAction } from '../../base/access-actions.js';
 import type { WireReader } from '../../wire/reader.js';
 import type { WireWriter } from '../../wire/writer.js';
+import { NO_LIMIT, type TopicPermission } from './amqp-resources.js';
 import { choice, type Form, flag, keysOf, list, record, text, whole, wholeFrom } from './forms.js';
 import type {
   KeyByKind,
@@ -48,6 +49,9 @@ export const RESOURCE_NUMBERS: Readonly<Record<ResourceKind, number>> = {
   'client-quota': 21,
   operator: 22,
   'api-token': 23,
+  vhost: 24,
+  'amqp-user': 25,
+  permission: 26,
 };
 
 export const RESOURCE_KINDS: readonly ResourceKind[] = keysOf(RESOURCE_NUMBERS);
@@ -115,11 +119,19 @@ const accessAction = choice<AccessAction>({
   ...{ 'alter-stream': 6, 'configure-stream': 7, 'delete-stream': 8 },
   ...{ 'use-group': 9, 'describe-group': 10, 'delete-group': 11 },
   ...{ 'use-transaction': 12, 'describe-transaction': 13 },
+  'configure-queue': 14,
+  'write-queue': 15,
+  'read-queue': 16,
+  'configure-exchange': 17,
+  'write-exchange': 18,
+  'read-exchange': 19,
 });
 
 const banKind = choice({ client: 0, user: 1, address: 2, 'client-pattern': 3, 'user-pattern': 4 });
 
 const operatorRole = choice({ viewer: 0, operator: 1, admin: 2 });
+
+const limit = wholeFrom(NO_LIMIT);
 
 export const VALUE_FORMS: { readonly [K in ResourceKind]: Form<ValueByKind[K]> } = {
   cluster: record({ id: text, name: text, createdAtMs: whole, tokenHash: text }),
@@ -190,6 +202,24 @@ export const VALUE_FORMS: { readonly [K in ResourceKind]: Form<ValueByKind[K]> }
   'client-quota': record({ tenant: text, user: text, client: text, bytesPerSecond: whole, bytesOutPerSecond: whole }),
   operator: record({ name: text, passwordHash: text, role: operatorRole, tenant: text, comment: text }),
   'api-token': record({ name: text, hash: text, role: operatorRole, tenant: text, endsAtMs: whole, comment: text }),
+  vhost: record({
+    tenant: text,
+    defaultQueueType: choice({ classic: 0, quorum: 1, stream: 2 }),
+    tags: list(text),
+    connectionsMax: limit,
+    queuesMax: limit,
+  }),
+  'amqp-user': record({ tenant: text, name: text, tags: list(text), connectionsMax: limit, channelsMax: limit }),
+  permission: record({
+    tenant: text,
+    user: text,
+    vhostTenant: text,
+    isGranted: flag,
+    configure: text,
+    write: text,
+    read: text,
+    topics: list(record<TopicPermission>({ exchange: text, write: text, read: text })),
+  }),
 };
 
 const named = record<{ readonly tenant: string; readonly name: string }>({ tenant: text, name: text });
@@ -218,6 +248,9 @@ export const KEY_FORMS: { readonly [K in ResourceKind]: Form<KeyByKind[K]> } = {
   'client-quota': record({ tenant: text, user: text, client: text }),
   operator: record({ name: text }),
   'api-token': record({ name: text }),
+  vhost: record({ tenant: text }),
+  'amqp-user': named,
+  permission: record({ tenant: text, user: text, vhostTenant: text }),
 };
 
 export function recordBytesMax<K extends ResourceKind>(kind: K, value: ResourceRecord<K>): number {

@@ -124,5 +124,8 @@ function emptyTables(): Tables {
     'client-quota': new ResourceTable(),
     operator: new ResourceTable(),
     'api-token': new ResourceTable(),
+    vhost: new ResourceTable(),
+    'amqp-user': new ResourceTable(),
+    permission: new ResourceTable(),
   };
 }

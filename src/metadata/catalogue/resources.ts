@@ -1,4 +1,5 @@
 import type { AccessAction } from '../../base/access-actions.js';
+import type { AmqpKeyByKind, AmqpValueByKind } from './amqp-resources.js';
 
 /*
   What the catalogue holds. A value is what somebody wrote; a record is a value with the revision that it has had since. Both are plain data,
@@ -324,7 +325,7 @@ export interface ApiTokenValue {
   readonly comment: string;
 }
 
-export interface ValueByKind {
+export interface ValueByKind extends AmqpValueByKind {
   readonly cluster: ClusterValue;
   readonly node: NodeValue;
   readonly tenant: TenantValue;
@@ -353,7 +354,7 @@ export interface ValueByKind {
 export type ResourceKind = keyof ValueByKind;
 
 /** Which fields make a record the only one. A value is its own key. Of the cluster there is one. */
-export interface KeyByKind {
+export interface KeyByKind extends AmqpKeyByKind {
   readonly cluster: Pick<ClusterValue, never>;
   readonly node: Pick<NodeValue, 'id'>;
   readonly tenant: Pick<TenantValue, 'name'>;

@@ -1,3 +1,4 @@
+import { forgetUser } from './apply-amqp.js';
 import { beginAnew, changeCluster, changeNode, initialiseCluster, registerNode, removeNode } from './apply-nodes.js';
 import { commitOffsets, deleteGroup } from './apply-offsets.js';
 import { placeGroup, putShape, unplaceGroup } from './apply-placement.js';
@@ -32,7 +33,7 @@ const RULES: { readonly [K in CommandKind]: Rule<K> } = {
   'delete-schema': deleteSchema,
   import: importStreams,
   'put-user': (edit, { value, expected }) => putPlain(edit, 'user', value, expected),
-  'delete-user': (edit, { key, expected }) => deletePlain(edit, 'user', key, expected),
+  'delete-user': (edit, { key, expected }) => deletePlain(edit, 'user', key, expected, forgetUser),
   'put-acl-rule': (edit, { value, expected }) => putPlain(edit, 'acl-rule', value, expected),
   'delete-acl-rule': (edit, { key, expected }) => deletePlain(edit, 'acl-rule', key, expected),
   'put-ban': (edit, { value, expected }) => putPlain(edit, 'ban', value, expected),
@@ -55,6 +56,12 @@ const RULES: { readonly [K in CommandKind]: Rule<K> } = {
   'delete-operator': (edit, { key, expected }) => deletePlain(edit, 'operator', key, expected),
   'put-api-token': (edit, { value, expected }) => putPlain(edit, 'api-token', value, expected),
   'delete-api-token': (edit, { key, expected }) => deletePlain(edit, 'api-token', key, expected),
+  'put-vhost': (edit, { value, expected }) => putPlain(edit, 'vhost', value, expected),
+  'delete-vhost': (edit, { key, expected }) => deletePlain(edit, 'vhost', key, expected),
+  'put-amqp-user': (edit, { value, expected }) => putPlain(edit, 'amqp-user', value, expected),
+  'delete-amqp-user': (edit, { key, expected }) => deletePlain(edit, 'amqp-user', key, expected),
+  'put-permission': (edit, { value, expected }) => putPlain(edit, 'permission', value, expected),
+  'delete-permission': (edit, { key, expected }) => deletePlain(edit, 'permission', key, expected),
 };
 
 export function applyCommand<K extends CommandKind>(edit: Edit, kind: K, command: Command<K>): CommandOutcome {

@@ -45,6 +45,12 @@ export function putFromWire(resource: Resource | undefined, expectedRevision: nu
       return { kind: 'put-operator', value: given.value, expected };
     case 'api-token':
       return { kind: 'put-api-token', value: given.value, expected };
+    case 'vhost':
+      return { kind: 'put-vhost', value: given.value, expected };
+    case 'amqp-user':
+      return { kind: 'put-amqp-user', value: given.value, expected };
+    case 'permission':
+      return { kind: 'put-permission', value: given.value, expected };
     case 'placement':
       return { kind: 'place-group', value: given.value, expected };
     case 'cluster':
@@ -91,6 +97,12 @@ export function deleteFromWire(message: Key | undefined, expectedRevision: numbe
       return { kind: 'delete-operator', key: given.key, expected };
     case 'api-token':
       return { kind: 'delete-api-token', key: given.key, expected };
+    case 'vhost':
+      return { kind: 'delete-vhost', key: given.key, expected };
+    case 'amqp-user':
+      return { kind: 'delete-amqp-user', key: given.key, expected };
+    case 'permission':
+      return { kind: 'delete-permission', key: given.key, expected };
     case 'stream':
       return { kind: 'delete-stream', key: given.key, expected };
     case 'placement':

@@ -63,6 +63,12 @@ const CONVERSIONS: KeyConversions = {
   },
   operator: OF_CLUSTER,
   'api-token': OF_CLUSTER,
+  vhost: { toWire: ({ tenant }) => ({ tenant }), fromWire: ({ tenant }) => ({ tenant: tenantOf(tenant) }) },
+  'amqp-user': NAMED,
+  permission: {
+    toWire: ({ tenant, user, vhostTenant }) => ({ tenant, user, vhostTenant }),
+    fromWire: ({ tenant, user, vhostTenant }) => ({ tenant: tenantOf(tenant), user, vhostTenant: tenantOf(vhostTenant) }),
+  },
   setting: { toWire: ({ scope, key }) => ({ scope, key }), fromWire: ({ scope, key }) => ({ scope, key }) },
   'client-quota': {
     toWire: ({ tenant, user, client }) => ({ tenant, user, client }),

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import { NO_LIMIT } from '../catalogue/amqp-resources.js';
 import { keysOf } from '../catalogue/forms.js';
 import { resourceOfNumber } from '../catalogue/record-forms.js';
 import {
@@ -21,6 +22,7 @@ import {
   OPERATOR_ROLE,
   PERMISSION,
   PRINCIPAL_KIND,
+  QUEUE_TYPE,
   REWRITE_ACTION,
   SCHEMA_TYPE,
   STREAM_FLUSH,
@@ -62,6 +64,9 @@ export interface Cases {
   readonly 'client-quota': 'clientQuota';
   readonly operator: 'operator';
   readonly 'api-token': 'apiToken';
+  readonly vhost: 'vhost';
+  readonly 'amqp-user': 'amqpUser';
+  readonly permission: 'vhostPermission';
 }
 
 interface Conversion<V, W> {
@@ -86,6 +91,7 @@ export const tenantOf = (tenant: string): string => (tenant === '' ? TENANT_DEFA
 /** -1, not known, is a number that has no place on the wire. */
 export const epochToWire = (epoch: number): number | undefined => (epoch < 0 ? undefined : epoch);
 export const epochFromWire = (epoch: number | undefined): number => epoch ?? -1;
+const limitToWire = (limit: number): number | undefined => (limit === NO_LIMIT ? undefined : limit);
 
 /** How messages call the kinds. */
 export const CASES: Cases = {
@@ -112,6 +118,9 @@ export const CASES: Cases = {
   'client-quota': 'clientQuota',
   operator: 'operator',
   'api-token': 'apiToken',
+  vhost: 'vhost',
+  'amqp-user': 'amqpUser',
+  permission: 'vhostPermission',
 };
 
 const stream: Conversion<StreamValue, Stream> = {
@@ -194,6 +203,34 @@ const CONVERSIONS: Conversions = {
   'api-token': {
     toWire: (token) => ({ ...token, role: OPERATOR_ROLE.toWire(token.role) }),
     fromWire: (token) => ({ ...token, role: OPERATOR_ROLE.fromWire(token.role) }),
+  },
+  vhost: {
+    toWire: (vhost) => ({
+      ...vhost,
+      defaultQueueType: QUEUE_TYPE.toWire(vhost.defaultQueueType),
+      connectionsMax: limitToWire(vhost.connectionsMax),
+      queuesMax: limitToWire(vhost.queuesMax),
+    }),
+    fromWire: (vhost) => ({
+      ...vhost,
+      tenant: tenantOf(vhost.tenant),
+      defaultQueueType: QUEUE_TYPE.fromWire(vhost.defaultQueueType),
+      connectionsMax: vhost.connectionsMax ?? NO_LIMIT,
+      queuesMax: vhost.queuesMax ?? NO_LIMIT,
+    }),
+  },
+  'amqp-user': {
+    toWire: (user) => ({ ...user, connectionsMax: limitToWire(user.connectionsMax), channelsMax: limitToWire(user.channelsMax) }),
+    fromWire: (user) => ({
+      ...user,
+      tenant: tenantOf(user.tenant),
+      connectionsMax: user.connectionsMax ?? NO_LIMIT,
+      channelsMax: user.channelsMax ?? NO_LIMIT,
+    }),
+  },
+  permission: {
+    toWire: (permission) => permission,
+    fromWire: (permission) => ({ ...permission, tenant: tenantOf(permission.tenant), vhostTenant: tenantOf(permission.vhostTenant) }),
   },
 };
 

@@ -1,3 +1,4 @@
+import type { VhostValue } from '../catalogue/amqp-resources.js';
 import { keysOf } from '../catalogue/forms.js';
 import type {
   AclRuleValue,
@@ -77,6 +78,18 @@ export const ACL_ACTION: Words<AclRuleValue['actions'][number], resources.AclAct
   'delete-group': resources.AclAction.DELETE_GROUP,
   'use-transaction': resources.AclAction.USE_TRANSACTION,
   'describe-transaction': resources.AclAction.DESCRIBE_TRANSACTION,
+  'configure-queue': resources.AclAction.CONFIGURE_QUEUE,
+  'write-queue': resources.AclAction.WRITE_QUEUE,
+  'read-queue': resources.AclAction.READ_QUEUE,
+  'configure-exchange': resources.AclAction.CONFIGURE_EXCHANGE,
+  'write-exchange': resources.AclAction.WRITE_EXCHANGE,
+  'read-exchange': resources.AclAction.READ_EXCHANGE,
+});
+
+export const QUEUE_TYPE: Words<VhostValue['defaultQueueType'], resources.QueueType> = words('the default queue type of a vhost', {
+  classic: resources.QueueType.CLASSIC,
+  quorum: resources.QueueType.QUORUM,
+  stream: resources.QueueType.STREAM,
 });
 
 export const ACL_RETAIN: Words<AclRuleValue['retain'], resources.AclRetain> = words('the retain condition of a rule', {

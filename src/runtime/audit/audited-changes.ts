@@ -30,11 +30,14 @@ export type AuditedKind =
   | 'setting'
   | 'client-quota'
   | 'operator'
-  | 'api-token';
+  | 'api-token'
+  | 'vhost'
+  | 'amqp-user'
+  | 'permission';
 
 export const AUDITED_KINDS: readonly AuditedKind[] = [
   ...(['tenant', 'user', 'acl-rule', 'ban', 'stream', 'retained-settings', 'auto-subscription', 'topic-rewrite'] as const),
-  ...(['connector', 'rule', 'setting', 'client-quota', 'operator', 'api-token'] as const),
+  ...(['connector', 'rule', 'setting', 'client-quota', 'operator', 'api-token', 'vhost', 'amqp-user', 'permission'] as const),
 ];
 
 /** Fields that may hold a secret, and messages of clients: that they are there is all that is said. */

@@ -1,5 +1,7 @@
+import { faultOfNamePattern } from '../../base/name-pattern.js';
 import { isSeparateTenantName } from '../../base/tenant-names.js';
 import { faultOfRewrite } from '../../broker/rewrite/rewrite-rule.js';
+import { patternsOf } from '../../metadata/catalogue/apply-amqp.js';
 import type { Command } from '../../metadata/catalogue/commands.js';
 
 /** Later ones are no dates. */
@@ -15,6 +17,12 @@ export function faultOfCommand(command: Command, nowMs: number): string | null {
       return isSeparateTenantName(command.value.name) ? null : 'the name must not contain /, + or #, and must not end with $';
     case 'put-topic-rewrite':
       return faultOfRewrite(command.value);
+    case 'put-permission':
+      return (
+        patternsOf(command.value)
+          .map(faultOfPattern)
+          .find((fault) => fault !== null) ?? null
+      );
     case 'put-ban':
       return faultOfEnd(command.value.untilMs, nowMs);
     case 'put-api-token':
@@ -30,4 +38,9 @@ function faultOfEnd(untilMs: number, nowMs: number): string | null {
   const isSeconds = untilMs < nowMs / 100 && untilMs * 1000 > nowMs;
   const when = untilMs < MS_MAX ? new Date(untilMs).toISOString() : String(untilMs);
   return `the end time is in the past: ${when}${isSeconds ? '; the time is in milliseconds' : ''}`;
+}
+
+function faultOfPattern(pattern: string): string | null {
+  const fault = faultOfNamePattern(pattern);
+  return fault === null ? null : `invalid regular expression ${JSON.stringify(pattern.slice(0, 100))}: ${fault}`;
 }

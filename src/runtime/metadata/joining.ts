@@ -27,6 +27,8 @@ const OWN_KINDS: readonly ResourceKind[] = [
   'client-quota',
   'operator',
   'api-token',
+  'vhost',
+  'permission',
 ];
 const STREAMS_MAX = 1_000_000;
 

@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/clock.js';
 import type { CommandEnvelope } from '../../metadata/catalogue/commands.js';
 import type { Delta } from '../../metadata/catalogue/delta.js';
+import { faultOfCommandLevel } from '../../metadata/feature-level.js';
 import type { ClusterAnswer, JoinAnswer, JoiningNode, MetadataAccess } from '../../metadata/grpc/ports.js';
 import type { MemberRow, NodeStatus } from '../../metadata/node-status.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
@@ -40,7 +41,9 @@ export class WitnessedAccess implements MetadataAccess {
     for (const { command } of envelopes) {
       const isOfStream = command.kind === 'create-stream' || command.kind === 'change-stream';
       const why =
-        faultOfCommand(command, this.#clock.nowMs()) ?? (isOfStream ? faultOfTier(this.reader, command.stream, this.#remoteUrl) : null);
+        faultOfCommand(command, this.#clock.nowMs()) ??
+        faultOfCommandLevel(this.reader, command) ??
+        (isOfStream ? faultOfTier(this.reader, command.stream, this.#remoteUrl) : null);
       if (why === null) continue;
       tell({ kind: 'invalid', why });
       return;

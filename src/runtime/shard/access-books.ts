@@ -1,5 +1,6 @@
 import { RulesBook } from '../../auth/acl/rules-book.js';
 import { BanTable } from '../../auth/bans/ban-table.js';
+import { PermissionBook } from '../../auth/permissions/permission-book.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 
 /** There are fewer of each: metadata/catalogue/limits.ts. */
@@ -7,12 +8,23 @@ const RECORDS_MAX = 1_000_000;
 
 /** Access rules and bans on a shard: they follow the catalogue. `commit` makes a batch count, in a turn of the shard. */
 export class AccessBooks {
-  readonly rules: RulesBook = new RulesBook();
+  readonly rules: RulesBook;
+  /** Called within a turn, after a change of rules, permissions, limits or streams has taken effect. */
+  onChanged: () => void = () => {};
+  /** Counts the changes of the limits of vhosts and AMQP users. */
+  limitChanges = 0;
   readonly bans: BanTable = new BanTable();
   /** Stops following the catalogue. */
   readonly close: () => void;
 
   constructor(catalogue: ThreadCatalogue) {
+    this.rules = new RulesBook(new PermissionBook(catalogue.reader));
+    const stopPermissions = catalogue.follow('permission', () => this.rules.touch());
+    const stopLimits = (['vhost', 'amqp-user'] as const).map((kind) =>
+      catalogue.follow(kind, () => {
+        this.limitChanges += 1;
+      }),
+    );
     const takeRules = (): void => {
       this.rules.clear();
       for (const rule of catalogue.reader.list('acl-rule', { limit: RECORDS_MAX })) this.rules.put(rule.tenant, rule.name, rule);
@@ -34,6 +46,8 @@ export class AccessBooks {
     this.close = () => {
       stopRules();
       stopBans();
+      stopPermissions();
+      for (const stop of stopLimits) stop();
     };
     takeRules();
     takeBans();
@@ -43,5 +57,6 @@ export class AccessBooks {
   commit(): void {
     this.rules.commit();
     this.bans.commit();
+    this.onChanged();
   }
 }

@@ -6,17 +6,21 @@ import type { DeadLetterRouter } from '../../broker/queues/ports.js';
 import { ShardQueues } from '../../broker/queues/shard-queues.js';
 import type { Streams } from '../../broker/streams/ports.js';
 import type { AmqpLogin } from '../../protocols/amqp/access/ports.js';
+import type { ShardAccess } from '../../protocols/amqp/access/shard-access.js';
 import { openClassic } from '../../protocols/amqp/classic/connection.js';
 import type { Model } from '../../protocols/amqp/model/ports.js';
 import type { AmqpSettings, OpenWire, WireParts } from '../../protocols/amqp/ports.js';
 import type { Settings } from '../../settings/schema.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
+import type { AccessBooks } from './access-books.js';
+import { openAmqpAccess } from './amqp-access.js';
 
 /** What AMQP is built on. */
 export interface AmqpGround {
   readonly context: ShardContext;
   readonly streams: Streams;
   readonly catalogue: ThreadCatalogue;
+  readonly books: AccessBooks;
   readonly settings: () => Settings;
 }
 
@@ -31,6 +35,7 @@ function missing(): never {
 
 /** The parts of AMQP on one shard, built and connected. The shard of a lane has them too, because it leads queues. */
 export class AmqpParts implements WireParts {
+  readonly access: ShardAccess;
   readonly queues: ShardQueues;
   readonly model: Model;
   readonly wires: WireParts['wires'] = {
@@ -46,6 +51,7 @@ export class AmqpParts implements WireParts {
   constructor(ground: AmqpGround) {
     const { context } = ground;
     this.#ground = ground;
+    this.access = openAmqpAccess(context, ground.catalogue.reader, ground.books, ground.settings);
     this.queues = new ShardQueues(context, (letter) => this.routeDeadLetter(letter));
     this.model = { isReady: true, whenReady: (done) => done(), connect: missing, flush() {} };
   }
@@ -57,7 +63,7 @@ export class AmqpParts implements WireParts {
   }
 
   openLogin(_connection: Connection, login: Login): AmqpLogin {
-    return { mechanisms: [], step: missing, open: missing, updateSecret: missing, abandon: () => login.abandon() };
+    return this.access.login(login);
   }
 
   whyUnavailable(): string | null {

@@ -33,6 +33,7 @@ export function followCatalogue(parts: ShardParts, catalogue: ThreadCatalogue, t
         broker.onStreamsChanged(catalogue.streamsRevision);
         takeTenants();
         engine.onStreamsChanged();
+        access.commit();
         if (wereSomeDeleted) journal.onStreamsDeleted();
       }),
   });

@@ -157,7 +157,7 @@ export function buildShard(
   const engine = openEngine(base, broker, rules, front?.engine.context.arrivals ?? platform.openArrivals(handOver.clockAnchor));
   const registry = streamRegistry(base.streamRequests, catalogue, () => handOver.settings.journal);
   const streams = new ShardStreams(engine.context, resolver, registry);
-  const amqp = new AmqpParts({ context: engine.context, streams, catalogue, settings: () => handOver.settings });
+  const amqp = new AmqpParts({ context: engine.context, streams, catalogue, books: base.access, settings: () => handOver.settings });
   const engines = openEngines({
     broker: engine,
     streams,

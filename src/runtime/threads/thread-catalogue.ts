@@ -17,7 +17,7 @@ export interface CatalogueFollower {
   /** Streams changed: all there are, and whether some were deleted since the last time. */
   onStreams(streams: readonly StreamDefinition[], wereSomeDeleted: boolean): void;
   onTenants(): void;
-  /** Rules of access or bans changed, after each of them was told to those that follow. */
+  /** Rules of access, bans, permissions or limits of AMQP changed, after each of them was told to those that follow. */
   onAccess(): void;
   /** Rules of topic rewrite changed, or auto-subscriptions. */
   onMqttRules(): void;
@@ -50,7 +50,7 @@ export class ThreadCatalogue {
     this.#view.onChange('tenant', () => {
       this.#hasNewTenants = true;
     });
-    for (const kind of ['acl-rule', 'ban'] as const)
+    for (const kind of ['acl-rule', 'ban', 'vhost', 'amqp-user', 'permission'] as const)
       this.#view.onChange(kind, () => {
         this.#hasNewAccess = true;
       });

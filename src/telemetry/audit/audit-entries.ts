@@ -48,8 +48,8 @@ const SHOWN = new Set([
   'user',
   'address',
 ]);
-/** Refusals whose reason is the topic. */
-const ABOUT_TOPICS = new Set(['publish', 'subscribe', 'will']);
+/** Refusals whose reason is the topic, queue or exchange. */
+const ABOUT_TOPICS = new Set(['publish', 'subscribe', 'will', 'resource']);
 
 /** Returns one entry for each event. @param lines of the log, the oldest first. One that is damaged is shown as it is. */
 export function auditEntries(lines: readonly string[]): readonly AuditEntry[] {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ExpressionFault } from '../../../src/base/expression-syntax.js';
 import { type Random, SeededRandom } from '../../../src/base/random.js';
 import { EXPRESSION_LENGTH_MAX, Expression } from '../../../src/broker/rewrite/expression.js';
-import { ExpressionFault } from '../../../src/broker/rewrite/expression-syntax.js';
 
 function matchOf(pattern: string, text: string): readonly (string | undefined)[] | null {
   return new Expression(pattern).match(text);

@@ -44,6 +44,12 @@ const COMMANDS: Readonly<Record<CommandKind, string>> = {
   'put-operator': '2a0034030503616e6e16246172676f6e32696424763d3139246d3d36353533360200075ac3bc7269636801',
   'put-api-token':
     '56003603060263694061626162616261626162616261626162616261626162616261626162616261626162616261626162616261626162616261626162616261626162616261626162000461636d65e8d795ffbc310000',
+  'put-vhost': '11003803050461636d650101026575010000',
+  'put-amqp-user': '21003a03050764656661756c74056ac3bc7267010a6d6f6e69746f72696e67000b01',
+  'put-permission': '32003c03080764656661756c74056ac3bc72670461636d650100025e61022e2a010309616d712e746f706963025e62025e6300',
+  'delete-permission': '18003d03030764656661756c74056ac3bc72670461636d6500',
+  'delete-amqp-user': '13003b03020764656661756c74056ac3bc726700',
+  'delete-vhost': '0a003903010461636d6500',
   'delete-api-token': '080037030102636900',
   'delete-operator': '090035030103616e6e00',
   'delete-client-quota': '14003303030764656661756c74043d616e6e012a00',
@@ -91,6 +97,7 @@ const EARLIER: readonly (readonly [hex: string, command: Command])[] = [
 const EARLIER_STREAM = '0002070a0764656661756c7401066576656e747308000400038088b2a002808080800400000000097b6c6576656c3a327d010208';
 const EARLIER_USER = '000204050764656661756c74056ac3bc726716246172676f6e32696424763d3139246d3d363535333601000d';
 
+/** Written by version 0.5, which had no vhosts, tags and permissions. */
 const STATE: readonly string[] = [
   '000101061a0380d095ffbc3102038080808004',
   '000201042430653666316331612d366164302d346630622d396135372d32663166356436663030303107706c616e74203280d095ffbc310003',
@@ -119,6 +126,20 @@ const STATE: readonly string[] = [
   '0003eeeeeeeeeeeeeeeeeeeeeeeeeeeeeeee01020200',
   '00041919',
 ];
+
+const CHANGED_CHUNKS: ReadonlyMap<string, readonly string[]> = new Map([
+  ['000101061a0380d095ffbc3102038080808004', ['000101061d0380d095ffbc3102038080808004']],
+  ['000208020280d095ffbc311a', ['000208020280d095ffbc311d']],
+  ['00041919', ['00041c1c']],
+]);
+const AMQP_CHUNKS: readonly string[] = [
+  '000218050461636d650101026575010019',
+  '000219050764656661756c74056ac3bc7267010a6d6f6e69746f72696e67000b1a',
+  '00021a080764656661756c74056ac3bc72670461636d650100025e61022e2a010309616d712e746f706963025e62025e631b',
+];
+const CURRENT_STATE = STATE.flatMap((chunk) =>
+  chunk.startsWith('000217') ? [chunk, ...AMQP_CHUNKS] : (CHANGED_CHUNKS.get(chunk) ?? [chunk]),
+);
 
 test('golden: every kind of command is written as in this version, and read', () => {
   for (const command of ALL_SAMPLES) {
@@ -155,9 +176,9 @@ test('golden: a snapshot of every kind of record is written as in this version, 
   machine.accept({ ...SAMPLES['delete-stream'], key: { ...SAMPLES['delete-stream'].key, name: 'gone' } });
   for (const [kind, count] of Object.entries(machine.catalogue.reader.counts())) assert.ok(count > 0, `a record of the kind ${kind}`);
   const chunks = machine.snapshot().map((chunk) => chunk.toString('hex'));
-  assert.deepEqual(chunks, STATE);
+  assert.deepEqual(chunks, CURRENT_STATE);
   const copy = new Catalogue({ onDelta: () => undefined });
-  copy.restore(STATE.map((chunk) => Buffer.from(chunk, 'hex')));
+  copy.restore(CURRENT_STATE.map((chunk) => Buffer.from(chunk, 'hex')));
   assert.deepEqual(copy.reader.counts(), machine.catalogue.reader.counts());
   assert.deepEqual(
     [...copy.capture()].map((chunk) => Buffer.from(chunk).toString('hex')),

@@ -49,7 +49,8 @@ test('rules: compare-and-set holds for every kind that has it', () => {
     assert.equal(machine.refuse({ ...command, expected: 0 }).code, 'exists', command.kind);
   }
   assert.equal(machine.catalogue.reader.revision, revision);
-  for (const command of ALL_SAMPLES.toReversed()) {
+  const dependents = [SAMPLES['delete-permission'], SAMPLES['delete-amqp-user']]; // They would be deleted with their user.
+  for (const command of new Set([...dependents, ...ALL_SAMPLES.toReversed()])) {
     if (!('expected' in command) || !/^(delete|unplace|remove)/.test(command.kind)) continue;
     const { currentRevision } = machine.refuse({ ...command, expected: 0 });
     if (/^(?:delete|clear)-tenant$|^remove-node$/.test(command.kind)) continue;

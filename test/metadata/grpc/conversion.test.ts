@@ -51,6 +51,9 @@ const VALUES: ValueByKind = {
   'client-quota': SAMPLES['put-client-quota'].value,
   operator: SAMPLES['put-operator'].value,
   'api-token': SAMPLES['put-api-token'].value,
+  vhost: SAMPLES['put-vhost'].value,
+  'amqp-user': SAMPLES['put-amqp-user'].value,
+  permission: SAMPLES['put-permission'].value,
   setting: { scope: 2, key: 'mqtt.output_high_mark', value: '1' },
 };
 
@@ -108,7 +111,7 @@ test('conversion: a word that nobody knows, or none, is refused with what is mis
   assert.throws(() => resourceFromWire({ resource: { $case: 'ban', value: ban } }), /the kind of a ban is missing or unknown/);
   assert.throws(() => resourceFromWire(undefined), CallFailure);
   assert.throws(() => keyFromWire({ key: undefined }), CallFailure);
-  for (const number of [0, 24, -1, 1e9]) assert.throws(() => kindFromWire(number as Kind), CallFailure, String(number)); // As a decoder gives it.
+  for (const number of [0, 27, -1, 1e9]) assert.throws(() => kindFromWire(number as Kind), CallFailure, String(number)); // As a decoder gives it.
 });
 
 test('conversion: each kind that can be put and deleted becomes its command, and no other does', () => {
@@ -144,6 +147,9 @@ test('conversion: each kind that can be put and deleted becomes its command, and
     'put-client-quota',
     'put-operator',
     'put-api-token',
+    'put-vhost',
+    'put-amqp-user',
+    'put-permission',
   ]);
   assert.deepEqual(deleteKinds, [
     'delete-tenant',
@@ -163,6 +169,9 @@ test('conversion: each kind that can be put and deleted becomes its command, and
     'delete-client-quota',
     'delete-operator',
     'delete-api-token',
+    'delete-vhost',
+    'delete-amqp-user',
+    'delete-permission',
   ]);
 });
 

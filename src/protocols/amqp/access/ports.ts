@@ -9,6 +9,8 @@ export interface Vhost {
   /** Never that of another vhost, not even of an earlier one with the same name. Stored state is keyed by it. */
   readonly id: number;
   readonly defaultQueueType: 'classic' | 'quorum' | 'stream';
+  /** How many queues it may have. Null or absent: there is no limit. */
+  readonly queuesMax?: number | null;
 }
 
 /** The vhosts that this shard knows. */
@@ -18,6 +20,8 @@ export interface Vhosts {
   findById(id: number): Vhost | null;
   /** True only if the vhost has certainly been deleted. A catalogue that lags behind does not know a new vhost either. */
   isDeleted(id: number): boolean;
+  /** The hook runs within a turn, after vhosts or the rights of any client may have changed. */
+  onChanged(hook: () => void): void;
 }
 
 export type Right = 'configure' | 'write' | 'read';
@@ -37,6 +41,9 @@ export interface Access {
   checkTopic(right: 'write' | 'read', exchange: string, routingKey: string): Refusal | null;
   /** Counts published messages against rates and quotas. That may pause the connection. */
   meter(messages: number, bytes: number): void;
+  /** Counts a channel or session against the limit of the user. Those that are open when the connection closes need no `closeChannel`. */
+  openChannel(): Refusal | null;
+  closeChannel(): void;
 }
 
 /** The login of one connection. AMQP names the vhost after the credentials. `done` is not called after `abandon`. */
@@ -48,5 +55,6 @@ export interface AmqpLogin {
   open(vhost: string | null, clientName: string, done: (access: Access | Refusal) => void): void;
   /** Renews a token that expires. The connection keeps its `Access`. */
   updateSecret(secret: Uint8Array, done: (refusal: Refusal | null) => void): void;
+  /** The socket is closed. It also gives back what the connection counts against limits. */
   abandon(): void;
 }

@@ -12,7 +12,8 @@ import type { StoredAclRule } from '../../../metadata/ports.js';
   The first rule decides, and of ACLs one that denies: so those get the lowest order, and others a high one. Operators who give orders of their own may have
   it otherwise. A rule with several actions is several bindings, and one with all of them is one for ALL.
 
-  Not shown are rules that Kafka has no words for: about MQTT topics, client identifiers, networks, those with placeholders, and closing rules.
+  Not shown are rules that Kafka has no words for: about MQTT topics, queues, exchanges, client identifiers and networks, those with
+  placeholders, and closing rules.
 
   Settings are shown to clients that may describe the resource, so DESCRIBE_CONFIGS is stored as a rule for describing. The name of that rule
   records the operation, so that the binding reads back as it was written.
@@ -29,12 +30,14 @@ const DESCRIBE = 8;
 const DESCRIBE_CONFIGS = 10;
 const CONFIGS_SUFFIX = '-configs';
 
-const THINGS: ReadonlyMap<number, Exclude<AccessThing, 'topic'>> = new Map([
+type KafkaThing = Extract<AccessThing, 'stream' | 'group' | 'transaction'>;
+
+const THINGS: ReadonlyMap<number, KafkaThing> = new Map([
   [2, 'stream'],
   [3, 'group'],
   [5, 'transaction'],
 ]);
-const OPERATIONS: Readonly<Record<Exclude<AccessThing, 'topic'>, ReadonlyMap<number, AccessAction>>> = {
+const OPERATIONS: Readonly<Record<KafkaThing, ReadonlyMap<number, AccessAction>>> = {
   stream: new Map<number, AccessAction>([
     ...([[3, 'read-stream'] as const, [4, 'write-stream'] as const, [5, 'create-stream'] as const, [6, 'delete-stream'] as const] as const),
     ...([[7, 'alter-stream'] as const, [8, 'describe-stream'] as const, [11, 'configure-stream'] as const] as const),
@@ -98,7 +101,7 @@ export function bindingsOf(rule: StoredAclRule): readonly { readonly binding: Bi
   const thing = thingOf(rule.actions);
   const { kind, value } = rule.principal;
   const isShown = (kind === 'any' || kind === 'user' || (kind === 'address' && !value.includes('/'))) && !rule.filter.includes(PLACEHOLDER);
-  if (thing === 'topic' || !isShown || isClosingRule(rule)) return [];
+  if (thing === 'topic' || thing === 'queue' || thing === 'exchange' || !isShown || isClosingRule(rule)) return [];
   const [resourceType] = [...THINGS].find(([, each]) => each === thing) ?? [0];
   const isPrefix = rule.filter.endsWith(EVERY) && rule.filter !== EVERY;
   const place = {

@@ -1,5 +1,5 @@
+import { ExpressionFault } from '../../../base/expression-syntax.js';
 import type { Expression } from '../../../broker/rewrite/expression.js';
-import { ExpressionFault } from '../../../broker/rewrite/expression-syntax.js';
 import { mayDescribe, mayDescribeTransaction } from '../../../broker/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { wholeNameExpression } from '../groups/topic-patterns.js';

@@ -1,5 +1,5 @@
+import { ExpressionFault } from '../../../base/expression-syntax.js';
 import { EXPRESSION_LENGTH_MAX, Expression } from '../../../broker/rewrite/expression.js';
-import { ExpressionFault } from '../../../broker/rewrite/expression-syntax.js';
 import type { StreamTopic } from '../../../broker/streams/ports.js';
 
 /** Steps at a time: about a millisecond. The tick goes on with what is left. */

@@ -9,6 +9,7 @@ import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import type { Command } from '../../../metadata/catalogue/commands.js';
 import { keyText, listPrefix } from '../../../metadata/catalogue/keys.js';
 import type { KeyByKind, ResourceKind, ResourceRecord, ValueByKind } from '../../../metadata/catalogue/resources.js';
+import { faultOfCommandLevel } from '../../../metadata/feature-level.js';
 import { faultOfCommand } from '../../metadata/command-faults.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { cursorOf, partsOf } from './pages.js';
@@ -55,7 +56,7 @@ function withPrefixInAnyTenant<K extends ResourceKind>(
 
 /** @throws BrokerError RMQ-1023, RMQ-1029, RMQ-1030, RMQ-1031. */
 export async function change(node: AskedNode, command: Command, what: string): Promise<void> {
-  const fault = faultOfCommand(command, node.clock.nowMs());
+  const fault = faultOfCommand(command, node.clock.nowMs()) ?? faultOfCommandLevel(node.catalogue, command);
   if (fault !== null) throw new BrokerError('RMQ-1031', `(${what}: ${fault})`);
   const [outcome] = await node.propose([command]);
   if (outcome.isOk) return;

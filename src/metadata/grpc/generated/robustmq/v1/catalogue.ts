@@ -120,7 +120,8 @@ export interface ListResponse {
 export interface PutRequest {
   /**
    * A resource of the kinds CLUSTER (name and token_hash), TENANT, USER, ACL_RULE, BAN, STREAM, PLACEMENT, RETAINED_SETTINGS,
-   * AUTO_SUBSCRIPTION, TOPIC_REWRITE, CONNECTOR, RULE, SCHEMA, SETTING, CLIENT_QUOTA, OPERATOR, API_TOKEN. Nodes come by Cluster.Join, offsets by CommitOffsets.
+   * AUTO_SUBSCRIPTION, TOPIC_REWRITE, CONNECTOR, RULE, SCHEMA, SETTING, CLIENT_QUOTA, OPERATOR, API_TOKEN, VHOST, AMQP_USER,
+   * PERMISSION. Nodes come by Cluster.Join, offsets by CommitOffsets.
    */
   readonly resource:
     | Resource
@@ -146,7 +147,7 @@ export interface PutResponse {
 export interface DeleteRequest {
   /**
    * Of the kinds TENANT, USER, ACL_RULE, BAN, STREAM, PLACEMENT, GROUP, RETAINED_SETTINGS, AUTO_SUBSCRIPTION, TOPIC_REWRITE, CONNECTOR, RULE,
-   * SCHEMA, SETTING, CLIENT_QUOTA, OPERATOR, API_TOKEN.
+   * SCHEMA, SETTING, CLIENT_QUOTA, OPERATOR, API_TOKEN, VHOST, AMQP_USER, PERMISSION.
    */
   readonly key: Key | undefined;
   readonly expectedRevision?:

@@ -40,6 +40,9 @@ export const Kind = {
   CLIENT_QUOTA: 21,
   OPERATOR: 22,
   API_TOKEN: 23,
+  VHOST: 24,
+  AMQP_USER: 25,
+  PERMISSION: 26,
 } as const;
 
 export type Kind = typeof Kind[keyof typeof Kind];
@@ -69,6 +72,9 @@ export namespace Kind {
   export type CLIENT_QUOTA = typeof Kind.CLIENT_QUOTA;
   export type OPERATOR = typeof Kind.OPERATOR;
   export type API_TOKEN = typeof Kind.API_TOKEN;
+  export type VHOST = typeof Kind.VHOST;
+  export type AMQP_USER = typeof Kind.AMQP_USER;
+  export type PERMISSION = typeof Kind.PERMISSION;
 }
 
 export const AclPermission = { UNSPECIFIED: 0, ALLOW: 1, DENY: 2 } as const;
@@ -109,6 +115,12 @@ export const AclAction = {
   DELETE_GROUP: 12,
   USE_TRANSACTION: 13,
   DESCRIBE_TRANSACTION: 14,
+  CONFIGURE_QUEUE: 15,
+  WRITE_QUEUE: 16,
+  READ_QUEUE: 17,
+  CONFIGURE_EXCHANGE: 18,
+  WRITE_EXCHANGE: 19,
+  READ_EXCHANGE: 20,
 } as const;
 
 export type AclAction = typeof AclAction[keyof typeof AclAction];
@@ -129,6 +141,12 @@ export namespace AclAction {
   export type DELETE_GROUP = typeof AclAction.DELETE_GROUP;
   export type USE_TRANSACTION = typeof AclAction.USE_TRANSACTION;
   export type DESCRIBE_TRANSACTION = typeof AclAction.DESCRIBE_TRANSACTION;
+  export type CONFIGURE_QUEUE = typeof AclAction.CONFIGURE_QUEUE;
+  export type WRITE_QUEUE = typeof AclAction.WRITE_QUEUE;
+  export type READ_QUEUE = typeof AclAction.READ_QUEUE;
+  export type CONFIGURE_EXCHANGE = typeof AclAction.CONFIGURE_EXCHANGE;
+  export type WRITE_EXCHANGE = typeof AclAction.WRITE_EXCHANGE;
+  export type READ_EXCHANGE = typeof AclAction.READ_EXCHANGE;
 }
 
 /** Which publishes a rule is about. */
@@ -202,6 +220,17 @@ export namespace OperatorRole {
   export type ADMIN = typeof OperatorRole.ADMIN;
 }
 
+export const QueueType = { UNSPECIFIED: 0, CLASSIC: 1, QUORUM: 2, STREAM: 3 } as const;
+
+export type QueueType = typeof QueueType[keyof typeof QueueType];
+
+export namespace QueueType {
+  export type UNSPECIFIED = typeof QueueType.UNSPECIFIED;
+  export type CLASSIC = typeof QueueType.CLASSIC;
+  export type QUORUM = typeof QueueType.QUORUM;
+  export type STREAM = typeof QueueType.STREAM;
+}
+
 export interface Record {
   readonly resource: Resource | undefined;
   readonly revision: number;
@@ -232,6 +261,9 @@ export interface Resource {
     | { readonly $case: "clientQuota"; readonly value: ClientQuota }
     | { readonly $case: "operator"; readonly value: Operator }
     | { readonly $case: "apiToken"; readonly value: ApiToken }
+    | { readonly $case: "vhost"; readonly value: Vhost }
+    | { readonly $case: "amqpUser"; readonly value: AmqpUser }
+    | { readonly $case: "vhostPermission"; readonly value: VhostPermission }
     | undefined;
 }
 
@@ -261,6 +293,9 @@ export interface Key {
     | { readonly $case: "clientQuota"; readonly value: ClientQuotaKey }
     | { readonly $case: "operator"; readonly value: OperatorKey }
     | { readonly $case: "apiToken"; readonly value: OperatorKey }
+    | { readonly $case: "vhost"; readonly value: TenantKey }
+    | { readonly $case: "amqpUser"; readonly value: NameKey }
+    | { readonly $case: "vhostPermission"; readonly value: VhostPermissionKey }
     | undefined;
 }
 
@@ -557,6 +592,54 @@ export interface ApiToken {
   readonly comment: string;
 }
 
+/** The settings of a tenant as a virtual host of AMQP. A limit that is not given is none. */
+export interface Vhost {
+  readonly tenant: string;
+  readonly defaultQueueType: QueueType;
+  readonly tags: readonly string[];
+  readonly connectionsMax?: number | undefined;
+  readonly queuesMax?: number | undefined;
+}
+
+/** The tags and AMQP limits of a user. It is deleted with the user. A limit that is not given is none. */
+export interface AmqpUser {
+  readonly tenant: string;
+  readonly name: string;
+  readonly tags: readonly string[];
+  readonly connectionsMax?: number | undefined;
+  readonly channelsMax?: number | undefined;
+}
+
+/** What a user may do in one virtual host. It is deleted with the user, and with the tenant of the virtual host. */
+export interface VhostPermission {
+  /** The tenant that has the user. */
+  readonly tenant: string;
+  /** Empty: the anonymous clients of the tenant. */
+  readonly user: string;
+  /** The tenant that is the virtual host. */
+  readonly vhostTenant: string;
+  /** False: the user cannot enter the virtual host, even if it is the user's own tenant. */
+  readonly isGranted: boolean;
+  /** Regular expressions for the names of queues and exchanges. */
+  readonly configure: string;
+  readonly write: string;
+  readonly read: string;
+  readonly topics: readonly TopicPermission[];
+}
+
+/** Regular expressions for the routing keys of one topic exchange. */
+export interface TopicPermission {
+  readonly exchange: string;
+  readonly write: string;
+  readonly read: string;
+}
+
+export interface VhostPermissionKey {
+  readonly tenant: string;
+  readonly user: string;
+  readonly vhostTenant: string;
+}
+
 function createBaseRecord(): Record {
   return { resource: undefined, revision: 0 };
 }
@@ -689,6 +772,15 @@ export const Resource: MessageFns<Resource> = {
         break;
       case "apiToken":
         ApiToken.encode(message.resource.value, writer.uint32(186).fork()).join();
+        break;
+      case "vhost":
+        Vhost.encode(message.resource.value, writer.uint32(194).fork()).join();
+        break;
+      case "amqpUser":
+        AmqpUser.encode(message.resource.value, writer.uint32(202).fork()).join();
+        break;
+      case "vhostPermission":
+        VhostPermission.encode(message.resource.value, writer.uint32(210).fork()).join();
         break;
     }
     return writer;
@@ -891,6 +983,30 @@ export const Resource: MessageFns<Resource> = {
             message.resource = { $case: "apiToken", value: ApiToken.decode(reader, reader.uint32()) };
             continue;
           }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.resource = { $case: "vhost", value: Vhost.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 25: {
+            if (tag !== 202) {
+              break;
+            }
+
+            message.resource = { $case: "amqpUser", value: AmqpUser.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 26: {
+            if (tag !== 210) {
+              break;
+            }
+
+            message.resource = { $case: "vhostPermission", value: VhostPermission.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -979,6 +1095,15 @@ export const Key: MessageFns<Key> = {
         break;
       case "apiToken":
         OperatorKey.encode(message.key.value, writer.uint32(186).fork()).join();
+        break;
+      case "vhost":
+        TenantKey.encode(message.key.value, writer.uint32(194).fork()).join();
+        break;
+      case "amqpUser":
+        NameKey.encode(message.key.value, writer.uint32(202).fork()).join();
+        break;
+      case "vhostPermission":
+        VhostPermissionKey.encode(message.key.value, writer.uint32(210).fork()).join();
         break;
     }
     return writer;
@@ -1179,6 +1304,30 @@ export const Key: MessageFns<Key> = {
             }
 
             message.key = { $case: "apiToken", value: OperatorKey.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.key = { $case: "vhost", value: TenantKey.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 25: {
+            if (tag !== 202) {
+              break;
+            }
+
+            message.key = { $case: "amqpUser", value: NameKey.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 26: {
+            if (tag !== 210) {
+              break;
+            }
+
+            message.key = { $case: "vhostPermission", value: VhostPermissionKey.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -4015,6 +4164,445 @@ export const ApiToken: MessageFns<ApiToken> = {
             }
 
             message.comment = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseVhost(): Vhost {
+  return { tenant: "", defaultQueueType: 0, tags: [], connectionsMax: undefined, queuesMax: undefined };
+}
+
+export const Vhost: MessageFns<Vhost> = {
+  encode(message: Vhost, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tenant !== "") {
+      writer.uint32(10).string(message.tenant);
+    }
+    if (message.defaultQueueType !== 0) {
+      writer.uint32(16).int32(message.defaultQueueType);
+    }
+    for (const v of message.tags) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.connectionsMax !== undefined) {
+      writer.uint32(32).uint64(message.connectionsMax);
+    }
+    if (message.queuesMax !== undefined) {
+      writer.uint32(40).uint64(message.queuesMax);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Vhost {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVhost() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.defaultQueueType = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.tags.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.connectionsMax = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.queuesMax = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAmqpUser(): AmqpUser {
+  return { tenant: "", name: "", tags: [], connectionsMax: undefined, channelsMax: undefined };
+}
+
+export const AmqpUser: MessageFns<AmqpUser> = {
+  encode(message: AmqpUser, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tenant !== "") {
+      writer.uint32(10).string(message.tenant);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    for (const v of message.tags) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.connectionsMax !== undefined) {
+      writer.uint32(32).uint64(message.connectionsMax);
+    }
+    if (message.channelsMax !== undefined) {
+      writer.uint32(40).uint64(message.channelsMax);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AmqpUser {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAmqpUser() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.tags.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.connectionsMax = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.channelsMax = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseVhostPermission(): VhostPermission {
+  return { tenant: "", user: "", vhostTenant: "", isGranted: false, configure: "", write: "", read: "", topics: [] };
+}
+
+export const VhostPermission: MessageFns<VhostPermission> = {
+  encode(message: VhostPermission, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tenant !== "") {
+      writer.uint32(10).string(message.tenant);
+    }
+    if (message.user !== "") {
+      writer.uint32(18).string(message.user);
+    }
+    if (message.vhostTenant !== "") {
+      writer.uint32(26).string(message.vhostTenant);
+    }
+    if (message.isGranted !== false) {
+      writer.uint32(32).bool(message.isGranted);
+    }
+    if (message.configure !== "") {
+      writer.uint32(42).string(message.configure);
+    }
+    if (message.write !== "") {
+      writer.uint32(50).string(message.write);
+    }
+    if (message.read !== "") {
+      writer.uint32(58).string(message.read);
+    }
+    for (const v of message.topics) {
+      TopicPermission.encode(v!, writer.uint32(66).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VhostPermission {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVhostPermission() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.user = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.vhostTenant = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isGranted = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.configure = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.write = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.read = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.topics.push(TopicPermission.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTopicPermission(): TopicPermission {
+  return { exchange: "", write: "", read: "" };
+}
+
+export const TopicPermission: MessageFns<TopicPermission> = {
+  encode(message: TopicPermission, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.exchange !== "") {
+      writer.uint32(10).string(message.exchange);
+    }
+    if (message.write !== "") {
+      writer.uint32(18).string(message.write);
+    }
+    if (message.read !== "") {
+      writer.uint32(26).string(message.read);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TopicPermission {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTopicPermission() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.exchange = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.write = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.read = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseVhostPermissionKey(): VhostPermissionKey {
+  return { tenant: "", user: "", vhostTenant: "" };
+}
+
+export const VhostPermissionKey: MessageFns<VhostPermissionKey> = {
+  encode(message: VhostPermissionKey, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tenant !== "") {
+      writer.uint32(10).string(message.tenant);
+    }
+    if (message.user !== "") {
+      writer.uint32(18).string(message.user);
+    }
+    if (message.vhostTenant !== "") {
+      writer.uint32(26).string(message.vhostTenant);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VhostPermissionKey {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVhostPermissionKey() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.user = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.vhostTenant = reader.string();
             continue;
           }
         }

@@ -8,6 +8,9 @@
 
   What cannot be matched in time that is linear in the text is not part of it: back references, looking ahead and behind. Word boundaries and
   named groups are left out as well.
+
+  The dialect `pcre` is that of RabbitMQ's patterns, which name-pattern.ts matches. It also has lookahead and lookbehind, named groups, a
+  leading (?i), \A, \z, \b and POSIX classes. A brace or bracket that opens nothing is a literal character there.
 */
 
 /** Pairs of code points, each from and to. */
@@ -21,6 +24,7 @@ export type ExpressionNode =
   | { readonly kind: 'set'; readonly set: CharacterSet }
   | { readonly kind: 'sequence' | 'alternatives'; readonly parts: readonly ExpressionNode[] }
   | { readonly kind: 'group'; readonly index: number; readonly part: ExpressionNode }
+  | { readonly kind: 'look'; readonly part: ExpressionNode; readonly isAhead: boolean; readonly isNegated: boolean }
   /** `max` -1: without end. */
   | { readonly kind: 'repeat'; readonly part: ExpressionNode; readonly min: number; readonly max: number; readonly isGreedy: boolean };
 
@@ -48,9 +52,33 @@ const CLASS_BY_LETTER: Readonly<Record<string, CharacterSet>> = {
 };
 const CHARACTER_BY_LETTER: Readonly<Record<string, number>> = { t: 0x09, n: 0x0a, v: 0x0b, f: 0x0c, r: 0x0d };
 
+const POSIX_CLASSES: ReadonlyMap<string, readonly number[]> = new Map([
+  ['alpha', [0x41, 0x5a, 0x61, 0x7a]],
+  ['alnum', [...DIGITS, 0x41, 0x5a, 0x61, 0x7a]],
+  ['digit', DIGITS],
+  ['lower', [0x61, 0x7a]],
+  ['upper', [0x41, 0x5a]],
+  ['space', [0x09, 0x0d, 0x20, 0x20]],
+  ['punct', [0x21, 0x2f, 0x3a, 0x40, 0x5b, 0x60, 0x7b, 0x7e]],
+  ['word', WORD],
+  ['xdigit', [...DIGITS, 0x41, 0x46, 0x61, 0x66]],
+]);
+/** The escapes of PCRE that match a position, as expressions. */
+const POSITION_BY_LETTER: ReadonlyMap<string, string> = new Map([
+  ['A', '^'],
+  ['z', '$'],
+  ['Z', '$'],
+  ['b', '(?<=\\w)(?!\\w)|(?<!\\w)(?=\\w)'],
+  ['B', '(?<=\\w)(?=\\w)|(?<!\\w)(?!\\w)'],
+]);
+/** The parser looks this far ahead for a count, a group's name or a POSIX class. */
+const PEEKED_MAX = 40;
+
+export type Dialect = 'javascript' | 'pcre';
+
 /** @returns the tree and how many groups are numbered. @throws ExpressionFault. */
-export function parseExpression(text: string): { readonly tree: ExpressionNode; readonly groups: number } {
-  const parser = new Parser(text);
+export function parseExpression(text: string, dialect: Dialect = 'javascript'): { readonly tree: ExpressionNode; readonly groups: number } {
+  const parser = new Parser(text, dialect === 'pcre');
   const tree = parser.readAll();
   return { tree, groups: parser.groups };
 }
@@ -61,8 +89,13 @@ class Parser {
   #at = 0;
   #depth = 0;
 
-  constructor(text: string) {
+  readonly #isPcre: boolean;
+  readonly #ignoresCase: boolean;
+
+  constructor(text: string, isPcre: boolean) {
+    this.#isPcre = isPcre;
     this.#characters = [...text]; // By code points: a character is never cut in two.
+    this.#ignoresCase = this.#takePcre(/^\(\?i\)/) !== null;
   }
 
   readAll(): ExpressionNode {
@@ -99,7 +132,8 @@ class Parser {
     if (this.#take('*')) return [0, -1];
     if (this.#take('+')) return [1, -1];
     if (this.#take('?')) return [0, 1];
-    if (!this.#take('{')) return null;
+    const isLiteral = this.#isPcre && this.#next === '{' && !/^\{\d+(?:,\d*)?\}/.test(this.#ahead);
+    if (isLiteral || !this.#take('{')) return null;
     const min = this.#number();
     let max = min;
     if (this.#take(',')) max = this.#next === '}' ? -1 : this.#number();
@@ -116,7 +150,18 @@ class Parser {
   }
 
   #atom(): ExpressionNode {
+    const position = this.#isPcre && this.#next === '\\' ? POSITION_BY_LETTER.get(this.#characters[this.#at + 1]) : undefined;
+    if (position !== undefined) {
+      this.#at += 2;
+      return new Parser(position, true).readAll();
+    }
+    const node = this.#plainAtom();
+    return this.#ignoresCase && node.kind === 'set' ? { kind: 'set', set: inBothCases(node.set) } : node;
+  }
+
+  #plainAtom(): ExpressionNode {
     const character = this.#step();
+    if (this.#isPcre && '{}]'.includes(character)) return { kind: 'set', set: only(character) };
     switch (character) {
       case '(':
         return this.#group();
@@ -147,8 +192,11 @@ class Parser {
     this.#depth += 1;
     if (this.#depth > DEPTH_MAX) throw new ExpressionFault(`groups are nested more than ${DEPTH_MAX} deep`);
     let index = -1;
-    if (this.#take('?')) {
-      if (!this.#take(':')) throw new ExpressionFault('lookahead, lookbehind and named groups are not supported; use (...) or (?:...)');
+    const look = this.#takePcre(/^\?<?[=!]/);
+    if (look !== null || this.#takePcre(/^\?P?<\w+>/) !== null) index = -1;
+    else if (this.#take('?')) {
+      const kinds = this.#isPcre ? 'atomic groups, conditions and options but a leading (?i)' : 'lookahead, lookbehind and named groups';
+      if (!this.#take(':')) throw new ExpressionFault(`${kinds} are not supported; use (...) or (?:...)`);
     } else {
       this.groups += 1;
       index = this.groups;
@@ -157,15 +205,17 @@ class Parser {
     const part = this.#alternatives();
     if (!this.#take(')')) throw new ExpressionFault('unmatched (');
     this.#depth -= 1;
+    if (look !== null) return { kind: 'look', part, isAhead: !look.includes('<'), isNegated: look.endsWith('!') };
     return index < 0 ? part : { kind: 'group', index, part };
   }
 
   #class(): CharacterSet {
     const isNegated = this.#take('^');
-    const ranges: number[] = [];
+    const ranges: number[] = this.#takePcre(/^]/) === null ? [] : [...only(']').ranges];
     while (!this.#take(']')) {
       const from = this.#classMember();
-      if (this.#next !== '-' || this.#characters[this.#at + 1] === ']') {
+      const isClass = this.#isPcre && (from.isNegated || from.ranges[0] !== from.ranges.at(-1)); // In [\w-.] the hyphen is literal.
+      if (this.#next !== '-' || this.#characters[this.#at + 1] === ']' || isClass) {
         ranges.push(...spanOf(from));
         continue;
       }
@@ -179,6 +229,12 @@ class Parser {
   }
 
   #classMember(): CharacterSet {
+    const posix = this.#next === '[' ? this.#takePcre(/^\[:\^?\w+:]/) : null;
+    if (posix !== null) {
+      const ranges = POSIX_CLASSES.get(posix.slice(2, -2));
+      if (ranges === undefined) throw new ExpressionFault(`the class ${posix} is not supported`);
+      return { ranges, isNegated: false };
+    }
     const character = this.#step();
     if (character === '') throw new ExpressionFault('unmatched [');
     return character === '\\' ? this.#escape() : only(character);
@@ -205,6 +261,17 @@ class Parser {
     return Number.parseInt(text, 16);
   }
 
+  get #ahead(): string {
+    return this.#characters.slice(this.#at, this.#at + PEEKED_MAX).join('');
+  }
+
+  /** Takes ASCII syntax that only PCRE has. @returns null if it does not come next. */
+  #takePcre(syntax: RegExp): string | null {
+    const taken = this.#isPcre ? (syntax.exec(this.#ahead)?.[0] ?? null) : null;
+    this.#at += taken?.length ?? 0;
+    return taken;
+  }
+
   /** Empty at the end. */
   get #next(): string {
     return this.#characters[this.#at] ?? '';
@@ -221,6 +288,20 @@ class Parser {
     this.#at += 1;
     return true;
   }
+}
+
+/** Adds the other case of the ASCII letters. */
+function inBothCases({ ranges, isNegated }: CharacterSet): CharacterSet {
+  const both = [...ranges];
+  for (let i = 0; i < ranges.length; i += 2)
+    for (const [first, last, shift] of [
+      [0x41, 0x5a, 0x20],
+      [0x61, 0x7a, -0x20],
+    ]) {
+      const [from, to] = [Math.max(ranges[i], first), Math.min(ranges[i + 1], last)];
+      if (from <= to) both.push(from + shift, to + shift);
+    }
+  return { ranges: both, isNegated };
 }
 
 function only(character: string): CharacterSet {
