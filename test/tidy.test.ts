@@ -47,7 +47,7 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   workers: ['base', 'settings', 'runtime'],
   dashboard: ['admin'], // Types of what it asks: nothing of the broker runs in a browser.
   main: ['base', 'settings', 'runtime', 'launcher'],
-  'bench/robust-bench': ['base', 'wire', 'native', 'transport', 'settings', 'clients', 'journal', 'protocols/kafka'], // settings: units of its flags; the last three: Kafka's batches and messages.
+  'bench/robust-bench': ['base', 'wire', 'native', 'transport', 'settings', 'clients', 'journal', 'protocols/kafka', 'protocols/amqp'], // settings: units of its flags; the last four: codecs.
   'bench/macro': [
     'base',
     'wire',

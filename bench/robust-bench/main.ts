@@ -1,5 +1,6 @@
 import { CommanderError } from 'commander';
 import { KafkaCallFailure } from '../../src/clients/kafka/kafka-calls.js';
+import { runAmqp } from './amqp/run-amqp.js';
 import { runKafka } from './kafka/run-kafka.js';
 import { createProgram } from './program.js';
 import { LoadFailure } from './run-load.js';
@@ -24,6 +25,9 @@ async function run(): Promise<void> {
     },
     async (request) => {
       process.exitCode = (await runKafka(request, screen, interrupt.signal)) ? EXIT.sound : EXIT.unsound;
+    },
+    async (request) => {
+      process.exitCode = (await runAmqp(request, screen, interrupt.signal)) ? EXIT.sound : EXIT.unsound;
     },
   );
   await program.parseAsync();

@@ -1,4 +1,6 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { addAmqp } from './amqp/amqp-command.js';
+import type { AmqpRequest } from './amqp/run-amqp.js';
 import {
   addressesOf,
   certificatesOf,
@@ -108,10 +110,11 @@ const EXAMPLES: Readonly<Record<ScenarioName, readonly [string, string, string]>
   ],
 };
 
-/** The command line. `onRequest` and `onKafka` get what the user asked for, checked. */
+/** The command line. The callbacks get what the user asked for, checked. */
 export function createProgram(
   onRequest: (request: SeriesRequest) => Promise<void>,
   onKafka: (request: KafkaRequest) => Promise<void> = async () => {},
+  onAmqp: (request: AmqpRequest) => Promise<void> = async () => {},
 ): Command {
   const program = new Command('robust-bench').description(
     'Load generator: measures throughput, latency, loss and order of a message broker.',
@@ -124,6 +127,7 @@ Examples:
   $ robust-bench mqtt p2p --qos 1 --rate 20000     latency at a given rate
   $ robust-bench mqtt fanin --against 10.0.0.5:1883  the same load on two brokers in turn
   $ robust-bench kafka --consumers 4               50 producers of Kafka, and 4 consumers
+  $ robust-bench amqp --queue-type quorum          1 producer and 1 consumer of AMQP
 
 Exit codes: 0 sound, 1 messages lost, out of order or connections dropped, 2 wrong usage, 3 broker unreachable, 4 refused by the broker.`,
   );
@@ -146,8 +150,9 @@ Exit codes: 0 sound, 1 messages lost, out of order or connections dropped, 2 wro
     });
   }
   const kafka = addKafka(program, onKafka);
+  const amqp = addAmqp(program, onAmqp);
   // Commander ends with 1 on wrong usage; 1 says here that a run was not sound.
-  for (const command of [program, mqtt, ...mqtt.commands, kafka]) {
+  for (const command of [program, mqtt, ...mqtt.commands, kafka, amqp]) {
     command.exitOverride((error) => {
       if (error instanceof InvalidArgumentError || (error.exitCode !== 0 && error.exitCode !== 2)) error.exitCode = 2;
       throw error;

@@ -73,7 +73,7 @@ function faultsOf({ producers, consumers, acks }: KafkaPlan, tally: KafkaTally, 
 }
 
 /** Rows stand close together: a report fits on a screen. */
-const NO_LINES = { mid: '', 'left-mid': '', 'mid-mid': '', 'right-mid': '' } as const;
+export const NO_LINES = { mid: '', 'left-mid': '', 'mid-mid': '', 'right-mid': '' } as const;
 
 /** For people. */
 export function formatOutcome(plan: KafkaPlan, outcome: KafkaOutcome): string {
@@ -123,7 +123,7 @@ function headline({ producers, consumers, batch, size, acks, rate, durationMs }:
 }
 
 /** For programs, with keys as in the settings. The plan is in it. */
-export function jsonOf(plan: KafkaPlan, outcome: KafkaOutcome): string {
+export function jsonOf(plan: object, outcome: object): string {
   const snake = (value: unknown): unknown => {
     if (Array.isArray(value) || typeof value !== 'object' || value === null) return value;
     return Object.fromEntries(
