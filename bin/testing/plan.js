@@ -23,6 +23,7 @@ const SHARING_BROKERS_MAX = 8;
 const SLOW = [
   'test/auth/acl-matrix.test.ts',
   'test/auth/operations.test.ts',
+  'test/bench/amqp.test.ts',
   'test/bench/kafka.test.ts',
   'test/bench/growth.test.ts',
   'test/bench/macro.test.ts',
@@ -34,6 +35,7 @@ const SLOW = [
   'test/clients/events.test.ts',
   'test/clients/long-texts.test.ts',
   'test/clients/message-order.test.ts',
+  'test/cluster/amqp-leaders.test.ts',
   'test/cluster/demo.test.ts',
   'test/cluster/faults/crashes.test.ts',
   'test/cluster/faults/direct.test.ts',
@@ -60,6 +62,7 @@ const SLOW = [
   'test/docs/commands.test.ts',
   'test/docs/monitoring.test.ts',
   'test/durability/abandoned-connect.test.ts',
+  'test/durability/amqp/crashes.test.ts',
   'test/durability/between-groups.test.ts',
   'test/durability/direct.test.ts',
   'test/durability/faults/losses.test.ts',

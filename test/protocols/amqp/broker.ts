@@ -1,10 +1,10 @@
 import type { TestContext } from 'node:test';
-import { type ChannelModel, type ConfirmChannel, connect, type Options } from 'amqplib';
+import type { ChannelModel, ConfirmChannel, Options } from 'amqplib';
 import type { RunningNode } from '../../../src/runtime/main/node.js';
 import { sharedBroker } from '../../clients/shared-broker.js';
+import { closeQuietly, confirmChannel, connectTo, WITH_AMQP } from './connections.js';
 
-/** Settings that open the AMQP listener on a free port, for any broker of the tests. */
-export const WITH_AMQP: readonly string[] = ['amqp.tcp.enabled=true', 'amqp.tcp.port=0'];
+export { closeQuietly, confirmChannel, connectTo, WITH_AMQP };
 
 export interface AmqpBroker {
   readonly node: RunningNode;
@@ -35,25 +35,4 @@ export async function amqpBroker(...assignments: readonly string[]): Promise<Amq
     connect: open,
     channel: async (context, options) => await confirmChannel(await open(context, options)),
   };
-}
-
-/** An error of the connection rejects the calls that wait, and does not end the process. */
-export async function connectTo(port: number, options: Options.Connect = {}): Promise<ChannelModel> {
-  const connection = await connect({ hostname: '127.0.0.1', port, username: 'guest', password: 'guest', ...options }, { noDelay: true });
-  connection.on('error', () => {});
-  return connection;
-}
-
-export async function confirmChannel(connection: ChannelModel): Promise<ConfirmChannel> {
-  const channel = await connection.createConfirmChannel();
-  channel.on('error', () => {});
-  return channel;
-}
-
-/** The connection may be closed already, and amqplib never settles a `close` whose socket ends first. */
-export function closeQuietly(connection: ChannelModel): Promise<void> {
-  return new Promise((resolve) => {
-    connection.once('close', () => resolve());
-    connection.close().then(resolve, () => resolve());
-  });
 }

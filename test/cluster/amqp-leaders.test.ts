@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { CLUSTER_LANES } from '../../src/admin/questions/cluster-lanes.js';
+import { NodeClient } from '../../src/launcher/ctl/node-client.js';
+import { AmqpLoad } from '../durability/amqp/load.js';
+import { countOf, seededRandom } from '../durability/run-options.js';
+import { eventually } from '../resilience/deadline.js';
+import { DEADLINE_MS, LocalNode } from './local-node.js';
+
+const KILLS = countOf('AMQP_LEADER_KILLS', 1);
+// Two shards: they make two lanes, so that fanout and dead letters cross from one leader to another.
+const SETTINGS = ['runtime.shards=2', 'mqtt.overload.enabled=false', 'kafka.tcp.enabled=false', 'amqp.management.enabled=false'];
+
+/** Waits until every lane has three copies in sync. @returns the name of each lane's leader. */
+async function leadersSeenBy({ dataPath }: LocalNode): Promise<string[]> {
+  let leaders: string[] = [];
+  const isWhole = async (): Promise<boolean> => {
+    const { lanes } = await new NodeClient(dataPath).put(CLUSTER_LANES, {});
+    leaders = lanes.map(({ leader }) => leader ?? '');
+    return lanes.length > 0 && lanes.every(({ copies }) => copies.filter(({ state }) => state === 'in-sync').length === 3);
+  };
+  await eventually('all copies are in sync', isWhole, DEADLINE_MS);
+  return leaders;
+}
+
+test(`cluster: after each of ${KILLS} kills of a leader no confirmed AMQP message is lost, no settled one returns, and the order holds`, {
+  timeout: (3 + KILLS) * DEADLINE_MS,
+}, async (context) => {
+  const random = seededRandom();
+  const names = ['n1', 'n2', 'n3'];
+  const nodes = await Promise.all(names.map((name) => LocalNode.start(context, name, ...SETTINGS)));
+  const ports = new Map<LocalNode, number>();
+  const load = new AmqpLoad(() => [...ports.values()], random, true);
+  const notePort = async (node: LocalNode): Promise<void> => {
+    const { listeners } = await node.status();
+    ports.set(node, listeners.find(({ name }) => name === 'amqp.tcp')?.port ?? assert.fail('it has an AMQP listener'));
+  };
+  context.diagnostic(`DURABILITY_SEED=${random.seed}`);
+  context.after(() => load.close());
+  for (const node of nodes.slice(1)) await node.join(nodes[0]);
+  for (const node of nodes) await notePort(node);
+  await load.start();
+  for (let kill = 0; kill < KILLS; kill += 1) {
+    const leaders = await leadersSeenBy(nodes[0]);
+    const victim = nodes[names.indexOf(leaders[random.below(leaders.length)])];
+    await load.changeTopology();
+    await load.progress();
+    for (const { output } of nodes) assert.doesNotMatch(output, /"event":"shard\.died/);
+    ports.delete(victim);
+    await victim.stop('SIGKILL');
+    await load.progress();
+    await victim.start();
+    await notePort(victim);
+  }
+  await load.changeTopology();
+  await load.progress();
+  context.diagnostic(`${KILLS} leaders killed: ${await load.finish()}`);
+});
