@@ -39,6 +39,11 @@ export function levelOf(reader: CatalogueReader): number {
   return Number.isInteger(level) ? level : 0;
 }
 
+/** Whether no node can meet AMQP's requests and rows without knowing them. A node that is alone keeps older ones out: `faultOfVersion`. */
+export function allowsAmqp(reader: CatalogueReader): boolean {
+  return levelOf(reader) >= LEVEL_AMQP || liveNodes(reader).length < 2;
+}
+
 /** The command that raises the level. Null if it cannot rise now. */
 export function raiseOfLevel(reader: CatalogueReader): Command | null {
   const nodes = liveNodes(reader);
@@ -53,7 +58,11 @@ export function faultOfVersion(reader: CatalogueReader, version: string): string
   const known = levelOfVersion(version);
   // A node that is alone may have tiered streams without a recorded level.
   const lacksTiering = known < LEVEL_TIERING && reader.list('stream', { limit: RECORDS_MAX.stream }).some(wasEverTiered);
-  const needed = Math.max(levelOf(reader), lacksTiering ? LEVEL_TIERING : 0, known < LEVEL_AMQP && hasAmqpRecords(reader) ? LEVEL_AMQP : 0);
+  // It may have queues too, of which the catalogue knows nothing.
+  const nodes = liveNodes(reader);
+  const isAloneWithAmqp = nodes.length === 1 && levelOfVersion(nodes[0].version) >= LEVEL_AMQP;
+  const lacksAmqp = known < LEVEL_AMQP && (isAloneWithAmqp || hasAmqpRecords(reader));
+  const needed = Math.max(levelOf(reader), lacksTiering ? LEVEL_TIERING : 0, lacksAmqp ? LEVEL_AMQP : 0);
   if (known >= needed) return null;
   return `the cluster is at feature level ${needed}, and version ${version} supports only level ${known}; upgrade the node`;
 }

@@ -25,7 +25,7 @@ function newFolder(context: TestContext): string {
   return folder;
 }
 
-async function expectWhole(context: TestContext, archive: string, hasAccounts: boolean, format: number, environment = {}): Promise<void> {
+async function expectWhole(context: TestContext, archive: string, hasAccounts: boolean, environment = {}): Promise<void> {
   const dataPath = newFolder(context);
   unpackData(readFileSync(archive), dataPath);
   const damage: Finding[] = [];
@@ -39,17 +39,17 @@ async function expectWhole(context: TestContext, archive: string, hasAccounts: b
   await expectContent(broker.url);
   if (hasAccounts) await expectAccounts(dataPath);
   assert.deepEqual(broker.alarms(), []);
-  assert.equal(JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8')).format, format, 'older versions keep their hands off');
+  assert.equal(JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8')).format, 12, 'older versions keep their hands off');
 }
 
 for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
   test(`formats: what a version stored that was killed opens whole (${name})`, (context) =>
-    expectWhole(context, join(ARCHIVES, name), !/-[1234]\./.test(name), name === 'format-10.gz' ? 10 : 9, clockOf(name)));
+    expectWhole(context, join(ARCHIVES, name), !/-[1234]\./.test(name), clockOf(name)));
 
 test('formats: an archive of this version can be made, and opens', async (context) => {
   const archive = join(newFolder(context), 'this.gz');
   await promisify(execFile)(process.execPath, [MAKE, MAIN, archive]);
-  await expectWhole(context, archive, true, 9);
+  await expectWhole(context, archive, true);
 });
 
 test('formats: a migration that finds the disk full says so, and works when there is room', { skip: NEEDS_ROOT }, async (context) => {

@@ -25,6 +25,8 @@ const FORMAT = 9;
 const FORMAT_OF_MEMBER = 10;
 /** Format 9 or 10 whose history may be in a remote store. A directory gets it when it is opened with `storage.remote.url`, and keeps it. */
 const FORMAT_WITH_REMOTE = 11;
+/** Format 9, 10 or 11 that may have queues and exchanges. A directory gets it once its node may serve AMQP, and keeps it. */
+const FORMAT_WITH_AMQP = 12;
 const FORMAT_WITH_LANE_GROUPS = 8;
 /** The first that said its number. */
 const FORMAT_SAID_FIRST = 7;
@@ -32,13 +34,13 @@ const FORMAT_SAID_FIRST = 7;
 const COUNT = z.int().min(1);
 const SHAPE = z
   .strictObject({
-    format: z.int().min(FORMAT_SAID_FIRST).max(FORMAT_WITH_REMOTE).optional(),
+    format: z.int().min(FORMAT_SAID_FIRST).max(FORMAT_WITH_AMQP).optional(),
     groups: COUNT,
     groupLanes: COUNT,
     lanes: COUNT,
     member: z.strictObject({ cluster: z.string(), node: z.string() }).optional(),
   })
-  .refine(({ format, member }) => format === FORMAT_WITH_REMOTE || (format === FORMAT_OF_MEMBER) === (member !== undefined));
+  .refine(({ format, member }) => (format ?? 0) >= FORMAT_WITH_REMOTE || (format === FORMAT_OF_MEMBER) === (member !== undefined));
 
 /** The id of the cluster whose copies a journal has, and the UUID of the node in it. */
 export interface MemberMark {
@@ -64,6 +66,14 @@ export function markMember(settings: Settings, shape: JournalShape, member: Memb
 /** @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk. */
 export function markAlone(settings: Settings, shape: JournalShape): void {
   writeShape(settings.data_path, formatOf(settings, FORMAT), shape);
+}
+
+/** Keeps out older versions, which would drop messages between queues. @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk. */
+export function markAmqp(dataPath: string): void {
+  const stored = readJsonFile(pathOf(dataPath), SHAPE);
+  if (stored === null || stored.format === FORMAT_WITH_AMQP) return;
+  const { groups, groupLanes, lanes, member } = stored;
+  writeShape(dataPath, FORMAT_WITH_AMQP, { groups, groupLanes, lanes, ...(member === undefined ? {} : { member }) });
 }
 
 /**
@@ -100,10 +110,11 @@ export async function migrateJournal(settings: Settings, shape: JournalShape, lo
   });
 }
 
-/** @param local the format of a directory that never had a remote store. */
+/** @param local the format of a directory that never had a remote store or AMQP. */
 function formatOf({ data_path, storage }: Settings, local: number): number {
-  const mayBeRemote = storage.remote.url !== '' || readJsonFile(pathOf(data_path), SHAPE)?.format === FORMAT_WITH_REMOTE;
-  return mayBeRemote ? FORMAT_WITH_REMOTE : local;
+  const stored = readJsonFile(pathOf(data_path), SHAPE)?.format ?? 0;
+  if (stored >= FORMAT_WITH_REMOTE) return stored;
+  return storage.remote.url === '' ? local : FORMAT_WITH_REMOTE;
 }
 
 function pathOf(dataPath: string): string {

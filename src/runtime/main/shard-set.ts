@@ -1,11 +1,13 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { ClockAnchor } from '../../base/arrival-clock.js';
 import type { Clock } from '../../base/clock.js';
+import { describeError } from '../../base/errors.js';
 import type { EventLoop } from '../../base/event-loop.js';
 import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
 import type { ShardId } from '../../broker/model.js';
 import type { JournalShape } from '../../journal/placement.js';
+import { allowsAmqp } from '../../metadata/feature-level.js';
 import type { Settings } from '../../settings/schema.js';
 import type { AuditTrail } from '../audit/audit-trail.js';
 import { MainView } from '../cluster/main-view.js';
@@ -61,6 +63,8 @@ export interface ShardSetOptions {
   readonly spawn: SpawnShard;
   /** Without it the node is a broker by itself. */
   readonly membership?: ClusterParts;
+  /** Notes in the data directory that shards may store queues from now on. */
+  readonly markAmqp?: () => void;
   /** Silence after which a serving shard counts as hung. */
   readonly silenceMsMax?: number;
   readonly clock: Clock;
@@ -96,6 +100,7 @@ export class ShardSet {
   /** Changes of the mode, one after another. */
   #following: Promise<void> = Promise.resolve();
   #isStopping = false;
+  #isAmqpMarked = false;
 
   constructor(options: ShardSetOptions) {
     const { settings, cells, metadata, audit, random, log } = options;
@@ -138,11 +143,13 @@ export class ShardSet {
 
   /** The metadata thread sent the whole catalogue. */
   onFull(chunks: readonly Uint8Array[]): void {
+    this.#followLevel();
     this.catalogueOrders.tell({ kind: 'catalogue', chunks });
   }
 
   /** The metadata thread sent a change of the catalogue. */
   onDelta(delta: Uint8Array): void {
+    this.#followLevel();
     this.catalogueOrders.tell({ kind: 'catalogue-change', delta });
   }
 
@@ -195,6 +202,22 @@ export class ShardSet {
     await this.#endShards();
   }
 
+  #markAmqp(): void {
+    const { metadata, markAmqp } = this.#options;
+    if (this.#isAmqpMarked || !allowsAmqp(metadata.catalogue.reader)) return;
+    markAmqp?.();
+    this.#isAmqpMarked = true;
+  }
+
+  /** The shards hear of a higher feature level only after this. A failure is no reason to end: the level keeps older versions out too. */
+  #followLevel(): void {
+    try {
+      if (this.#mode !== null) this.#markAmqp();
+    } catch (error) {
+      this.#options.log.warn('journal.format-not-noted', `the new format of the data directory was not noted: ${describeError(error)}`);
+    }
+  }
+
   #follow(): void {
     this.#following = this.#following.then(() => this.#takeMode()).catch((error: unknown) => this.supervisor.becomeFatal(error));
   }
@@ -227,6 +250,8 @@ export class ShardSet {
     const { supervisor } = this;
     const { membership, metadata, cells, loop } = this.#options;
     if (membership !== undefined) this.shape = await membership.formation.prepare(mode);
+    this.#isAmqpMarked = false;
+    this.#markAmqp();
     if (membership !== undefined && mode.kind === 'member') {
       membership.formation.publishLinkAddress(await membership.hub.start(mode.plan));
       this.#openView(membership, mode.plan);

@@ -5,6 +5,7 @@ import type { ShardContext } from '../../broker/context.js';
 import type { DeadLetterRouter } from '../../broker/queues/ports.js';
 import { ShardQueues } from '../../broker/queues/shard-queues.js';
 import type { Streams } from '../../broker/streams/ports.js';
+import { allowsAmqp, LEVEL_AMQP } from '../../metadata/feature-level.js';
 import type { AmqpLogin } from '../../protocols/amqp/access/ports.js';
 import type { ShardAccess } from '../../protocols/amqp/access/shard-access.js';
 import { openClassic } from '../../protocols/amqp/classic/connection.js';
@@ -46,6 +47,7 @@ export class AmqpParts implements WireParts {
   /** Tests of the queues alone replace it. */
   routeDeadLetter: DeadLetterRouter = () => [];
   readonly #ground: AmqpGround;
+  #isEnabled = false;
   #converted: { readonly from: Settings; readonly settings: AmqpSettings } | null = null;
 
   constructor(ground: AmqpGround) {
@@ -66,8 +68,14 @@ export class AmqpParts implements WireParts {
     return this.access.login(login);
   }
 
+  /** Until this is true, no shard may send a request or a message of AMQP: an older node would end on it. It never falls back. */
+  isEnabled(): boolean {
+    this.#isEnabled ||= allowsAmqp(this.#ground.catalogue.reader);
+    return this.#isEnabled;
+  }
+
   whyUnavailable(): string | null {
-    return null;
+    return this.isEnabled() ? null : `AMQP needs feature level ${LEVEL_AMQP}; upgrade all nodes of the cluster to version 0.6 or later`;
   }
 
   onTick(): void {

@@ -4,7 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
-import { markAlone, markMember, migrateJournal, openShape, readShape } from '../../../src/runtime/data-directory/journal-shape.js';
+import {
+  markAlone,
+  markAmqp,
+  markMember,
+  migrateJournal,
+  openShape,
+  readShape,
+} from '../../../src/runtime/data-directory/journal-shape.js';
 import { SETTINGS_SCHEMA, type Settings } from '../../../src/settings/schema.js';
 
 const MEMBER = { cluster: 'c', node: 'n' };
@@ -45,4 +52,17 @@ test('shape: an old directory with a remote store becomes format 11 only after i
   assert.equal(format(), 8);
   await migrateJournal(remote, shape, SILENT_LOGGER);
   assert.equal(format(), 11);
+});
+
+test('shape: a directory that may have queues keeps format 12, alone, as a member and with a remote store', (context) => {
+  const { local, remote, format } = newDirectory(context);
+  const shape = openShape(local, null);
+  markMember(local, shape, MEMBER);
+  markAmqp(local.data_path);
+  assert.deepEqual([format(), readShape(local.data_path)?.member], [12, MEMBER]);
+  for (const step of [() => markAlone(local, shape), () => openShape(remote, null), () => markMember(remote, shape, MEMBER)]) {
+    step();
+    openShape(local, null);
+    assert.equal(format(), 12);
+  }
 });
