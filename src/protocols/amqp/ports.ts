@@ -30,6 +30,8 @@ export interface Socket {
   readonly login: AmqpLogin;
   /** Monotonic milliseconds. */
   readonly nowMs: number;
+  /** Milliseconds since the epoch. */
+  readonly epochMs: number;
   /** When the last byte came. It is `nowMs` while the broker does not read, so that a pause is not taken for a missed heartbeat. */
   readonly receivedAtMs: number;
   readonly sentAtMs: number;

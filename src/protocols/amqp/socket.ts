@@ -106,6 +106,10 @@ export class AmqpSocket implements Socket, Model, HostedClient, OpenSocket {
     return this.#shard.host.clock.monotonicMs();
   }
 
+  get epochMs(): number {
+    return this.#shard.host.clock.nowMs();
+  }
+
   get receivedAtMs(): number {
     if (this.connection.pauses > 0) this.#receivedAtMs = this.nowMs;
     return this.#receivedAtMs;

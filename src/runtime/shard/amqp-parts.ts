@@ -10,7 +10,8 @@ import type { AmqpLogin } from '../../protocols/amqp/access/ports.js';
 import type { ShardAccess } from '../../protocols/amqp/access/shard-access.js';
 import { openClassic } from '../../protocols/amqp/classic/connection.js';
 import type { Model } from '../../protocols/amqp/model/ports.js';
-import type { AmqpSettings, OpenWire, WireParts } from '../../protocols/amqp/ports.js';
+import type { AmqpSettings, WireParts } from '../../protocols/amqp/ports.js';
+import { openStandard } from '../../protocols/amqp/standard/connection.js';
 import type { Settings } from '../../settings/schema.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import type { AccessBooks } from './access-books.js';
@@ -25,11 +26,6 @@ export interface AmqpGround {
   readonly settings: () => Settings;
 }
 
-const refuseConnection: OpenWire = (socket) => {
-  socket.close('this version of AMQP is not served');
-  return { onInput: (_bytes, _from, to) => to, onTimer() {}, onFlowChanged() {}, end() {}, onClosed() {} };
-};
-
 function missing(): never {
   throw new Error('no wire is connected that could call this');
 }
@@ -41,8 +37,7 @@ export class AmqpParts implements WireParts {
   readonly model: Model;
   readonly wires: WireParts['wires'] = {
     classic: openClassic,
-    // AMQP 1.0.
-    standard: refuseConnection,
+    standard: openStandard,
   };
   /** Tests of the queues alone replace it. */
   routeDeadLetter: DeadLetterRouter = () => [];
