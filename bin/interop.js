@@ -148,7 +148,7 @@ function run([command, ...args], cwd, environment = {}, timeout = JOB_MS_MAX) {
   const options = { cwd, env: { ...process.env, ...environment }, encoding: 'utf8', timeout, maxBuffer: 2 ** 28 };
   const { status, stdout, stderr, error } = spawnSync(command, filled, options);
   if (stdout === null) return error.message; // It did not start.
-  if (environment.BROKER !== undefined) process.stdout.write(stdout.replaceAll(/^(?!ok ).*\n/gm, ''));
+  if (environment.TOPIC !== undefined) process.stdout.write(stdout.replaceAll(/^(?!ok ).*\n/gm, ''));
   return status === 0 ? null : `${error?.message ?? ''}\n${stdout.slice(-3000)}\n${stderr.slice(-3000)}`;
 }
 
