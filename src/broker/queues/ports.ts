@@ -186,6 +186,8 @@ export interface Queues {
   declare(queue: QueueName, options: QueueOptions, done: (state: QueueState | 'no-room') => void): void;
   /** Changes a queue through the outbox of another log group, so that the change commits together with its cause. */
   order(source: GroupLog, order: QueueOrder, onOutcome?: (outcome: OutboxOutcome) => void): void;
+  /** Lists the source's orders that are not known to be delivered. It reads the whole outbox. */
+  waitingOrders(source: GroupLog): QueueOrder[];
   /** @param isUse the time of `unusedMsMax` begins again. */
   describe(queue: QueueName, done: (state: QueueState | 'no-queue') => void, isUse?: boolean): void;
   /** The bytes are copied within the call. The caller limits how many of its messages are unanswered. @param done gets an outcome for each. */

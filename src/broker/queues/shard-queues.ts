@@ -67,6 +67,10 @@ export class ShardQueues implements Queues {
     outbox.send(source, groupOfQueue(journal, order.queue), ORDER, order, onOutcome);
   }
 
+  waitingOrders(source: GroupLog): QueueOrder[] {
+    return this.#context.outbox.waiting(source, ORDER);
+  }
+
   describe(queue: QueueName, done: (state: QueueState | 'no-queue') => void, isUse = false): void {
     this.#askUntilAnswered(DESCRIBE, { queue, isUse }, done);
   }

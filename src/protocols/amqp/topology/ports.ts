@@ -39,9 +39,11 @@ export interface PolicySpec {
   readonly pattern: string;
   readonly applyTo: 'all' | 'exchanges' | 'queues' | 'classic_queues' | 'quorum_queues' | 'streams';
   readonly priority: number;
-  /** As in RabbitMQ's JSON. */
-  readonly definition: Readonly<Record<string, unknown>>;
+  readonly definition: PolicyDefinition;
 }
+
+/** As in RabbitMQ's JSON. */
+export type PolicyDefinition = Readonly<Record<string, unknown>>;
 
 export type QueueType = 'classic' | 'quorum' | 'stream';
 
@@ -63,10 +65,14 @@ export interface QueueEntry extends QueueSpec {
   /** Its name in the broker's queues. A queue that is declared again gets another. A stream has one too, but no such queue. */
   readonly storage: QueueName;
   readonly owner: OwnerId | null;
+  /** The same as in the change that created it. */
+  readonly declaredBy?: string | undefined;
   readonly settings: QueueSettings;
   /** The names of the policies that apply. */
   readonly policy: string | null;
   readonly operatorPolicy: string | null;
+  /** Their merged definitions. A stream that was never declared has none. */
+  readonly effectivePolicy?: PolicyDefinition;
 }
 
 export interface ExchangeEntry extends ExchangeSpec {
@@ -103,6 +109,7 @@ export interface VhostView {
   /** The implicit bindings of the default exchange are not listed. */
   bindings(): Iterable<BindingSpec>;
   bindingsFrom(exchange: string): Iterable<BindingSpec>;
+  hasBindingsFrom(exchange: string): boolean;
   bindingsTo(kind: 'queue' | 'exchange', name: string): Iterable<BindingSpec>;
   /** @param keys the routing key, then those of CC and BCC. @param isDue the message has waited in this delayed exchange, and passes it. */
   route(exchange: string, keys: readonly string[], message: () => RoutedMessage, isDue?: boolean): Routing;
@@ -114,7 +121,9 @@ export type Change =
   | { readonly kind: 'declare-exchange'; readonly exchange: ExchangeSpec }
   | { readonly kind: 'delete-exchange'; readonly name: string; readonly ifUnused: boolean }
   /** Compares likewise. The caller has generated the name if `isServerNamed`. The broker's queue exists when the answer comes. */
-  | { readonly kind: 'declare-queue'; readonly queue: QueueSpec; readonly isServerNamed: boolean; readonly owner: OwnerId | null }
+  | { readonly kind: 'declare-queue'; readonly queue: QueueSpec; readonly isServerNamed: boolean; readonly owner: OwnerId | null;
+ /** It is stored with a new queue, and is not compared. */
+ readonly declaredBy?: string | undefined }
   /** Removes the entry with its bindings, and the broker's queue if that still exists. */
   | { readonly kind: 'delete-queue'; readonly storage: QueueName }
   | { readonly kind: 'bind' | 'unbind'; readonly binding: BindingSpec; readonly owner: OwnerId | null }
@@ -130,10 +139,14 @@ export interface Topology {
   whenReady(done: () => void): void;
   /** Raised by every change of this shard's copy. */
   readonly version: number;
+  /** A view stays valid, and always shows the current copy. */
   view(vhostId: number): VhostView;
   queueByStorage(storage: QueueName): QueueEntry | undefined;
   newOwner(): OwnerId;
-  /** Validates the change and makes it. `unchanged` may come within the call: an equal declaration, or deleting what does not exist. */
+  /**
+   * Validates the change and makes it. `unchanged` may come within the call: an equal declaration, or deleting what does not exist. Such an
+   * answer can overtake others, so a client waits for one answer before its next change. Only `release-owner` need not wait.
+   */
   change(vhost: Vhost, change: Change, done: (result: 'changed' | 'unchanged' | Refusal) => void): void;
   /** The hook runs within a turn, after this shard's copy has changed. */
   onChanged(hook: () => void): void;

@@ -1,0 +1,126 @@
+import type { GroupId } from '../../../journal/ports.js';
+import { LOAD, type Page, type TopologyHost, type Update } from './requests.js';
+import type { RowChange } from './rows.js';
+import { TopologyState } from './state.js';
+
+const NO_TICKET = 0;
+
+/** A copy that is being loaded. It has the rows up to the id `after`, as of `revision`. */
+interface Loading {
+  readonly state: TopologyState;
+  revision: number;
+  after: number;
+}
+
+/**
+ * The topology on one front. Fronts see committed revisions only, so a revision means the same under every leader. A copy that cannot
+ * apply an update is loaded again in pages, and updates are applied to the pages that it already has.
+ */
+export class TopologyCopy {
+  /** It stays as it is while a new copy is loaded. */
+  state: TopologyState = new TopologyState();
+  version = 0;
+  /** No other front can still be using an earlier revision. */
+  isSettled = false;
+  readonly #host: TopologyHost;
+  readonly #home: GroupId;
+  readonly #onChanged: () => void;
+  #revision = 0;
+  #isCurrent = false;
+  #loading: Loading | null = null;
+  /** The request for the next page. */
+  #asked: { ticket: number } | null = null;
+
+  constructor(host: TopologyHost, home: GroupId, onChanged: () => void) {
+    this.#host = host;
+    this.#home = home;
+    this.#onChanged = onChanged;
+  }
+
+  /** The home does not wait for a front that it cannot reach. */
+  get isReady(): boolean {
+    return this.#isCurrent && this.#host.peers.isReachable(this.#home);
+  }
+
+  onTick(): void {
+    if (!this.#isCurrent && this.#asked === null && this.#host.isEnabled()) this.reload();
+  }
+
+  reload(): void {
+    this.#isCurrent = false;
+    this.#loading = null;
+    this.#ask();
+  }
+
+  onUpdate({ from, to, rows }: Update): void {
+    const loading = this.#loading;
+    if (this.#isCurrent && from === this.#revision) {
+      this.#revision = to;
+      this.isSettled = false;
+      if (rows.length === 0) return;
+      apply(this.state, rows);
+      this.version += 1;
+      this.#onChanged();
+    } else if (loading?.revision === from) {
+      loading.revision = to;
+      apply(
+        loading.state,
+        rows.filter(([id]) => id <= loading.after),
+      );
+    } else if (this.#isCurrent || loading !== null) this.reload();
+  }
+
+  onSettled(revision: number): void {
+    if (revision === this.#revision) this.isSettled = true;
+  }
+
+  #ask(): void {
+    const { peers } = this.#host;
+    if (this.#asked !== null) peers.forget(this.#asked.ticket);
+    const asked = { ticket: NO_TICKET };
+    this.#asked = asked;
+    // Each page has a turn of its own, also on the shard that leads the home.
+    this.#host.later(() => {
+      if (this.#asked !== asked) return;
+      if (!this.#host.isEnabled()) {
+        this.#asked = null;
+        return;
+      }
+      asked.ticket = peers.ask(LOAD, this.#home, { revision: this.#revision, after: this.#loading?.after ?? 0 }, (page) => {
+        if (this.#asked === asked) this.#onPage(page);
+      });
+    });
+  }
+
+  #onPage(page: Page | null): void {
+    this.#asked = null;
+    if (page === null || (this.#loading !== null && this.#loading.revision !== page.revision)) {
+      this.reload();
+      return;
+    }
+    if (page.rows !== null) {
+      const loading = this.#loading ?? { state: new TopologyState(), revision: page.revision, after: 0 };
+      apply(loading.state, page.rows);
+      if (!page.isLast) {
+        loading.after = page.rows[page.rows.length - 1][0];
+        this.#loading = loading;
+        this.#ask();
+        return;
+      }
+      this.state = loading.state;
+      this.version += 1;
+    }
+    this.#loading = null;
+    this.#revision = page.revision;
+    this.#isCurrent = true;
+    this.isSettled = true;
+    this.#onChanged();
+  }
+}
+
+function apply(state: TopologyState, rows: readonly RowChange[]): void {
+  for (const [id, row] of rows) {
+    if (row === null) state.delete(id);
+    else state.put(id, row);
+  }
+}

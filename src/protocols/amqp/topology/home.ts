@@ -1,0 +1,224 @@
+import type { GroupRole } from '../../../broker/leadership/ports.js';
+import type { Call, Front } from '../../../broker/peers/ports.js';
+import type { QueueName } from '../../../broker/queues/ports.js';
+import type { GroupLog } from '../../../journal/ports.js';
+import { Refusal } from '../message/refusal.js';
+import { decodeTable } from '../wire/tables.js';
+import { judge, type Verdict, type VhostFacts } from './declarations.js';
+import { Edits, type Steps } from './edits.js';
+import { checkRoom, LIMITS } from './limits.js';
+import { OwnerWatch } from './owners.js';
+import type { Change, OwnerId } from './ports.js';
+import {
+  type ChangeAnswer,
+  type ChangeRequest,
+  type LoadRequest,
+  MESSAGE_BYTES_MAX,
+  MESSAGE_ROWS_MAX,
+  type Page,
+  type TopologyHost,
+  withArguments,
+} from './requests.js';
+import type { RowChange } from './rows.js';
+
+/** The home continues in a later turn after so many steps, or after so long. */
+const TURN_STEPS_MAX = 512;
+const TURN_MS_MAX = 5;
+/** Deleted vhosts and stalled orders are looked for every so many ticks. */
+const SWEEP_TICKS = 5;
+
+/** What follows when every front has the changes of a job. See `Releases.close`. */
+type Ending = readonly [kind: 'answer' | 'page', done: () => void] | undefined;
+type Job = Steps<Ending>;
+
+/** The topology in its log group, for one lead. It does one job at a time, in the order of their arrival. */
+export class TopologyHome implements GroupRole {
+  readonly #host: TopologyHost;
+  readonly #log: GroupLog;
+  readonly #edits: Edits;
+  readonly #owners: OwnerWatch;
+  readonly #jobs = new Set<Job>();
+  /** Where the next page of each loading front begins. */
+  readonly #readers = new Map<Front, { readonly after: number; readonly ids: Iterator<number> }>();
+  /** The queues that the broker has deleted, and whose entries wait for their job. */
+  readonly #leaving = new Set<QueueName>();
+  /** A turn is working on the jobs, or one is arranged. */
+  #isBusy = true;
+  #hasRestored = false;
+  #isSweeping = false;
+  #hasEnded = false;
+  #ticks = 0;
+
+  /** @param onRestarted null unless the broker has restarted. It is called when everything that was not durable is gone for good. */
+  constructor(host: TopologyHost, log: GroupLog, onRestarted: (() => void) | null) {
+    this.#host = host;
+    this.#log = log;
+    this.#edits = new Edits(host, log);
+    this.#owners = new OwnerWatch(host, this.#edits.owned, (dead) => this.#add(this.#releaseOwners(dead)));
+    this.#jobs.add(this.#recover(onRestarted));
+    host.later(() => this.#work());
+  }
+
+  change(request: ChangeRequest, call: Call<ChangeAnswer>): void {
+    this.#add(this.#change(request, call));
+  }
+
+  load(request: LoadRequest, call: Call<Page>): void {
+    this.#add(this.#load(request, call));
+  }
+
+  /** Receives `QUEUE_DELETED`. The message counts as taken only when the entry is gone, which may need several turns. */
+  onQueueDeleted(storage: QueueName): true | 'soon' {
+    if (this.#leaving.has(storage)) return 'soon';
+    const isGone = (): boolean => this.#hasRestored && !this.#edits.state.byStorage.has(storage);
+    if (isGone()) return true;
+    this.#leaving.add(storage);
+    this.#add(this.#forget(storage));
+    return isGone() || 'soon';
+  }
+
+  onFrontLost(front: Front): void {
+    this.#readers.delete(front);
+    // As a job it comes after the declarations that the front has sent.
+    if (this.#edits.owned.size > 0 || this.#jobs.size > 0) this.#add(this.#checkOwners(front));
+  }
+
+  onTick(): void {
+    this.#owners.onTick();
+    this.#ticks += 1;
+    if (this.#ticks % SWEEP_TICKS !== 0) return;
+    this.#edits.releases.checkStalled();
+    if (this.#isSweeping || !this.#host.journal.hasReserve) return;
+    for (const id of this.#edits.state.graphs.keys()) {
+      if (!this.#host.vhosts.isDeleted(id)) continue;
+      this.#isSweeping = true;
+      this.#add(this.#deleteVhost(id));
+      return;
+    }
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+    this.#edits.releases.end();
+  }
+
+  #add(job: Job): void {
+    this.#jobs.add(job);
+    if (!this.#isBusy) this.#work();
+  }
+
+  #work(): void {
+    if (this.#hasEnded) return;
+    const { clock } = this.#host;
+    const edits = this.#edits;
+    const endMs = clock.monotonicMs() + TURN_MS_MAX;
+    let steps = 0;
+    this.#isBusy = true;
+    for (const job of this.#jobs) {
+      for (;;) {
+        if (steps >= TURN_STEPS_MAX || (steps > 0 && clock.monotonicMs() > endMs)) {
+          if (edits.releases.hasOpenRows) edits.releases.close(edits.revision, 'step', null);
+          this.#host.later(() => this.#work());
+          return;
+        }
+        steps += 1;
+        const { done, value } = job.next();
+        if (!done) continue;
+        this.#jobs.delete(job);
+        edits.releases.close(edits.revision, value?.[0] ?? 'step', value?.[1] ?? null);
+        break;
+      }
+    }
+    this.#isBusy = false;
+  }
+
+  *#recover(onRestarted: (() => void) | null): Job {
+    const edits = this.#edits;
+    yield* edits.restore();
+    this.#hasRestored = true;
+    if (edits.revision > 0) edits.releases.awaitEarlierOrders();
+    // On a disk without any room these changes could not commit, and would keep consumers from the queues that fill it.
+    if (this.#host.journal.hasReserve) {
+      for (const graph of edits.state.graphs.values()) {
+        if (onRestarted !== null) yield* edits.sweep(graph, ({ isDurable }) => !isDurable);
+        // The previous lead may have ended in the middle of a change of policies.
+        yield* edits.applyPolicies(graph.vhostId);
+      }
+    }
+    this.#owners.checkAll();
+    return onRestarted === null ? undefined : ['answer', onRestarted];
+  }
+
+  *#change(request: ChangeRequest, call: Call<ChangeAnswer>): Job {
+    const { vhost } = request;
+    const change = withArguments(JSON.parse(request.change), decodeTable(request.arguments));
+    const verdict = this.#judge(vhost, change);
+    if (verdict instanceof Refusal) return ['answer', () => call.answer({ reply: verdict.reply, text: verdict.text })];
+    const before = this.#edits.revision;
+    if (verdict === 'needed') yield* this.#edits.apply(vhost, change);
+    const answer = this.#edits.revision === before ? 'unchanged' : 'changed';
+    return ['answer', () => call.answer(answer)];
+  }
+
+  #judge(vhost: VhostFacts, change: Change): Verdict {
+    const { state, bytes } = this.#edits;
+    const { limits = LIMITS, outbox, journal } = this.#host;
+    const verdict = judge(state, vhost, change);
+    if (verdict !== 'needed') return verdict;
+    const isAddition = ['declare-exchange', 'declare-queue', 'bind', 'put-policy'].includes(change.kind);
+    // A change that cannot complete would hold up all later ones.
+    if ((isAddition && !journal.hasReserve) || (change.kind === 'declare-queue' && outbox.isStalled(this.#log)))
+      return new Refusal('RESOURCE_ERROR', 'cannot store the declaration: the disk is full');
+    return checkRoom(limits, state, bytes, vhost, change) ?? 'needed';
+  }
+
+  *#load({ revision: known, after }: LoadRequest, call: Call<Page>): Job {
+    yield; // A page is large, so it begins only if the turn has time left.
+    const { revision } = this.#edits;
+    const page = after === 0 && known === revision ? { revision, rows: null, isLast: true } : this.#readPage(call.from, after);
+    return ['page', () => call.answer(page)];
+  }
+
+  #readPage(front: Front, after: number): Page {
+    const { revision, state } = this.#edits;
+    const reader = this.#readers.get(front);
+    const ids = reader?.after === after ? reader.ids : state.items.keys();
+    const rows: RowChange[] = [];
+    this.#readers.delete(front);
+    for (let bytes = 0; rows.length < MESSAGE_ROWS_MAX && bytes < MESSAGE_BYTES_MAX; ) {
+      const { done, value: id } = ids.next();
+      if (done) return { revision, rows, isLast: true };
+      if (id <= after) continue;
+      const row = this.#edits.rowOf(id);
+      rows.push([id, row]);
+      bytes += row?.length ?? 0;
+    }
+    this.#readers.set(front, { after: rows[rows.length - 1][0], ids });
+    return { revision, rows, isLast: false };
+  }
+
+  *#forget(storage: QueueName): Job {
+    const queue = this.#edits.state.byStorage.get(storage);
+    if (queue !== undefined) yield* this.#edits.deleteQueue(queue, false);
+    this.#leaving.delete(storage);
+    return undefined;
+  }
+
+  *#checkOwners(front: Front): Job {
+    yield;
+    this.#owners.check(front);
+    return undefined;
+  }
+
+  *#releaseOwners(owners: readonly OwnerId[]): Job {
+    for (const owner of owners) yield* this.#edits.releaseOwner(owner);
+    return undefined;
+  }
+
+  *#deleteVhost(id: number): Job {
+    const graph = this.#edits.state.graphs.get(id);
+    if (graph !== undefined) yield* this.#edits.deleteVhost(graph);
+    this.#isSweeping = false;
+    return undefined;
+  }
+}

@@ -1,0 +1,66 @@
+import { type Refusal, resourceText } from '../message/refusal.js';
+import { encodeText } from '../wire/text.js';
+import type { VhostFacts } from './declarations.js';
+import { policyKey } from './graph.js';
+import type { Change } from './ports.js';
+import type { TopologyState } from './state.js';
+import { failed } from './values.js';
+
+/** Every shard has the whole topology in memory, so these hold for all vhosts together, except for `policies`. */
+export interface TopologyLimits {
+  readonly queues: number;
+  readonly exchanges: number;
+  readonly bindings: number;
+  /** Policies and operator policies of one vhost. */
+  readonly policies: number;
+  /** The size of all stored rows. */
+  readonly bytes: number;
+}
+
+export const LIMITS: TopologyLimits = { queues: 200_000, exchanges: 100_000, bindings: 500_000, policies: 1000, bytes: 64 * 2 ** 20 };
+/** The encoded arguments of one exchange, queue or binding. */
+export const ARGUMENT_BYTES_MAX: number = 16 * 1024;
+const NAME_BYTES_MAX = 255;
+
+/** AMQP 1.0 and the management API can bring longer names than AMQP 0-9-1 could deliver. */
+export function checkSizes(vhost: string, change: Change, argumentBytes: number): Refusal | null {
+  const isLong = (name: string): boolean => encodeText(name).length > NAME_BYTES_MAX;
+  let what: string;
+  if (change.kind === 'declare-queue' || change.kind === 'declare-exchange') {
+    const [kind, name] = change.kind === 'declare-queue' ? (['queue', change.queue.name] as const) : (['exchange', change.exchange.name] as const);
+    if (isLong(name)) return failed(`${kind} name is longer than ${NAME_BYTES_MAX} bytes`);
+    what = resourceText(kind, name, vhost);
+  } else if (change.kind === 'bind') {
+    if (isLong(change.binding.routingKey)) return failed(`binding key is longer than ${NAME_BYTES_MAX} bytes`);
+    what = 'the binding';
+  } else return null;
+  if (argumentBytes <= ARGUMENT_BYTES_MAX) return null;
+  return failed(`the arguments of ${what} have ${argumentBytes} bytes, and at most ${ARGUMENT_BYTES_MAX} are allowed`);
+}
+
+/** Refuses a valid change that would add a row beyond a limit. @param bytes the size of all rows. */
+export function checkRoom(limits: TopologyLimits, state: TopologyState, bytes: number, vhost: VhostFacts, change: Change): Refusal | null {
+  const graph = state.graphOf(vhost.id);
+  const check = (action: string, kind: string, count: number, limit: number): Refusal | null => {
+    if (count >= limit) return failed(`cannot ${action}: ${kind} (${limit}) is reached`);
+    return bytes < limits.bytes ? null : failed(`cannot ${action}: size limit of all definitions (${limits.bytes} bytes) is reached`);
+  };
+  switch (change.kind) {
+    case 'declare-queue': {
+      const action = `declare queue '${change.queue.name}'`;
+      return (
+        check(action, `queue limit in vhost '${vhost.name}'`, graph.queues.size, vhost.queuesMax ?? Number.POSITIVE_INFINITY) ??
+        check(action, 'queue limit in cluster', state.byStorage.size, limits.queues)
+      );
+    }
+    case 'declare-exchange':
+      return check(`declare exchange '${change.exchange.name}'`, 'exchange limit in cluster', state.counts.exchanges, limits.exchanges);
+    case 'bind':
+      return check('add binding', 'binding limit in cluster', state.counts.bindings, limits.bindings);
+    case 'put-policy':
+      if (graph.policies.has(policyKey(change.policy))) return null;
+      return check(`add policy '${change.policy.name}'`, `policy limit in vhost '${vhost.name}'`, graph.policies.size, limits.policies);
+    default:
+      return null;
+  }
+}

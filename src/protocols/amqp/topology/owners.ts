@@ -1,0 +1,60 @@
+import type { Front } from '../../../broker/peers/ports.js';
+import type { OwnerId } from './ports.js';
+import { INCARNATION, type TopologyHost } from './requests.js';
+
+/* An owner's id is `front.incarnation.number`. The incarnation is random, and tells a front from its successor. */
+
+/** A front of a cluster closes its connections after 8 s without a leader. After this time it has certainly done so. */
+const ABSENT_MS_MAX = 10_000;
+
+export function ownerId(front: Front, incarnation: string, number: number): OwnerId {
+  return `${front}.${incarnation}.${number}`;
+}
+
+/** Finds the connections that have ended with their fronts, and so will never release their exclusive queues. */
+export class OwnerWatch {
+  readonly #host: TopologyHost;
+  readonly #owners: ReadonlyMap<OwnerId, unknown>;
+  readonly #onDead: (owners: readonly OwnerId[]) => void;
+  /** The fronts that have owners but no link, and since when. */
+  readonly #absent = new Map<Front, number>();
+
+  constructor(host: TopologyHost, owners: ReadonlyMap<OwnerId, unknown>, onDead: (owners: readonly OwnerId[]) => void) {
+    this.#host = host;
+    this.#owners = owners;
+    this.#onDead = onDead;
+  }
+
+  checkAll(): void {
+    for (const front of new Set(Array.from(this.#owners.keys(), (owner) => Number.parseInt(owner, 10)))) this.check(front);
+  }
+
+  /** The front's link has ended or begun. */
+  check(front: Front): void {
+    const { peers, clock } = this.#host;
+    const owners = this.#ownersOn(front);
+    if (owners.length > 0 && !peers.fronts.includes(front)) {
+      this.#absent.set(front, this.#absent.get(front) ?? clock.monotonicMs());
+      return;
+    }
+    this.#absent.delete(front);
+    if (owners.length === 0) return;
+    peers.askFront(INCARNATION, front, null, (incarnation) => {
+      // Without an answer the link has ended again, which causes another check.
+      if (incarnation !== null) this.#onDead(owners.filter((owner) => !owner.startsWith(`${front}.${incarnation}.`)));
+    });
+  }
+
+  onTick(): void {
+    for (const [front, sinceMs] of this.#absent) {
+      if (this.#host.clock.monotonicMs() - sinceMs < ABSENT_MS_MAX) continue;
+      this.#absent.delete(front);
+      this.#onDead(this.#ownersOn(front));
+    }
+  }
+
+  #ownersOn(front: Front): OwnerId[] {
+    const prefix = `${front}.`;
+    return [...this.#owners.keys()].filter((owner) => owner.startsWith(prefix));
+  }
+}

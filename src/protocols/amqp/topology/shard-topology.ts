@@ -1,0 +1,166 @@
+import { assert } from '../../../base/assert.js';
+import { type GroupRole, homeOf } from '../../../broker/leadership/ports.js';
+import { QUEUE_DELETED, type QueueName } from '../../../broker/queues/ports.js';
+import type { GroupId } from '../../../journal/ports.js';
+import { WireViolation } from '../../../wire/violation.js';
+import type { Vhost } from '../access/ports.js';
+import { Refusal } from '../message/refusal.js';
+import { encodeTable } from '../wire/tables.js';
+import { TopologyCopy } from './copy.js';
+import { judge, type Verdict } from './declarations.js';
+import { TopologyHome } from './home.js';
+import { checkSizes } from './limits.js';
+import { ownerId } from './owners.js';
+import { checkPolicy } from './policies.js';
+import type { Change, OwnerId, QueueEntry, Topology, VhostView } from './ports.js';
+import { argumentsOf, CHANGE, INCARNATION, LOAD, SETTLED, type TopologyHost, UPDATE, withArguments } from './requests.js';
+import { failed } from './values.js';
+import { CopyView } from './view.js';
+
+/** The key of the topology's log group. It is part of the data format. */
+export const HOME_KEY = 'amqp-topology';
+
+const NO_ROLE: GroupRole = { end: () => {} };
+
+/** The copy of one shard, and the home while this shard leads it. Every shard must open it before it starts. */
+export class ShardTopology implements Topology {
+  readonly #host: TopologyHost;
+  readonly #group: GroupId;
+  readonly #copy: TopologyCopy;
+  readonly #hooks: (() => void)[] = [];
+  /** The connections of this front that have asked for an exclusive queue. */
+  readonly #owners = new Set<OwnerId>();
+  #home: TopologyHome | null = null;
+  #waiting: (() => void)[] = [];
+  #incarnation = '';
+  #ownerCount = 0;
+
+  constructor(host: TopologyHost) {
+    const { peers } = host;
+    this.#host = host;
+    this.#group = homeOf(host.journal, HOME_KEY);
+    this.#copy = new TopologyCopy(host, this.#group, () => {
+      for (const hook of this.#hooks) hook();
+      this.#wake();
+    });
+    this.#serveHome();
+    peers.serveFront(UPDATE, (update, answer) => {
+      this.#copy.onUpdate(update);
+      answer(true);
+    });
+    peers.serveFront(SETTLED, (revision) => this.#copy.onSettled(revision));
+    peers.serveFront(INCARNATION, (_request, answer) => answer(this.#incarnation));
+    peers.onNewLeader({
+      before: (groups) => {
+        if (groups.includes(this.#group)) this.#copy.reload();
+      },
+    });
+    this.#copy.reload();
+  }
+
+  get isReady(): boolean {
+    return this.#copy.isReady;
+  }
+
+  get version(): number {
+    return this.#copy.version;
+  }
+
+  /** Every 100 ms, within a turn. */
+  onTick(): void {
+    this.#home?.onTick();
+    this.#copy.onTick();
+    this.#wake();
+  }
+
+  whenReady(done: () => void): void {
+    if (this.isReady) done();
+    else this.#waiting.push(done);
+  }
+
+  view(vhostId: number): VhostView {
+    return new CopyView(this.#copy, vhostId, this.#host.random);
+  }
+
+  queueByStorage(storage: QueueName): QueueEntry | undefined {
+    return this.#copy.state.byStorage.get(storage)?.entry;
+  }
+
+  newOwner(): OwnerId {
+    const { random, peers } = this.#host;
+    this.#incarnation ||= (random.nextU32() * 2 ** 16 + random.below(2 ** 16)).toString(36);
+    this.#ownerCount += 1;
+    return ownerId(peers.self, this.#incarnation, this.#ownerCount);
+  }
+
+  change(vhost: Vhost, change: Change, done: (result: 'changed' | 'unchanged' | Refusal) => void): void {
+    const encoded = encodeArguments(vhost, change);
+    if (encoded instanceof Refusal) {
+      done(encoded);
+      return;
+    }
+    const verdict = this.#judgeHere(vhost, change);
+    if (verdict !== 'needed') {
+      done(verdict);
+      return;
+    }
+    if (change.kind === 'declare-queue' && change.queue.isExclusive && change.owner !== null) this.#owners.add(change.owner);
+    const { id, name, defaultQueueType, queuesMax } = vhost;
+    const request = { vhost: { id, name, defaultQueueType, queuesMax }, change: JSON.stringify(withArguments(change, [])), arguments: encoded };
+    this.#host.peers.ask(CHANGE, this.#group, request, (answer) => {
+      assert(answer !== null, 'the request is repeated until it is answered');
+      done(typeof answer === 'string' ? answer : new Refusal(answer.reply, answer.text));
+    });
+  }
+
+  onChanged(hook: () => void): void {
+    this.#hooks.push(hook);
+  }
+
+  /** `needed`: the home has to decide. */
+  #judgeHere(vhost: Vhost, change: Change): Verdict {
+    if (change.kind === 'release-owner') return this.#owners.delete(change.owner) ? 'needed' : 'unchanged';
+    // A change of policies takes several updates, so only the home knows whether it is complete.
+    if (change.kind === 'put-policy') return checkPolicy(change.policy) ?? 'needed';
+    if (change.kind === 'delete-policy' || !this.isReady || !this.#copy.isSettled) return 'needed';
+    return judge(this.#copy.state, vhost, change);
+  }
+
+  #serveHome(): void {
+    const host = this.#host;
+    let { isRestart } = host;
+    const onRestarted = (): void => {
+      isRestart = false;
+    };
+    host.leads.add((log) => {
+      if (log.id !== this.#group) return NO_ROLE;
+      this.#home = new TopologyHome(host, log, isRestart ? onRestarted : null);
+      return this.#home;
+    }, 'on-disk');
+    const home = (): TopologyHome => {
+      assert(this.#home !== null, 'requests about the topology go to its home');
+      return this.#home;
+    };
+    host.peers.serve(CHANGE, (request, call) => home().change(request, call));
+    host.peers.serve(LOAD, (request, call) => home().load(request, call));
+    host.peers.onFrontLost((front) => this.#home?.onFrontLost(front));
+    host.outbox.handle(QUEUE_DELETED, ({ queue }) => home().onQueueDeleted(queue));
+  }
+
+  #wake(): void {
+    if (this.#waiting.length === 0 || !this.isReady) return;
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const done of waiting) this.whenReady(done);
+  }
+}
+
+function encodeArguments(vhost: Vhost, change: Change): Uint8Array | Refusal {
+  try {
+    const encoded = encodeTable(argumentsOf(change));
+    return checkSizes(vhost.name, change, encoded.length) ?? encoded;
+  } catch (error) {
+    if (error instanceof WireViolation) return failed(`invalid arguments: ${error.message}`);
+    throw error;
+  }
+}
