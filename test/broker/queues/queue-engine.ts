@@ -21,7 +21,7 @@ export function textOf({ value }: QueueRecord): string {
 
 /** A protocol without connections. It takes over the queues of its shard, so that tests can use their port. */
 export class QueueEngine implements ProtocolEngine {
-  readonly name = 'queues';
+  readonly name: string;
   readonly connectionOptions: ConnectionOptions = {
     framing: FRAMING.u32be,
     frameBytesMax: 64,
@@ -33,11 +33,14 @@ export class QueueEngine implements ProtocolEngine {
   readonly connectionCount = 0;
   readonly context: ShardContext;
   readonly queues: Queues;
+  readonly amqp: Parameters<OpenProtocol>[2];
   isDraining = false;
   onReleased = (): void => {};
   afterTick = (): void => {};
 
-  constructor({ context }: BrokerEngine, opened: Parameters<OpenProtocol>[2]) {
+  constructor({ context }: BrokerEngine, opened: Parameters<OpenProtocol>[2], name = 'queues') {
+    this.name = name;
+    this.amqp = opened;
     this.context = context;
     this.queues = opened.queues;
     opened.routeDeadLetter = routeByName;

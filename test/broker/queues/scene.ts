@@ -85,6 +85,10 @@ export class Scene {
     await this.sleep(200);
   }
 
+  engineOf(shard: number): QueueEngine {
+    return this.#engines[shard];
+  }
+
   /** Uses the port of a shard within a turn. */
   ask<Answer>(use: (queues: Queues, done: (answer: Answer) => void) => void, shard = 0): Promise<Answer> {
     const { context, queues } = this.#engines[shard];

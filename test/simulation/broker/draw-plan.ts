@@ -39,13 +39,15 @@ export interface Choices {
   /** Each stream gets one of these tiers; absent for a broker without a remote store. */
   readonly tiers?: readonly Tier[];
   readonly hasQueues?: boolean;
+  readonly hasTopology?: boolean;
 }
 
 export const ANY: Choices = { faults: FAULTS, shards: null };
 
 export function drawPlan(seed: number, choices: Choices = ANY): Plan {
   const drawn = new Planner(seed, choices).plan();
-  const plan = choices.hasQueues === true ? { ...drawn, setup: { ...drawn.setup, hasQueues: true } } : drawn;
+  const { hasQueues = false, hasTopology = false } = choices;
+  const plan = hasQueues || hasTopology ? { ...drawn, setup: { ...drawn.setup, hasQueues, hasTopology } } : drawn;
   return choices.tiers === undefined ? plan : withTiers(plan, choices.tiers, choices.faults);
 }
 

@@ -134,6 +134,8 @@ export class History {
   readonly store: StoreHistory = new StoreHistory();
   /** Empty if the run has no queues. */
   readonly queues: QueueHistory = new QueueHistory();
+  /** The number of answered changes of AMQP's topology, and the promises that were broken. */
+  readonly topology: { changes: number; readonly faults: { kind: string; text: string }[] } = { changes: 0, faults: [] };
   /** When a subscriber last got a message. */
   lastDeliveryMs = 0;
 }

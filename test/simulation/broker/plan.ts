@@ -72,6 +72,8 @@ export interface Setup {
   readonly tiering?: TierSetup;
   /** Each front also publishes to queues and consumes from them. */
   readonly hasQueues?: boolean;
+  /** Each front also declares and deletes exchanges, queues, bindings and policies of AMQP. */
+  readonly hasTopology?: boolean;
 }
 
 export interface MqttProfile {

@@ -18,6 +18,7 @@ const HELP = `${PROGRAM} [options]
   --nodes N        a cluster of so many nodes, which also has the faults ${NODE_FAULTS.join(', ')}
   --tiers A,B      a remote store, and streams with these tiers: ${TIERS.join(', ')}. It also has the faults ${TIER_FAULTS.join(', ')}
   --queues         each front also publishes to queues and consumes from them
+  --topology       each front also declares and deletes exchanges, queues, bindings and policies of AMQP
   --shards N       shards at the first start; otherwise the seed decides
   --shrink N       plays that may go into shrinking the first failure (80); 0 turns it off
   --only TEXT      only findings whose kind has this text are failures
@@ -35,6 +36,7 @@ const { values } = parseArgs({
     nodes: { type: 'string' },
     tiers: { type: 'string' },
     queues: { type: 'boolean', default: false },
+    topology: { type: 'boolean', default: false },
     shards: { type: 'string' },
     shrink: { type: 'string', default: '80' },
     only: { type: 'string' },
@@ -73,6 +75,7 @@ function readChoices(): Choices {
     faults: words.filter(isFault),
     shards,
     hasQueues: values.queues,
+    hasTopology: values.topology,
     ...(values.tiers === undefined ? {} : { tiers: values.tiers.split(',').map(tierOf) }),
   };
   return values.nodes === undefined ? choices : { ...choices, nodes: wholeNumber('nodes', values.nodes, 2) };
@@ -87,7 +90,8 @@ function commandOf(seed: number): string {
   const flags = (['nodes', 'tiers', 'faults', 'shards', 'only'] as const).flatMap((flag) =>
     values[flag] === undefined ? [] : [`--${flag} '${values[flag]}'`],
   );
-  return [PROGRAM, '--seed', seed, ...flags, ...(values.queues ? ['--queues'] : [])].join(' ');
+  const switches = (['queues', 'topology'] as const).filter((flag) => values[flag]).map((flag) => `--${flag}`);
+  return [PROGRAM, '--seed', seed, ...flags, ...switches].join(' ');
 }
 
 /** The kinds of faults that can have caused the finding. */
@@ -129,7 +133,7 @@ async function main(): Promise<number> {
     const { user, system } = process.cpuUsage(before);
     totals.cpuMs += (user + system) / 1000;
     totals.seeds += 1;
-    totals.messages += outcome.history.messages.length + outcome.history.queues.messages.size;
+    totals.messages += outcome.history.messages.length + outcome.history.queues.messages.size + outcome.history.topology.changes;
     totals.faults += outcome.history.faults.length;
     totals.events += outcome.events;
     const { objects, evictions, loads } = outcome.history.store;

@@ -13,6 +13,7 @@ import { MUTANTS } from './mutants.js';
 import { FAULTS, type Plan, type Step } from './plan.js';
 import { play } from './play.js';
 import { QUEUE_MUTANTS } from './queues/mutants.js';
+import { TOPOLOGY_MUTANTS } from './topology/mutants.js';
 import { shrink } from './shrink.js';
 import { TIERING_MUTANTS } from './store/mutants.js';
 
@@ -73,7 +74,7 @@ test('simulated broker: a session may be lost only if it began on a full disk, a
 
 test('simulated broker: every rule has a planted bug, and the place of each is in the program exactly once', () => {
   assert.deepEqual([...new Set(MUTANTS.map(({ rule }) => rule))], [1, 2, 3, 4, 5]);
-  const misplaced = [...MUTANTS, ...CLUSTER_MUTANTS, ...TIERING_MUTANTS, ...QUEUE_MUTANTS].filter(
+  const misplaced = [...MUTANTS, ...CLUSTER_MUTANTS, ...TIERING_MUTANTS, ...QUEUE_MUTANTS, ...TOPOLOGY_MUTANTS].filter(
     (mutant) => mutate(readFileSync(join(DIST, mutant.file), 'utf8'), mutant) === null,
   );
   assert.deepEqual(

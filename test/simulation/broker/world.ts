@@ -10,6 +10,7 @@ import { describeStep, isFault, type Plan, type Step } from './plan.js';
 import { QueueCrowd } from './queues/queue-clients.js';
 import { Actor, type Scheduler } from './scheduler.js';
 import { TieredWorld } from './store/tiered-world.js';
+import { TopologyCrowd } from './topology/topology-clients.js';
 
 const NETWORK_MS_MAX = 5;
 
@@ -23,13 +24,15 @@ export class World implements Stage {
   readonly #crowd: Crowd;
   readonly #tiered: TieredWorld | null;
   readonly #queues: QueueCrowd | null;
+  readonly #topology: TopologyCrowd | null;
 
   constructor(plan: Plan, scheduler: Scheduler) {
     this.scheduler = scheduler;
     if (plan.setup.nodes !== undefined) this.history.networkMsMax = NETWORK_MS_MAX;
     this.#tiered = plan.setup.tiering === undefined ? null : new TieredWorld(this, plan.setup.tiering);
     this.#queues = plan.setup.hasQueues === true ? new QueueCrowd(this.history, plan.setup.nodes !== undefined) : null;
-    scheduler.protocolsOf = (thread) => this.#queues?.protocolsOf(thread) ?? [];
+    this.#topology = plan.setup.hasTopology === true ? new TopologyCrowd(this.history, plan.setup.nodes !== undefined) : null;
+    scheduler.protocolsOf = (thread) => [this.#queues, this.#topology].flatMap((crowd) => crowd?.protocolsOf(thread) ?? []);
     this.machine = new (plan.setup.nodes === undefined ? Machine : Cluster)(scheduler, plan.setup, this.history, this.#tiered);
     this.#plan = plan;
     this.#director = new Actor(scheduler, 'director');
@@ -61,6 +64,7 @@ export class World implements Stage {
     this.history.queues.isEnding = true;
     await this.#crowd.settle();
     if (this.#queues !== null && this.history.unfinished.length === 0) await this.#queues.audit(director);
+    if (this.#topology !== null && this.history.unfinished.length === 0) await this.#topology.audit(director);
     await this.#crowd.inspect();
     if (tiered !== null && this.history.unfinished.length === 0) await tiered.finish();
     if (machine instanceof Cluster && this.history.unfinished.length === 0) await machine.compareCopies();

@@ -14,6 +14,7 @@ import { checkRefusals } from './refusals.js';
 import { checkRetained } from './retained.js';
 import { checkSessions } from './sessions.js';
 import { checkStore } from './store.js';
+import { checkTopology } from './topology.js';
 import { checkTransactions } from './transactions.js';
 import { checkWills } from './wills.js';
 
@@ -33,6 +34,7 @@ export const CHECKERS: readonly Checker[] = [
   checkRetained,
   checkDelays,
   checkQueues,
+  checkTopology,
   checkRefusals,
   checkAnswers,
   checkCopies,
