@@ -12,10 +12,12 @@ import { openClassic } from '../../protocols/amqp/classic/connection.js';
 import type { Model } from '../../protocols/amqp/model/ports.js';
 import type { AmqpSettings, WireParts } from '../../protocols/amqp/ports.js';
 import { openStandard } from '../../protocols/amqp/standard/connection.js';
+import type { ShardTopology } from '../../protocols/amqp/topology/shard-topology.js';
 import type { Settings } from '../../settings/schema.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import type { AccessBooks } from './access-books.js';
 import { openAmqpAccess } from './amqp-access.js';
+import { openAmqpTopology } from './amqp-topology.js';
 
 /** What AMQP is built on. */
 export interface AmqpGround {
@@ -34,6 +36,7 @@ function missing(): never {
 export class AmqpParts implements WireParts {
   readonly access: ShardAccess;
   readonly queues: ShardQueues;
+  readonly topology: ShardTopology;
   readonly model: Model;
   readonly wires: WireParts['wires'] = {
     classic: openClassic,
@@ -50,6 +53,11 @@ export class AmqpParts implements WireParts {
     this.#ground = ground;
     this.access = openAmqpAccess(context, ground.catalogue.reader, ground.books, ground.settings);
     this.queues = new ShardQueues(context, (letter) => this.routeDeadLetter(letter));
+    this.topology = openAmqpTopology(context, {
+      queues: this.queues,
+      vhosts: this.access.vhosts,
+      isEnabled: () => this.isEnabled(),
+    });
     this.model = { isReady: true, whenReady: (done) => done(), connect: missing, flush() {} };
   }
 
@@ -75,6 +83,7 @@ export class AmqpParts implements WireParts {
 
   onTick(): void {
     this.queues.onTick();
+    this.topology.onTick();
   }
 }
 

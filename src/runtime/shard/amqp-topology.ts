@@ -7,5 +7,16 @@ export function openAmqpTopology(context: ShardContext, parts: Pick<TopologyHost
   const { peers, leadership, outbox, journal, clock, random, log, broker } = context;
   // Only a shard that starts together with all others knows their subscriptions from the beginning.
   const isRestart = broker.knowsLiveInterest;
-  return new ShardTopology({ ...parts, peers, leads: leadership, outbox, journal, clock, random, log, isRestart, later: (run) => context.later(run) });
+  return new ShardTopology({
+    ...parts,
+    peers,
+    leads: leadership,
+    outbox,
+    journal,
+    clock,
+    random,
+    log,
+    isRestart,
+    later: (run) => context.later(run),
+  });
 }

@@ -95,7 +95,7 @@ export interface ClusterSite {
 export type OpenProtocol = (
   broker: BrokerEngine,
   take: (connection: ConnectionId) => void,
-  queues: Pick<AmqpParts, 'queues' | 'routeDeadLetter'>,
+  queues: Pick<AmqpParts, 'queues' | 'routeDeadLetter' | 'topology' | 'access'>,
 ) => ProtocolEngine;
 
 /** Opens and wires everything of one shard. What follows from the catalogue is told afterwards: catalogue-changes.ts. */

@@ -5,8 +5,8 @@ import { CLUSTER_MUTANTS } from './cluster/mutants.js';
 import { flagsFor } from './mutant-hooks.js';
 import { type BrokerMutant, MUTANTS } from './mutants.js';
 import { QUEUE_MUTANTS } from './queues/mutants.js';
-import { TOPOLOGY_MUTANTS } from './topology/mutants.js';
 import { TIERING_MUTANTS } from './store/mutants.js';
+import { TOPOLOGY_MUTANTS } from './topology/mutants.js';
 
 /*
   node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults] [--cluster | --tiering | --queues | --topology] [WORD...]

@@ -13,9 +13,9 @@ import { MUTANTS } from './mutants.js';
 import { FAULTS, type Plan, type Step } from './plan.js';
 import { play } from './play.js';
 import { QUEUE_MUTANTS } from './queues/mutants.js';
-import { TOPOLOGY_MUTANTS } from './topology/mutants.js';
 import { shrink } from './shrink.js';
 import { TIERING_MUTANTS } from './store/mutants.js';
+import { TOPOLOGY_MUTANTS } from './topology/mutants.js';
 
 /** The first part of a seed's plan, which keeps this file quick. The long runs are those of run.ts. */
 function shortened(plan: Plan, untilMs: number): Plan {

@@ -9,7 +9,19 @@ import { completeQueue, typeIn } from './queue-arguments.js';
 import { optionsOf } from './queue-options.js';
 import { Releases } from './releases.js';
 import type { TopologyHost } from './requests.js';
-import { bindingRow, exchangeRow, type NewQueue, packRow, policyRow, queueRow, REVISION_KEY, type Row, storageOf, TABLE, textOfApplied } from './rows.js';
+import {
+  bindingRow,
+  exchangeRow,
+  type NewQueue,
+  packRow,
+  policyRow,
+  queueRow,
+  REVISION_KEY,
+  type Row,
+  storageOf,
+  TABLE,
+  textOfApplied,
+} from './rows.js';
 import { TopologyState } from './state.js';
 
 /** Work that may continue in a later turn wherever it yields. The rows are consistent at each of those points. */
@@ -51,7 +63,10 @@ export class Edits {
         this.state.put(id, row);
         this.bytes += row.length;
       } catch (error) {
-        this.#host.log.error('amqp.topology-damaged', 'a stored exchange, queue, binding or policy cannot be read, and is ignored', { id, error });
+        this.#host.log.error('amqp.topology-damaged', 'a stored exchange, queue, binding or policy cannot be read, and is ignored', {
+          id,
+          error,
+        });
       }
       const queue = this.state.byStorage.get(storageOf(id));
       if (queue !== undefined) this.#noteOwner(queue);

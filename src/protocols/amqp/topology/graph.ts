@@ -156,7 +156,10 @@ export class Graph {
     this.vhostId = vhostId;
     for (const [name, type] of PREDECLARED) {
       const isInternal = name === 'amq.rabbitmq.trace';
-      this.exchanges.set(name, new Exchange(vhostId, { name, type, isDurable: true, isAutoDelete: false, isInternal, arguments: [], policy: null }));
+      this.exchanges.set(
+        name,
+        new Exchange(vhostId, { name, type, isDurable: true, isAutoDelete: false, isInternal, arguments: [], policy: null }),
+      );
     }
   }
 

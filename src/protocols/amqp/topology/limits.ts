@@ -27,7 +27,8 @@ export function checkSizes(vhost: string, change: Change, argumentBytes: number)
   const isLong = (name: string): boolean => encodeText(name).length > NAME_BYTES_MAX;
   let what: string;
   if (change.kind === 'declare-queue' || change.kind === 'declare-exchange') {
-    const [kind, name] = change.kind === 'declare-queue' ? (['queue', change.queue.name] as const) : (['exchange', change.exchange.name] as const);
+    const [kind, name] =
+      change.kind === 'declare-queue' ? (['queue', change.queue.name] as const) : (['exchange', change.exchange.name] as const);
     if (isLong(name)) return failed(`${kind} name is longer than ${NAME_BYTES_MAX} bytes`);
     what = resourceText(kind, name, vhost);
   } else if (change.kind === 'bind') {

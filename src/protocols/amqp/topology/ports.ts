@@ -121,9 +121,14 @@ export type Change =
   | { readonly kind: 'declare-exchange'; readonly exchange: ExchangeSpec }
   | { readonly kind: 'delete-exchange'; readonly name: string; readonly ifUnused: boolean }
   /** Compares likewise. The caller has generated the name if `isServerNamed`. The broker's queue exists when the answer comes. */
-  | { readonly kind: 'declare-queue'; readonly queue: QueueSpec; readonly isServerNamed: boolean; readonly owner: OwnerId | null;
- /** It is stored with a new queue, and is not compared. */
- readonly declaredBy?: string | undefined }
+  | {
+      readonly kind: 'declare-queue';
+      readonly queue: QueueSpec;
+      readonly isServerNamed: boolean;
+      readonly owner: OwnerId | null;
+      /** It is stored with a new queue, and is not compared. */
+      readonly declaredBy?: string | undefined;
+    }
   /** Removes the entry with its bindings, and the broker's queue if that still exists. */
   | { readonly kind: 'delete-queue'; readonly storage: QueueName }
   | { readonly kind: 'bind' | 'unbind'; readonly binding: BindingSpec; readonly owner: OwnerId | null }

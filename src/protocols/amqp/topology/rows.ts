@@ -20,7 +20,16 @@ export const FLAG = { durable: 1, autoDelete: 2, internal: 4, toExchange: 8 } as
 /** Arguments are field tables of AMQP 0-9-1 in Base64. `applied` is the JSON of `Applied`. */
 export type Row =
   | readonly [kind: 'x', vhostId: number, name: string, flags: number, args: string, applied: string, type: string]
-  | readonly [kind: 'q', vhostId: number, name: string, flags: number, args: string, applied: string, owner: OwnerId | null, by: string | null]
+  | readonly [
+      kind: 'q',
+      vhostId: number,
+      name: string,
+      flags: number,
+      args: string,
+      applied: string,
+      owner: OwnerId | null,
+      by: string | null,
+    ]
   | readonly [kind: 'b', vhostId: number, source: string, flags: number, args: string, destination: string, routingKey: string]
   | readonly [kind: 'p', vhostId: number, policy: PolicySpec];
 
@@ -60,7 +69,16 @@ export function exchangeRow(vhostId: number, exchange: ExchangeSpec, applied: Ap
 }
 
 export function queueRow(vhostId: number, queue: NewQueue, applied: Applied): Row {
-  return ['q', vhostId, queue.name, flagsOf(queue), textOfArguments(queue.arguments), textOfApplied(applied), queue.owner, queue.declaredBy ?? null];
+  return [
+    'q',
+    vhostId,
+    queue.name,
+    flagsOf(queue),
+    textOfArguments(queue.arguments),
+    textOfApplied(applied),
+    queue.owner,
+    queue.declaredBy ?? null,
+  ];
 }
 
 export function bindingRow(vhostId: number, binding: BindingSpec): Row {

@@ -105,8 +105,12 @@ export class ShardTopology implements Topology {
       return;
     }
     if (change.kind === 'declare-queue' && change.queue.isExclusive && change.owner !== null) this.#owners.add(change.owner);
-    const { id, name, defaultQueueType, queuesMax } = vhost;
-    const request = { vhost: { id, name, defaultQueueType, queuesMax }, change: JSON.stringify(withArguments(change, [])), arguments: encoded };
+    const { id, name, defaultQueueType, queuesMax = null } = vhost;
+    const request = {
+      vhost: { id, name, defaultQueueType, queuesMax },
+      change: JSON.stringify(withArguments(change, [])),
+      arguments: encoded,
+    };
     this.#host.peers.ask(CHANGE, this.#group, request, (answer) => {
       assert(answer !== null, 'the request is repeated until it is answered');
       done(typeof answer === 'string' ? answer : new Refusal(answer.reply, answer.text));

@@ -132,7 +132,14 @@ export class TopologyState {
       const all = readArguments(args);
       const type = typeIn(all);
       const policies = readApplied(applied);
-      return { ...policies, type, arguments: all, settings: settingsOf(type, all, policies.effectivePolicy), applied, declaredBy: by ?? undefined };
+      return {
+        ...policies,
+        type,
+        arguments: all,
+        settings: settingsOf(type, all, policies.effectivePolicy),
+        applied,
+        declaredBy: by ?? undefined,
+      };
     });
     const entry: QueueEntry = {
       name,

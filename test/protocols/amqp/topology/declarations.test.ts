@@ -39,8 +39,14 @@ test("amqp declarations: exchanges are checked and compared with RabbitMQ's text
       [exchange('amq.x'), "ACCESS_REFUSED - exchange name 'amq.x' contains reserved prefix 'amq.*'"],
       [exchange('x', 'odd'), failed("unknown exchange type 'odd'")],
       [exchange('x', 'topic'), failed(`inequivalent arg 'type' for ${X}: received 'topic' but current is 'direct'`)],
-      [exchange('x', 'direct', {}, { isDurable: false }), failed(`inequivalent arg 'durable' for ${X}: received 'false' but current is 'true'`)],
-      [exchange('x', 'direct', {}, { isInternal: true }), failed(`inequivalent arg 'internal' for ${X}: received 'true' but current is 'false'`)],
+      [
+        exchange('x', 'direct', {}, { isDurable: false }),
+        failed(`inequivalent arg 'durable' for ${X}: received 'false' but current is 'true'`),
+      ],
+      [
+        exchange('x', 'direct', {}, { isInternal: true }),
+        failed(`inequivalent arg 'internal' for ${X}: received 'true' but current is 'false'`),
+      ],
       [
         exchange('x', 'direct', { 'alternate-exchange': 'y' }),
         failed(`inequivalent arg 'alternate-exchange' for ${X}: received the value 'y' of type 'longstr' but current is none`),
@@ -172,7 +178,11 @@ test('amqp policies: the one of the highest priority applies, an operator policy
 
 test('amqp policies: a predeclared exchange gets an alternate exchange, and loses it again', () =>
   TopologyScene.play(async (at) => {
-    const routed = (): string[] => at.view().route('amq.direct', ['key'], () => ({})).queues.map(({ name }) => name);
+    const routed = (): string[] =>
+      at
+        .view()
+        .route('amq.direct', ['key'], () => ({}))
+        .queues.map(({ name }) => name);
     await at.make(queue('q'), bind('amq.fanout', 'q'), bind('amq.direct', 'q', 'other'));
     await at.make(policy('p', 'direct$', { 'alternate-exchange': 'amq.fanout' }));
     await at.scene.killProcess();

@@ -35,7 +35,9 @@ class Copy {
   }
 
   names(...message: Parameters<Copy['route']>): string {
-    return this.route(...message).queues.map(({ name }) => name).join(' ');
+    return this.route(...message)
+      .queues.map(({ name }) => name)
+      .join(' ');
   }
 }
 
@@ -59,10 +61,14 @@ function matchesPlainly(type: string, key: string, fields: Fields, keys: readonl
 }
 
 test('amqp routing: any exchanges, bindings and removals route as a plain model does', () => {
-  const keyOf = (...words: string[]): fc.Arbitrary<string> => fc.array(fc.constantFrom(...words), { maxLength: 4 }).map((all) => all.join('.'));
+  const keyOf = (...words: string[]): fc.Arbitrary<string> =>
+    fc.array(fc.constantFrom(...words), { maxLength: 4 }).map((all) => all.join('.'));
   const names = fc.constantFrom('a', 'b', 'x-a');
   const exchangeName = fc.constantFrom('e0', 'e1', 'e2', 'e3');
-  const exchanges = fc.record({ type: fc.constantFrom('direct', 'topic', 'topic', 'headers', 'fanout'), alternate: fc.option(exchangeName) });
+  const exchanges = fc.record({
+    type: fc.constantFrom('direct', 'topic', 'topic', 'headers', 'fanout'),
+    alternate: fc.option(exchangeName),
+  });
   const bindings = fc.record({
     source: exchangeName,
     to: fc.constantFrom('q0', 'q1', 'q2', 'q3', 'q4', 'q5', 'x:e0', 'x:e1', 'x:e2', 'x:e3'),
@@ -82,10 +88,15 @@ test('amqp routing: any exchanges, bindings and removals route as a plain model 
     fc.array(messages, { minLength: 10 }),
     (declared, drawn, published) => {
       const copy = new Copy(
-        ...declared.map(({ type, alternate }, at) => exchange(`e${at}`, type, alternate === null ? {} : { 'alternate-exchange': alternate })),
+        ...declared.map(({ type, alternate }, at) =>
+          exchange(`e${at}`, type, alternate === null ? {} : { 'alternate-exchange': alternate }),
+        ),
         ...[0, 1, 2, 3, 4, 5].map((number) => queue(`q${number}`)),
       );
-      const all = drawn.map(({ mode, ...rest }) => ({ ...rest, fields: mode === null ? rest.fields : { ...rest.fields, 'x-match': mode } }));
+      const all = drawn.map(({ mode, ...rest }) => ({
+        ...rest,
+        fields: mode === null ? rest.fields : { ...rest.fields, 'x-match': mode },
+      }));
       const ids = all.map(({ source, to, key, fields }) => copy.add(bind(source, to, key, fields)));
       for (const [at, { isRemoved }] of all.entries()) if (isRemoved) copy.state.delete(ids[at]);
       for (const { to, keys, headers } of published) {
@@ -122,7 +133,9 @@ test('amqp routing: the default exchange finds each queue once by its name, and 
   const { queues } = copy.view.route('', ['b', 'none', 'a', 'b'], assert.fail);
   assert.deepEqual(queues, [copy.view.queue('b'), copy.view.queue('a')]);
   assert.deepEqual(
-    [copy.route('amq.direct', 'mqtt'), copy.route('amq.direct', 'other'), copy.route('amq.topic', '')].map(({ reachesTopics }) => reachesTopics),
+    [copy.route('amq.direct', 'mqtt'), copy.route('amq.direct', 'other'), copy.route('amq.topic', '')].map(
+      ({ reachesTopics }) => reachesTopics,
+    ),
     [true, false, true],
   );
 });

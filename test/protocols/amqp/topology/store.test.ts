@@ -44,7 +44,8 @@ test('amqp topology: an equal declaration is answered without the home', () =>
     const { clock } = at.scene.engineOf(otherShard).context;
     const beginMs = clock.monotonicMs();
     at.scene.machine.pauseShard(at.homeShard, 1000);
-    for (const change of [...changes, deleteExchange('none'), unbind('x', 'q', 'other')]) assert.equal(await at.change(change), 'unchanged');
+    for (const change of [...changes, deleteExchange('none'), unbind('x', 'q', 'other')])
+      assert.equal(await at.change(change), 'unchanged');
     assert.equal(await at.change({ kind: 'release-owner', owner: at.topologyOf().newOwner() }), 'unchanged');
     assert.ok(clock.monotonicMs() - beginMs < 500);
   }));
@@ -73,7 +74,12 @@ test('amqp topology: a restart keeps what is durable, and a new leader keeps eve
   TopologyScene.play(async (at) => {
     await at.make(queue('durable'), queue('transient', {}, TRANSIENT), queue('own', {}, EXCLUSIVE, at.topologyOf().newOwner()));
     await at.make(exchange('durable'), exchange('transient', 'direct', {}, TRANSIENT), policy('p', '^dur', { 'max-length': 3 }));
-    await at.make(bind('durable', 'durable'), bind('durable', 'transient'), bind('transient', 'durable'), bind('amq.topic', 'durable', '#'));
+    await at.make(
+      bind('durable', 'durable'),
+      bind('durable', 'transient'),
+      bind('transient', 'durable'),
+      bind('amq.topic', 'durable', '#'),
+    );
     await at.scene.publish(at.entry('durable').storage, 'kept');
     const before = linesOf(at.view());
     await at.scene.endAllLeads();
@@ -153,7 +159,10 @@ test('amqp topology: a shard loads many pages while the topology changes', () =>
 test('amqp topology: large deletions take several turns, and finish when their leader dies', () =>
   TopologyScene.play(async (at) => {
     await at.make(exchange('x'), queue('q'), queue('doomed'));
-    await at.makeAtOnce([...many(2000, (number) => bind('x', 'q', `${number}`)), ...many(2000, (n) => bind('amq.direct', 'doomed', `${n}`))]);
+    await at.makeAtOnce([
+      ...many(2000, (number) => bind('x', 'q', `${number}`)),
+      ...many(2000, (n) => bind('amq.direct', 'doomed', `${n}`)),
+    ]);
     const seen = new Set<number>();
     const view = at.view();
     at.topologyOf().onChanged(() => seen.add([...view.bindings()].length));
@@ -174,7 +183,13 @@ test('amqp topology: a deleted vhost is swept, and others stay', (context) =>
   TopologyScene.play(async (at) => {
     await at.make(queue('q'));
     at.vhost = { ...VHOST, id: VHOST.id + 1, name: 'other' };
-    await at.make(queue('q'), exchange('x'), bind('x', 'q'), bind('amq.topic', 'x:amq.fanout'), policy('p', '', { 'alternate-exchange': 'x' }));
+    await at.make(
+      queue('q'),
+      exchange('x'),
+      bind('x', 'q'),
+      bind('amq.topic', 'x:amq.fanout'),
+      policy('p', '', { 'alternate-exchange': 'x' }),
+    );
     const { vhosts } = at.scene.engineOf(at.homeShard).amqp.access;
     context.mock.method(vhosts, 'isDeleted', (id: number) => id === VHOST.id + 1);
     await at.scene.sleep(1000);

@@ -19,7 +19,8 @@ export class Stored {
     const rows: [number, Uint8Array][] = [];
     for (const { leadership } of shards)
       leadership.addLasting((log) => {
-        for (const [key, row] of log.table('queues').entries()) if (key.startsWith('qamqp.')) this.queues.set(key.slice(1), decodeJson(row));
+        for (const [key, row] of log.table('queues').entries())
+          if (key.startsWith('qamqp.')) this.queues.set(key.slice(1), decodeJson(row));
         for (const [key, row] of log.table(TABLE).entries()) if (key !== REVISION_KEY) rows.push([Number(key), row]);
         this.rowCount += log.table(TABLE).size;
       }, 'on-disk');
