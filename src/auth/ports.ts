@@ -272,6 +272,8 @@ export interface VhostPermission {
   /** False: the user may not enter the vhost, and nothing is allowed. */
   readonly isGranted: boolean;
   readonly isUnlimited: boolean;
+  /** It only narrows what the access rules allow. */
+  readonly isOfAnonymous: boolean;
   allows(right: PermissionRight | 'any', name: string): boolean;
   /** Whether `allowsTopic` can be false for this exchange. */
   limitsTopics(right: 'write' | 'read', exchange: string): boolean;
@@ -291,7 +293,8 @@ export interface Permissions {
 export function isAllowedInAmqp(rights: Rights, permission: VhostPermission | null, action: AmqpAction, name: string): boolean {
   const { verdict } = rights.rulingOn(action, name);
   if (verdict === 'deny') return false;
-  if (permission !== null) return permission.allows(AMQP_ACTIONS[action], name);
+  if (permission?.allows(AMQP_ACTIONS[action], name) === false) return false;
+  if (permission !== null && !permission.isOfAnonymous) return true;
   if (verdict !== 'open') return verdict === 'allow';
   return !rights.hasTopicRules && rights.rulingOn('read-stream', '').verdict === 'open';
 }

@@ -1,3 +1,4 @@
+import { DEFAULT_TENANT } from '../base/tenant-names.js';
 import type { PermissionValue } from './catalogue/amqp-resources.js';
 import type { Command } from './catalogue/commands.js';
 import type {
@@ -45,4 +46,21 @@ export interface CatalogueReader {
   streamOfId(id: number): ResourceRecord<'stream'> | null;
   /** Numbers of streams that are no more. */
   readonly deletedStreams: readonly number[];
+}
+
+/** The tags of a user of the default tenant that count in all vhosts. */
+const BROKER_TAGS: readonly string[] = ['administrator', 'monitoring'];
+
+/** Whether the user's password is worth more than its own tenant. The administrator of that tenant alone must not set it then. */
+export function reachesOtherTenants(reader: CatalogueReader, tenant: string, name: string): boolean {
+  const tags = tenant === DEFAULT_TENANT ? (reader.get('amqp-user', { tenant, name })?.tags ?? []) : [];
+  const permissions = reader.list('permission', { tenant, prefix: `${name}\0`, limit: 2 });
+  return tags.some((tag) => BROKER_TAGS.includes(tag)) || permissions.some(({ vhostTenant }) => vhostTenant !== tenant);
+}
+
+/** Among the tags of the default tenant's anonymous clients: the built-in `guest` has been deleted, or replaced by a real user. */
+export const GUEST_RETIRED = 'guest-retired';
+
+export function isGuestRetired(reader: CatalogueReader): boolean {
+  return reader.get('amqp-user', { tenant: DEFAULT_TENANT, name: '' })?.tags.includes(GUEST_RETIRED) ?? false;
 }

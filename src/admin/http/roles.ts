@@ -93,5 +93,6 @@ export function askOfCaller(question: string, ask: object, need: Need, caller: C
     throw new BrokerError('RMQ-1040', `(${name} is restricted to tenant "${tenant}", and the request names another tenant)`, {
       cure: 'Omit the tenant, or sign in as an operator without a tenant restriction',
     });
-  return { ...ask, tenant: need.isTenantPattern ? patternOfTenant(tenant) : tenant };
+  const confined = question === 'mqtt-user-put' ? { isConfined: true } : {};
+  return { ...ask, ...confined, tenant: need.isTenantPattern ? patternOfTenant(tenant) : tenant };
 }

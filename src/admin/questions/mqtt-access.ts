@@ -37,6 +37,8 @@ export interface UserPutAsk extends UserKey, Expecting {
   readonly comment: string | null;
   /** `create`: there must be none yet. `change`: there must be one. */
   readonly when: 'create' | 'change' | 'any';
+  /** Always true for an operator who is restricted to one tenant. */
+  readonly isConfined?: boolean | undefined;
 }
 
 const users: ResourceQuestions<UserRow, UserKey> = resourceQuestions<UserRow, UserKey>({
@@ -67,6 +69,7 @@ export const USER_PUT: Question<UserPutAsk, Done> = {
     isSuperuser: z.boolean().nullable().default(null).describe('Exempt from all access rules; null: unchanged'),
     comment: z.string().max(1024).nullable().default(null).describe('Free-text comment; null: unchanged'),
     when: z.enum(['create', 'change', 'any']).default('any').describe('create: fail if the user exists; change: fail if it does not'),
+    isConfined: z.boolean().optional().describe('Fail if the user has tags or permissions that reach other tenants'),
     expected: z.int().min(0).nullable().default(null).describe('Fail unless the user has this revision'),
   }),
   answers: DONE,

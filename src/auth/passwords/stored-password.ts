@@ -1,4 +1,5 @@
 import { timingSafeEqual } from 'node:crypto';
+import { parseRabbitHash } from '../../base/rabbitmq-hashes.js';
 import { digestOf, parseScramKeys } from '../../base/scram-keys.js';
 
 /*
@@ -9,6 +10,7 @@ import { digestOf, parseScramKeys } from '../../base/scram-keys.js';
     $pbkdf2-sha256$29000$salt$hash               passlib; also sha512, also `i=29000`
     $7$iterations$salt$hash                      mosquitto_passwd, PBKDF2 with SHA-512
     $6$salt$hash                                 mosquitto_passwd of 1.x: SHA-512 of password and salt
+    $rabbitmq-sha256$base64                      RabbitMQ's password_hash; also sha512 and md5
     SCRAM-SHA-256$4096:salt$StoredKey:ServerKey  keys of SCRAM, where nothing else is known of the password: set by Kafka's admin clients
 
   A bare digest (`5e88...`) says nothing of itself: its source is told how it was made.
@@ -38,7 +40,7 @@ export type StoredPassword =
   /** One pass over prefix, password and suffix. */
   | {
       readonly kind: 'salted';
-      readonly digest: DigestName;
+      readonly digest: DigestName | 'md5';
       readonly prefix: Uint8Array;
       readonly suffix: Uint8Array;
       readonly hash: Uint8Array;
@@ -75,14 +77,14 @@ const NOTHING = new Uint8Array(0);
 /** @returns null if it is none of the forms, or would cost more than any login may. */
 export function parseStoredPassword(text: string): StoredPassword | null {
   if (text.length > TEXT_LENGTH_MAX) return null;
-  return parseArgon2(text) ?? parseBcrypt(text) ?? parsePbkdf2(text) ?? parseMosquitto(text) ?? parseScram(text);
+  return parseArgon2(text) ?? parseBcrypt(text) ?? parsePbkdf2(text) ?? parseMosquitto(text) ?? parseScram(text) ?? parseRabbit(text);
 }
 
 const UNSUPPORTED: readonly (readonly [RegExp, string])[] = [
   [/^\$(?:apr1|1)\$/, 'MD5 hashes, the default of htpasswd, are not supported; use bcrypt (htpasswd -B)'],
   [/^\{SHA\}/, 'unsalted SHA-1 hashes (htpasswd -s) are not supported; use bcrypt (htpasswd -B)'],
   [/^\$[56y]\$/, 'crypt(3) hashes are not supported; use bcrypt (htpasswd -B)'],
-  [/^(?:\$(?:argon2|2[aby]\$|pbkdf2|7\$)|SCRAM-)/, 'the hash is malformed, or its cost is above the limit'],
+  [/^(?:\$(?:argon2|2[aby]\$|pbkdf2|7\$|rabbitmq-)|SCRAM-)/, 'the hash is malformed, or its cost is above the limit'],
 ];
 
 /** Explains why `parseStoredPassword` refuses a text, without quoting it: it may be a password in clear. */
@@ -143,6 +145,11 @@ function parseMosquitto(text: string): StoredPassword | null {
   const hash = Buffer.from(six[2], 'base64');
   if (hash.length !== SHA512_BYTES) return null; // crypt(3) has the same beginning and is something else.
   return { kind: 'salted', digest: 'sha512', prefix: NOTHING, suffix: Buffer.from(six[1], 'base64'), hash };
+}
+
+function parseRabbit(text: string): StoredPassword | null {
+  const known = parseRabbitHash(text);
+  return known === null ? null : { kind: 'salted', digest: known.digest, prefix: known.salt, suffix: NOTHING, hash: known.hash };
 }
 
 function parseScram(text: string): StoredPassword | null {

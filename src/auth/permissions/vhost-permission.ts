@@ -11,6 +11,7 @@ const PATTERNS_KEPT_MAX = 1024;
 export class CompiledPermission implements VhostPermission {
   readonly isGranted: boolean;
   readonly isUnlimited: boolean;
+  readonly isOfAnonymous: boolean;
   readonly #stored: StoredPermission;
   /** Null: the text is no pattern, so nothing matches it. */
   readonly #patterns = new Map<string, NamePattern | null>();
@@ -19,6 +20,7 @@ export class CompiledPermission implements VhostPermission {
     const { isGranted, configure, write, read, topics } = stored;
     this.#stored = stored;
     this.isGranted = isGranted;
+    this.isOfAnonymous = stored.user === '';
     this.isUnlimited = isGranted && topics.length === 0 && [configure, write, read].every((text) => MATCH_ALL.has(text));
   }
 

@@ -7,6 +7,7 @@ import { disconnectClient, listClients, showClient } from './clients.js';
 import { disconnectConnections, rankClients, sumClients } from './connected-clients.js';
 import { cancelDelayed, clearDelayed, listDelayed } from './delayed.js';
 import { beginFollow, lookAtFollowed, publishFollowed } from './follow.js';
+import { logIn } from './log-in.js';
 import { publishByOperator } from './publish.js';
 import { deleteRetained, listRetained, showRetained } from './retained.js';
 import { predictRuleImpact } from './rule-impact.js';
@@ -46,6 +47,7 @@ export class OperatorQuestions extends ConsumerQuestions {
   readonly 'delete-retained': typeof deleteRetained = deleteRetained;
   readonly explain: typeof explain = explain;
   readonly slow: typeof listSlow = listSlow;
+  readonly 'log-in': typeof logIn = logIn;
   readonly access: typeof testAccess = testAccess;
   readonly 'ruled-clients': typeof countRuledClients = countRuledClients;
   readonly publish: typeof publishByOperator = publishByOperator;

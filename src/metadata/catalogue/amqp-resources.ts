@@ -14,6 +14,7 @@ export interface VhostValue {
 /** The tags and limits of a user. The record is deleted with the user. */
 export interface AmqpUserValue {
   readonly tenant: string;
+  /** Empty for the anonymous clients of the tenant. */
   readonly name: string;
   readonly tags: readonly string[];
   readonly connectionsMax: number;

@@ -13,7 +13,7 @@ export function faultOfVhost(edit: Edit, { tenant, tags }: VhostValue): Refused 
 }
 
 export function faultOfAmqpUser(edit: Edit, { tenant, name, tags }: AmqpUserValue): Refused | null {
-  return faultOfUser(edit, tenant, name) ?? faultOfTags(tags);
+  return (name === '' ? edit.faultOfTenant(tenant) : faultOfUser(edit, tenant, name)) ?? faultOfTags(tags);
 }
 
 export function faultOfPermission(edit: Edit, value: PermissionValue): Refused | null {

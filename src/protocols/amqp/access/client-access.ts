@@ -1,5 +1,4 @@
 import { type Identity, isAllowedInAmqp, type Rights, type VhostPermission } from '../../../auth/ports.js';
-import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import type { DeferredEntry } from '../../../broker/admission/ports.js';
 import { Refusal, resourceText } from '../message/refusal.js';
 import type { ConnectionLimits } from './limits.js';
@@ -67,9 +66,7 @@ export class ClientAccess implements Access {
 
   get mayImpersonate(): boolean {
     const { tenant, user } = this.identity.account ?? this.identity;
-    const isTagged = this.#parts.catalogue.get('amqp-user', { tenant, name: user })?.tags.includes('impersonator') ?? false;
-    // The administrator of a tenant sets the tags of its users, so they count only there. Those of the default tenant count everywhere.
-    return this.#identity.isSuperuser || (isTagged && (tenant === this.#vhost.tenant || tenant === DEFAULT_TENANT));
+    return this.#parts.catalogue.get('amqp-user', { tenant, name: user })?.tags.includes('impersonator') ?? this.#isOperator;
   }
 
   check(right: Right | 'any', kind: 'queue' | 'exchange', name: string): Refusal | null {
@@ -101,6 +98,10 @@ export class ClientAccess implements Access {
 
   closeChannel(): void {
     this.#connection?.limits.closeChannel();
+  }
+
+  get #isOperator(): boolean {
+    return this.#identity.account === undefined;
   }
 
   #check(right: Right | 'any', kind: 'queue' | 'exchange', name: string): Refusal | null {

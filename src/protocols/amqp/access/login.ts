@@ -3,6 +3,7 @@ import { isLocalAddress } from '../../../base/ip-network.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import { vhostOfTenant } from '../../../base/vhost-names.js';
 import type { DeferredEntry, Login, LoginOutcome } from '../../../broker/admission/ports.js';
+import { isGuestRetired } from '../../../metadata/ports.js';
 import { Refusal } from '../message/refusal.js';
 import { ClientAccess } from './client-access.js';
 import { type Credentials, readAmqplain, readPlain } from './credentials.js';
@@ -122,6 +123,11 @@ export class ConnectionLogin implements AmqpLogin {
     return guest === 'anywhere' || (guest === 'loopback' && isLocalAddress(this.#entry.origin.address));
   }
 
+  get #hasBuiltInGuest(): boolean {
+    const { catalogue } = this.#parts;
+    return catalogue.get('user', { tenant: this.#originTenant, name: GUEST }) === null && !isGuestRetired(catalogue);
+  }
+
   /** Unless a user of that name exists, `guest` with its default password is an anonymous client. */
   #withPassword(credentials: Credentials | null, take: (outcome: LoginOutcome) => void): void {
     if (credentials === null) {
@@ -132,8 +138,7 @@ export class ConnectionLogin implements AmqpLogin {
     const { userName, password } = credentials;
     this.#userName = userName;
     const isDefault = userName === GUEST && GUEST_PASSWORD.equals(password) && this.#isGuestWelcome && this.#entry.takesAnonymous;
-    if (isDefault && this.#parts.catalogue.get('user', { tenant: this.#originTenant, name: GUEST }) === null)
-      this.#login.withoutSasl('', take);
+    if (isDefault && this.#hasBuiltInGuest) this.#login.withoutSasl('', take);
     else this.#entry.withPassword(userName, password, take);
   }
 

@@ -6,6 +6,7 @@ import { ClientAccess } from './client-access.js';
 import { ConnectionLogin, type LoginParts } from './login.js';
 import type { AccessParts } from './parts.js';
 import type { Access, AmqpLogin, Vhost, Vhosts } from './ports.js';
+import { identityOfKey } from './user-key.js';
 import { CatalogueVhosts } from './vhosts.js';
 
 /** An operator of the broker. Its role has been checked before a shard is asked. */
@@ -38,11 +39,12 @@ export class ShardAccess {
     return new ConnectionLogin(this.#parts, login);
   }
 
-  /** @param userKey the identity of a user of the management API as JSON, or empty for an operator, who has all rights. */
+  /** @param userKey as of user-key.ts, or empty for an operator, who has all rights. */
   operatorAccess(vhost: Vhost, userKey: string): Access | Refusal {
     const parts = this.#parts;
     if (userKey === '') return new ClientAccess(parts, parts.vhosts, vhost, { ...OPERATOR, tenant: vhost.tenant }, OPERATOR.user, null);
-    const account: Identity = JSON.parse(userKey);
+    const account = identityOfKey(parts.catalogue, userKey);
+    if (account === null) return new Refusal('ACCESS_REFUSED', 'the user does not exist');
     const identity = identityIn(vhost.tenant, account, 'management API');
     const name = account.tenant === DEFAULT_TENANT ? account.user : `${account.tenant}@${account.user}`;
     const user = account.user === ANONYMOUS ? GUEST : name;

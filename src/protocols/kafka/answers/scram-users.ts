@@ -1,5 +1,5 @@
 import { digestBytesOf, parseScramKeys, SCRAM_MECHANISMS, type ScramMechanism, scramKeysText } from '../../../base/scram-keys.js';
-import type { CatalogueCommand, CatalogueReader } from '../../../metadata/ports.js';
+import { type CatalogueCommand, type CatalogueReader, reachesOtherTenants } from '../../../metadata/ports.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { ALTER_USER_SCRAM_CREDENTIALS, DESCRIBE_USER_SCRAM_CREDENTIALS } from '../messages/access.js';
@@ -94,6 +94,8 @@ function commandFor(
   name: string,
   request: AlterRequest,
 ): CatalogueCommand | Fault {
+  if (reachesOtherTenants(reader, tenant, name))
+    return { errorCode: ERROR.clusterAuthorizationFailed, errorMessage: 'the user has tags or permissions that reach other tenants' };
   const known = reader.get('user', { tenant, name });
   const upsertion = request.upsertions.find((each) => each.name === name);
   const mechanism = MECHANISMS[(upsertion ?? request.deletions.find((each) => each.name === name))?.mechanism ?? 0];

@@ -4,6 +4,8 @@ import { isRoutingName, isSessionKey } from '../../../base/tenant-names.js';
 import { parseShared } from '../../../broker/topics/topic-syntax.js';
 import { ABOUT_ANSWERS } from './about-answers.js';
 import { ACCESS_ANSWERS } from './access-answer.js';
+import { AMQP_ACCOUNT_ANSWERS } from './amqp-account-answers.js';
+import { AMQP_PERMISSION_ANSWERS } from './amqp-permission-answers.js';
 import type { Answerer, AskedNode } from './answerer.js';
 import { AUDIT_ANSWERS } from './audit-answers.js';
 import { BRIDGE_ANSWERS } from './bridge-answers.js';
@@ -63,6 +65,8 @@ const ANSWERS: readonly Answerer[] = [
   ...TOPIC_ANSWERS,
   ...MESSAGE_ANSWERS,
   ...USER_ANSWERS,
+  ...AMQP_ACCOUNT_ANSWERS,
+  ...AMQP_PERMISSION_ANSWERS,
   ...ACCESS_ANSWERS,
   ...RULE_TEST_ANSWERS,
   ...RESOURCE_ANSWERS,

@@ -6,6 +6,7 @@ import type { Credentials } from '../../../auth/passwords/credentials.js';
 import { parseStoredPassword, whyUnsupported } from '../../../auth/passwords/stored-password.js';
 import { BrokerError } from '../../../base/errors.js';
 import type { ResourceRecord } from '../../../metadata/catalogue/resources.js';
+import { reachesOtherTenants } from '../../../metadata/ports.js';
 import { takesAnonymous } from '../../../settings/auth-chain.js';
 import { listenersOf } from '../../../settings/listeners.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
@@ -18,6 +19,10 @@ async function putUser(node: AskedNode, ask: UserPutAsk): Promise<Done> {
     throw new BrokerError('RMQ-1031', `(user "${name}" already exists)`, { cure: 'Change it with `robust-ctl user passwd`' });
   if (known === null && when === 'change')
     throw new BrokerError('RMQ-1023', `(user "${name}" does not exist)`, { cure: 'List the users with `robust-ctl user list`' });
+  if (ask.isConfined && reachesOtherTenants(node.catalogue, tenant, name))
+    throw new BrokerError('RMQ-1040', `(user "${name}" has tags or permissions that reach other tenants)`, {
+      cure: 'Sign in as an operator without a tenant restriction',
+    });
   const value = {
     tenant,
     name,
@@ -25,20 +30,28 @@ async function putUser(node: AskedNode, ask: UserPutAsk): Promise<Done> {
     isSuperuser: ask.isSuperuser ?? known?.isSuperuser ?? false,
     comment: ask.comment ?? known?.comment ?? '',
   };
-  const note = countOfUsers(node, tenant) === 0 ? firstUserText(tenant, isOpenToAnonymous(node)) : '';
+  const note = noteOfNewUser(node, tenant);
   // What was left as it was must not have changed meanwhile.
   await change(node, { kind: 'put-user', value, expected: ask.expected ?? known?.revision ?? 0 }, `user "${name}"`);
   return doneText(`${known === null ? 'created' : 'changed'} user "${name}"`, note, await noteOfPassword(password));
 }
 
 /** Null: the password stays as it is. @throws BrokerError RMQ-1036. */
-async function newCredentials({ password, passwordHash }: UserPutAsk): Promise<Credentials | null> {
+export async function newCredentials({
+  password,
+  passwordHash,
+}: Pick<UserPutAsk, 'password' | 'passwordHash'>): Promise<Credentials | null> {
   if (passwordHash === null) return password === null ? null : await credentialsOf(password);
   if (password !== null) throw new BrokerError('RMQ-1036', '(password and passwordHash cannot be used together)');
   const stored = parseStoredPassword(passwordHash);
   if (stored === null) throw new BrokerError('RMQ-1036', `(${whyUnsupported(passwordHash)})`, { cure: 'Set a new password for this user' });
   // SCRAM keys can only be computed from the password itself.
   return { passwordHash, scram: stored.kind === 'scram' ? [passwordHash] : [] };
+}
+
+/** What else a new user changes. Call it before the user is created. */
+export function noteOfNewUser(node: AskedNode, tenant: string): string {
+  return countOfUsers(node, tenant) === 0 ? firstUserText(tenant, isOpenToAnonymous(node)) : '';
 }
 
 function isOpenToAnonymous(node: AskedNode): boolean {

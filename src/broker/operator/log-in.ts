@@ -1,0 +1,38 @@
+import type { Identity, Origin, Verdict } from '../../auth/ports.js';
+import { DEFAULT_TENANT } from '../../base/tenant-names.js';
+import type { ShardContext } from '../context.js';
+import { banOf } from '../sessions/entry-checks.js';
+import { chooseTenant } from '../tenants/tenant-choice.js';
+
+export interface LogInAsk {
+  /** Its chain of sources is asked. */
+  readonly listener: string;
+  readonly address: string;
+  /** The password is in base64. Null: an anonymous client. */
+  readonly credentials: { readonly userName: string; readonly password: string } | null;
+  /** A user who may not log in from this address, whatever its password is. */
+  readonly refusedUser: string | null;
+}
+
+/** Checks the credentials of an HTTP request as those of a client, and audits a refusal. @returns null if they are refused. */
+export async function logIn(context: ShardContext, { listener, address, credentials, refusedUser }: LogInAsk): Promise<Identity | null> {
+  const origin: Origin = { listener, address, port: 0, isEncrypted: false, certificate: null, pskIdentity: '', tenant: '' };
+  const user = credentials?.userName.slice(0, 512) ?? null;
+  const choice = chooseTenant(context.tenants.facts, { clientId: '', username: user, tenant: null }, origin);
+  const refuse = (what: 'authentication' | 'ban', why: string): null => {
+    const tenant = typeof choice === 'string' ? DEFAULT_TENANT : choice.tenant;
+    context.accessEvents.refused({ what, why, tenant, clientId: listener, user: user ?? '', address });
+    return null;
+  };
+  if (typeof choice === 'string' || (refusedUser !== null && choice.userName === refusedUser))
+    return refuse('authentication', 'not-authorized');
+  const password = credentials === null ? null : Buffer.from(credentials.password, 'base64');
+  const verdict = await new Promise<Verdict>((resolve) => {
+    context.authenticator.authenticate({ ...origin, protocol: 'amqp', ...choice, password }, resolve);
+  });
+  if (verdict.kind === 'refused') return refuse('authentication', verdict.why);
+  const { identity } = verdict;
+  if (credentials !== null && identity.source === '') return refuse('authentication', 'bad-credentials'); // No source has checked them.
+  const ban = banOf(context, identity);
+  return ban === null ? identity : refuse('ban', ban.reason);
+}
