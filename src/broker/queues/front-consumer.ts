@@ -18,6 +18,8 @@ export class FrontConsumer implements Consumer {
   #attachment = NONE;
   /** What was granted and has not arrived. */
   #credit = 0;
+  /** While it is paused: the answers to its deliveries, which would open the leader's window again. */
+  #withheld: ((isTaken: true) => void)[] | null = null;
   #hasStarted = false;
   #isCancelled = false;
 
@@ -55,13 +57,22 @@ export class FrontConsumer implements Consumer {
     });
   }
 
-  onDeliveries(deliveries: readonly Delivery[]): void {
+  onDeliveries(deliveries: readonly Delivery[], answer: (isTaken: true) => void): void {
     this.#credit -= deliveries.length;
     this.#events.onDeliveries(deliveries);
+    if (this.#withheld === null) answer(true);
+    else this.#withheld.push(answer);
+  }
+
+  pause(isPaused: boolean): void {
+    const withheld = this.#withheld ?? [];
+    this.#withheld = isPaused ? withheld : null;
+    if (!isPaused) for (const answer of withheld) answer(true);
   }
 
   onEnded(why: ConsumerEnd): void {
     this.#forget();
+    this.pause(false);
     this.#events.onEnded(why);
   }
 
@@ -97,6 +108,7 @@ export class FrontConsumer implements Consumer {
   close(isFailure: boolean): void {
     this.#tell({ kind: 'close', isFailure });
     this.#forget();
+    this.pause(false);
   }
 
   #tell(command: Command): void {

@@ -148,6 +148,8 @@ export interface ConsumerEvents {
 export interface Consumer {
   /** Allows so many further deliveries. A consumer begins with none. */
   grant(messages: number): void;
+  /** Credit counts messages of any size. A paused consumer gets only the bytes that are already on their way, whatever its credit. */
+  pause(isPaused: boolean): void;
   /** Delivers the ready messages that the credit allows, takes back the rest of the credit, and then calls back. */
   drain(done: () => void): void;
   /** @param done gets true if every one of the deliveries was still held, and their settlement is durable. */

@@ -36,8 +36,9 @@ export class ShardQueues implements Queues {
     this.#context = context;
     this.#groups = serveQueues(context, routeDeadLetter);
     peers.serveFront(DELIVER, ({ attachment, deliveries }, answer) => {
-      consumers.get(attachment)?.onDeliveries(deliveries);
-      answer(true);
+      const consumer = consumers.get(attachment);
+      if (consumer === undefined) answer(true);
+      else consumer.onDeliveries(deliveries, answer);
     });
     peers.serveFront(DETACH, ({ attachment, why }) => {
       if (why === 'lead-ended') consumers.get(attachment)?.attach();

@@ -237,6 +237,7 @@ export class AmqpSocket implements Socket, Model, HostedClient, OpenSocket {
 
   onCongestion(isCongested: boolean): void {
     this.isCongested = isCongested;
+    this.client?.pauseDeliveries(isCongested);
     this.#scheduleBacklog();
     this.onFlowChanged();
   }

@@ -203,3 +203,16 @@ test('queues: the note of a release stays with its message through a kill, and a
       ['first', null, 'second'],
     );
   }));
+
+test('queues: a paused consumer gets no more than its window, and the rest when it resumes', () =>
+  Scene.play(async (scene) => {
+    await scene.declare('jobs');
+    const reader = await scene.consume('jobs', 100);
+    await reader.use((consumer) => consumer.pause(true));
+    await scene.publish('jobs', ...Array.from({ length: 8 }, () => 'x'.repeat(2 ** 19)));
+    await scene.sleep(500);
+    assert.equal(reader.deliveries.length, 2);
+    await reader.use((consumer) => consumer.pause(false));
+    await scene.sleep(500);
+    assert.equal(reader.deliveries.length, 8);
+  }));

@@ -36,6 +36,7 @@ export interface ChannelHost {
   readonly window: Window;
   /** The client speaks AMQP 0-9-1, where a consumer of a stream needs a prefetch count and acknowledgements. */
   readonly isClassic: boolean;
+  readonly isPaused: boolean;
 }
 
 export class ModelChannel implements Channel {
@@ -119,6 +120,7 @@ export class ModelChannel implements Channel {
         if (refused === null) answer(source);
         else answer(refused === 'in-use' ? this.#inExclusiveUse(queue) : this.#host.names.missing('queue', queue.name));
       });
+      source.pause(this.#host.isPaused);
     });
   }
 

@@ -20,6 +20,7 @@ export class ModelClient implements Client, ChannelHost {
   readonly names: Names;
   readonly window: Window;
   readonly isClassic: boolean;
+  isPaused = false;
   isClosed = false;
   readonly #context: ModelContext;
   readonly #queues: QueueRequests;
@@ -101,6 +102,11 @@ export class ModelClient implements Client, ChannelHost {
 
   bindingsFrom(exchange: string): Iterable<BindingSpec> {
     return this.#view.bindingsFrom(exchange);
+  }
+
+  pauseDeliveries(isPaused: boolean): void {
+    this.isPaused = isPaused;
+    for (const { sources } of this.channels) for (const source of sources) source.pause(isPaused);
   }
 
   openChannel(report: () => ChannelReport): Channel {

@@ -133,6 +133,8 @@ export interface Client {
   findQueue(name: string): QueueEntry | undefined;
   /** Lists the bindings from an exchange without checking any right. */
   bindingsFrom(exchange: string): Iterable<BindingSpec>;
+  /** The client does not read fast enough, or does again. Its queues send no further messages meanwhile, whatever the credit. */
+  pauseDeliveries(isPaused: boolean): void;
   openChannel(report: () => ChannelReport): Channel;
   /**
    * Cancels all subscriptions of these channels, and only then releases what they hold, so that none of them gets a released message.

@@ -48,6 +48,8 @@ export abstract class Source implements Subscription {
     done?.(true);
   }
 
+  pause(_isPaused: boolean): void {}
+
   /** The first step of closing a channel. */
   stop(): void {
     this.isStopped = true;
@@ -171,6 +173,10 @@ export class QueueSource extends Source {
     this.#credit = 0;
     if (credit > 0 && !this.isStopped) this.#consumer?.grant(credit);
     if (this.#isCancelled && this.#held === 0) this.close(false);
+  }
+
+  override pause(isPaused: boolean): void {
+    this.#consumer?.pause(isPaused);
   }
 
   override stop(): void {
