@@ -19,7 +19,6 @@ const LONG_FILES: Readonly<Record<string, string>> = {};
 const WAITING_FILES: Readonly<Record<string, string>> = {
   'src/protocols/kafka/messages/all.ts': 'tests read and write all of them',
   'src/admin/amqp/': 'the management port is not open yet',
-  'src/protocols/amqp/': 'its parts are being connected',
 };
 
 /** What a room may import, beside its own files. `*ports` is any `ports.ts`; `*` is everything below the entries. */
@@ -30,7 +29,7 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   native: ['base'],
   settings: ['base'],
   telemetry: ['base'],
-  launcher: ['base', 'settings', 'telemetry', 'admin', 'clients', 'protocols/kafka'], // admin: the questions that robust-ctl asks; the last two: its demo.
+  launcher: ['base', 'settings', 'telemetry', 'admin', 'clients', 'protocols/kafka', 'protocols/amqp'], // admin: the questions that robust-ctl asks; the last three: its demo.
   ring: ['base', 'native', 'telemetry'],
   transport: ['base', 'wire', 'native', 'telemetry'],
   storage: ['base', 'wire', 'native', 'telemetry'],

@@ -40,7 +40,7 @@ import { Peers } from './peers/peers.js';
 import type { AppendLink, LinkThrottle } from './peers/run-ports.js';
 import { type Broker, type ForwardedRun, NO_GROUP, NO_PUBLISHER, NOT_LOGGED, type Route, type RunLinks } from './ports.js';
 import { CommitTimes } from './publish/commit-times.js';
-import type { BatchRequest, RunAppends, StoredBatch } from './publish/ports.js';
+import type { BatchRequest, RunAppends, StoredBatch, TopicFeed } from './publish/ports.js';
 import { Staging } from './publish/staging.js';
 import { ClientQuotas } from './quotas/client-quotas.js';
 import type { NodeQuotas } from './quotas/ports.js';
@@ -107,6 +107,14 @@ export interface LedGroup {
   readonly partitions: Partitions;
 }
 
+/** A part of the broker that the runtime opens for a protocol. */
+export interface Extension {
+  /** Every 100 ms. */
+  onTick(): void;
+  /** Sends what the turn has collected. @returns whether there was anything. */
+  endTurn(): boolean;
+}
+
 /** The parts of the context that need the context themselves. The engine makes them. */
 export type ContextFeatures = Pick<ShardContext, 'homes' | 'holder' | 'led' | 'remoteAppends' | 'linkWaiters' | 'direct'>;
 
@@ -160,6 +168,9 @@ export class ShardContext {
   readonly rates: ConnectionRates;
   /** Null: nobody listens to events of clients, or to messages. */
   live: LiveEvents | null = null;
+  /** Null while no queue is bound to a topic, and none has been. */
+  feed: TopicFeed | null = null;
+  readonly extensions: Extension[] = [];
   readonly survey: BacklogSurvey = new BacklogSurvey();
   /** What `$SYS` says now. */
   currentValues: CurrentValues = new Map();
@@ -314,6 +325,15 @@ export class ShardContext {
     }
     log.onDisk.confirmLead();
     this.leadership.whenCommitted(log.onDisk, done, () => this.whenLeadConfirmed(log, done));
+  }
+
+  /** What the callbacks of commits give to extensions must still join the open entries. @returns whether there may be more to do. */
+  endTurnOfLeads(): boolean {
+    for (const extension of this.extensions) extension.endTurn();
+    const wasAnyCalled = this.leadership.endTurn();
+    let hasSent = false;
+    for (const extension of this.extensions) if (extension.endTurn()) hasSent = true;
+    return wasAnyCalled || hasSent;
   }
 
   /** Names a request or a run that another shard answers. It has 31 bits, so that it is a small integer. */

@@ -301,7 +301,7 @@ export class BrokerEngine {
       this.wantsTurn = broker.queues.turn() || !doneLines.isEmpty;
     }
     context.holder.saves.flush();
-    if (context.leadership.endTurn()) this.wantsTurn = true; // They may have changed something.
+    if (context.endTurnOfLeads()) this.wantsTurn = true; // They may have changed something.
   }
 
   /** A run from another shard, in a registered space; valid until the `submit` that follows. */
@@ -379,6 +379,7 @@ export class BrokerEngine {
     this.#pushes.onTick();
     this.#marks.onTick();
     context.outbox.onTick();
+    for (const extension of context.extensions) extension.onTick();
     gateOf(context).onTick();
     this.#batches.onTick();
     publishDue(context);

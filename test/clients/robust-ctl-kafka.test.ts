@@ -3,22 +3,34 @@ import { after, before, test } from 'node:test';
 import { OFFSET_COMMIT } from '../../src/protocols/kafka/messages/offsets.js';
 import { PRODUCE } from '../../src/protocols/kafka/messages/records.js';
 import { DurableBroker } from '../durability/durable-broker.js';
+import { WITH_AMQP } from '../protocols/amqp/connections.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { batchOf, NO_ID, produceOf } from '../protocols/kafka/requests.js';
 import { read, run, said } from './run-ctl.js';
 
 /* What robust-ctl does for Kafka's clients. */
 
-const broker = new DurableBroker({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
+const broker = new DurableBroker({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', ...WITH_AMQP] });
 before(() => broker.start());
 after(() => broker.dispose());
 
-test('robust-ctl: the demo takes a message from MQTT to Kafka, and one back', async () => {
+test('robust-ctl: the demo takes messages between MQTT, Kafka and AMQP', async () => {
   const { steps } = await read(broker, 'demo');
   const texts = steps.map(({ protocol, text }: { protocol: string; text: string }) => `${protocol} ${text}`);
   assert.match(texts[1], /^MQTT a subscriber receives "hello"$/);
   assert.match(texts[2], /^Kafka a consumer of the topic mqtt receives "hello": key demo\/[0-9a-f]{8}, partition \d+, offset \d+$/);
-  assert.match(texts[4], /^MQTT the subscriber receives "hello back"$/);
+  assert.deepEqual(
+    texts.slice(3).map((text: string) => `${text.split(' ')[0]} ${/\w+ ".*"/.exec(text)}`),
+    [
+      'AMQP receives "hello"',
+      'AMQP publishes "hello from AMQP"',
+      'MQTT receives "hello from AMQP"',
+      'Kafka receives "hello from AMQP"',
+      'Kafka writes "hello back"',
+      'MQTT receives "hello back"',
+      'AMQP receives "hello back"',
+    ],
+  );
   assert.match(await said(broker, 'demo'), /^MQTT {3}publishes "hello" to demo\//);
 });
 

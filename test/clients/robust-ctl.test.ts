@@ -331,7 +331,10 @@ test('robust-ctl: the journal is shown while the broker runs, and verified and r
 
 test('robust-ctl: the demo says what is missing for Kafka', async () => {
   const shown = await said(await runningBroker(), 'demo');
-  assert.match(shown, /^MQTT {3}publishes "hello" to demo\/\S+\nMQTT {3}a subscriber receives "hello"\nThe Kafka port is closed\. .*\n$/);
+  assert.match(
+    shown,
+    /^MQTT {3}publishes "hello" to demo\/\S+\nMQTT {3}a subscriber receives "hello"\nThe Kafka port is closed\. .*\nThe AMQP port is closed\. .*\n$/,
+  );
 });
 
 test('robust-ctl: acl test says whether somebody may do something, and which rule decides', async (context) => {

@@ -34,6 +34,10 @@ export function reservedHeader(bytes: Uint8Array, at: number, length: number): s
   return RESERVED.test(name) ? name : '';
 }
 
+export function isReservedName(name: string): boolean {
+  return RESERVED.test(name);
+}
+
 /** Builds the header block of one record. Reused: what it gives is good until the next `begin`. */
 export class RecordHeaders {
   bytes: Uint8Array = new Uint8Array(START_BYTES);
@@ -200,7 +204,7 @@ function writeVarint(bytes: Uint8Array, at: number, value: number): number {
 }
 
 /** Walks over properties of a PUBLISH that were checked. */
-function forEachUserProperty(
+export function forEachUserProperty(
   bytes: Uint8Array,
   from: number,
   to: number,

@@ -12,8 +12,9 @@ import { type Arrival, appendFrame, appendPlainRun, type RecordSink } from '../m
 import type { LogTarget } from '../model.js';
 import { APPENDED } from './appended.js';
 import { deliverPending } from './committed-runs.js';
+import { isOfCopies } from './copies.js';
 import { filtersIn } from './late-appends.js';
-import type { RunAppends } from './ports.js';
+import type { RunAppends, TopicFeed } from './ports.js';
 import { retainPassing, retainWithRun } from './retain-with-run.js';
 import { finish, settle } from './settle.js';
 import { routeOf } from './spread.js';
@@ -144,6 +145,12 @@ export class GroupAppends implements RunAppends {
     else appendPlainRun(sink, target, slab.bytes, offset, count, version, nowMs, arrival);
   }
 
+  /** A copy was fed when its record was handed out. */
+  #feed(feed: TopicFeed, { tenant, topic, slab, offset, count, version }: PendingRun, target: LogTarget): void {
+    if (tenant === null || slab === null || isOfCopies(target.partition)) return;
+    feed.takeLogged(this.#log, routeOf(this.#context, tenant, topic), { bytes: slab.bytes, offset, count, version });
+  }
+
   /** The run's records are in the batch, from `pending.recordIndex` on. */
   #awaitCommit(pending: PendingRun, target: LogTarget, batch: OpenBatch, durable: readonly string[]): void {
     const context = this.#context;
@@ -152,6 +159,7 @@ export class GroupAppends implements RunAppends {
     context.commitTimes.note(batch.commit);
     // Filters of durable sessions that match get the records in their indexes.
     for (const filter of durable) this.#log.openIndex(filter).add(batch, pending.recordIndex, pending.count);
+    if (context.feed !== null) this.#feed(context.feed, pending, target);
     context.pending.push(pending, batch);
     if (target.settings.flush === 'interval' || context.limits.acknowledgesBeforeFlush) {
       // The stream's owner chose to lose the last milliseconds in a crash rather than to wait for the disk.

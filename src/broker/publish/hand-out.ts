@@ -51,7 +51,9 @@ export function mayConcern(context: ShardContext, request: BatchRequest, batch: 
 }
 
 /** Whether there may be subscribers to the records of a stream. */
-export function mayBeHeard(context: ShardContext, { tenant, topics }: RecordSource): boolean {
+export function mayBeHeard(context: ShardContext, { tenant, topics, madeFor }: RecordSource): boolean {
+  if (madeFor === 'log') return false;
+  if (madeFor === undefined && context.feed?.wants(tenant, topics.hasOthers ? null : topics.own) === true) return true;
   const isAnyHeard = context.broker.hasSubscribers || context.live?.hasTaps === true;
   if (!isAnyHeard || topics.own === null || topics.hasOthers) return isAnyHeard;
   const topic = context.transport.internTopic(Buffer.from(topics.own));
@@ -92,7 +94,7 @@ export class HandOut {
       const taken = this.#take(view);
       if (taken === null) return true;
       const { route } = taken;
-      const isAtHome = taken.isNamed && !route.isMoving && route.log?.partition === target.partition;
+      const isAtHome = taken.isNamed && !route.isMoving && route.log?.partition === target.partition && route.log.stream === target.stream;
       const isIndexed = isAtHome && qosOf(taken.frame[0]) > 0;
       if (isIndexed) for (const filter of route.durable) batch.partition.group.openIndex(filter).add(batch, view.index, 1);
       if (!isAtHome && route.log !== null && needsCopy(context, route)) this.#copies.add(route.log, taken.frame);
@@ -141,8 +143,10 @@ export class HandOut {
       return null;
     }
     const own = this.#ownTopic;
+    const { madeFor } = this.#source;
     const named = topicOf(view);
-    const isNamed = named !== null && named[0] !== DOLLAR && own?.equals(named) !== true && this.#isInStream(named);
+    const isNamed =
+      named !== null && named[0] !== DOLLAR && own?.equals(named) !== true && (madeFor === 'topic' || this.#isInStream(named));
     const topicBytes = isNamed ? named : own;
     if (topicBytes === null) return null;
     const message = messageOf(view, context.nowMs, NO_PROPERTIES, topicBytes);
@@ -153,6 +157,7 @@ export class HandOut {
     const topic = takeFrame(context, null, topicBytes, message.frame, 5);
     const route = routeOf(context, this.#tenant, topic);
     if (message.retain === 1) this.#retain(route.routing, retainedOf(route.routing, context.run, context.nowMs));
+    if (madeFor === undefined) context.feed?.takeLogged(this.#log, route, { bytes: message.frame, offset: 0, count: 1, version: 5 });
     // Headers of No Local that a processor has passed on are not about its record: a copy is without them.
     return { route, topic, frame: message.frame, isNamed: isNamed && message.notFor + message.own === 0 };
   }

@@ -176,7 +176,7 @@ function logStretch(
   if (connection !== null && run.qos === 0 && !target.takesQos0) beginPassing(context, connection, pending);
   else if (connection !== null && run.qos > 0) {
     pending.ackQos = run.qos;
-    pending.isUnheard = route.isUnheard;
+    pending.isUnheard = route.isUnheard && context.feed?.wants(route.tenant, route.topic) !== true;
     pending.users += 1;
     connection.unacknowledged.push(pending);
     if (run.qos === 2 && pending.session !== null) pending.session.pendingQos2 += 1;

@@ -1,3 +1,4 @@
+import type { GroupLog } from '../../journal/ports.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { LogTarget } from '../model.js';
 import type { Appended } from './appended.js';
@@ -31,6 +32,8 @@ export interface BatchRequest {
   readonly topics: StreamTopics;
   /** Whether a record may have the retain header. Set if the protocol has inflated the records, so that the owner need not do it again. */
   readonly mayRetain?: boolean | undefined;
+  /** The broker has made the batch of single messages for a destination of this kind (../records/ports.ts). */
+  readonly madeFor?: 'stream' | 'log' | 'topic';
 }
 
 /** Topics of the records of a stream. */
@@ -42,7 +45,7 @@ export interface StreamTopics {
 }
 
 /** The stream and partition that records lie in, and the topics that they may be of. */
-export interface RecordSource {
+export interface RecordSource extends Pick<BatchRequest, 'madeFor'> {
   readonly tenant: string;
   readonly target: Pick<LogTarget, 'stream' | 'partition'>;
   readonly topics: StreamTopics;
@@ -54,6 +57,29 @@ export interface RunAppends {
   offer(pending: PendingRun, target: LogTarget, hasProperties: boolean): void;
   /** Appends a run that the caller has made sure the journal takes. */
   append(pending: PendingRun, target: LogTarget, hasProperties: boolean): void;
+}
+
+export interface FedTopic {
+  readonly tenant: string;
+  readonly topic: string;
+}
+
+/** PUBLISH frames, one behind the other. */
+export interface FedFrames {
+  readonly bytes: Uint8Array;
+  readonly offset: number;
+  readonly count: number;
+  readonly version: 4 | 5;
+}
+
+/** Takes the messages of topics that queues are bound to (../relays). The bytes are copied within the call. */
+export interface TopicFeed {
+  /** @param topic null for any topic of the tenant. */
+  wants(tenant: string, topic: string | null): boolean;
+  /** The messages commit with the open entry of the group. */
+  takeLogged(log: GroupLog, topic: FedTopic, frames: FedFrames): void;
+  /** Passes the messages on as well as it can. @returns whether they are wanted. */
+  takeUnlogged(topic: FedTopic, frames: FedFrames): boolean;
 }
 
 export interface KnownProducer {

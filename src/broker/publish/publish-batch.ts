@@ -15,6 +15,7 @@ import type { BatchRequest, StoredBatch } from './ports.js';
 import { expectSequence, forgetBatch, isInLog, judgeProducer, noteProducer } from './producers.js';
 import { RemoteBatches } from './remote-batches.js';
 import { drop, settle } from './settle.js';
+import { withoutForgedMark } from './trusted-batch.js';
 
 /* Whole batches, as producers of other protocols send them: stored untouched but for their offsets, then indexed and delivered like any publish (hand-out.ts). */
 
@@ -50,10 +51,11 @@ export function serveBatches(context: ShardContext): RemoteBatches {
  */
 export function publishBatch(
   context: ShardContext,
-  request: BatchRequest,
+  given: BatchRequest,
   done: Done,
   producer: Pick<Connection, 'isOpen' | 'phase'> | null = null,
 ): void {
+  const request = withoutForgedMark(given);
   const { group } = request.target;
   // The bytes are the caller's after this call, so a batch for a group of this shard must not wait among the arrivals.
   const led = context.led.get(group);
@@ -82,6 +84,14 @@ function isIdempotent({ bytes }: BatchRequest): boolean {
 export function storeBatch(context: ShardContext, log: GroupLog, request: BatchRequest, done: Done): void {
   if (context.direct.concerns(request.target) && context.journal.state === 'writable') hold(context, log, request, done);
   else judge(context, log, request, done, false);
+}
+
+/** Appends a batch of relayed messages to the open entry, past the gate and the line of a direct stream. The journal must be writable. */
+export function appendMadeBatch(context: ShardContext, log: GroupLog, request: BatchRequest): void {
+  const { target, bytes } = request;
+  const time = mayBeHeard(context, request) ? 'now' : 'never';
+  view.reset(bytes, 0, bytes.length);
+  append(context, request, log.partition(target.stream, target.partition, target.settings), time, () => {});
 }
 
 /** The batch waits in the line of a direct stream. It is judged after its upload, so a batch that is refused then is never referred to. */

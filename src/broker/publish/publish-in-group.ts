@@ -44,7 +44,7 @@ export function publishInGroup(context: ShardContext, log: GroupLog, message: Gr
   const [name, frame, willOf] = message;
   const tenant = context.tenantOf(name);
   const topic = takeFrame(context, null, topicBytesOf(frame, 0), frame, 5);
-  const { log: target, routing, isMoving } = routeOf(context, tenant, topic);
+  const { log: target, routing, isMoving, topic: plainTopic } = routeOf(context, tenant, topic);
   if (target === null) return; // The tenant was deleted, with all its sessions.
   const isLogged = qosOf(frame[0]) > 0 || target.takesQos0;
   if (isLogged && (isMoving || durableSiblingOf(target.group) !== log.id)) {
@@ -56,5 +56,8 @@ export function publishInGroup(context: ShardContext, log: GroupLog, message: Gr
     retainFrom(context, log, change, () => {}, willOf !== null);
   }
   if (isLogged) appendTaken(context, tenant, topic, target);
-  else spreadWhenCommitted(context, log, name, [frame]);
+  else {
+    context.feed?.takeLogged(log, { tenant: name, topic: plainTopic }, { bytes: frame, offset: 0, count: 1, version: 5 });
+    spreadWhenCommitted(context, log, name, [frame]);
+  }
 }

@@ -27,12 +27,22 @@ export function routeOf(context: ShardContext, { routes }: Tenant<Session>, topi
 /**
  * The run in `context.run` to everybody: receivers of this shard, then the other shards that have some.
  * @param connection who published, to be held back if a link is congested; null if nobody of this shard.
+ * @param isFed the feed has had the run, or is not to get it. That is so for every logged run.
  */
-export function spread(context: ShardContext, connection: TopicConnection | null, topic: TopicId, route: Route<Session>): void {
+export function spread(
+  context: ShardContext,
+  connection: TopicConnection | null,
+  topic: TopicId,
+  route: Route<Session>,
+  isFed = false,
+): void {
   const plan = planOf(context, route);
   deliver(context, plan);
   if (plan.taps !== null) context.live?.onRun(plan.taps, plan.topic, context.run, context.nowMs);
-  if (plan.isUnheard && context.run.logGroup === NOT_LOGGED) context.counts[DROP.noSubscriber] += context.run.count;
+  if (context.run.logGroup === NOT_LOGGED) {
+    const isRelayed = context.feed !== null && !isFed && context.feed.takeUnlogged(route, context.run);
+    if (plan.isUnheard && !isRelayed) context.counts[DROP.noSubscriber] += context.run.count;
+  }
   for (const shard of route.shards) forwardRun(context, connection, plan.tenantNumber, shard, NO_GROUP, topic);
   if (plan.queues.length > 0 && context.run.logGroup >= 0 && context.run.qos > 0) noteQueues(context, plan);
   if (plan.shared.length > 0) spreadShared(context, connection, topic, route, plan);
@@ -154,16 +164,19 @@ export function takeFrames(
 }
 
 /** Delivers a PUBLISH of MQTT 5 that no client of this shard has sent, and that no index has. */
-export function spreadFrame(context: ShardContext, tenant: string, frame: Uint8Array): void {
+export function spreadFrame(context: ShardContext, tenant: string, frame: Uint8Array, isFed = false): void {
   const topic = takeFrame(context, null, topicBytesOf(frame, 0), frame, 5);
-  spread(context, null, topic, routeOf(context, context.tenantOf(tenant), topic));
+  spread(context, null, topic, routeOf(context, context.tenantOf(tenant), topic), isFed);
 }
 
-/** Delivers such frames when the open entry of `log` is committed. If it is lost, so is their cause, which is then taken up again. */
+/**
+ * Delivers such frames when the open entry of `log` is committed. If it is lost, so is their cause, which is then taken up again.
+ * The caller gives them to the feed.
+ */
 export function spreadWhenCommitted(context: ShardContext, log: GroupLog, tenant: string, frames: readonly Uint8Array[]): void {
   if (frames.length === 0) return;
   const spreadAll = (): void => {
-    for (const frame of frames) spreadFrame(context, tenant, frame);
+    for (const frame of frames) spreadFrame(context, tenant, frame, true);
   };
   context.leadership.whenCommitted(log, spreadAll, () => {});
 }

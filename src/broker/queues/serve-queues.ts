@@ -59,9 +59,7 @@ export function serveQueues(context: ShardContext, routeDeadLetter: DeadLetterRo
 
   peers.serve(PUBLISH, ({ queue: name, messages }, call) => {
     const group = groupOf(call.log);
-    const queue = group.find(name);
-    const outcomes = messages.map((message) => publish(context, queue, message));
-    if (queue !== undefined) group.onAppended(queue);
+    const outcomes = publishIn(context, group, name, messages);
     (outcomes.includes('stored') ? answerDurably : answerCurrent)(call, outcomes);
   });
 
@@ -127,6 +125,13 @@ export function serveQueues(context: ShardContext, routeDeadLetter: DeadLetterRo
     for (const group of groups.values()) group.onFrontLost(front);
   });
   return groups;
+}
+
+export function publishIn(context: ShardContext, group: GroupQueues, name: string, messages: readonly QueueMessage[]): PublishOutcome[] {
+  const queue = group.find(name);
+  const outcomes = messages.map((message) => publish(context, queue, message));
+  if (queue !== undefined) group.onAppended(queue);
+  return outcomes;
 }
 
 function publish({ journal }: ShardContext, queue: Queue | undefined, message: QueueMessage): PublishOutcome {

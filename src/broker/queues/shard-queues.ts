@@ -22,7 +22,7 @@ import {
   type Queues,
 } from './ports.js';
 import { DECLARE, DELETE, DELIVER, DESCRIBE, DETACH, groupOfQueue, ORDER, PUBLISH, PURGE } from './requests.js';
-import { serveQueues } from './serve-queues.js';
+import { publishIn, serveQueues } from './serve-queues.js';
 
 /** Both halves of the queues on one shard. Every shard must open it before it starts, because any of them may lead a queue. */
 export class ShardQueues implements Queues {
@@ -54,6 +54,13 @@ export class ShardQueues implements Queues {
   /** Every 100 ms, within a turn. */
   onTick(): void {
     for (const group of this.#groups.values()) group.onTick();
+  }
+
+  /** Appends messages to the open entry of the queue's group, which this shard leads. It is for receivers of the outbox. */
+  appendIn({ id }: GroupLog, name: QueueName, messages: readonly QueueMessage[]): readonly PublishOutcome[] {
+    const group = this.#groups.get(id);
+    assert(group !== undefined, 'queues live in groups on the disk');
+    return publishIn(this.#context, group, name, messages);
   }
 
   declare(queue: QueueName, options: QueueOptions, done: (state: QueueState | 'no-room') => void): void {

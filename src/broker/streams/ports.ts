@@ -133,7 +133,7 @@ export interface PartitionReader
     | 'offsetForTimestamp'
     | 'whenPast'
   > {
-  readonly transactions: Pick<PartitionTransactions, 'open' | 'abortedIn'>;
+  readonly transactions: Pick<PartitionTransactions, 'open' | 'abortedIn' | 'isAborted'>;
 }
 
 /** The partitions of one log group that this shard leads. */

@@ -5,11 +5,13 @@ import type { ShardContext } from '../../broker/context.js';
 import type { DeadLetterRouter } from '../../broker/queues/ports.js';
 import { ShardQueues } from '../../broker/queues/shard-queues.js';
 import type { Streams } from '../../broker/streams/ports.js';
+import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
 import { allowsAmqp, LEVEL_AMQP } from '../../metadata/feature-level.js';
 import type { AmqpLogin } from '../../protocols/amqp/access/ports.js';
 import type { ShardAccess } from '../../protocols/amqp/access/shard-access.js';
 import { openClassic } from '../../protocols/amqp/classic/connection.js';
-import type { Model } from '../../protocols/amqp/model/ports.js';
+import type { ShardCrossing } from '../../protocols/amqp/crossing/shard-crossing.js';
+import { ShardModel } from '../../protocols/amqp/model/shard-model.js';
 import type { AmqpSettings, WireParts } from '../../protocols/amqp/ports.js';
 import { openStandard } from '../../protocols/amqp/standard/connection.js';
 import type { ShardTopology } from '../../protocols/amqp/topology/shard-topology.js';
@@ -17,19 +19,17 @@ import type { Settings } from '../../settings/schema.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import type { AccessBooks } from './access-books.js';
 import { openAmqpAccess } from './amqp-access.js';
+import { openAmqpCrossing } from './amqp-crossing.js';
 import { openAmqpTopology } from './amqp-topology.js';
 
 /** What AMQP is built on. */
 export interface AmqpGround {
   readonly context: ShardContext;
   readonly streams: Streams;
+  readonly resolver: StreamResolver;
   readonly catalogue: ThreadCatalogue;
   readonly books: AccessBooks;
   readonly settings: () => Settings;
-}
-
-function missing(): never {
-  throw new Error('no wire is connected that could call this');
 }
 
 /** The parts of AMQP on one shard, built and connected. The shard of a lane has them too, because it leads queues. */
@@ -37,14 +37,15 @@ export class AmqpParts implements WireParts {
   readonly access: ShardAccess;
   readonly queues: ShardQueues;
   readonly topology: ShardTopology;
-  readonly model: Model;
+  readonly model: ShardModel;
   readonly wires: WireParts['wires'] = {
     classic: openClassic,
     standard: openStandard,
   };
   /** Tests of the queues alone replace it. */
-  routeDeadLetter: DeadLetterRouter = () => [];
+  routeDeadLetter: DeadLetterRouter = (letter) => this.model.routeDeadLetter(letter);
   readonly #ground: AmqpGround;
+  readonly #crossing: ShardCrossing;
   #isEnabled = false;
   #converted: { readonly from: Settings; readonly settings: AmqpSettings } | null = null;
 
@@ -58,7 +59,19 @@ export class AmqpParts implements WireParts {
       vhosts: this.access.vhosts,
       isEnabled: () => this.isEnabled(),
     });
-    this.model = { isReady: true, whenReady: (done) => done(), connect: missing, flush() {} };
+    const { queues, topology } = this;
+    const { vhosts } = this.access;
+    this.#crossing = openAmqpCrossing(ground, queues, { topology, vhosts });
+    this.model = new ShardModel({
+      queues,
+      topology,
+      crossing: this.#crossing,
+      peers: context.peers,
+      vhosts,
+      random: context.random,
+      later: (work) => context.later(work),
+      settings: () => this.settings(),
+    });
   }
 
   settings(): AmqpSettings {
@@ -84,6 +97,8 @@ export class AmqpParts implements WireParts {
   onTick(): void {
     this.queues.onTick();
     this.topology.onTick();
+    this.#crossing.onTick();
+    this.model.onTick();
   }
 }
 

@@ -95,7 +95,7 @@ export interface ClusterSite {
 export type OpenProtocol = (
   broker: BrokerEngine,
   take: (connection: ConnectionId) => void,
-  queues: Pick<AmqpParts, 'queues' | 'routeDeadLetter' | 'topology' | 'access'>,
+  queues: Pick<AmqpParts, 'queues' | 'routeDeadLetter' | 'topology' | 'access' | 'model'>,
 ) => ProtocolEngine;
 
 /** Opens and wires everything of one shard. What follows from the catalogue is told afterwards: catalogue-changes.ts. */
@@ -157,7 +157,14 @@ export function buildShard(
   const engine = openEngine(base, broker, rules, front?.engine.context.arrivals ?? platform.openArrivals(handOver.clockAnchor));
   const registry = streamRegistry(base.streamRequests, catalogue, () => handOver.settings.journal);
   const streams = new ShardStreams(engine.context, resolver, registry);
-  const amqp = new AmqpParts({ context: engine.context, streams, catalogue, books: base.access, settings: () => handOver.settings });
+  const amqp = new AmqpParts({
+    context: engine.context,
+    streams,
+    resolver,
+    catalogue,
+    books: base.access,
+    settings: () => handOver.settings,
+  });
   const engines = openEngines({
     broker: engine,
     streams,

@@ -26,6 +26,7 @@ export const DROP = {
   topicTooLong: 42,
   receiverRefused: 43,
   disallowedText: 44,
+  notRelayed: 45,
 } as const;
 
 export type DropName = keyof typeof DROP;
@@ -167,6 +168,12 @@ export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
     reason: 'disallowed-text',
     of: 'publish',
     sentence: 'its topic or a property had a control character or a Unicode non-character, which makes some subscribers disconnect',
+    settings: [],
+  },
+  notRelayed: {
+    reason: 'not-relayed',
+    of: 'delivery',
+    sentence: 'an AMQP queue or a stream could not take an MQTT message, a delayed message or a dead letter; the log says why',
     settings: [],
   },
 };

@@ -9,6 +9,7 @@ import { subscribe } from '../mqtt/subscriber.js';
 import { firstLine } from '../password-file.js';
 import { pause } from '../terminal.js';
 import { type RunCall, type Verb, verb } from '../verb.js';
+import type { AmqpSide } from './amqp-side.js';
 import type { KafkaSide } from './kafka-side.js';
 
 interface DemoFlags {
@@ -18,22 +19,23 @@ interface DemoFlags {
 
 /** The stream of topics that have no other. */
 const STREAM = 'mqtt';
-const CLOSED = 'The Kafka port is closed. With kafka.tcp.enabled = true Kafka clients read and write the same messages.';
+const KAFKA_CLOSED = 'The Kafka port is closed. With kafka.tcp.enabled = true Kafka clients read and write the same messages.';
+const AMQP_CLOSED = 'The AMQP port is closed. With amqp.tcp.enabled = true the exchange amq.topic has them too.';
 
 const ARRIVAL_MS_MAX = 10_000;
 const LOOK_MS = 10;
 
 /** One thing that happened. */
 interface Step {
-  readonly protocol: 'MQTT' | 'Kafka';
+  readonly protocol: 'MQTT' | 'Kafka' | 'AMQP';
   readonly text: string;
 }
 
 export const DEMO_VERB: Verb = verb<DemoFlags>({
   verb: 'demo',
-  summary: 'Send a message from MQTT to Kafka and one back, and show each step',
+  summary: 'Send messages between MQTT, Kafka and AMQP, and show each step',
   description:
-    'Send a message from MQTT to Kafka and one back, and show each step. Without a Kafka port it goes from one MQTT client to another. The messages stay in the ' +
+    'Send messages between MQTT, Kafka and AMQP, and show each step. A protocol whose port is closed is left out. The messages stay in the ' +
     `stream ${STREAM}, under a unique topic that begins with demo/`,
   args: [],
   options: [
@@ -52,9 +54,15 @@ export const DEMO_VERB: Verb = verb<DemoFlags>({
     };
     const { listeners } = await call.node.status();
     const kafka = listeners.find(({ name }) => name === 'kafka.tcp');
-    await show(call, kafka === undefined ? null : await openKafka(reachable(kafka), login), login, tell);
-    if (call.form === 'json') await call.terminal.out(json({ steps, isKafkaOpen: kafka !== undefined }));
-    else if (kafka === undefined) await call.terminal.out(`${CLOSED}\n`);
+    const amqp = listeners.find(({ name }) => name === 'amqp.tcp');
+    const kafkaSide = kafka === undefined ? null : await openKafka(reachable(kafka), login);
+    const amqpSide = amqp === undefined ? null : new (await import('./amqp-side.js')).AmqpSide(reachable(amqp));
+    await show(call, kafkaSide, amqpSide, login, tell);
+    if (call.form === 'json') await call.terminal.out(json({ steps, isKafkaOpen: kafka !== undefined, isAmqpOpen: amqp !== undefined }));
+    else {
+      if (kafka === undefined) await call.terminal.out(`${KAFKA_CLOSED}\n`);
+      if (amqp === undefined) await call.terminal.out(`${AMQP_CLOSED}\n`);
+    }
     return EXIT.ok;
   },
 });
@@ -64,6 +72,7 @@ type Login = { readonly userName: string; readonly password: string } | null;
 async function show(
   call: RunCall,
   kafka: KafkaSide | null,
+  amqp: AmqpSide | null,
   login: Login,
   tell: (protocol: Step['protocol'], text: string) => Promise<void>,
 ): Promise<void> {
@@ -90,21 +99,36 @@ async function show(
       return true;
     },
   });
+  const key = topic.replace('/', '.');
+  const readOverKafka = async (side: KafkaSide): Promise<number> => {
+    const found = await side.find(topic);
+    if (found === null) throw new BrokerError('RMQ-1039', `(the record is not in the topic ${STREAM}: another stream stores demo/#)`);
+    const { partition, offset, value } = found;
+    await tell('Kafka', `a consumer of the topic ${STREAM} receives "${value}": key ${topic}, partition ${partition}, offset ${offset}`);
+    return partition;
+  };
   const converse = async (): Promise<void> => {
     await subscribed;
+    await amqp?.open(key, login);
     await tell('MQTT', `publishes "hello" to ${topic}`);
     await call.node.put(PUBLISH, {
       ...{ tenant: 'default', topic, payload: 'hello', qos: 1, retain: false, expirySeconds: 0, contentType: '', userProperties: [] },
     });
     await tell('MQTT', `a subscriber receives "${await next()}"`);
+    const partition = kafka === null ? 0 : await readOverKafka(kafka);
+    if (amqp !== null) {
+      await tell('AMQP', `a queue that is bound to amq.topic receives "${await amqp.receive()}": routing key ${key}`);
+      await tell('AMQP', 'publishes "hello from AMQP" to amq.topic with this routing key');
+      amqp.publish(key, 'hello from AMQP');
+      await amqp.receive();
+      await tell('MQTT', `the subscriber receives "${await next()}"`);
+      if (kafka !== null) await readOverKafka(kafka);
+    }
     if (kafka === null) return;
-    const found = await kafka.find(topic);
-    if (found === null) throw new BrokerError('RMQ-1039', `(the record is not in the topic ${STREAM}: another stream stores demo/#)`);
-    const { partition, offset, value } = found;
-    await tell('Kafka', `a consumer of the topic ${STREAM} receives "${value}": key ${topic}, partition ${partition}, offset ${offset}`);
     await tell('Kafka', `a producer writes "hello back" with this key`);
     await kafka.write(partition, topic, 'hello back');
     await tell('MQTT', `the subscriber receives "${await next()}"`);
+    if (amqp !== null) await tell('AMQP', `the queue receives "${await amqp.receive()}"`);
   };
   try {
     // The subscriber ends by itself if it is refused, or somebody interrupts.
@@ -112,6 +136,7 @@ async function show(
   } finally {
     end.abort();
     kafka?.close();
+    amqp?.close();
   }
 }
 

@@ -27,9 +27,9 @@ export interface Crossing {
   flush(): void;
   /**
    * The same for a dead letter of `source`, within the `DeadLetterRouter`. It commits together with the settlement, and has the rights of
-   * whoever declared the queue.
+   * whoever declared the queue. @returns false if it has to be tried again later.
    */
-  relay(source: QueueEntry, routing: Routing, message: Message): void;
+  relay(source: QueueEntry, routing: Routing, message: Message): boolean;
   /** Describes the client for `QueueEntry.declaredBy`. */
   principalOf(access: Access): string;
   /** Precedes every bind. It refuses a binding from `amq.topic` or to a stream that the rules forbid. `done` often comes within the call. */

@@ -177,7 +177,12 @@ export class ModelClient implements Client, ChannelHost {
 
   #changeBinding(kind: 'bind' | 'unbind', given: BindingSpec, done: Done<null>): void {
     const binding = { ...given, source: cleanName(given.source), destination: cleanName(given.destination) };
-    this.#request(done, (answer) => this.#changeUnless(this.#checkBinding(binding), { kind, binding, owner: this.owner }, answer));
+    this.#request(done, (answer) => {
+      const change = (refusal: Refusal | null): void => this.#changeUnless(refusal, { kind, binding, owner: this.owner }, answer);
+      const refusal = this.#checkBinding(binding);
+      if (refusal === null && kind === 'bind') this.#context.parts.crossing.admitBinding(this.access, binding, change);
+      else change(refusal);
+    });
   }
 
   #checkConfigure(exchange: string): Refusal | null {

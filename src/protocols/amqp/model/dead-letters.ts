@@ -31,6 +31,5 @@ export function routeDeadLetter({ topology, crossing }: ModelParts, letter: Dead
     .filter(({ type }) => type !== 'stream')
     .map((queue) => ({ queue: queue.storage, message: queueMessageFor(queue, message, priority, null) }));
   const crosses = direct.length < routing.queues.length || routing.reachesTopics || routing.delayedBy.length > 0;
-  if (crosses) crossing.relay(source, routing, message);
-  return direct;
+  return crosses && !crossing.relay(source, routing, message) ? null : direct;
 }

@@ -106,7 +106,8 @@ export class QueueRequests {
       else done(this.#names.missing('queue', spec.name));
     };
     this.mayOwnQueues ||= spec.isExclusive;
-    topology.change(access.vhost, { kind: 'declare-queue', queue: spec, isServerNamed, owner }, (result) => {
+    const declaredBy = crossing.principalOf(access);
+    topology.change(access.vhost, { kind: 'declare-queue', queue: spec, isServerNamed, owner, declaredBy }, (result) => {
       if (result instanceof Refusal) return done(result);
       topology.whenReady(() => {
         const queue = topology.view(access.vhost.id).queue(spec.name);

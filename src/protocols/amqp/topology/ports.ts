@@ -93,10 +93,10 @@ export interface Routing {
 
 /** What routing may look at beside the keys. It is read only if an exchange needs it. */
 export interface RoutedMessage {
-  readonly headers?: FieldTable;
-  readonly messageId?: string;
-  readonly correlationId?: string;
-  readonly timestamp?: bigint;
+  readonly headers?: FieldTable | undefined;
+  readonly messageId?: string | undefined;
+  readonly correlationId?: string | undefined;
+  readonly timestamp?: bigint | undefined;
 }
 
 export interface VhostView {

@@ -21,21 +21,21 @@ export type FieldTable = readonly (readonly [name: string, value: FieldValue])[]
 
 /** The properties of class `basic`. One that the message does not have is undefined. */
 export interface Properties {
-  readonly contentType?: string;
-  readonly contentEncoding?: string;
-  readonly headers?: FieldTable;
-  readonly deliveryMode?: number;
-  readonly priority?: number;
-  readonly correlationId?: string;
-  readonly replyTo?: string;
-  readonly expiration?: string;
-  readonly messageId?: string;
+  readonly contentType?: string | undefined;
+  readonly contentEncoding?: string | undefined;
+  readonly headers?: FieldTable | undefined;
+  readonly deliveryMode?: number | undefined;
+  readonly priority?: number | undefined;
+  readonly correlationId?: string | undefined;
+  readonly replyTo?: string | undefined;
+  readonly expiration?: string | undefined;
+  readonly messageId?: string | undefined;
   /** Seconds since the epoch. */
-  readonly timestamp?: bigint;
-  readonly type?: string;
-  readonly userId?: string;
-  readonly appId?: string;
-  readonly clusterId?: string;
+  readonly timestamp?: bigint | undefined;
+  readonly type?: string | undefined;
+  readonly userId?: string | undefined;
+  readonly appId?: string | undefined;
+  readonly clusterId?: string | undefined;
 }
 
 export function fieldOf(table: FieldTable | undefined, name: string): FieldValue | undefined {

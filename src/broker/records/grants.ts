@@ -1,0 +1,65 @@
+import type { Identity, Rights } from '../../auth/ports.js';
+import type { NamedAction } from '../../base/access-actions.js';
+import type { ShardContext } from '../context.js';
+import { heldTopics } from '../streams/held-topics.js';
+import type { Streams } from '../streams/ports.js';
+import { may } from '../streams/rights.js';
+import type { Grants } from './ports.js';
+
+const ANSWERS_MAX = 1024;
+
+/** Compiles the rules for one identity whenever they have changed, and remembers its answers about streams. */
+export class IdentityGrants implements Grants {
+  readonly identity: Identity;
+  readonly #context: ShardContext;
+  readonly #streams: Streams;
+  readonly #answers = new Map<string, boolean>();
+  #rights: Rights | null = null;
+  #version = 0;
+
+  constructor(context: ShardContext, streams: Streams, identity: Identity) {
+    this.#context = context;
+    this.#streams = streams;
+    this.identity = identity;
+  }
+
+  rightsBy(): Rights {
+    const book = this.#context.rights;
+    if (this.#rights === null || this.#version !== book.version) {
+      this.#version = book.version;
+      this.#rights = book.compile(this.identity);
+      this.#answers.clear();
+    }
+    return this.#rights;
+  }
+
+  may(action: NamedAction, name: string): boolean {
+    this.rightsBy();
+    const stream = this.#streams.find(this.identity.tenant, name);
+    if (stream === null || stream.isInternal) return may(this.#context, this, action, stream ?? heldTopics(name, []));
+    const key = `${action} ${name}`;
+    const known = this.#answers.get(key);
+    if (known !== undefined) return known;
+    const isAllowed = may(this.#context, this, action, stream);
+    if (this.#answers.size >= ANSWERS_MAX) this.#answers.clear();
+    this.#answers.set(key, isAllowed);
+    return isAllowed;
+  }
+
+  mayPublish(topic: string, qos: 0 | 1): boolean {
+    return this.rightsBy().mayPublish(topic, qos, false);
+  }
+
+  maySubscribe(filter: string): boolean {
+    return this.rightsBy().maySubscribe(filter, 1) === 'yes';
+  }
+
+  mayReceive(topic: string): boolean {
+    return this.rightsBy().mayReceive(topic);
+  }
+
+  noteRefused(what: 'publish' | 'subscribe', name: string): void {
+    const { tenant, clientId, user, address } = this.identity;
+    this.#context.accessEvents.refused({ what, why: name, tenant, clientId, user, address });
+  }
+}

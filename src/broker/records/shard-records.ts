@@ -1,0 +1,142 @@
+import type { Identity } from '../../auth/ports.js';
+import type { Session } from '../clients/session.js';
+import type { ShardContext } from '../context.js';
+import type { Route } from '../ports.js';
+import { APPENDED } from '../publish/appended.js';
+import { routeOf } from '../publish/spread.js';
+import { partitionOfKey } from '../streams/murmur2.js';
+import type { Streams } from '../streams/ports.js';
+import type { StreamResolver } from '../streams/stream-resolver.js';
+import { isStreamName } from '../streams/topic-name.js';
+import { isTopicName } from '../topics/topic-syntax.js';
+import { IdentityGrants } from './grants.js';
+import { OpenBatches, type Place } from './open-batches.js';
+import type { AppendOutcome, Destination, Grants, NewRecord, ReaderEvents, ReadStart, RecordReader, Records } from './ports.js';
+import { LOCATE, ReadServer } from './serve-reads.js';
+import { StreamReader } from './stream-reader.js';
+
+/** The records of a topic name it themselves. */
+const OF_TOPICS = { own: null, hasOthers: true } as const;
+const LONE_SURROGATE = /\p{Surrogate}/u;
+/** A batch that has never left is sent again when its partition has a leader. */
+const PRODUCER = { isOpen: true, phase: 'connected' } as const;
+
+/** Both halves of the records port on one shard. Every shard must open it before it starts, because any of them may lead a partition. */
+export class ShardRecords implements Records {
+  readonly #context: ShardContext;
+  readonly #streams: Streams;
+  readonly #resolver: Pick<StreamResolver, 'streamOf'>;
+  readonly #batches: OpenBatches<(outcome: AppendOutcome) => void>;
+  readonly #readers = new Set<StreamReader>();
+  readonly #grants = new WeakMap<Identity, Grants>();
+
+  constructor(context: ShardContext, streams: Streams, resolver: Pick<StreamResolver, 'streamOf'>) {
+    this.#context = context;
+    this.#streams = streams;
+    this.#resolver = resolver;
+    this.#batches = new OpenBatches((request, receipts) =>
+      streams.append(
+        request,
+        ({ outcome }) => {
+          for (const done of receipts) done(outcome === APPENDED.durable ? 'stored' : 'failed');
+        },
+        PRODUCER,
+      ),
+    );
+    const server = new ReadServer(context, streams);
+    context.extensions.push({
+      onTick: () => {
+        server.onTick();
+        for (const reader of this.#readers) reader.onTick();
+      },
+      endTurn: () => {
+        if (this.#batches.isEmpty) return false;
+        this.flush();
+        return true;
+      },
+    });
+  }
+
+  isStreamName(name: string): boolean {
+    return isStreamName(name);
+  }
+
+  isPlainTopic(name: string): boolean {
+    return isTopicName(name) && !name.startsWith('$') && !LONE_SURROGATE.test(name);
+  }
+
+  isHeard(tenant: string, topic: string): boolean {
+    const route = this.#routeOf(tenant, Buffer.from(topic));
+    return route !== null && route.log !== null && (!route.isUnheard || route.log.takesQos0);
+  }
+
+  streamOfTopic(tenant: string, topic: string): string | null {
+    return this.#resolver.streamOf(tenant, topic)?.name ?? null;
+  }
+
+  grantsOf(identity: Identity): Grants {
+    const known = this.#grants.get(identity);
+    if (known !== undefined) return known;
+    const grants = new IdentityGrants(this.#context, this.#streams, identity);
+    this.#grants.set(identity, grants);
+    return grants;
+  }
+
+  append(tenant: string, destination: Destination, record: NewRecord, done: (outcome: AppendOutcome) => void): void {
+    const place = this.placeOf(tenant, destination, record.key);
+    if (place === null) done('no-stream');
+    else this.#batches.add(place, record, this.#context.nowMs, done);
+  }
+
+  flush(): void {
+    this.#batches.flush();
+  }
+
+  count(tenant: string, stream: string, done: (records: number) => void): void {
+    let open = this.#streams.find(tenant, stream)?.partitionCount ?? 0;
+    let sum = 0;
+    if (open === 0) done(0);
+    for (let partition = open - 1; partition >= 0; partition -= 1) {
+      const target = this.#streams.logOf(tenant, { name: stream }, partition);
+      if (target === null) return;
+      this.#context.peers.ask(LOCATE, target.group, { tenant, stream, streamId: target.stream, partition, start: 'first' }, (located) => {
+        sum += located?.count ?? 0;
+        open -= 1;
+        if (open === 0) done(sum);
+      });
+    }
+  }
+
+  read(tenant: string, name: string, partition: number | null, start: ReadStart, events: ReaderEvents): RecordReader | null {
+    const stream = this.#streams.find(tenant, name);
+    if (stream === null) return null;
+    const parts = { context: this.#context, streams: this.#streams, onClosed: () => void this.#readers.delete(reader) };
+    const reader: StreamReader = new StreamReader(parts, tenant, stream, partition, events);
+    this.#readers.add(reader);
+    reader.start(start);
+    return reader;
+  }
+
+  later(run: () => void): void {
+    this.#context.later(run);
+  }
+
+  /** Null if the stream or the tenant does not exist. */
+  placeOf(tenant: string, { kind, name }: Destination, key: Uint8Array): Place | null {
+    if (kind === 'topic') {
+      const topic = Buffer.from(name);
+      const target = this.#routeOf(tenant, topic)?.log ?? null;
+      return target === null ? null : { tenant, kind, target, topics: OF_TOPICS, topic };
+    }
+    const stream = this.#streams.find(tenant, name);
+    if (stream === null || stream.isInternal) return null;
+    const target = this.#streams.logOf(tenant, stream, partitionOfKey(key, stream.partitionCount));
+    return target === null ? null : { tenant, kind, target, topics: stream.records, topic: null };
+  }
+
+  #routeOf(tenant: string, topicBytes: Uint8Array): Route<Session> | null {
+    const context = this.#context;
+    const topic = context.transport.internTopic(topicBytes);
+    return topic < 0 ? null : routeOf(context, context.tenantOf(tenant), topic);
+  }
+}
