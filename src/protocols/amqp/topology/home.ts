@@ -154,6 +154,11 @@ export class TopologyHome implements GroupRole {
     const change = withArguments(JSON.parse(request.change), decodeTable(request.arguments));
     const verdict = this.#judge(vhost, change);
     if (verdict instanceof Refusal) return ['answer', () => call.answer({ reply: verdict.reply, text: verdict.text })];
+    if (verdict === 'needed' && !this.#canStore(change)) {
+      // Earlier changes may be waiting for room, and this answer does not depend on them.
+      call.answer({ reply: 'RESOURCE_ERROR', text: 'cannot store the declaration: the disk is full' });
+      return undefined;
+    }
     const before = this.#edits.revision;
     if (verdict === 'needed') yield* this.#edits.apply(vhost, change);
     const answer = this.#edits.revision === before ? 'unchanged' : 'changed';
@@ -162,14 +167,15 @@ export class TopologyHome implements GroupRole {
 
   #judge(vhost: VhostFacts, change: Change): Verdict {
     const { state, bytes } = this.#edits;
-    const { limits = LIMITS, outbox, journal } = this.#host;
     const verdict = judge(state, vhost, change);
-    if (verdict !== 'needed') return verdict;
-    const isAddition = ['declare-exchange', 'declare-queue', 'bind', 'put-policy'].includes(change.kind);
-    // A change that cannot complete would hold up all later ones.
-    if ((isAddition && !journal.hasReserve) || (change.kind === 'declare-queue' && outbox.isStalled(this.#log)))
-      return new Refusal('RESOURCE_ERROR', 'cannot store the declaration: the disk is full');
-    return checkRoom(limits, state, bytes, vhost, change) ?? 'needed';
+    return verdict === 'needed' ? (checkRoom(LIMITS, state, bytes, vhost, change) ?? verdict) : verdict;
+  }
+
+  /** An addition that cannot complete would hold up all later changes. A deletion is never refused, and waits for room. */
+  #canStore({ kind }: Change): boolean {
+    const { outbox, journal } = this.#host;
+    if (kind === 'declare-queue' && outbox.isStalled(this.#log)) return false;
+    return journal.hasReserve || !['declare-exchange', 'declare-queue', 'bind', 'put-policy'].includes(kind);
   }
 
   *#load({ revision: known, after }: LoadRequest, call: Call<Page>): Job {

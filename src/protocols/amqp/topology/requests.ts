@@ -10,7 +10,6 @@ import type { Vhosts } from '../access/ports.js';
 import type { ReplyName } from '../message/refusal.js';
 import type { FieldTable } from '../wire/fields.js';
 import type { VhostFacts } from './declarations.js';
-import type { TopologyLimits } from './limits.js';
 import type { Change } from './ports.js';
 import type { RowChange } from './rows.js';
 
@@ -36,7 +35,6 @@ export interface TopologyHost {
   readonly log: Logger;
   /** The shard starts together with the whole broker, which is not a cluster. What is not durable is deleted then. */
   readonly isRestart: boolean;
-  readonly limits?: TopologyLimits;
   /** False while a node of the cluster has a version that does not know these requests. It never becomes false again. */
   isEnabled(): boolean;
   later(run: () => void): void;

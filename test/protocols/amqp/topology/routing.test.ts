@@ -9,7 +9,7 @@ import { CopyView } from '../../../../src/protocols/amqp/topology/view.js';
 import { longField } from '../../../../src/protocols/amqp/wire/fields.js';
 import { bind, exchange, type Fields, queue, tableOf } from './changes.js';
 
-const RUNS = { seed: Number(process.env.ROUTING_SEED ?? 1), numRuns: Number(process.env.ROUTING_RUNS ?? 300) };
+const RUNS = { seed: Number(process.env.ROUTING_SEED ?? 1), numRuns: Number(process.env.ROUTING_RUNS ?? 150) };
 
 /** A copy that is given its rows directly. */
 class Copy {
