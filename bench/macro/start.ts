@@ -16,7 +16,7 @@ import { FREE_PORTS } from './free-ports.js';
 
 const OURS = fileURLToPath(new URL('../../../bin/robust-server', import.meta.url));
 /** Kafka's listener is off by default, and older builds do not know it. */
-const PORTS = FREE_PORTS.filter((setting) => !setting.startsWith('kafka.'));
+const PORTS = FREE_PORTS.filter((setting) => !/^(kafka|amqp)\./.test(setting));
 /** Of /proc/PID/stat. */
 const TICKS_PER_SECOND = 100;
 /** Memory is looked at when the start has settled. */

@@ -7,8 +7,10 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { type Finding, isDamage } from '../../src/journal/verify/findings.js';
 import { verifyLane } from '../../src/journal/verify/verify-lane.js';
+import { WITH_AMQP } from '../protocols/amqp/connections.js';
 import { eventually } from '../resilience/deadline.js';
 import { DurableBroker } from './durable-broker.js';
+import { expectQueues } from './formats/amqp-content.js';
 import { clockOf, unpackData } from './formats/archive.js';
 import { expectAccounts, expectContent } from './formats/content.js';
 import { NEEDS_ROOT } from './full-lane.js';
@@ -25,7 +27,7 @@ function newFolder(context: TestContext): string {
   return folder;
 }
 
-async function expectWhole(context: TestContext, archive: string, hasAccounts: boolean, environment = {}): Promise<void> {
+async function expectWhole(context: TestContext, archive: string, format: number, environment = {}): Promise<void> {
   const dataPath = newFolder(context);
   unpackData(readFileSync(archive), dataPath);
   const damage: Finding[] = [];
@@ -33,23 +35,24 @@ async function expectWhole(context: TestContext, archive: string, hasAccounts: b
   for (const lane of readdirSync(journal).filter((entry) => entry.startsWith('lane-')))
     await verifyLane(join(journal, lane), (finding) => isDamage(finding) && damage.push(finding));
   assert.deepEqual(damage, []);
-  const broker = new DurableBroker({ dataPath, environment });
+  const broker = new DurableBroker({ dataPath, environment, settings: WITH_AMQP });
   context.after(() => broker.dispose());
   await broker.start();
   await expectContent(broker.url);
-  if (hasAccounts) await expectAccounts(dataPath);
+  if (format >= 5) await expectAccounts(dataPath);
+  if (format >= 12) await expectQueues(broker.portOf('amqp.tcp'));
   assert.deepEqual(broker.alarms(), []);
   assert.equal(JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8')).format, 12, 'older versions keep their hands off');
 }
 
 for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
   test(`formats: what a version stored that was killed opens whole (${name})`, (context) =>
-    expectWhole(context, join(ARCHIVES, name), !/-[1234]\./.test(name), clockOf(name)));
+    expectWhole(context, join(ARCHIVES, name), Number(/\d+/.exec(name)?.[0]), clockOf(name)));
 
 test('formats: an archive of this version can be made, and opens', async (context) => {
   const archive = join(newFolder(context), 'this.gz');
-  await promisify(execFile)(process.execPath, [MAKE, MAIN, archive]);
-  await expectWhole(context, archive, true);
+  await promisify(execFile)(process.execPath, [MAKE, '--amqp', MAIN, archive]);
+  await expectWhole(context, archive, 12);
 });
 
 test('formats: a migration that finds the disk full says so, and works when there is room', { skip: NEEDS_ROOT }, async (context) => {
