@@ -51,6 +51,7 @@ test(`cluster: after each of ${KILLS} kills of a leader no confirmed AMQP messag
     await load.progress();
     await victim.start();
     await notePort(victim);
+    if (kill % 5 === 4) process.stdout.write(`${kill + 1} of ${KILLS} leaders killed\n`);
   }
   await load.changeTopology();
   await load.progress();

@@ -45,6 +45,7 @@ async function crashUnderLoad(context: TestContext, cycles: number, disk: Disk |
     broker.log.length = 0; // The process may have complained of a disk that was gone.
     broker.set(`runtime.shards=${cycle % 5 === 1 ? 2 : 3}`);
     await start();
+    if (cycle % 10 === 9) process.stdout.write(`${cycle + 1} of ${cycles} crashes\n`);
   }
   await load.changeTopology();
   await load.progress();

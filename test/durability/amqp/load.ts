@@ -216,7 +216,7 @@ export class AmqpLoad {
           if (error === null) confirmed.push(sequence);
         });
       }
-      await pass(1 + random.below(5));
+      await pass(2 + random.below(15));
     }
   }
 
@@ -253,7 +253,7 @@ export class AmqpLoad {
       }
       if (batch.length > 0) await askTx(channel, TX.commit);
       for (const { content } of batch) ledger.onSettled(content.readUInt32BE(4));
-      await pass(1 + this.#random.below(5));
+      await pass(2 + this.#random.below(15));
     }
   }
 }
