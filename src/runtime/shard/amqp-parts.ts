@@ -69,6 +69,7 @@ export class AmqpParts implements WireParts {
       peers: context.peers,
       vhosts,
       random: context.random,
+      counts: context.counts,
       later: (work) => context.later(work),
       settings: () => this.settings(),
     });

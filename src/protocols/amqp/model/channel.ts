@@ -1,4 +1,5 @@
 import type { ConsumerOptions, QueueMessage, Settlement } from '../../../broker/queues/ports.js';
+import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { noteWith } from '../message/annotations.js';
 import type { Message } from '../message/ports.js';
 import { copyOfMessage, priorityIn, toQueueMessage } from '../message/record.js';
@@ -77,6 +78,7 @@ export class ModelChannel implements Channel {
     const receipts = given === null ? null : this.#guarded(given);
     const bytes = message.body.length + message.properties.length;
     access.meter(1, bytes);
+    context.parts.counts[COUNT.amqpMessagesReceived] += 1;
     const isCrossing = crosses(routing);
     let destinations = isCrossing ? 1 : 0;
     for (const { type } of routing.queues) if (type !== 'stream') destinations += 1;

@@ -13,6 +13,8 @@ export interface ModelParts {
   readonly peers: FrontRequests;
   readonly vhosts: Vhosts;
   readonly random: Random;
+  /** The shard's counters. */
+  readonly counts: Float64Array;
   /** Runs the work in a later turn. */
   later(work: () => void): void;
   settings(): { readonly messageBytesMax: number };

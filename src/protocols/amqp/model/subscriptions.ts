@@ -1,4 +1,5 @@
 import type { Consumer, ConsumerEnd, ConsumerOptions, Delivery as QueueDelivery, Settlement } from '../../../broker/queues/ports.js';
+import { COUNT } from '../../../telemetry/metrics/slots.js';
 import type { StreamReader } from '../crossing/ports.js';
 import { annotated } from '../message/annotations.js';
 import type { Message } from '../message/ports.js';
@@ -71,6 +72,7 @@ export abstract class Source implements Subscription {
 
   /** Passes on messages that need no settlement. */
   protected pass(messages: readonly Pick<Delivery, 'message' | 'offset'>[]): void {
+    this.context.parts.counts[COUNT.amqpMessagesSent] += messages.length;
     this.events.onDeliveries(
       messages.map(({ message, offset }) => ({
         message,
@@ -218,6 +220,7 @@ export class QueueSource extends Source {
 
   #deliver(deliveries: readonly QueueDelivery[]): void {
     if (!this.options.acceptsAtOnce) this.#held += deliveries.length;
+    this.context.parts.counts[COUNT.amqpMessagesSent] += deliveries.length;
     this.events.onDeliveries(
       deliveries.map((delivery) => {
         const { isRedelivered, failures, attachment, tag } = delivery;
