@@ -18,7 +18,6 @@ const LONG_FILES: Readonly<Record<string, string>> = {};
 /** Files and folders that no entry reaches yet, and who will. */
 const WAITING_FILES: Readonly<Record<string, string>> = {
   'src/protocols/kafka/messages/all.ts': 'tests read and write all of them',
-  'src/admin/amqp/': 'the management port is not open yet',
 };
 
 /** What a room may import, beside its own files. `*ports` is any `ports.ts`; `*` is everything below the entries. */

@@ -21,6 +21,8 @@ const SHARING_BROKERS_MAX = 8;
   has five minutes on two cores. They run when their path is named, and for every commit in .ci/run.
 */
 const SLOW = [
+  'test/admin/amqp/management-guards.test.ts',
+  'test/admin/amqp/management.test.ts',
   'test/auth/acl-matrix.test.ts',
   'test/auth/operations.test.ts',
   'test/bench/amqp.test.ts',
@@ -41,6 +43,7 @@ const SLOW = [
   'test/clients/long-texts.test.ts',
   'test/clients/message-order.test.ts',
   'test/cluster/amqp-leaders.test.ts',
+  'test/cluster/amqp-operators.test.ts',
   'test/cluster/demo.test.ts',
   'test/cluster/faults/crashes.test.ts',
   'test/cluster/faults/direct.test.ts',
@@ -61,6 +64,7 @@ const SLOW = [
   'test/dashboard/every-page.test.ts',
   'test/dashboard/in-browser.test.ts',
   'test/dashboard/overview.test.ts',
+  'test/dashboard/queues.test.ts',
   'test/dashboard/same-numbers.test.ts',
   'test/dashboard/strange-texts.test.ts',
   'test/dashboard/streams.test.ts',
@@ -85,6 +89,7 @@ const SLOW = [
   'test/launcher/ctl-storage.test.ts',
   'test/launcher/ctl-tier.test.ts',
   'test/launcher/ctl-all-protocols.test.ts',
+  'test/launcher/ctl-amqp.test.ts',
   'test/launcher/ctl-users.test.ts',
   'test/protocols/amqp/histories.test.ts',
   'test/protocols/kafka/crossing-faults.test.ts',

@@ -8,6 +8,8 @@ const PATHS = {
   session: 'M14 8A6 6 0 1 1 2 8a6 6 0 0 1 12 0M8 4.5V8l2.5 1.5',
   topic: 'M6.5 2l-2 12M11.5 2l-2 12M2.5 5.5H14M2 10.5h11.5',
   subscription: 'M3 2.5A10.5 10.5 0 0 1 13.5 13M3 7a6 6 0 0 1 6 6M3 11.5A1.5 1.5 0 0 1 4.5 13H3z',
+  queue: 'M1.5 4.5h13v7h-13zM5 4.5v7M8 4.5v7M11 4.5v7',
+  exchange: 'M1.5 8h5M6.5 8l4-4.5h4M6.5 8h8M6.5 8l4 4.5h4',
   stream: 'M8 2l6 3-6 3-6-3zM2 8l6 3 6-3M2 11l6 3 6-3',
   consumer: 'M8 2v7M5 6.5l3 3 3-3M2 9.5V14h12V9.5',
   transaction: 'M2 5h12l-3-3M14 11H2l3 3',

@@ -6,6 +6,9 @@ import { RulesPage } from '../pages/access/rules.js';
 import { TenantsPage } from '../pages/access/tenants.js';
 import { UsersPage } from '../pages/access/users.js';
 import { AlarmsPage } from '../pages/alarms/alarms.js';
+import { ExchangePage, ExchangesPage } from '../pages/amqp/exchanges.js';
+import { QueuePage } from '../pages/amqp/one-queue.js';
+import { QueuesPage } from '../pages/amqp/queues.js';
 import { ClientsPage } from '../pages/clients/clients.js';
 import { ClientPage } from '../pages/clients/one-client.js';
 import { SessionsPage } from '../pages/clients/sessions.js';
@@ -57,6 +60,8 @@ const PAGES: readonly PageEntry[] = [
   { name: 'sessions', title: t.clients.sessions, group: 'messaging', icon: 'session', list: SessionsPage, one: ClientPage },
   { name: 'topics', title: t.topics.title, group: 'messaging', icon: 'topic', list: TopicsPage, one: TopicPage },
   { name: 'subscriptions', title: t.subscriptions.title, group: 'messaging', icon: 'subscription', list: SubscriptionsPage },
+  { name: 'queues', title: t.queues.title, group: 'messaging', icon: 'queue', list: QueuesPage, one: QueuePage },
+  { name: 'exchanges', title: t.exchanges.title, group: 'messaging', icon: 'exchange', list: ExchangesPage, one: ExchangePage },
   { name: 'streams', title: t.streams.title, group: 'streaming', icon: 'stream', list: StreamsPage, one: StreamPage },
   { name: 'consumers', title: t.consumers.title, group: 'streaming', icon: 'consumer', list: ConsumersPage, one: GroupPage },
   { name: 'transactions', title: t.transactions.title, group: 'streaming', icon: 'transaction', list: TransactionsPage },

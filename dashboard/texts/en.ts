@@ -1,4 +1,5 @@
 import { ACCESS } from './english/access.js';
+import { AMQP } from './english/amqp.js';
 import { CLIENTS } from './english/clients.js';
 import { OVERVIEW } from './english/overview.js';
 import { PARTS } from './english/parts.js';
@@ -22,4 +23,5 @@ export const en = {
   ...RULES,
   ...STREAMS,
   ...TENANTS,
+  ...AMQP,
 };

@@ -28,6 +28,7 @@ export function banner(facts: BannerFacts): string {
   const lines = [
     `RobustMQ ${version}   ${settings.node.id}   profile: ${settings.security.profile}   Node ${process.version}   ${shards}`,
     ...addressLines(node.listeners),
+    ...(node.managementUrl ? [`            ${node.managementUrl}/api (RabbitMQ's management API)`] : []),
     ...(node.grpcAddress === '' ? [] : [`  gRPC      ${node.grpcAddress}`]),
     ...(node.certificates.authorityPath === ''
       ? []

@@ -38,6 +38,8 @@ export interface RunningNode {
   readonly certificates: RunningCertificates;
   /** host:port of metrics, health and API over HTTP; empty: it is disabled. */
   readonly httpAddress: string;
+  /** The address of RabbitMQ's management API; empty or absent if the port is not open. */
+  readonly managementUrl?: string;
   /** Where the dashboard is, for people to open; empty: nowhere. While there is no operator it signs in, once. */
   dashboardUrl(): string;
   connections(): number;

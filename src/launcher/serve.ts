@@ -116,6 +116,8 @@ export class ServerProcess {
         this.#log.info('listener.ready', `listening on ${node.grpcAddress}`, { name: 'grpc', url: node.grpcAddress });
       const http = `${loaded.settings.http.tls.enabled ? 'https' : 'http'}://${node.httpAddress}`;
       if (node.httpAddress !== '') this.#log.info('listener.ready', `listening on ${http}`, { name: 'http', url: http });
+      const { managementUrl: url = '' } = node;
+      if (url !== '') this.#log.info('listener.ready', `listening on ${url}`, { name: 'amqp.management', url });
       this.#log.info('server.ready', 'ready', { ms: readyMs, shards: node.shardCount, transport: node.transportKind });
     }
     options.onReady(text);

@@ -1,5 +1,5 @@
 import { PROTOCOL_NAMES, type ProtocolName } from '../base/protocols.js';
-import type { AmqpSection } from './amqp-schema.js';
+import type { AmqpManagementSettings, AmqpSection } from './amqp-schema.js';
 import type { HttpSettings } from './http-schema.js';
 import type { AdvertisedSettings, KafkaSettings } from './kafka-schema.js';
 import type {
@@ -95,8 +95,22 @@ export function listenersOf(settings: ListenedSettings): ListenerDefinition[] {
 /** Of the HTTP port among files of certificates: it is no listener of clients. */
 export const HTTP_TAG = 0;
 
+/** The same for the port of RabbitMQ's management API. */
+export const MANAGEMENT_TAG = -1;
+
+/** Returns null if the node does not serve the management API. */
+export function managementOf({ amqp: { management }, roles }: ListenedSettings): AmqpManagementSettings | null {
+  return management.enabled !== false && roles?.includes('broker') !== false ? management : null;
+}
+
+export function managementTlsOf(settings: ListenedSettings): ListenerDefinition[] {
+  const management = managementOf(settings);
+  const definitions = management === null ? [] : httpTlsOf({ ...management, enabled: true });
+  return definitions.map((definition) => ({ ...definition, name: 'amqp.management.tls', protocol: 'amqp', tag: MANAGEMENT_TAG }));
+}
+
 /** What the HTTP port has in common with TLS listeners; none without TLS. */
-export function httpTlsOf({ enabled, host, port, tls }: HttpSettings): ListenerDefinition[] {
+export function httpTlsOf({ enabled, host, port, tls }: Pick<HttpSettings, 'enabled' | 'host' | 'port' | 'tls'>): ListenerDefinition[] {
   if (!enabled || !tls.enabled) return [];
   return [
     {

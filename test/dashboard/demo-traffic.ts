@@ -12,6 +12,7 @@ import { type DemoRecord, type DemoTopic, dialKafka, joinGroup, leaveTransaction
 
     MQTT    sensors and a gateway, a subscriber, a shared subscription, an offline session, and a device that a rule denies
     Kafka   three producers, a consumer group that keeps up, one that lags, and one that an open transaction blocks
+    AMQP    an exchange, and a queue with a message
 */
 
 const SENSORS = 48;
@@ -39,6 +40,8 @@ export const DEMO_PLACES: readonly string[] = [
   '#/streams/default/payments',
   '#/consumers/default/billing',
   '#/consumers/default/ledger',
+  '#/queues/default/invoices',
+  '#/exchanges/default/documents',
   '#/users/default/scada',
   '#/traces/sensor-001',
 ];
@@ -100,6 +103,10 @@ export class DemoTraffic {
     await this.call('PUT', '/bans/address/203.0.113.7', { reason: 'Repeated failed logins', untilMs: Date.now() + 86_400_000 });
     await this.call('POST', '/operators', { name: 'admin', password: DEMO_PASSWORD, role: 'admin' });
     await this.call('POST', '/tokens', { name: 'prometheus', role: 'viewer' });
+    await this.call('PUT', '/amqp/exchanges/documents', { type: 'topic' });
+    await this.call('PUT', '/amqp/queues/invoices', { arguments: { 'x-queue-type': 'quorum' } });
+    await this.call('POST', '/amqp/bindings', { source: 'documents', destination: 'invoices', routingKey: 'invoice.#' });
+    await this.call('POST', '/amqp/publish', { exchange: 'documents', routingKey: 'invoice.created', payload: '{"number":1042}' });
     await this.call('POST', '/mqtt/traces', { name: 'sensor-001', kind: 'client', value: 'sensor-001' });
   }
 

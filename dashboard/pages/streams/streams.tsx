@@ -130,7 +130,7 @@ function NewRetention(): JSX.Element {
   );
 }
 
-function TenantField(): JSX.Element {
+export function TenantField(): JSX.Element {
   const names = useList<{ readonly name: string }>('/tenants', {}).value?.items.map(({ name }) => name) ?? [];
   return <Field name="tenant" label={t.words.tenant} required defaultValue={ownTenant()} suggestions={names} />;
 }

@@ -71,7 +71,16 @@ function typed(value: unknown, schema: FieldSchema | undefined): unknown {
   const isNumber = type === 'integer' || type === 'number' || isOneOf(schema, 'number') || isOneOf(schema, 'integer');
   if (isNumber && /^-?\d+(\.\d+)?$/.test(value)) return Number(value);
   if (type === 'boolean' || isOneOf(schema, 'boolean')) return value === 'true' ? true : value === 'false' ? false : value;
-  return value;
+  return type === 'object' ? objectOf(value) : value;
+}
+
+/** An object in a query is written as JSON. Other text stays as it is, and the form of the question refuses it. */
+function objectOf(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
 }
 
 /** `expected` is a number or null; `qos` is one of three numbers. */

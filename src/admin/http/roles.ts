@@ -36,6 +36,10 @@ const ACTIONS: ReadonlySet<string> = new Set([
   'client-disconnect',
   'follow',
   'stream-produce',
+  'amqp-publish',
+  'amqp-take',
+  'amqp-queue-purge',
+  'amqp-connection-close',
 ]);
 /** Whom it is about is nobody's business but an admin's. */
 const LOOKS_OF_ADMINS: ReadonlySet<string> = new Set(['operator-list', 'token-list']);

@@ -51,7 +51,10 @@ export const EXPLAIN: Question<ExplainAsk, ExplainAnswer> = {
 export const CLIENT_EXPLAIN: Question<OneClientAsk & ExplainAsk, ExplainAnswer> = {
   name: 'explain',
   summary: 'Explains why a client of any protocol does or does not receive the messages of a topic, and whether it may write there',
-  asks: z.strictObject({ ...oneClientAsk, topic: z.string().min(1).max(65_535).describe('MQTT or Kafka topic, without wildcards') }),
+  asks: z.strictObject({
+    ...oneClientAsk,
+    topic: z.string().min(1).max(65_535).describe('MQTT or Kafka topic without wildcards, or AMQP queue or exchange'),
+  }),
   answers: EXPLAIN.answers,
   http: { method: 'GET', path: '/explain' },
 };

@@ -4,6 +4,7 @@ import { ACL } from './access/acl.js';
 import { BAN_VERBS } from './access/bans.js';
 import { TENANT_VERBS } from './access/tenants.js';
 import { USERS } from './access/users.js';
+import { AMQP } from './amqp/amqp-verbs.js';
 import { ASK_VERB } from './ask.js';
 import { AUDIT } from './audit-verbs.js';
 import { CLIENT_VERBS, TOPIC_VERBS } from './client-verbs.js';
@@ -78,6 +79,7 @@ export const COMMANDS: VerbGroup = {
     TRANSACTION_VERBS,
     SESSIONS,
     MQTT,
+    AMQP,
     USERS,
     ACL,
     BAN_VERBS,

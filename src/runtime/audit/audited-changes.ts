@@ -48,6 +48,7 @@ const SECRET_FIELDS: ReadonlySet<string> = new Set([
   'payload',
   'key:stream-produce',
   'headers:stream-produce',
+  'properties:amqp-publish',
   'token',
   'tokenHash',
   'hash:api-token',

@@ -22,7 +22,7 @@ export function withConnectionsThatFit(settings: Settings, log: Logger, descript
   return { ...settings, mqtt: { ...settings.mqtt, connections_max: fit } };
 }
 
-function descriptorLimit(): number | null {
+export function descriptorLimit(): number | null {
   const path = '/proc/self/limits';
   const limit = existsSync(path) ? OPEN_FILES.exec(readFileSync(path, 'latin1'))?.[1] : undefined;
   return limit === undefined ? null : Number(limit);

@@ -180,7 +180,8 @@ export class HttpPort {
 }
 
 /** Where it listens, and how. Its certificates are none of that: they change while it listens. */
-function placeOf({ host, port, tls: { enabled, version_min, version_max, ciphers } }: HttpSettings): string {
+export function placeOf({ host, port, tls }: Pick<HttpSettings, 'host' | 'port' | 'tls'>): string {
+  const { enabled, version_min, version_max, ciphers } = tls;
   return JSON.stringify([host, port, enabled, ...(enabled ? [version_min, version_max, ciphers] : [])]);
 }
 

@@ -11,6 +11,9 @@ import {
   type ListenedSettings,
   type ListenerDefinition,
   listenersOf,
+  MANAGEMENT_TAG,
+  managementOf,
+  managementTlsOf,
   pathOfListener,
 } from '../../settings/listeners.js';
 import { setForLibrary } from '../../settings/parse.js';
@@ -28,6 +31,7 @@ import { ListenerCells } from '../threads/listener-cells.js';
 import { TlsFiles } from '../tls/tls-files.js';
 import { EarlyArrivals } from './early-arrivals.js';
 import { HttpPort } from './http-port.js';
+import { type ManagementChange, ManagementPort } from './management-port.js';
 
 /** No listener of the acceptor: uWebSockets.js listens by itself. */
 const NONE = -1;
@@ -70,6 +74,7 @@ export class Listeners {
   readonly certificates: TlsFiles;
   /** Null if it is disabled. It outlives the others: until the end it says that the node is not ready. */
   http: HttpPort | null = null;
+  readonly management: ManagementPort;
   /** The library that serves mqtt.ws; null if it is disabled. */
   webSocketChoice: WsEngineChoice | null = null;
   #bound: readonly Bound[] = [];
@@ -90,6 +95,7 @@ export class Listeners {
         const bound = await listeners.#bind(definition);
         if (bound !== null) listeners.#bound = [...listeners.#bound, bound];
       }
+      (await listeners.management.prepare(managementOf(settings))).commit();
       if (settings.http.enabled) listeners.http = await HttpPort.claim(settings.http);
       listeners.secureHttp();
     } catch (error) {
@@ -101,9 +107,10 @@ export class Listeners {
 
   private constructor(settings: Settings, transportKind: 'native' | 'node', log: Logger) {
     this.#log = log;
+    this.management = new ManagementPort(log);
     this.#cells = ListenerCells.create(settings.runtime.shards);
     this.certificates = new TlsFiles(
-      [...this.#tagged(settings), ...httpTlsOf(settings.http)],
+      [...this.#tagged(settings), ...httpTlsOf(settings.http), ...managementTlsOf(settings)],
       settings.data_path,
       log,
       settings.grpc.enabled ? settings.grpc.tls : undefined,
@@ -111,10 +118,12 @@ export class Listeners {
     this.#acceptor = transportKind === 'native' ? NativeAcceptor.open(this.#arrivals.onAccepted, this.#counters) : new NodeAcceptor();
   }
 
-  /** The HTTP port has the certificate that is in force. */
+  /** Gives the HTTP ports the certificates that are in force. */
   secureHttp(): void {
     const material = this.certificates.all.get(HTTP_TAG);
     if (material !== undefined) this.http?.secure(material);
+    const ofManagement = this.certificates.all.get(MANAGEMENT_TAG);
+    if (ofManagement !== undefined) this.management.secure(ofManagement);
   }
 
   get open(): readonly OpenListener[] {
@@ -128,11 +137,13 @@ export class Listeners {
   async prepare(settings: ListenedSettings & { readonly http: HttpSettings }): Promise<ListenersChange> {
     const before = this.#bound;
     const definitions = this.#tagged(settings);
-    const useFiles = this.certificates.prepare([...definitions, ...httpTlsOf(settings.http)]);
+    const useFiles = this.certificates.prepare([...definitions, ...httpTlsOf(settings.http), ...managementTlsOf(settings)]);
     const now: Bound[] = [];
     const opened: Bound[] = [];
     const held: number[] = [];
+    let management: ManagementChange | null = null;
     const undo = (): void => {
+      management?.undo();
       for (const bound of opened) this.#closeBound(bound);
       for (const tag of held)
         this.#arrivals.release(
@@ -156,11 +167,16 @@ export class Listeners {
         opened.push(bound);
         now.push(bound);
       }
+      management = await this.management.prepare(managementOf(settings));
     } catch (error) {
       undo();
       throw error;
     }
-    return { undo, commit: () => this.#commit(now, opened, useFiles) };
+    const commit = (): void => {
+      management?.commit();
+      this.#commit(now, opened, useFiles);
+    };
+    return { undo, commit };
   }
 
   #commit(now: readonly Bound[], opened: readonly Bound[], useFiles: () => void): void {
@@ -231,7 +247,7 @@ export class Listeners {
 
   /** Listeners for a shard that starts. */
   handOver(): Pick<ShardHandOver, 'listeners' | 'listenerCells' | 'tls'> {
-    const tls = new Map([...this.certificates.all].filter(([tag]) => tag !== HTTP_TAG));
+    const tls = new Map([...this.certificates.all].filter(([tag]) => tag !== HTTP_TAG && tag !== MANAGEMENT_TAG));
     return { listeners: this.#forShards(), listenerCells: this.#cells.memory, tls };
   }
 
@@ -260,6 +276,7 @@ export class Listeners {
   close(): void {
     this.#acceptor.close();
     this.#arrivals.close();
+    this.management.close();
     for (const { definition } of this.#bound) if (definition.kind === 'unix') removeSocket(definition.socket);
   }
 

@@ -30,7 +30,11 @@ export function aboutNode(node: KnownParts): AboutNode {
     page: () => ({
       ...pageOf(settings, listeners.certificates.expiries),
       transport: node.transportKind,
-      listeners: [...ofClients(node), ...ofOperators(settings, node.metadata.grpcAddress, listeners.http?.address ?? '')],
+      listeners: [
+        ...ofClients(node),
+        ...ofManagement(listeners.management.url),
+        ...ofOperators(settings, node.metadata.grpcAddress, listeners.http?.address ?? ''),
+      ],
       shards: node.counters.metrics.map((_, shard) => shardOf(node, shard)),
       checks: checksOf(node).map(({ name, isWell, sentence }) => ({ name, isWell, sentence })),
     }),
@@ -62,6 +66,10 @@ export function ofOperators({ grpc, http }: Settings, grpcAddress: string, httpA
     const scheme = name === 'grpc' ? '' : isTls ? 'https://' : 'http://';
     return address === '' ? [] : [{ name, protocol: name, address: scheme + address, isTls, connections: null }];
   });
+}
+
+function ofManagement(url: string): NodeListener[] {
+  return url === '' ? [] : [{ name: 'amqp.management', protocol: 'http', address: url, isTls: url.startsWith('https'), connections: null }];
 }
 
 function ofClients({ listeners, counters }: KnownParts): NodeListener[] {

@@ -57,10 +57,12 @@ export interface NodeFacts {
 
 export function adminAccess(node: NodeFacts): AdminAccess {
   const hasKafka = (): boolean => node.listeners.definitions.some(({ protocol }) => protocol === 'kafka');
+  const hasAmqp = (): boolean => node.listeners.definitions.some(({ protocol }) => protocol === 'amqp');
   const clock = new SystemClock();
   const polled = [
     new PolledSamples(async () => (hasKafka() ? await node.answers.samples('groups') : []), clock),
     new PolledSamples(async () => (hasKafka() ? await node.answers.samples('transactions') : []), clock),
+    new PolledSamples(async () => (hasAmqp() ? await node.answers.samples('queues') : []), clock),
     new PolledSamples(() => node.answers.samples('streams'), clock),
     new PolledSamples(() => node.answers.samples('tenants'), clock, TENANT_SAMPLES_FRESH_MS),
   ];

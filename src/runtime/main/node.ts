@@ -50,6 +50,7 @@ export class RunningNode {
       setLegacyStreamsAside(dataPath);
       setImmediate(() => listeners.certificates.provideDevelopment(Date.now())); // Behind the start: clients that come before it is there wait.
       listeners.http?.serve({ access: adminAccess(node.#facts), dataPath, log });
+      listeners.management.serve(async () => (await import('./management-options.js')).managementOptions(node.#facts, log));
     } catch (error) {
       await node.stop();
       throw error;
@@ -86,6 +87,11 @@ export class RunningNode {
   /** host:port of metrics, health and API; empty: it is disabled. */
   get httpAddress(): string {
     return this.#parts.listeners.http?.address ?? '';
+  }
+
+  /** The address of RabbitMQ's management API, with its scheme. It is empty if the port is not open. */
+  get managementUrl(): string {
+    return this.#parts.listeners.management.url;
   }
 
   /** Empty: there is no HTTP port. While there is no operator, it signs in once. */

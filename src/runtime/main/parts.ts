@@ -5,7 +5,7 @@ import { SYSTEM_LOOP } from '../../base/event-loop.js';
 import type { Logger } from '../../base/logger.js';
 import { SystemRandom } from '../../base/random.js';
 import type { JournalShape } from '../../journal/placement.js';
-import { HTTP_TAG } from '../../settings/listeners.js';
+import { HTTP_TAG, MANAGEMENT_TAG } from '../../settings/listeners.js';
 import type { Settings } from '../../settings/schema.js';
 import { AuditTrail } from '../audit/audit-trail.js';
 import { spawnAuth } from '../auth/spawn.js';
@@ -223,7 +223,7 @@ function startStorage(opened: OpenedParts, supervisor: Supervisor, membership: M
 function wireThreads({ metadata, membership, listeners, supervisor, auth, audit, shards, dealer }: NodeParts): void {
   listeners.passTo((tag, descriptors, count) => dealer.deal(tag, descriptors, count));
   listeners.certificates.onChanged = (tag, material) => {
-    if (tag === HTTP_TAG) listeners.secureHttp();
+    if (tag === HTTP_TAG || tag === MANAGEMENT_TAG) listeners.secureHttp();
     else supervisor.postToAll({ kind: 'tls', tag, material });
   };
   listeners.certificates.onPeersChanged = (files) => {

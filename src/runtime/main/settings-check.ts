@@ -9,7 +9,15 @@ import { textOf } from '../../base/file-text.js';
 import { RecordingLogger, SILENT_LOGGER } from '../../base/logger.js';
 import { faultOfTemplate } from '../../broker/streams/key-template.js';
 import { isLoopback } from '../../settings/contradictions.js';
-import { httpTlsOf, isTlsKind, type ListenerDefinition, listenersOf, pathOfListener } from '../../settings/listeners.js';
+import {
+  httpTlsOf,
+  isTlsKind,
+  type ListenerDefinition,
+  listenersOf,
+  managementOf,
+  managementTlsOf,
+  pathOfListener,
+} from '../../settings/listeners.js';
 import { namedFilesIn } from '../../settings/named-files.js';
 import type { Settings } from '../../settings/schema.js';
 import { faultOfStoreUrl } from '../../storage/objects/store-url.js';
@@ -77,6 +85,8 @@ function faultsOfPorts(settings: Settings, running: number | null): WorldFault[]
   if (grpc.enabled) ports.push({ path: 'grpc.port', host: grpc.host, port: grpc.port });
   if (grpc.enabled && cluster.port !== 'auto') ports.push({ path: 'cluster.port', host: grpc.host, port: cluster.port });
   if (http.enabled) ports.push({ path: 'http.port', host: http.host, port: http.port });
+  const management = managementOf(settings);
+  if (management?.enabled === true) ports.push({ path: 'amqp.management.port', host: management.host, port: management.port });
   return ports.flatMap(({ path, host, port }): WorldFault[] => {
     if (!isOfThisMachine(host)) return [[path, `${path.replace(/port$/, 'host')} = "${host}" is not an address of this machine`]];
     if (port === 0 || !isPortTaken(host, port)) return [];
@@ -109,6 +119,7 @@ function faultsOfTls(settings: Settings, missing: ReadonlySet<string>): WorldFau
     if (isTlsKind(listener.kind))
       tryAt(pathIn(mqtt, listener, 'cert').slice(0, -'.cert'.length), () => new TlsFiles([listener], data_path, SILENT_LOGGER));
   if (http.tls.enabled) tryAt('http.tls', () => new TlsFiles(httpTlsOf(http), data_path, SILENT_LOGGER));
+  tryAt('amqp.management.tls', () => new TlsFiles(managementTlsOf(settings), data_path, SILENT_LOGGER));
   const pairs = [['grpc.tls', grpc.tls] as const, ...mqtt.bridges.map((bridge, index) => [`mqtt.bridges.${index}`, bridge] as const)];
   for (const [table, { cert, key, ca }] of pairs)
     tryAt(table, () => createSecureContext({ cert: read(cert), key: read(key), ca: read(ca) }));

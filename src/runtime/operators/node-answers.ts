@@ -87,6 +87,8 @@ export class NodeAnswers {
       watch: node.watch,
       dashboardLink: node.dashboardLink,
       askShards: (question) => poll.all(question),
+      askFronts: (question) => poll.fronts(question),
+      askAnyShard: (question) => poll.any(question),
       streams: {
         get all() {
           return node.catalogue.all;

@@ -1,4 +1,5 @@
 import { BrokerError } from '../../base/errors.js';
+import { isClusterFront } from '../../base/shard-numbers.js';
 import type { ShardId } from '../../broker/model.js';
 import type { OperatorAnswer, OperatorAsk, OperatorQuestionName } from '../../broker/operator/questions.js';
 import type { ShardAnswers, ShardQuestion } from '../shard/questions.js';
@@ -76,11 +77,26 @@ export class ShardPoll {
   }
 
   /** Asks the broker engine of a shard of this node that serves. @throws BrokerError RMQ-1024 if none does, or it goes down meanwhile. */
-  mqttOfAny<N extends OperatorQuestionName>(name: N, ask: OperatorAsk<N>): Promise<OperatorAnswer<N>> {
+  async mqttOfAny<N extends OperatorQuestionName>(name: N, ask: OperatorAsk<N>): Promise<OperatorAnswer<N>> {
+    return (await this.any<'mqtt'>({ kind: 'mqtt', name, ask })) as OperatorAnswer<N>;
+  }
+
+  /** Asks the first shard that serves, preferably of this node. @throws BrokerError RMQ-1024. */
+  async any<K extends ShardQuestion['kind']>(question: Extract<ShardQuestion, { kind: K }>): Promise<ShardAnswers[K]> {
     const { own, all } = this.#shards;
-    if (own.length === 0) return Promise.reject(noShards());
+    if (own.length === 0) throw noShards();
     // A node without the role broker may have no front that serves.
-    return this.mqttOf([...own, ...all].find((shard) => this.#enquiries.isServing(shard)) ?? own[0], name, ask);
+    const shard = [...own, ...all].find((known) => this.#enquiries.isServing(known)) ?? own[0];
+    const answer = await this.#enquiries.ask<K>(shard, question);
+    if (answer === null) throw new BrokerError('RMQ-1024', `(${this.#shards.silenceText([shard])})`);
+    return answer.body;
+  }
+
+  /** Asks the shards that have connections. */
+  fronts<K extends ShardQuestion['kind']>(question: Extract<ShardQuestion, { kind: K }>): Promise<Heard<ShardAnswers[K]>> {
+    const { all, plan } = this.#shards;
+    if (all.length === 0) return Promise.reject(noShards());
+    return this.some<K>(plan === null ? all : all.filter(isClusterFront), () => question);
   }
 
   /** @throws BrokerError RMQ-1024. */

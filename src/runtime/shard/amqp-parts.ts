@@ -12,6 +12,7 @@ import type { ShardAccess } from '../../protocols/amqp/access/shard-access.js';
 import { openClassic } from '../../protocols/amqp/classic/connection.js';
 import type { ShardCrossing } from '../../protocols/amqp/crossing/shard-crossing.js';
 import { ShardModel } from '../../protocols/amqp/model/shard-model.js';
+import type { ShardOperator } from '../../protocols/amqp/operator/shard-operator.js';
 import type { AmqpSettings, WireParts } from '../../protocols/amqp/ports.js';
 import { openStandard } from '../../protocols/amqp/standard/connection.js';
 import type { ShardTopology } from '../../protocols/amqp/topology/shard-topology.js';
@@ -42,6 +43,8 @@ export class AmqpParts implements WireParts {
     classic: openClassic,
     standard: openStandard,
   };
+  /** It is made with the first request of an operator. */
+  operator: ShardOperator | null = null;
   /** Tests of the queues alone replace it. */
   routeDeadLetter: DeadLetterRouter = (letter) => this.model.routeDeadLetter(letter);
   readonly #ground: AmqpGround;

@@ -6,6 +6,7 @@ import { partitionKeyOf, partitionOf, streamOf } from '../../journal/partition-k
 import { lanesOf } from '../../journal/placement.js';
 import type { StreamId } from '../../journal/ports.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
+import type { RequestName } from '../../protocols/amqp/operator/ports.js';
 import { openTransactions } from './open-transactions.js';
 import type {
   JournalReport,
@@ -31,6 +32,7 @@ export interface AskedShard {
   readonly engine: BrokerEngine;
   /** Runs what changes sessions as a turn of its own. */
   readonly inTurn: (run: () => void) => void;
+  readonly answerAmqp: (name: RequestName, ask: unknown) => Promise<ShardAnswers['amqp']>;
 }
 
 /** The question came from a node of another version. */
@@ -90,6 +92,8 @@ export async function answerOf(asked: AskedShard, question: ShardQuestion): Prom
       });
     case 'spans':
       return question.partitions.map((partition) => spanOf(journal, partition, question.timestampMs));
+    case 'amqp':
+      return await asked.answerAmqp(question.name, question.ask);
     default:
       question satisfies never;
       throw new UnknownQuestion();

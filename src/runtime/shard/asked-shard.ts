@@ -1,5 +1,5 @@
 import { isNotLoaded } from '../../storage/ports.js';
-import { answerOf, faultOf } from './answers.js';
+import { type AskedShard, answerOf, faultOf } from './answers.js';
 import type { ShardAnswer } from './orders.js';
 import type { ShardParts } from './parts.js';
 import type { ShardQuestion } from './questions.js';
@@ -9,12 +9,16 @@ import type { Turns } from './turns.js';
 const REMOTE_WAIT_MS = 4000;
 
 /** Answers a question of an operator. It rejects with what goes wrong by a bug. */
-export async function answerAsShard(
-  { journal, engine, links, clock }: ShardParts,
-  turns: Turns,
-  question: ShardQuestion,
-): Promise<ShardAnswer> {
-  const asked = { shard: links.self, shardCount: links.shardCount, journal, engine, inTurn: (run: () => void) => turns.run(run) };
+export async function answerAsShard(parts: ShardParts, turns: Turns, question: ShardQuestion): Promise<ShardAnswer> {
+  const { journal, engine, links, clock } = parts;
+  const asked: AskedShard = {
+    shard: links.self,
+    shardCount: links.shardCount,
+    journal,
+    engine,
+    inTurn: (run: () => void) => turns.run(run),
+    answerAmqp: async (name, ask) => await (await import('./amqp-operator.js')).answerAmqp(parts, turns, name, ask),
+  };
   const untilMs = clock.monotonicMs() + REMOTE_WAIT_MS;
   for (;;) {
     try {

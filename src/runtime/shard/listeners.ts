@@ -269,6 +269,7 @@ export class ShardListeners {
     const gate = isTlsKind(kind) ? this.#openGate(definition, web, carried) : null;
     this.#byTag[tag] = { definition, proxy, gate, web, carried, handOver: listener, isRetired: false };
     origins.listen(tag, (id) => this.#originOf(tag, id));
+    origins.place(tag, { kind, host: definition.host, port: listener.port });
     log.debug('listener.open', 'a shard is accepting connections', { name });
   }
 

@@ -5,6 +5,10 @@ import type { ConnectionId, PeerFacts } from '../../transport/ports.js';
 
 const NOBODY: ConnectionId = -1;
 
+export type ListenerPlace = Pick<ListenerDefinition, 'kind' | 'host' | 'port'>;
+
+const NOWHERE: ListenerPlace = { kind: 'tcp', host: '', port: 0 };
+
 /** Says where a connection of one listener came from. Asked once for each CONNECT, while the connection is open. */
 export type OriginSource = (connection: ConnectionId) => Origin;
 
@@ -15,6 +19,7 @@ export type OriginSource = (connection: ConnectionId) => Origin;
 export class Origins {
   /** Sources, by the listener's tag. */
   readonly #sources: (OriginSource | undefined)[] = [];
+  readonly #places: ListenerPlace[] = [];
   /** The listener's tag, by ConnectionId. */
   #tags: Uint16Array = new Uint16Array(1024);
   /** Whoever comes in is asked about several times in one turn. */
@@ -24,6 +29,15 @@ export class Origins {
   /** A listener is there. */
   listen(tag: number, source: OriginSource): void {
     this.#sources[tag] = source;
+  }
+
+  /** Notes where a listener is bound. */
+  place(tag: number, place: ListenerPlace): void {
+    this.#places[tag] = place;
+  }
+
+  placeOf(connection: ConnectionId): ListenerPlace {
+    return this.#places[this.#tags[connection]] ?? NOWHERE;
   }
 
   note(connection: ConnectionId, tag: number): void {

@@ -3,6 +3,7 @@ import type { Backlog, SessionDetails, SessionPosition, SessionsAsk, SessionsFou
 import type { OperatorQuestionName } from '../../broker/operator/questions.js';
 import type { GroupId, JournalState, Offset, StreamId } from '../../journal/ports.js';
 import type { TieringStatus } from '../../journal/tiering/ports.js';
+import type { OperatorReply, RequestName } from '../../protocols/amqp/operator/ports.js';
 import type { StoredObject } from '../../storage/objects/ports.js';
 import type { CollectionOutcome } from './remote-collection.js';
 
@@ -46,6 +47,8 @@ export type ShardQuestion =
   | { readonly kind: 'tier-collect'; readonly job: string; readonly isDryRun: boolean }
   /** To the broker engine: broker/operator/questions.ts. */
   | { readonly kind: 'mqtt'; readonly name: OperatorQuestionName; readonly ask: unknown }
+  /** To protocols/amqp/operator. */
+  | { readonly kind: 'amqp'; readonly name: RequestName; readonly ask: unknown }
   /** Where partitions begin and end, in the order in which they are asked for. `timestampMs`: and where that time is; null: nowhere. */
   | { readonly kind: 'spans'; readonly partitions: readonly PartitionName[]; readonly timestampMs: number | null };
 
@@ -95,6 +98,7 @@ export interface ShardAnswers {
   readonly 'tier-collect': CollectionOutcome | null;
   /** In the form of the name. */
   readonly mqtt: unknown;
+  readonly amqp: OperatorReply<unknown>;
   readonly spans: readonly PartitionSpan[];
 }
 

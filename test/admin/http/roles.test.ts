@@ -102,7 +102,7 @@ test('roles: a viewer changes nothing, an operator acts on clients alone, and th
   assert.ok(done.includes('mqtt-client-disconnect') && done.includes('mqtt-ban-put'));
   assert.ok(!done.some((name) => /user|acl|tenant|operator|token|stream-(?!produce$)|cluster/.test(name)), done.join());
   for (const { url, name } of operations.filter(({ method }) => method === 'GET')) {
-    const isForAdmins = ['operator-list', 'token-list'].includes(name);
+    const isForAdmins = ['operator-list', 'token-list', 'amqp-hash-get'].includes(name);
     assert.deepEqual(await ask({ url, headers: { cookie: viewer } }), isForAdmins ? [403, false] : [200, true], name);
   }
   const refused = await app.inject({ method: 'DELETE', url: '/api/v1/mqtt/users/x', headers: { authorization: 'Bearer vic' } });

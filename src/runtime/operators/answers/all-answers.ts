@@ -5,6 +5,7 @@ import { parseShared } from '../../../broker/topics/topic-syntax.js';
 import { ABOUT_ANSWERS } from './about-answers.js';
 import { ACCESS_ANSWERS } from './access-answer.js';
 import { AMQP_ACCOUNT_ANSWERS } from './amqp-account-answers.js';
+import { AMQP_ANSWERS } from './amqp-answers.js';
 import { AMQP_PERMISSION_ANSWERS } from './amqp-permission-answers.js';
 import type { Answerer, AskedNode } from './answerer.js';
 import { AUDIT_ANSWERS } from './audit-answers.js';
@@ -71,6 +72,7 @@ const ANSWERS: readonly Answerer[] = [
   ...RULE_TEST_ANSWERS,
   ...RESOURCE_ANSWERS,
   ...GROUP_ANSWERS,
+  ...AMQP_ANSWERS,
   ...DASHBOARD_ANSWERS,
   ...STREAM_ANSWERS,
   ...RECORD_ANSWERS,

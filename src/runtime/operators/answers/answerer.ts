@@ -44,6 +44,10 @@ export interface AskedNode {
   dashboardLink(): DashboardLink;
   /** What shards know beside their engines. */
   askShards<K extends ShardQuestion['kind']>(question: Extract<ShardQuestion, { kind: K }>): Promise<Heard<ShardAnswers[K]>>;
+  /** The same of the shards that have connections. */
+  askFronts<K extends ShardQuestion['kind']>(question: Extract<ShardQuestion, { kind: K }>): Promise<Heard<ShardAnswers[K]>>;
+  /** The same of one shard that serves, preferably of this node. @throws BrokerError RMQ-1024. */
+  askAnyShard<K extends ShardQuestion['kind']>(question: Extract<ShardQuestion, { kind: K }>): Promise<ShardAnswers[K]>;
   readonly streams: StreamReader;
   about(): AboutNode;
   /** When every shard has done what it was ordered before. In a cluster, the other nodes then have this node's traces and listeners too. */

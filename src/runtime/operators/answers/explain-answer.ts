@@ -11,6 +11,7 @@ import { isStreamName } from '../../../broker/streams/topic-name.js';
 import { isTopicName } from '../../../broker/topics/topic-syntax.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { findClients } from './client-parts.js';
+import { explainAmqpClient } from './explain-amqp.js';
 import { explainStreamClient } from './explain-stream.js';
 
 /** @param protocol empty for any; a client with a session is then preferred. */
@@ -64,6 +65,7 @@ async function explainWithoutSession(
   const { clients } = await findClients(node, { tenant, clientId, protocol, stream: held });
   const client = clients.find(({ summary }) => !summary.hasSession);
   if (client === undefined) return null;
+  if (client.summary.protocol === 'amqp') return await explainAmqpClient(node, ask);
   const { reading, writing } = await explainStreamClient(node, ask, client, stream);
   return { ...reading, publishing: writing };
 }

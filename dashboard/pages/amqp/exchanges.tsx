@@ -1,0 +1,147 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import type { AMQP_EXCHANGE_DECLARE, AMQP_ROUTE_EXPLAIN, AmqpExchange } from '../../../src/admin/questions/amqp-routing.js';
+import { change, get, part } from '../../api/ask.js';
+import { useAnswer } from '../../api/use-answer.js';
+import { AskFirst } from '../../parts/ask-first.js';
+import { Badge } from '../../parts/badge.js';
+import { ForeignText } from '../../parts/foreign-text.js';
+import { Choice, Field, FilterField, Form, Tick, textOf } from '../../parts/form.js';
+import { List, useList } from '../../parts/list.js';
+import { ProblemNotice } from '../../parts/notice.js';
+import { Box, Page } from '../../parts/page.js';
+import type { Column } from '../../parts/table.js';
+import { isOfAll, ownTenant } from '../../shell/operator.js';
+import { goTo, linkTo, type PlaceProps, replaceQuery } from '../../shell/route.js';
+import { useTenant } from '../../shell/tenant.js';
+import { t } from '../../texts/texts.js';
+import { TenantField } from '../streams/streams.js';
+import { AGAIN_MS, ExchangeLink, Features, Publish, TableField, TableText, tableOf } from './amqp-parts.js';
+import { Bindings } from './bindings.js';
+
+const TYPES = ['direct', 'topic', 'fanout', 'headers', 'x-consistent-hash', 'x-delayed-message'];
+
+const COLUMNS: readonly Column<AmqpExchange>[] = [
+  {
+    name: t.words.name,
+    cell: (row) => (
+      <>
+        <ExchangeLink tenant={row.tenant} name={row.name} showsTenant /> <Features of={row} />
+      </>
+    ),
+  },
+  { name: t.words.type, cell: ({ type }) => type },
+  { name: t.amqp.policy, isExtra: true, cell: ({ policy }) => policy !== null && <ForeignText of={policy} /> },
+  { name: t.amqp.arguments, isWide: true, cell: (row) => <TableText of={row.arguments} /> },
+];
+
+export function ExchangesPage({ query }: PlaceProps): JSX.Element {
+  const match = query.get('match') ?? '';
+  const list = useList<AmqpExchange>('/amqp/exchanges', { tenant: useTenant(), match: match && `*${match}*` }, AGAIN_MS);
+  const onCreate = async (fields: FormData): Promise<string> => {
+    const { text } = await change<typeof AMQP_EXCHANGE_DECLARE>('PUT', `/amqp/exchanges/${part(textOf(fields, 'name'))}`, {
+      tenant: textOf(fields, 'tenant') || ownTenant(),
+      type: textOf(fields, 'type'),
+      isInternal: fields.has('internal'),
+      arguments: tableOf(fields, 'arguments'),
+    });
+    list.again();
+    return text;
+  };
+  const create = (
+    <AskFirst isForAdmins isMain action={t.exchanges.create} submit={t.words.create} about={t.exchanges.createAbout} onDo={onCreate}>
+      <Field name="name" label={t.words.name} required maxLength={255} />
+      {isOfAll() && <TenantField />}
+      <Choice name="type" label={t.words.type} options={TYPES.map((type) => [type, type])} />
+      <Tick name="internal" label={t.amqp.internal} />
+      <TableField name="arguments" label={t.amqp.arguments} />
+    </AskFirst>
+  );
+  return (
+    <Page title={t.exchanges.title} about={t.exchanges.about} actions={create}>
+      <List
+        list={list}
+        caption={t.exchanges.title}
+        filters={<FilterField label={t.words.filterByName} value={match} onFilter={(text) => replaceQuery({ match: text })} />}
+        empty={t.words.noMatch}
+        keyOf={({ tenant, name }) => JSON.stringify([tenant, name])}
+        columns={COLUMNS}
+      />
+    </Page>
+  );
+}
+
+export function ExchangePage({ rest }: PlaceProps): JSX.Element {
+  const [tenant, given = ''] = rest;
+  const name = given === 'amq.default' ? '' : given;
+  const path = `/amqp/exchanges/${part(name)}`;
+  const { value: exchange, problem } = useAnswer<AmqpExchange>(name === '' ? null : path, { tenant }, { everyMs: AGAIN_MS });
+  const parent = { title: t.exchanges.title, link: linkTo(['exchanges']) };
+  if (name === '')
+    return (
+      <Page title={t.exchanges.unnamed} parent={parent} about={t.exchanges.unnamedAbout} actions={<Publish tenant={tenant} exchange="" />}>
+        <Route key={tenant} tenant={tenant} exchange="" hasHeaders={false} />
+      </Page>
+    );
+  const onDelete = async (): Promise<string> => {
+    await change('DELETE', path, { tenant });
+    goTo(parent.link);
+    return '';
+  };
+  const actions = exchange && (
+    <>
+      {!exchange.isInternal && <Publish tenant={tenant} exchange={name} />}
+      {!name.startsWith('amq.') && (
+        <AskFirst isForAdmins isDanger action={t.words.delete} about={t.exchanges.deleteAbout} onDo={onDelete} />
+      )}
+    </>
+  );
+  const badges = exchange && (
+    <>
+      <Badge>{exchange.type}</Badge> <Features of={exchange} />
+    </>
+  );
+  const about = exchange && Object.keys(exchange.arguments).length > 0 && <TableText of={exchange.arguments} />;
+  return (
+    <Page title={name} parent={parent} badges={badges} about={about} actions={actions}>
+      <ProblemNotice problem={problem} />
+      {exchange !== null && (
+        <>
+          <Bindings title={t.bindings.title} tenant={tenant} end={{ source: name }} />
+          <Route key={path} tenant={tenant} exchange={name} hasHeaders={exchange.type === 'headers'} />
+          <Bindings title={t.bindings.incoming} tenant={tenant} end={{ destination: name, destinationKind: 'exchange' }} />
+        </>
+      )}
+    </Page>
+  );
+}
+
+interface RouteProps {
+  readonly tenant: string;
+  readonly exchange: string;
+  readonly hasHeaders: boolean;
+}
+
+/** Shows where a message would go. Nothing is published. */
+function Route({ tenant, exchange, hasHeaders }: RouteProps): JSX.Element {
+  const [sentences, setSentences] = useState<readonly string[]>([]);
+  const onSubmit = async (fields: FormData): Promise<string> => {
+    const ask = { tenant, exchange, routingKey: textOf(fields, 'key'), headers: JSON.stringify(tableOf(fields, 'headers')) };
+    setSentences((await get<typeof AMQP_ROUTE_EXPLAIN>('/amqp/explain', ask)).sentences);
+    return '';
+  };
+  return (
+    <Box title={t.exchanges.route}>
+      <Form isInline={!hasHeaders} submit={t.exchanges.explain} onSubmit={onSubmit}>
+        {hasHeaders ? <TableField name="headers" label={t.amqp.headers} /> : <Field name="key" label={t.amqp.routingKey} maxLength={255} />}
+      </Form>
+      <div class="verdict" role="status">
+        {sentences.map((sentence) => (
+          <p key={sentence}>
+            <ForeignText of={sentence} lengthMax={2000} />
+          </p>
+        ))}
+      </div>
+    </Box>
+  );
+}

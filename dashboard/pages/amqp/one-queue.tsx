@@ -1,0 +1,186 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import type { AmqpConsumer } from '../../../src/admin/questions/amqp-connections.js';
+import type { AMQP_QUEUE_PURGE, AMQP_TAKE, AmqpMessage, AmqpQueue } from '../../../src/admin/questions/amqp-queues.js';
+import { change, part } from '../../api/ask.js';
+import { useAnswer } from '../../api/use-answer.js';
+import { AskFirst } from '../../parts/ask-first.js';
+import { Badge } from '../../parts/badge.js';
+import { ForeignText } from '../../parts/foreign-text.js';
+import { Field, Form, textOf } from '../../parts/form.js';
+import { List, useList } from '../../parts/list.js';
+import { nodeColumn } from '../../parts/node-column.js';
+import { ProblemNotice } from '../../parts/notice.js';
+import { count, rate, size } from '../../parts/numbers.js';
+import { Box, Facts, Page } from '../../parts/page.js';
+import { PayloadDetails } from '../../parts/payload.js';
+import { Stats } from '../../parts/stats.js';
+import { Table } from '../../parts/table.js';
+import { Tabs, tabOf } from '../../parts/tabs.js';
+import { mayChange } from '../../shell/operator.js';
+import { goTo, linkTo, type PlaceProps } from '../../shell/route.js';
+import { t } from '../../texts/texts.js';
+import { ClientLink } from '../clients/client-link.js';
+import { StreamLink } from '../streams/stream-link.js';
+import { AGAIN_MS, ExchangeLink, Features, Publish, TableText } from './amqp-parts.js';
+import { Bindings } from './bindings.js';
+
+const PAYLOAD_BYTES_MAX = 65_536;
+
+interface QueueProps {
+  readonly of: AmqpQueue;
+}
+
+export function QueuePage({ rest, query }: PlaceProps): JSX.Element {
+  const [tenant, name = ''] = rest;
+  const tab = tabOf(query, ['consumers', 'bindings', 'messages', 'settings']);
+  const path = `/amqp/queues/${part(name)}`;
+  const { value: queue, problem, again } = useAnswer<AmqpQueue>(path, { tenant }, { everyMs: AGAIN_MS });
+  const onPurge = async (): Promise<string> => {
+    const { text } = await change<typeof AMQP_QUEUE_PURGE>('DELETE', `${path}/messages`, { tenant });
+    again();
+    return text;
+  };
+  const onDelete = async (): Promise<string> => {
+    await change('DELETE', path, { tenant });
+    goTo(linkTo(['queues']));
+    return '';
+  };
+  const actions = queue && (
+    <>
+      <Publish tenant={tenant} exchange="" routingKey={name} onDone={again} />
+      {queue.type !== 'stream' && (
+        <AskFirst isDanger action={t.queues.purge} about={t.queues.purgeAbout(count(queue.ready))} onDo={onPurge} />
+      )}
+      <AskFirst isForAdmins isDanger action={t.words.delete} about={t.queues.deleteAbout(count(queue.ready))} onDo={onDelete} />
+    </>
+  );
+  const badges = queue && (
+    <>
+      <Badge>{queue.type}</Badge> <Features of={queue} />
+    </>
+  );
+  const tabs = [
+    { name: 'consumers', title: t.queues.consumers, count: queue?.consumers },
+    { name: 'bindings', title: t.bindings.title },
+    { name: 'messages', title: t.queues.messages },
+    { name: 'settings', title: t.queues.settings },
+  ];
+  return (
+    <Page title={name} parent={{ title: t.queues.title, link: linkTo(['queues']) }} badges={badges} actions={actions}>
+      <ProblemNotice problem={problem} />
+      {queue !== null && (
+        <>
+          {queue.ready === null && <p class="notice warning">{t.queues.noLeader}</p>}
+          <Figures of={queue} />
+          <Tabs label={t.amqp.sections} current={tab} tabs={tabs} />
+          {tab === 'consumers' && <Consumers of={queue} />}
+          {tab === 'bindings' && (
+            <Bindings title={t.bindings.title} tenant={tenant} end={{ destination: name, destinationKind: 'queue' }} />
+          )}
+          {tab === 'messages' && <Messages key={path} of={queue} />}
+          {tab === 'settings' && <Settings of={queue} />}
+        </>
+      )}
+    </Page>
+  );
+}
+
+function Figures({ of: { type, ready, readyBytes, unacknowledged, consumers, rates } }: QueueProps): JSX.Element {
+  const isIdle = type !== 'stream' && consumers === 0 && (ready ?? 0) > 0;
+  return (
+    <Stats
+      stats={[
+        {
+          label: t.queues.ready,
+          value: count(ready),
+          about: isIdle ? t.queues.noConsumer : size(readyBytes),
+          tone: isIdle ? 'warning' : 'plain',
+        },
+        { label: t.queues.unacknowledged, value: count(unacknowledged) },
+        { label: t.queues.incoming, value: rate(rates?.published) },
+        { label: t.queues.delivered, value: rate(rates?.delivered) },
+        { label: t.queues.acknowledged, value: rate(rates?.acknowledged) },
+      ]}
+    />
+  );
+}
+
+function Consumers({ of: { tenant, name } }: QueueProps): JSX.Element {
+  const list = useList<AmqpConsumer>('/amqp/consumers', { tenant, queue: name }, AGAIN_MS);
+  return (
+    <List
+      list={list}
+      caption={t.queues.consumers}
+      empty={t.queues.noConsumers}
+      keyOf={({ connection, channel, tag }) => JSON.stringify([connection, channel, tag])}
+      columns={[
+        { name: t.words.client, cell: (row) => <ClientLink of={{ ...row, protocol: 'amqp' }} /> },
+        { name: t.queues.tag, isWide: true, cell: ({ tag }) => <ForeignText of={tag} /> },
+        { name: t.words.user, cell: ({ user }) => <ForeignText of={user} /> },
+        { name: t.words.address, isExtra: true, cell: ({ peerHost, peerPort }) => `${peerHost}:${peerPort}` },
+        { name: t.queues.prefetch, isNumber: true, cell: ({ prefetch }) => (prefetch === 0 ? t.words.noLimit : count(prefetch)) },
+        { name: t.queues.unacknowledged, isNumber: true, cell: ({ unacknowledged }) => count(unacknowledged) },
+        ...nodeColumn(list.value?.items, ({ node }) => node),
+      ]}
+    />
+  );
+}
+
+function Messages({ of: { tenant, name, type } }: QueueProps): JSX.Element {
+  const [messages, setMessages] = useState<readonly AmqpMessage[] | null>(null);
+  if (type === 'stream')
+    return (
+      <p>
+        {t.queues.types.stream} <StreamLink tenant={tenant} name={name} />
+      </p>
+    );
+  if (!mayChange()) return <p class="quiet">{t.queues.getForOperators}</p>;
+  const onSubmit = async (fields: FormData): Promise<string> => {
+    const ask = { tenant, count: Number(textOf(fields, 'count')), payloadBytesMax: PAYLOAD_BYTES_MAX };
+    setMessages((await change<typeof AMQP_TAKE>('POST', `/amqp/queues/${part(name)}/take`, ask)).messages);
+    return '';
+  };
+  const payloadOf = ({ payload, encoding, bytes }: AmqpMessage): JSX.Element => (
+    <PayloadDetails payload={encoding === 'text' ? payload : { base64: payload }} bytes={bytes} isCut={bytes > PAYLOAD_BYTES_MAX} />
+  );
+  return (
+    <Box title={t.queues.messages}>
+      <p class="quiet">{t.queues.getAbout}</p>
+      <Form isInline submit={t.queues.get} onSubmit={onSubmit}>
+        <Field name="count" type="number" label={t.queues.count} min={1} max={100} defaultValue={10} required />
+      </Form>
+      {messages !== null && (
+        <Table
+          caption={t.queues.messages}
+          rows={messages.map((message, place) => ({ ...message, place }))}
+          keyOf={({ place }) => String(place)}
+          empty={t.queues.empty}
+          columns={[
+            { name: t.amqp.routingKey, cell: ({ routingKey }) => <ForeignText of={routingKey} /> },
+            { name: t.exchanges.one, cell: ({ exchange }) => <ExchangeLink tenant={tenant} name={exchange} /> },
+            { name: t.queues.properties, isWide: true, cell: ({ properties }) => <TableText of={properties} /> },
+            { name: t.amqp.payload, isWide: true, cell: payloadOf },
+          ]}
+        />
+      )}
+    </Box>
+  );
+}
+
+function Settings({ of: queue }: QueueProps): JSX.Element {
+  const text = (name: string | null): JSX.Element | string => (name === null ? '–' : <ForeignText of={name} />);
+  return (
+    <Box title={t.queues.settings}>
+      <Facts
+        facts={[
+          [t.amqp.vhost, text(queue.vhost)],
+          [t.amqp.arguments, <TableText key="arguments" of={queue.arguments} />],
+          [t.amqp.policy, text(queue.policy)],
+          [t.queues.operatorPolicy, text(queue.operatorPolicy)],
+          [t.queues.effectivePolicy, <TableText key="policies" of={queue.effectivePolicy} />],
+        ]}
+      />
+    </Box>
+  );
+}

@@ -1,0 +1,105 @@
+import { z } from 'zod';
+import { BrokerError } from '../../base/errors.js';
+import {
+  AMQP_USER_HASHES,
+  AMQP_USER_PUT,
+  PERMISSION_LIST,
+  PERMISSION_PUT,
+  TOPIC_PERMISSION_LIST,
+  TOPIC_PERMISSION_PUT,
+  VHOST_LIST,
+  VHOST_PUT,
+} from '../questions/amqp-access.js';
+import {
+  type Json,
+  limitsForm,
+  limitsJson,
+  PERMISSION_BODY,
+  permissionJson,
+  TOPIC_PERMISSION_BODY,
+  topicPermissionJson,
+  USER_BODY,
+  userJson,
+  VHOST_BODY,
+  VHOST_LIMITS,
+  vhostJson,
+} from './access-forms.js';
+import { faultsOf, readAll } from './requests.js';
+import type { Ask } from './route.js';
+
+/* The users, vhosts and permissions of RabbitMQ's definitions. */
+
+/** The component of the runtime parameter that has the limits of a vhost. */
+export const VHOST_LIMITS_COMPONENT = 'vhost-limits';
+
+type Kind = 'vhosts' | 'users' | 'permissions' | 'topic_permissions';
+
+/** One entry of the definitions, checked and ready to be imported. */
+export interface AccessEntry {
+  /** For sentences: `user 'alice'`. */
+  readonly what: string;
+  put(ask: Ask): Promise<unknown>;
+}
+
+const name = z.string().min(1).max(255);
+const named = z.object({ name });
+const userInVhost = z.object({ user: name, vhost: name });
+
+/**
+ * The built-in guest and implicit permissions are left out: they come with the broker, and importing an implicit permission would give
+ * its user more than the access rules do.
+ */
+export async function exportAccess(ask: Ask): Promise<Readonly<Record<Kind | 'parameters', readonly Json[]>>> {
+  const vhosts = await readAll(ask, VHOST_LIST, {});
+  const users = (await readAll(ask, AMQP_USER_HASHES, {})).filter(({ isBuiltIn }) => !isBuiltIn);
+  const names = new Set(users.map((user) => user.name));
+  const permissions = await readAll(ask, PERMISSION_LIST, {});
+  const topics = await readAll(ask, TOPIC_PERMISSION_LIST, {});
+  return {
+    users: users.map(userJson),
+    vhosts: vhosts.map(vhostJson),
+    permissions: permissions.filter(({ user, isImplicit }) => names.has(user) && !isImplicit).map(permissionJson),
+    topic_permissions: topics.filter(({ user }) => names.has(user)).map(topicPermissionJson),
+    parameters: vhosts
+      .map((vhost) => ({ vhost: vhost.name, component: VHOST_LIMITS_COMPONENT, name: 'limits', value: limitsJson(VHOST_LIMITS, vhost) }))
+      .filter(({ value }) => Object.keys(value).length > 0),
+  };
+}
+
+/** Checks all entries, and changes nothing. Import the kinds in the order of the result. @throws BrokerError RMQ-1036. */
+export function planAccess(lists: Readonly<Record<Kind, readonly unknown[]>>): readonly (readonly [Kind, readonly AccessEntry[]])[] {
+  const plan = <Key, Body>(
+    kind: Kind,
+    keyForm: z.ZodType<Key>,
+    bodyForm: z.ZodType<Body>,
+    entryOf: (key: Key, body: Body) => AccessEntry,
+  ): readonly [Kind, readonly AccessEntry[]] => [
+    kind,
+    lists[kind].map((json, at) => entryOf(checked(keyForm, json, `${kind}[${at}]`), checked(bodyForm, json, `${kind}[${at}]`))),
+  ];
+  return [
+    plan('vhosts', named, VHOST_BODY, (key, body) => ({ what: `vhost '${key.name}'`, put: (ask) => ask(VHOST_PUT, { ...body, ...key }) })),
+    plan('users', named, USER_BODY, (key, body) => ({ what: `user '${key.name}'`, put: (ask) => ask(AMQP_USER_PUT, { ...body, ...key }) })),
+    plan('permissions', userInVhost, PERMISSION_BODY, (key, body) => ({
+      what: `permission of user '${key.user}' in vhost '${key.vhost}'`,
+      put: (ask) => ask(PERMISSION_PUT, { ...body, ...key }),
+    })),
+    plan('topic_permissions', userInVhost, TOPIC_PERMISSION_BODY, (key, body) => ({
+      what: `topic permission of user '${key.user}' in vhost '${key.vhost}'`,
+      put: (ask) => ask(TOPIC_PERMISSION_PUT, { ...body, ...key }),
+    })),
+  ];
+}
+
+/** Imports the value of a parameter of the component `vhost-limits`. @throws BrokerError RMQ-1023, RMQ-1036. */
+export async function importVhostLimits(ask: Ask, vhost: string, value: unknown): Promise<void> {
+  const limits = checked(limitsForm(VHOST_LIMITS), value, VHOST_LIMITS_COMPONENT);
+  if ((await readAll(ask, VHOST_LIST, { name: vhost })).length === 0) throw new BrokerError('RMQ-1023', `(no vhost '${vhost}')`);
+  await ask(VHOST_PUT, { name: vhost, ...limits });
+}
+
+function checked<Value>(form: z.ZodType<Value>, json: unknown, place: string): Value {
+  const { data, error } = form.safeParse(json);
+  if (error !== undefined) throw new BrokerError('RMQ-1036', `(definitions: ${place}: ${faultsOf(error)})`);
+  return data;
+}

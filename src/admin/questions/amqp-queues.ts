@@ -1,0 +1,169 @@
+import { z } from 'zod';
+import type {
+  Named,
+  Publishing,
+  QueueDeclaration,
+  QueueRow,
+  RequestOf,
+  TakenMessage,
+  Taking,
+} from '../../protocols/amqp/operator/ports.js';
+import {
+  DECLARED,
+  type Declared,
+  flagAsk,
+  inVhostFields,
+  matchAsk,
+  NAME_LENGTH_MAX,
+  nameAsk,
+  TABLE,
+  tableAsk,
+  userAsk,
+  vhostAsk,
+} from './amqp-fields.js';
+import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantPatternAsk } from './question.js';
+
+/* AMQP queues, and the messages in them. */
+
+export type AmqpQueue = QueueRow;
+export type AmqpMessage = TakenMessage;
+
+const count = z.number().nullable();
+const traffic = z.looseObject({ published: z.number(), delivered: z.number(), acknowledged: z.number() }).nullable();
+const queueRow = z.looseObject({
+  ...inVhostFields,
+  name: z.string(),
+  type: z.string(),
+  isDurable: z.boolean(),
+  isExclusive: z.boolean(),
+  isAutoDelete: z.boolean(),
+  arguments: TABLE,
+  policy: z.string().nullable(),
+  operatorPolicy: z.string().nullable(),
+  effectivePolicy: TABLE,
+  ready: count,
+  readyBytes: count,
+  unacknowledged: count,
+  consumers: count,
+  totals: traffic,
+  rates: traffic,
+});
+const queueAsk = { tenant: vhostAsk, name: nameAsk('Name of the queue') };
+
+export interface QueueListAsk extends PageAsk {
+  readonly tenant: string;
+  readonly match: string;
+  readonly sort: 'name' | 'ready' | 'unacknowledged' | 'consumers';
+  readonly hasCounts: boolean;
+}
+
+export const AMQP_QUEUE_LIST: Question<QueueListAsk, Page<QueueRow>> = {
+  name: 'amqp-queue-list',
+  summary: 'Lists AMQP queues with their messages and consumers',
+  asks: z.strictObject({
+    ...pageAsk,
+    tenant: tenantPatternAsk,
+    match: matchAsk,
+    sort: z.enum(['name', 'ready', 'unacknowledged', 'consumers']).default('name').describe('Order; the largest numbers come first'),
+    hasCounts: flagAsk('Count messages and consumers', true),
+  }),
+  answers: pageOf(queueRow),
+  http: { method: 'GET', path: '/amqp/queues' },
+};
+
+export const AMQP_QUEUE_SHOW: Question<Named, QueueRow> = {
+  name: 'amqp-queue-show',
+  summary: 'Shows one AMQP queue',
+  asks: z.strictObject(queueAsk),
+  answers: queueRow,
+  http: { method: 'GET', path: '/amqp/queues/{name}' },
+};
+
+export const AMQP_QUEUE_DECLARE: Question<QueueDeclaration, Declared> = {
+  name: 'amqp-queue-declare',
+  summary: 'Creates an AMQP queue, unless an equal one exists',
+  asks: z.strictObject({
+    ...queueAsk,
+    isDurable: flagAsk('Keep the queue over a restart', true),
+    isAutoDelete: flagAsk('Delete the queue when its last consumer has gone'),
+    arguments: tableAsk('Arguments such as x-queue-type and x-message-ttl'),
+    user: userAsk,
+  }),
+  answers: DECLARED,
+  http: { method: 'PUT', path: '/amqp/queues/{name}' },
+};
+
+export const AMQP_QUEUE_DELETE: Question<RequestOf<'delete-queue'>, Done> = {
+  name: 'amqp-queue-delete',
+  summary: 'Deletes an AMQP queue with its messages',
+  asks: z.strictObject({
+    ...queueAsk,
+    ifUnused: flagAsk('Refuse if the queue has consumers'),
+    ifEmpty: flagAsk('Refuse if the queue has messages'),
+    user: userAsk,
+  }),
+  answers: DONE,
+  http: { method: 'DELETE', path: '/amqp/queues/{name}' },
+};
+
+export const AMQP_QUEUE_PURGE: Question<RequestOf<'purge-queue'>, Done> = {
+  name: 'amqp-queue-purge',
+  summary: 'Removes the ready messages of an AMQP queue',
+  asks: z.strictObject({ ...queueAsk, user: userAsk }),
+  answers: DONE,
+  http: { method: 'DELETE', path: '/amqp/queues/{name}/messages' },
+};
+
+const BASE64 = /^[A-Za-z0-9+/\s]*={0,2}$/;
+
+export const AMQP_PUBLISH: Question<Publishing, Done & { readonly isRouted: boolean }> = {
+  name: 'amqp-publish',
+  summary: 'Publishes a message to an exchange, and waits until its queues have stored it',
+  asks: z
+    .strictObject({
+      tenant: vhostAsk,
+      exchange: z.string().max(NAME_LENGTH_MAX).default('').describe('Exchange; the default one routes by queue name'),
+      routingKey: z.string().max(NAME_LENGTH_MAX).describe('Routing key'),
+      payload: z.string().describe('Body of the message'),
+      encoding: z.enum(['text', 'base64']).default('text').describe('How the payload is written'),
+      properties: tableAsk('Properties such as content_type, priority and headers'),
+      user: userAsk,
+    })
+    .refine(({ encoding, payload }) => encoding === 'text' || BASE64.test(payload.trimEnd()), {
+      path: ['payload'],
+      error: 'is not base64',
+    }),
+  answers: z.looseObject({ text: z.string(), isRouted: z.boolean() }),
+  http: { method: 'POST', path: '/amqp/publish' },
+};
+
+export const AMQP_TAKE: Question<Taking, { readonly messages: readonly TakenMessage[] }> = {
+  name: 'amqp-take',
+  summary: 'Takes messages from the head of an AMQP queue, and puts them back by default',
+  asks: z.strictObject({
+    ...queueAsk,
+    count: z.int().min(0).default(1).describe('Maximum number of messages'),
+    mode: z
+      .enum(['requeue', 'requeue-failed', 'remove', 'reject'])
+      .default('requeue')
+      .describe('What becomes of them; requeue-failed counts towards the delivery limit, and reject makes dead letters'),
+    encoding: z.enum(['auto', 'base64']).default('auto').describe('How payloads are written; auto uses text for valid UTF-8'),
+    payloadBytesMax: z.int().min(0).nullable().default(null).describe('Cut each payload to this number of bytes'),
+    user: userAsk,
+  }),
+  answers: z.looseObject({
+    messages: z.array(
+      z.looseObject({
+        exchange: z.string(),
+        routingKey: z.string(),
+        isRedelivered: z.boolean(),
+        remaining: z.number(),
+        properties: TABLE,
+        bytes: z.number(),
+        payload: z.string(),
+        encoding: z.enum(['text', 'base64']),
+      }),
+    ),
+  }),
+  http: { method: 'POST', path: '/amqp/queues/{name}/take' },
+};

@@ -1,0 +1,213 @@
+import { z } from 'zod';
+import type {
+  BindingFilter,
+  BindingRow,
+  ExchangeDeclaration,
+  ExchangeRow,
+  Named,
+  PolicyRow,
+  RequestOf,
+  RouteAsk,
+  RouteFindings,
+  Unbinding,
+} from '../../protocols/amqp/operator/ports.js';
+import {
+  DECLARED,
+  type Declared,
+  flagAsk,
+  inVhostFields,
+  matchAsk,
+  NAME_LENGTH_MAX,
+  nameAsk,
+  TABLE,
+  tableAsk,
+  userAsk,
+  vhostAsk,
+} from './amqp-fields.js';
+import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantPatternAsk } from './question.js';
+
+/* AMQP exchanges, bindings and policies. */
+
+export type AmqpExchange = ExchangeRow;
+export type AmqpBinding = BindingRow;
+export type AmqpPolicy = PolicyRow;
+
+interface TenantPage extends PageAsk {
+  readonly tenant: string;
+}
+
+/** The default exchange has the empty name. */
+const anyName = z.string().max(NAME_LENGTH_MAX);
+const exchangeAsk = { tenant: vhostAsk, name: anyName.describe('Name of the exchange') };
+const exchangeRow = z.looseObject({
+  ...inVhostFields,
+  name: z.string(),
+  type: z.string(),
+  isDurable: z.boolean(),
+  isAutoDelete: z.boolean(),
+  isInternal: z.boolean(),
+  arguments: TABLE,
+  policy: z.string().nullable(),
+});
+
+export const AMQP_EXCHANGE_LIST: Question<TenantPage & { readonly match: string }, Page<ExchangeRow>> = {
+  name: 'amqp-exchange-list',
+  summary: 'Lists AMQP exchanges',
+  asks: z.strictObject({ ...pageAsk, tenant: tenantPatternAsk, match: matchAsk }),
+  answers: pageOf(exchangeRow),
+  http: { method: 'GET', path: '/amqp/exchanges' },
+};
+
+export const AMQP_EXCHANGE_SHOW: Question<Named, ExchangeRow> = {
+  name: 'amqp-exchange-show',
+  summary: 'Shows one AMQP exchange',
+  asks: z.strictObject(exchangeAsk),
+  answers: exchangeRow,
+  http: { method: 'GET', path: '/amqp/exchanges/{name}' },
+};
+
+export const AMQP_EXCHANGE_DECLARE: Question<ExchangeDeclaration, Declared> = {
+  name: 'amqp-exchange-declare',
+  summary: 'Creates an AMQP exchange, unless an equal one exists',
+  asks: z.strictObject({
+    ...exchangeAsk,
+    type: anyName.default('direct').describe('Type: direct, fanout, topic, headers, x-consistent-hash or x-delayed-message'),
+    isDurable: flagAsk('Keep the exchange over a restart', true),
+    isAutoDelete: flagAsk('Delete the exchange with the last binding from it'),
+    isInternal: flagAsk('Take messages only from other exchanges'),
+    arguments: tableAsk('Arguments such as alternate-exchange'),
+    user: userAsk,
+  }),
+  answers: DECLARED,
+  http: { method: 'PUT', path: '/amqp/exchanges/{name}' },
+};
+
+export const AMQP_EXCHANGE_DELETE: Question<RequestOf<'delete-exchange'>, Done> = {
+  name: 'amqp-exchange-delete',
+  summary: 'Deletes an AMQP exchange with its bindings',
+  asks: z.strictObject({ ...exchangeAsk, ifUnused: flagAsk('Refuse if there are bindings from the exchange'), user: userAsk }),
+  answers: DONE,
+  http: { method: 'DELETE', path: '/amqp/exchanges/{name}' },
+};
+
+const kind = z.enum(['queue', 'exchange']);
+const kindAsk = kind.default('queue').describe('Whether the destination is a queue or an exchange');
+const bindingAsk = {
+  tenant: vhostAsk,
+  source: anyName.describe('Exchange that the messages come from'),
+  destination: anyName.describe('Queue or exchange that gets them'),
+  destinationKind: kindAsk,
+  routingKey: anyName.default('').describe('Routing key or pattern'),
+  arguments: tableAsk('Arguments, such as the headers that must match'),
+  user: userAsk,
+};
+
+export const AMQP_BINDING_LIST: Question<TenantPage & BindingFilter, Page<BindingRow>> = {
+  name: 'amqp-binding-list',
+  summary: 'Lists AMQP bindings, without the implicit ones of the default exchange',
+  asks: z.strictObject({
+    ...pageAsk,
+    tenant: tenantPatternAsk,
+    source: anyName.nullable().default(null).describe('Only bindings from this exchange'),
+    destination: anyName.nullable().default(null).describe('Only bindings to this queue or exchange'),
+    destinationKind: kindAsk,
+  }),
+  answers: pageOf(
+    z.looseObject({
+      ...inVhostFields,
+      source: z.string(),
+      destinationKind: kind,
+      destination: z.string(),
+      routingKey: z.string(),
+      arguments: TABLE,
+      propertiesKey: z.string(),
+    }),
+  ),
+  http: { method: 'GET', path: '/amqp/bindings' },
+};
+
+export const AMQP_BINDING_ADD: Question<RequestOf<'bind'>, Done & { readonly propertiesKey: string }> = {
+  name: 'amqp-binding-add',
+  summary: 'Binds a queue or an exchange to an exchange',
+  asks: z.strictObject(bindingAsk),
+  answers: z.looseObject({ text: z.string(), propertiesKey: z.string() }),
+  http: { method: 'POST', path: '/amqp/bindings' },
+};
+
+export const AMQP_BINDING_REMOVE: Question<Unbinding, Done> = {
+  name: 'amqp-binding-remove',
+  summary: 'Removes an AMQP binding',
+  asks: z.strictObject({
+    ...bindingAsk,
+    propertiesKey: z.string().max(1024).default('').describe('Key from the list of bindings, in place of routing key and arguments'),
+  }),
+  answers: DONE,
+  http: { method: 'DELETE', path: '/amqp/bindings' },
+};
+
+export const AMQP_ROUTE_EXPLAIN: Question<RouteAsk, RouteFindings> = {
+  name: 'amqp-explain',
+  summary: 'Explains which queues a message would reach, without sending one',
+  asks: z.strictObject({
+    tenant: vhostAsk,
+    exchange: anyName.default('').describe('Exchange; the default one has the empty name'),
+    routingKey: anyName.default('').describe('Routing key'),
+    headers: tableAsk('Headers of the message'),
+  }),
+  answers: z.looseObject({ verdict: z.enum(['yes', 'later', 'no']), queues: z.array(z.string()), sentences: z.array(z.string()) }),
+  http: { method: 'GET', path: '/amqp/explain' },
+};
+
+export const APPLY_TO: z.ZodType<PolicyRow['applyTo']> = z.enum([
+  'all',
+  'exchanges',
+  'queues',
+  'classic_queues',
+  'quorum_queues',
+  'streams',
+]);
+const policyAsk = {
+  tenant: vhostAsk,
+  name: nameAsk('Name of the policy'),
+  isOperator: flagAsk('It is an operator policy, which caps what policies and arguments ask for'),
+};
+
+export const AMQP_POLICY_LIST: Question<TenantPage, Page<PolicyRow>> = {
+  name: 'amqp-policy-list',
+  summary: 'Lists policies and operator policies',
+  asks: z.strictObject({ ...pageAsk, tenant: tenantPatternAsk }),
+  answers: pageOf(
+    z.looseObject({
+      ...inVhostFields,
+      name: z.string(),
+      isOperator: z.boolean(),
+      pattern: z.string(),
+      applyTo: APPLY_TO,
+      priority: z.number(),
+      definition: TABLE,
+    }),
+  ),
+  http: { method: 'GET', path: '/amqp/policies' },
+};
+
+export const AMQP_POLICY_PUT: Question<RequestOf<'put-policy'>, Declared> = {
+  name: 'amqp-policy-put',
+  summary: 'Creates or replaces a policy, which configures the queues and exchanges whose names match',
+  asks: z.strictObject({
+    ...policyAsk,
+    pattern: z.string().max(4096).describe('Regular expression for the names'),
+    definition: z.record(z.string(), z.unknown()).describe('Keys such as max-length, message-ttl and dead-letter-exchange'),
+    applyTo: APPLY_TO.default('all').describe('What it applies to'),
+    priority: z.int().default(0).describe('Of several matching policies, the one with the highest priority applies'),
+  }),
+  answers: DECLARED,
+  http: { method: 'PUT', path: '/amqp/policies/{name}' },
+};
+
+export const AMQP_POLICY_DELETE: Question<RequestOf<'delete-policy'>, Done> = {
+  name: 'amqp-policy-delete',
+  summary: 'Deletes a policy',
+  asks: z.strictObject(policyAsk),
+  answers: DONE,
+  http: { method: 'DELETE', path: '/amqp/policies/{name}' },
+};

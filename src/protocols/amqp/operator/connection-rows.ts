@@ -1,0 +1,167 @@
+import { authorityOf } from '../../../base/authority.js';
+import { Refusal } from '../message/refusal.js';
+import { jsonOfTable } from './json-fields.js';
+import { firstPage, keyOf, scan } from './pages.js';
+import type {
+  ChannelRow,
+  ClientTotals,
+  ConnectionFilter,
+  ConnectionRights,
+  ConnectionRow,
+  ConsumerRow,
+  KeyedRows,
+  OfConnection,
+  RequestOf,
+} from './ports.js';
+import { inVhost, type OpenConnection, type OperatorSite, vhostsOf } from './site.js';
+
+/* The connections of this shard, with their channels and consumers. */
+
+/** Connections of one client whose rights are looked at. */
+const RIGHTS_MAX = 100;
+const ANY: ConnectionFilter = { connection: '', clientId: '', username: '' };
+
+function nameOf({ peerHost, peerPort, host, port }: OpenConnection): string {
+  return `${authorityOf(peerHost, peerPort)} -> ${authorityOf(host, port)}`;
+}
+
+async function matching(site: OperatorSite, filter: ConnectionFilter & { readonly tenant: string }): Promise<readonly OpenConnection[]> {
+  const vhosts = new Set(vhostsOf(site, filter.tenant).map(({ id }) => id));
+  const found: OpenConnection[] = [];
+  await scan(site, site.connections(), (connection) => {
+    const { access, clientId } = connection;
+    if (!vhosts.has(access.vhost.id) || (filter.username !== '' && access.user !== filter.username)) return;
+    if (filter.clientId !== '' && clientId !== filter.clientId) return;
+    if (filter.connection === '' || nameOf(connection) === filter.connection) found.push(connection);
+  });
+  return found;
+}
+
+function ofConnection(connection: OpenConnection): OfConnection {
+  const { access, clientId, peerHost, peerPort } = connection;
+  return { ...inVhost(access.vhost), connection: nameOf(connection), clientId, user: access.user, peerHost, peerPort };
+}
+
+function numberKey(number: number): string {
+  return String(number).padStart(10, '0');
+}
+
+export async function listConnections(site: OperatorSite, ask: RequestOf<'connections'>): Promise<KeyedRows<ConnectionRow>> {
+  return await firstPage(site, ask, await matching(site, ask), nameOf, (connection) => {
+    const { state, host, port, isTls, connectedAtMs, channels } = connection;
+    const { protocol, mechanism, heartbeatSeconds, frameMax, channelMax, clientProperties } = connection.report;
+    return {
+      ...ofConnection(connection),
+      protocol,
+      state,
+      host,
+      port,
+      isTls,
+      mechanism,
+      connectedAtMs,
+      heartbeatSeconds,
+      frameMax,
+      channelMax,
+      channels: channels.size,
+      clientProperties: jsonOfTable(clientProperties),
+    };
+  });
+}
+
+function* channelsOf(connections: readonly OpenConnection[]) {
+  for (const connection of connections) {
+    const name = nameOf(connection);
+    for (const channel of connection.channels) {
+      const report = channel.report();
+      yield { connection, channel, report, key: keyOf(name, numberKey(report.number)) };
+    }
+  }
+}
+
+export async function listChannels(site: OperatorSite, ask: RequestOf<'channels'>): Promise<KeyedRows<ChannelRow>> {
+  return await firstPage(
+    site,
+    ask,
+    channelsOf(await matching(site, ask)),
+    ({ key }) => key,
+    ({ connection, channel, report }) => {
+      return { ...ofConnection(connection), ...report, consumers: channel.subscriptions.size, unacknowledged: channel.unacknowledged };
+    },
+  );
+}
+
+export async function listConsumers(site: OperatorSite, ask: RequestOf<'consumers'>): Promise<KeyedRows<ConsumerRow>> {
+  const connections = await matching(site, ask);
+  function* all() {
+    for (const found of channelsOf(connections)) {
+      yield null; // A channel without consumers counts towards the slice of a scan, too.
+      for (const subscription of found.channel.subscriptions) yield { ...found, subscription };
+    }
+  }
+  const { rows, isCut } = await firstPage(
+    site,
+    ask,
+    all(),
+    (found) => {
+      if (found === null || (ask.queue !== '' && found.subscription.queue.name !== ask.queue)) return null;
+      return keyOf(found.connection.access.vhost.name, found.subscription.queue.name, found.key, found.subscription.options.name);
+    },
+    (found) => found as NonNullable<typeof found>,
+  );
+  return {
+    isCut,
+    rows: rows.map(([key, { connection, report, subscription }]) => {
+      const { queue, options } = subscription;
+      const row: ConsumerRow = {
+        ...ofConnection(connection),
+        queue: queue.name,
+        tag: options.name,
+        channel: report.number,
+        prefetch: options.prefetch,
+        isExclusive: options.isExclusive,
+        isAcknowledging: !options.acceptsAtOnce,
+        unacknowledged: subscription.held,
+        timeoutMs: queue.settings.consumerTimeoutMs,
+        arguments: jsonOfTable(options.arguments),
+      };
+      return [key, row];
+    }),
+  };
+}
+
+export async function countClients(site: OperatorSite, { tenant }: RequestOf<'client-totals'>): Promise<readonly ClientTotals[]> {
+  const totals = new Map<number, { -readonly [Name in keyof ClientTotals]: ClientTotals[Name] }>();
+  await scan(site, await matching(site, { ...ANY, tenant }), ({ access: { vhost }, channels }) => {
+    const total = totals.get(vhost.id) ?? { ...inVhost(vhost), connections: 0, channels: 0, consumers: 0 };
+    totals.set(vhost.id, total);
+    total.connections += 1;
+    total.channels += channels.size;
+    for (const { subscriptions } of channels) total.consumers += subscriptions.size;
+  });
+  return [...totals.values()];
+}
+
+export async function closeConnections(site: OperatorSite, ask: RequestOf<'close'>): Promise<number> {
+  const connections = await matching(site, ask);
+  const why = new Refusal('CONNECTION_FORCED', ask.reason);
+  await scan(site, connections, (connection) =>
+    site.inTurn(() => {
+      connection.end(why);
+      site.model.flush();
+    }),
+  );
+  return connections.length;
+}
+
+/** The exchange is the default one if a queue has the name and no exchange does. */
+export async function listRights(
+  site: OperatorSite,
+  { tenant, clientId, name }: RequestOf<'rights'>,
+): Promise<readonly ConnectionRights[]> {
+  const connections = await matching(site, { ...ANY, tenant, clientId });
+  return connections.slice(0, RIGHTS_MAX).map(({ access, report, state }) => {
+    const exchange = site.topology.view(access.vhost.id).exchange(name) === undefined ? 'amq.default' : name;
+    const read = access.check('read', 'queue', name)?.text ?? null;
+    return { protocol: report.protocol, state, read, write: access.check('write', 'exchange', exchange)?.text ?? null };
+  });
+}

@@ -1,0 +1,283 @@
+/*
+  What operators ask a shard about AMQP, and what it answers. Everything is plain data, because it crosses threads and nodes. Arguments,
+  headers and properties have the form of RabbitMQ's management API.
+*/
+
+export type JsonTable = Readonly<Record<string, unknown>>;
+
+export interface InVhost {
+  readonly tenant: string;
+  readonly vhost: string;
+}
+
+/** Messages since the queue's leader began, or per second. */
+export interface QueueTraffic {
+  readonly published: number;
+  readonly delivered: number;
+  readonly acknowledged: number;
+}
+
+export interface QueueRow extends InVhost {
+  readonly name: string;
+  readonly type: string;
+  readonly isDurable: boolean;
+  readonly isExclusive: boolean;
+  readonly isAutoDelete: boolean;
+  readonly arguments: JsonTable;
+  readonly policy: string | null;
+  readonly operatorPolicy: string | null;
+  /** What the two policies together say. */
+  readonly effectivePolicy: JsonTable;
+  /** The figures are null if they were not asked for, or if the queue's leader did not answer. */
+  readonly ready: number | null;
+  readonly readyBytes: number | null;
+  readonly unacknowledged: number | null;
+  readonly consumers: number | null;
+  /** Also null for a stream. */
+  readonly totals: QueueTraffic | null;
+  /** The average since the queue was last looked at. Null at the first look. */
+  readonly rates: QueueTraffic | null;
+}
+
+export interface ExchangeRow extends InVhost {
+  readonly name: string;
+  readonly type: string;
+  readonly isDurable: boolean;
+  readonly isAutoDelete: boolean;
+  readonly isInternal: boolean;
+  readonly arguments: JsonTable;
+  readonly policy: string | null;
+}
+
+export interface Binding {
+  readonly source: string;
+  readonly destinationKind: 'queue' | 'exchange';
+  readonly destination: string;
+  readonly routingKey: string;
+  readonly arguments: JsonTable;
+}
+
+export interface BindingRow extends InVhost, Binding {
+  /** Tells the bindings between one source and one destination apart. */
+  readonly propertiesKey: string;
+}
+
+export interface Policy {
+  readonly name: string;
+  readonly isOperator: boolean;
+  readonly pattern: string;
+  readonly applyTo: 'all' | 'exchanges' | 'queues' | 'classic_queues' | 'quorum_queues' | 'streams';
+  readonly priority: number;
+  readonly definition: JsonTable;
+}
+
+export interface PolicyRow extends InVhost, Policy {}
+
+/** Names a connection in its own row, and in those of its channels and consumers. */
+export interface OfConnection extends InVhost {
+  /** `127.0.0.1:50412 -> 127.0.0.1:5672` */
+  readonly connection: string;
+  /** The name that the client has in `client list`. */
+  readonly clientId: string;
+  readonly user: string;
+  readonly peerHost: string;
+  readonly peerPort: number;
+  /** Only in a cluster. */
+  readonly node?: string | undefined;
+}
+
+export interface ConnectionRow extends OfConnection {
+  readonly protocol: string;
+  readonly state: string;
+  readonly host: string;
+  readonly port: number;
+  readonly isTls: boolean;
+  readonly mechanism: string;
+  readonly connectedAtMs: number;
+  readonly heartbeatSeconds: number;
+  readonly frameMax: number;
+  readonly channelMax: number;
+  readonly channels: number;
+  readonly clientProperties: JsonTable;
+}
+
+export interface ChannelRow extends OfConnection {
+  readonly number: number;
+  readonly consumers: number;
+  readonly prefetch: number;
+  readonly globalPrefetch: number;
+  readonly isConfirming: boolean;
+  readonly isTransactional: boolean;
+  readonly unacknowledged: number;
+  readonly unconfirmed: number;
+  readonly uncommitted: number;
+}
+
+export interface ConsumerRow extends OfConnection {
+  readonly queue: string;
+  readonly tag: string;
+  readonly channel: number;
+  readonly prefetch: number;
+  readonly isExclusive: boolean;
+  readonly isAcknowledging: boolean;
+  readonly unacknowledged: number;
+  readonly timeoutMs: number | null;
+  readonly arguments: JsonTable;
+}
+
+export interface ClientTotals extends InVhost {
+  readonly connections: number;
+  readonly channels: number;
+  readonly consumers: number;
+}
+
+export interface TakenMessage {
+  readonly exchange: string;
+  readonly routingKey: string;
+  readonly isRedelivered: boolean;
+  /** The messages that were still ready behind it. */
+  readonly remaining: number;
+  readonly properties: JsonTable;
+  /** The size of the whole body, also if `payload` is cut. */
+  readonly bytes: number;
+  readonly payload: string;
+  readonly encoding: 'text' | 'base64';
+}
+
+export interface RouteFindings {
+  /** `later`: a delayed exchange holds the message back. */
+  readonly verdict: 'yes' | 'later' | 'no';
+  readonly queues: readonly string[];
+  readonly sentences: readonly string[];
+}
+
+/** The rights of one connection on the queue and on the exchange of a name. A right is null if it is granted, else the refusal. */
+export interface ConnectionRights {
+  readonly protocol: string;
+  readonly state: string;
+  readonly read: string | null;
+  readonly write: string | null;
+}
+
+export interface ListAsk {
+  /** A pattern, or the name of a vhost. Empty: all. */
+  readonly tenant: string;
+  /** The key of the last row of the previous page. */
+  readonly after: string;
+  readonly limit: number;
+}
+
+/** Rows in the order of their keys. */
+export interface KeyedRows<Row> {
+  readonly rows: readonly (readonly [key: string, row: Row])[];
+  readonly isCut: boolean;
+}
+
+export interface Named {
+  /** A tenant, or the name of its vhost. */
+  readonly tenant: string;
+  readonly name: string;
+}
+
+export interface Acting {
+  readonly tenant: string;
+  /** The user whose permissions apply. Empty: an operator, who has all. */
+  readonly user: string;
+}
+
+/** Empty fields match everything. */
+export interface ConnectionFilter {
+  readonly connection: string;
+  readonly clientId: string;
+  readonly username: string;
+}
+
+export interface BindingFilter {
+  /** Null: any. */
+  readonly source: string | null;
+  readonly destinationKind: 'queue' | 'exchange';
+  readonly destination: string | null;
+}
+
+export interface QueueDeclaration extends Named, Acting {
+  readonly isDurable: boolean;
+  readonly isAutoDelete: boolean;
+  readonly arguments: JsonTable;
+}
+
+export interface ExchangeDeclaration extends QueueDeclaration {
+  readonly type: string;
+  readonly isInternal: boolean;
+}
+
+export interface Unbinding extends Acting, Binding {
+  /** If it is not empty, it names the binding in place of the routing key and the arguments. */
+  readonly propertiesKey: string;
+}
+
+export interface Publishing extends Acting {
+  readonly exchange: string;
+  readonly routingKey: string;
+  readonly payload: string;
+  readonly encoding: 'text' | 'base64';
+  readonly properties: JsonTable;
+}
+
+export interface Taking extends Named, Acting {
+  readonly count: number;
+  /** `requeue-failed` counts towards the delivery limit, and `reject` makes dead letters. */
+  readonly mode: 'requeue' | 'requeue-failed' | 'remove' | 'reject';
+  readonly encoding: 'auto' | 'base64';
+  readonly payloadBytesMax: number | null;
+}
+
+export interface RouteAsk {
+  readonly tenant: string;
+  readonly exchange: string;
+  readonly routingKey: string;
+  readonly headers: JsonTable;
+}
+
+/** For each request, what is asked and what is answered. Any one shard answers, except that each has only its own connections. */
+export interface OperatorRequests {
+  readonly queues: readonly [
+    ListAsk & { readonly match: string; readonly hasCounts: boolean; readonly skipsExclusive?: boolean },
+    KeyedRows<QueueRow>,
+  ];
+  readonly 'count-queues': readonly [null, { readonly queues: number; readonly exclusive: number }];
+  readonly queue: readonly [Named, QueueRow];
+  readonly exchanges: readonly [ListAsk & { readonly match: string }, KeyedRows<ExchangeRow>];
+  readonly exchange: readonly [Named, ExchangeRow];
+  readonly bindings: readonly [ListAsk & BindingFilter, KeyedRows<BindingRow>];
+  readonly policies: readonly [ListAsk, KeyedRows<PolicyRow>];
+  readonly route: readonly [RouteAsk, RouteFindings];
+  /** The declarations and `put-policy` answer whether the object is new. */
+  readonly 'declare-queue': readonly [QueueDeclaration, boolean];
+  readonly 'declare-exchange': readonly [ExchangeDeclaration, boolean];
+  readonly 'put-policy': readonly [Named & Policy, boolean];
+  /** These two answer the number of messages that were removed. */
+  readonly 'delete-queue': readonly [Named & Acting & { readonly ifUnused: boolean; readonly ifEmpty: boolean }, number];
+  readonly 'purge-queue': readonly [Named & Acting, number];
+  readonly 'delete-exchange': readonly [Named & Acting & { readonly ifUnused: boolean }, null];
+  readonly 'delete-policy': readonly [Named & { readonly isOperator: boolean }, null];
+  /** It answers the binding's `propertiesKey`. */
+  readonly bind: readonly [Acting & Binding, string];
+  readonly unbind: readonly [Unbinding, null];
+  /** It answers whether the message was routed. */
+  readonly publish: readonly [Publishing, boolean];
+  readonly take: readonly [Taking, readonly TakenMessage[]];
+  readonly connections: readonly [ListAsk & ConnectionFilter, KeyedRows<ConnectionRow>];
+  readonly channels: readonly [ListAsk & ConnectionFilter, KeyedRows<ChannelRow>];
+  readonly consumers: readonly [ListAsk & ConnectionFilter & { readonly queue: string }, KeyedRows<ConsumerRow>];
+  readonly 'client-totals': readonly [{ readonly tenant: string }, readonly ClientTotals[]];
+  readonly rights: readonly [Named & { readonly clientId: string }, readonly ConnectionRights[]];
+  /** It answers the number of connections that were closed. */
+  readonly close: readonly [ConnectionFilter & { readonly tenant: string; readonly reason: string }, number];
+}
+
+export type RequestName = keyof OperatorRequests;
+export type RequestOf<Name extends RequestName> = OperatorRequests[Name][0];
+export type ResultOf<Name extends RequestName> = OperatorRequests[Name][1];
+
+/** @param refusal the name of an AMQP reply code, such as `NOT_FOUND`. */
+export type OperatorReply<Result> = { readonly result: Result } | { readonly refusal: string; readonly text: string };

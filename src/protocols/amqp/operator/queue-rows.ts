@@ -1,0 +1,162 @@
+import { matchesGlob } from '../../../base/glob.js';
+import type { QueueName, QueueState } from '../../../broker/queues/ports.js';
+import type { Vhost } from '../access/ports.js';
+import { Refusal } from '../message/refusal.js';
+import type { QueueFacts } from '../model/ports.js';
+import type { QueueEntry } from '../topology/ports.js';
+import { jsonOfTable } from './json-fields.js';
+import { firstPage, keyOf, scan } from './pages.js';
+import type { KeyedRows, Named, QueueRow, QueueTraffic, RequestOf, ResultOf } from './ports.js';
+import { inModel, inVhost, missing, type OperatorSite, vhostOf, vhostsOf, withClient } from './site.js';
+
+/** A queue whose leader has not answered by then is listed without figures. Main waits 5 s for the whole list. */
+const FIGURES_MS_MAX = 3000;
+const RATE_INTERVAL_MS_MIN = 1000;
+/** An older look at a queue is not used for its rates. */
+const RATE_INTERVAL_MS_MAX = 600_000;
+
+type Figures = Pick<QueueRow, 'ready' | 'readyBytes' | 'unacknowledged' | 'consumers' | 'totals' | 'rates'>;
+type Found = readonly [vhost: Vhost, queue: QueueEntry];
+
+const NO_FIGURES: Figures = { ready: null, readyBytes: null, unacknowledged: null, consumers: null, totals: null, rates: null };
+
+interface Look {
+  readonly atMs: number;
+  readonly totals: QueueTraffic;
+  readonly rates: QueueTraffic | null;
+}
+
+/** Lists queues with their figures. Rates come from two looks at a queue, so a queue that is never looked at costs nothing. */
+export class QueueRows {
+  readonly #site: OperatorSite;
+  /** The oldest look comes first. */
+  readonly #looks = new Map<QueueName, Look>();
+
+  constructor(site: OperatorSite) {
+    this.#site = site;
+  }
+
+  async list(ask: RequestOf<'queues'>): Promise<KeyedRows<QueueRow>> {
+    const site = this.#site;
+    const keyFor = ([vhost, { name, isExclusive }]: Found): string | null => {
+      if (isExclusive && ask.skipsExclusive === true) return null;
+      return ask.match === '' || matchesGlob(ask.match, name) ? keyOf(vhost.name, name) : null;
+    };
+    const { rows, isCut } = await firstPage(site, ask, this.#all(ask.tenant), keyFor, (found) => found);
+    const figures = await this.#figuresOf(ask.hasCounts ? rows.map(([, found]) => found) : []);
+    return { rows: rows.flatMap(([key, found], at) => (figures[at] === null ? [] : [[key, rowOf(found, figures[at])] as const])), isCut };
+  }
+
+  async count(): Promise<ResultOf<'count-queues'>> {
+    const counts = { queues: 0, exclusive: 0 };
+    await scan(this.#site, this.#all(''), ([, { isExclusive }]) => {
+      counts.queues += 1;
+      if (isExclusive) counts.exclusive += 1;
+    });
+    return counts;
+  }
+
+  async show({ tenant, name }: Named): Promise<QueueRow> {
+    const vhost = vhostOf(this.#site, tenant);
+    // The model also finds streams that were not declared over AMQP.
+    const queue = await withClient(this.#site, vhost, '', (client) =>
+      inModel<QueueEntry>(this.#site, (done) => done(client.findQueue(name) ?? missing('queue', name, vhost))),
+    );
+    const [figures] = await this.#figuresOf([[vhost, queue]]);
+    if (figures === null) throw missing('queue', name, vhost);
+    return rowOf([vhost, queue], figures);
+  }
+
+  *#all(tenant: string): Iterable<Found> {
+    const site = this.#site;
+    for (const vhost of vhostsOf(site, tenant)) for (const queue of site.topology.view(vhost.id).queues()) yield [vhost, queue];
+  }
+
+  /** An element is null if its queue has been deleted, and undefined if no answer came. */
+  #figuresOf(queues: readonly Found[]): Promise<readonly (Figures | null | undefined)[]> {
+    if (queues.length === 0) return Promise.resolve([]);
+    const site = this.#site;
+    return new Promise((resolve, reject) => {
+      const all = new Array<Figures | null | undefined>(queues.length);
+      let open = queues.length;
+      const cancel = site.after(FIGURES_MS_MAX, () => resolve([...all]));
+      const note = (at: number, figures: Figures | null): void => {
+        all[at] = figures;
+        open -= 1;
+        if (open > 0) return;
+        cancel();
+        resolve(all);
+      };
+      site.inTurn(() => {
+        for (const [at, [, { type, storage }]] of queues.entries())
+          if (type !== 'stream') site.queues.describe(storage, (state) => note(at, state === 'no-queue' ? null : this.#of(storage, state)));
+      });
+      for (const [at, found] of queues.entries())
+        if (found[1].type === 'stream') this.#ofStream(found).then((figures) => note(at, figures), reject);
+    });
+  }
+
+  async #ofStream([vhost, { name }]: Found): Promise<Figures> {
+    try {
+      const { ready, consumers } = await withClient(this.#site, vhost, '', (client) =>
+        inModel<QueueFacts>(this.#site, (done) => client.inspectQueue(name, done)),
+      );
+      return { ...NO_FIGURES, ready, consumers, unacknowledged: 0 };
+    } catch (error) {
+      if (error instanceof Refusal) return NO_FIGURES;
+      throw error;
+    }
+  }
+
+  #of(storage: QueueName, { ready, readyBytes, held, consumers, published, delivered, accepted }: QueueState): Figures {
+    const totals = { published, delivered, acknowledged: accepted };
+    return { ready, readyBytes, unacknowledged: held, consumers, totals, rates: this.#ratesOf(storage, totals) };
+  }
+
+  #ratesOf(storage: QueueName, totals: QueueTraffic): QueueTraffic | null {
+    const atMs = this.#site.monotonicMs();
+    const last = this.#looks.get(storage);
+    const elapsedMs = atMs - (last?.atMs ?? Number.NEGATIVE_INFINITY);
+    if (last !== undefined && elapsedMs < RATE_INTERVAL_MS_MIN) return last.rates;
+    const rates = last === undefined || elapsedMs > RATE_INTERVAL_MS_MAX ? null : ratesBetween(last.totals, totals, elapsedMs);
+    this.#looks.delete(storage);
+    this.#looks.set(storage, { atMs, totals, rates });
+    // Only a new look makes the table grow, so it removes the oldest ones that have expired.
+    if (last === undefined) this.#forgetExpired(atMs);
+    return rates;
+  }
+
+  #forgetExpired(nowMs: number): void {
+    let removed = 0;
+    for (const [storage, { atMs }] of this.#looks) {
+      if (removed === 2 || nowMs - atMs <= RATE_INTERVAL_MS_MAX) return;
+      this.#looks.delete(storage);
+      removed += 1;
+    }
+  }
+}
+
+function ratesBetween(before: QueueTraffic, now: QueueTraffic, elapsedMs: number): QueueTraffic {
+  // A counter that has fallen has begun again under a new leader.
+  const rate = (name: keyof QueueTraffic): number =>
+    Math.round(((now[name] < before[name] ? now[name] : now[name] - before[name]) * 10_000) / elapsedMs) / 10;
+  return { published: rate('published'), delivered: rate('delivered'), acknowledged: rate('acknowledged') };
+}
+
+function rowOf([vhost, queue]: Found, figures: Figures = NO_FIGURES): QueueRow {
+  const { name, type, isDurable, isExclusive, isAutoDelete, policy, operatorPolicy } = queue;
+  const table = jsonOfTable(queue.arguments);
+  return {
+    ...inVhost(vhost),
+    name,
+    type,
+    isDurable,
+    isExclusive,
+    isAutoDelete,
+    arguments: table,
+    policy,
+    operatorPolicy,
+    effectivePolicy: queue.effectivePolicy ?? {},
+    ...figures,
+  };
+}

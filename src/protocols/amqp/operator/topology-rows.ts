@@ -1,0 +1,94 @@
+import { createHash } from 'node:crypto';
+import { matchesGlob } from '../../../base/glob.js';
+import type { Vhost } from '../access/ports.js';
+import type { BindingSpec, ExchangeEntry, VhostView } from '../topology/ports.js';
+import { encodeTable } from '../wire/tables.js';
+import { encodeText } from '../wire/text.js';
+import { jsonOfTable } from './json-fields.js';
+import { firstPage, keyOf } from './pages.js';
+import type { BindingFilter, BindingRow, ExchangeRow, KeyedRows, ListAsk, Named, PolicyRow, RequestOf } from './ports.js';
+import { inVhost, missing, type OperatorSite, vhostOf, vhostsOf } from './site.js';
+
+/* Lists of exchanges, bindings and policies, from this shard's copy of the topology. */
+
+function* ofVhosts<Item>(site: OperatorSite, tenant: string, itemsOf: (view: VhostView) => Iterable<Item>): Iterable<[Vhost, Item]> {
+  for (const vhost of vhostsOf(site, tenant)) for (const item of itemsOf(site.topology.view(vhost.id))) yield [vhost, item];
+}
+
+export function listExchanges(site: OperatorSite, ask: RequestOf<'exchanges'>): Promise<KeyedRows<ExchangeRow>> {
+  return firstPage(
+    site,
+    ask,
+    ofVhosts(site, ask.tenant, (view) => view.exchanges()),
+    ([vhost, { name }]) => (ask.match === '' || matchesGlob(ask.match, name) ? keyOf(vhost.name, name) : null),
+    ([vhost, exchange]) => exchangeRow(vhost, exchange),
+  );
+}
+
+export function showExchange(site: OperatorSite, { tenant, name }: Named): ExchangeRow {
+  const vhost = vhostOf(site, tenant);
+  const exchange = site.topology.view(vhost.id).exchange(name);
+  if (exchange === undefined) throw missing('exchange', name, vhost);
+  return exchangeRow(vhost, exchange);
+}
+
+function exchangeRow(vhost: Vhost, exchange: ExchangeEntry): ExchangeRow {
+  const { name, type, isDurable, isAutoDelete, isInternal, policy } = exchange;
+  return { ...inVhost(vhost), name, type, isDurable, isAutoDelete, isInternal, arguments: jsonOfTable(exchange.arguments), policy };
+}
+
+export function listBindings(site: OperatorSite, ask: RequestOf<'bindings'>): Promise<KeyedRows<BindingRow>> {
+  return firstPage(
+    site,
+    ask,
+    ofVhosts(site, ask.tenant, (view) => candidatesOf(view, ask)),
+    ([vhost, binding]) => {
+      const { source, destinationKind, destination, routingKey } = binding;
+      if (ask.source !== null && source !== ask.source) return null;
+      return keyOf(vhost.name, source, destinationKind, destination, routingKey, argumentsHash(binding));
+    },
+    ([vhost, binding]) => {
+      const { source, destinationKind, destination, routingKey } = binding;
+      const rest = { arguments: jsonOfTable(binding.arguments), propertiesKey: propertiesKeyOf(binding) };
+      return { ...inVhost(vhost), source, destinationKind, destination, routingKey, ...rest };
+    },
+  );
+}
+
+function candidatesOf(view: VhostView, { source, destinationKind, destination }: BindingFilter): Iterable<BindingSpec> {
+  if (destination !== null) return view.bindingsTo(destinationKind, destination);
+  return source === null ? view.bindings() : view.bindingsFrom(source);
+}
+
+/** RabbitMQ's form: the escaped routing key, then `~` and a hash if there are arguments. A binding with neither is `~`. */
+export function propertiesKeyOf(binding: BindingSpec): string {
+  const key = encodeText(binding.routingKey)
+    .toString('latin1')
+    .replace(/[^\w.-]/g, (byte) => (byte === ' ' ? '+' : `%${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`));
+  const hash = argumentsHash(binding);
+  return hash === '' && key !== '' ? key : `${key}~${hash}`;
+}
+
+/** The hash ignores the order of the arguments and the width of their integers, as the comparison of bindings does. */
+function argumentsHash({ arguments: table }: BindingSpec): string {
+  if (table.length === 0) return '';
+  const fields = table
+    .map(
+      ([name, field]) =>
+        [name, 'bBsuIi'.includes(field.type) ? ({ type: 'l', value: BigInt(Number(field.value)) } as const) : field] as const,
+    )
+    .sort(([left], [right]) => (left < right ? -1 : left > right ? 1 : 0));
+  return createHash('sha256').update(encodeTable(fields)).digest('base64url').slice(0, 12);
+}
+
+export function listPolicies(site: OperatorSite, ask: ListAsk): Promise<KeyedRows<PolicyRow>> {
+  return firstPage(
+    site,
+    ask,
+    ofVhosts(site, ask.tenant, (view) => view.policies()),
+    ([vhost, { name, isOperator }]) => keyOf(vhost.name, name, String(isOperator)),
+    ([vhost, { name, isOperator, pattern, applyTo, priority, definition }]) => {
+      return { ...inVhost(vhost), name, isOperator, pattern, applyTo, priority, definition };
+    },
+  );
+}
