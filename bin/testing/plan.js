@@ -33,6 +33,7 @@ const SLOW = [
   'test/broker/cursors/other-streams.test.ts',
   'test/broker/pushes/live-pushes.test.ts',
   'test/broker/queues/kills.test.ts',
+  'test/protocols/amqp/topology/store.test.ts',
   'test/protocols/amqp/crossing/kills.test.ts',
   'test/protocols/amqp/crossing/delays.test.ts',
   'test/protocols/amqp/crossing/rights.test.ts',

@@ -84,6 +84,7 @@ export class Routes {
     }
     const isPlain = !hasCopies && !hasDelay;
     const routing = (isPlain ? this.#routing : null) ?? this.#route(message, keys ?? [message.routingKey], isPlain);
+    if (routing.isCutShort) return failed('routing the message needs too many comparisons; use fewer routing keys or simpler bindings');
     const denied = crosses(routing) ? parts.crossing.check(access, routing, message) : null;
     if (denied !== null) return denied;
     const isRouted =

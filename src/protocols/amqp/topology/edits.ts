@@ -3,6 +3,7 @@ import type { GroupLog, StateTable } from '../../../journal/ports.js';
 import type { VhostFacts } from './declarations.js';
 import { type Few, itemsOf, withItem, withoutItem } from './few.js';
 import { type Binding, type Exchange, type Graph, isPredeclared, NO_ROW, policyKey, type Queue } from './graph.js';
+import { memoryOf } from './limits.js';
 import { matchPolicies } from './policies.js';
 import type { Change, OwnerId } from './ports.js';
 import { completeQueue, typeIn } from './queue-arguments.js';
@@ -34,7 +35,7 @@ export class Edits {
   /** The exclusive queues of each connection. */
   readonly owned: Map<OwnerId, Few<Queue>> = new Map();
   revision: number;
-  /** The size of all rows. */
+  /** The sum of `memoryOf` over all rows. */
   bytes = 0;
   readonly #host: TopologyHost;
   readonly #log: GroupLog;
@@ -61,7 +62,7 @@ export class Edits {
       this.revision = Math.max(this.revision, id);
       try {
         this.state.put(id, row);
-        this.bytes += row.length;
+        this.bytes += memoryOf(row);
       } catch (error) {
         this.#host.log.error('amqp.topology-damaged', 'a stored exchange, queue, binding or policy cannot be read, and is ignored', {
           id,
@@ -231,7 +232,7 @@ export class Edits {
   }
 
   #note(id: number, row: Uint8Array | null): void {
-    this.bytes += (row?.length ?? 0) - (this.rowOf(id)?.length ?? 0);
+    this.bytes += memoryOf(row) - memoryOf(this.rowOf(id));
     this.revision += 1;
     this.#table.put(REVISION_KEY, new TextEncoder().encode(String(this.revision)));
     this.releases.add([id, row]);

@@ -102,7 +102,7 @@ export class Exchange {
   readonly byKey: Map<string, Few<Binding>> = new Map();
   /** Only a topic exchange has them. */
   readonly patterns: TopicPatterns | null;
-  #sorted: readonly Binding[] | null = null;
+  #list: readonly Binding[] | null = null;
 
   constructor(vhostId: number, entry: ExchangeEntry) {
     this.vhostId = vhostId;
@@ -111,12 +111,10 @@ export class Exchange {
     this.patterns = this.routingType === 'topic' ? new TopicPatterns() : null;
   }
 
-  /** The bindings by the names of their destinations, so that the order does not depend on when they were made. */
-  get sorted(): readonly Binding[] {
-    this.#sorted ??= [...this.bindings].sort(({ destination: { entry: left } }, { destination: { entry: right } }) =>
-      left.name === right.name ? 0 : left.name < right.name ? -1 : 1,
-    );
-    return this.#sorted;
+  /** The same as `bindings`. Every copy has them in this order. */
+  get list(): readonly Binding[] {
+    this.#list ??= [...this.bindings];
+    return this.#list;
   }
 
   add(binding: Binding): void {
@@ -125,7 +123,7 @@ export class Exchange {
     if (others === undefined && this.patterns !== null && hasWildcard(routingKey)) this.patterns.add(routingKey);
     this.byKey.set(routingKey, withItem(others, binding));
     this.bindings.add(binding);
-    this.#sorted = null;
+    this.#list = null;
     destination.inbound = withItem(destination.inbound, binding);
   }
 
@@ -138,7 +136,7 @@ export class Exchange {
       this.patterns?.delete(routingKey);
     }
     this.bindings.delete(binding);
-    this.#sorted = null;
+    this.#list = null;
     destination.inbound = withoutItem(destination.inbound, binding);
   }
 }

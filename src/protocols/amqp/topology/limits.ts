@@ -1,9 +1,12 @@
 import { type Refusal, resourceText } from '../message/refusal.js';
+import type { FieldValue } from '../wire/fields.js';
 import { encodeText } from '../wire/text.js';
 import type { VhostFacts } from './declarations.js';
 import { policyKey } from './graph.js';
 import type { Change } from './ports.js';
+import { readArguments, unpackRow } from './rows.js';
 import type { TopologyState } from './state.js';
+import { hasWildcard } from './topic-patterns.js';
 import { failed } from './values.js';
 
 /** Every shard has the whole topology in memory, so these hold for all vhosts together, except for `policies`. */
@@ -13,14 +16,29 @@ export interface TopologyLimits {
   readonly bindings: number;
   /** Policies and operator policies of one vhost. */
   readonly policies: number;
-  /** The size of all stored rows. */
+  /** The sum of `memoryOf` over all rows. */
   readonly bytes: number;
 }
 
-export const LIMITS: TopologyLimits = { queues: 200_000, exchanges: 100_000, bindings: 500_000, policies: 1000, bytes: 64 * 2 ** 20 };
+export const LIMITS: TopologyLimits = { queues: 200_000, exchanges: 100_000, bindings: 500_000, policies: 1000, bytes: 256 * 2 ** 20 };
 /** The encoded arguments of one exchange, queue or binding. */
 export const ARGUMENT_BYTES_MAX: number = 16 * 1024;
 const NAME_BYTES_MAX = 255;
+const OBJECT_BYTES = 256;
+
+/** An estimate of the bytes that a row takes in a copy. A field, or a word of a pattern, takes far more there than in the row. */
+export function memoryOf(bytes: Uint8Array | null): number {
+  if (bytes === null) return 0;
+  const row = unpackRow(bytes);
+  const fields = row[0] === 'p' ? 0 : countValues({ type: 'F', value: readArguments(row[4]) }) - 1;
+  const words = row[0] === 'b' && hasWildcard(row[6]) ? row[6].split('.').length : 0;
+  return ((row[0] === 'x' ? 3 : 1) + 1.5 * fields + words) * OBJECT_BYTES + 2 * bytes.length;
+}
+
+function countValues(field: FieldValue): number {
+  if (field.type === 'A') return field.value.reduce((sum, item) => sum + countValues(item), 1);
+  return field.type === 'F' ? field.value.reduce((sum, [, item]) => sum + countValues(item), 1) : 1;
+}
 
 /** AMQP 1.0 and the management API can bring longer names than AMQP 0-9-1 could deliver. */
 export function checkSizes(vhost: string, change: Change, argumentBytes: number): Refusal | null {
@@ -39,12 +57,12 @@ export function checkSizes(vhost: string, change: Change, argumentBytes: number)
   return failed(`the arguments of ${what} have ${argumentBytes} bytes, and at most ${ARGUMENT_BYTES_MAX} are allowed`);
 }
 
-/** Refuses a valid change that would add a row beyond a limit. @param bytes the size of all rows. */
+/** Refuses a valid change that would add a row beyond a limit. @param bytes the memory of all rows. */
 export function checkRoom(limits: TopologyLimits, state: TopologyState, bytes: number, vhost: VhostFacts, change: Change): Refusal | null {
   const graph = state.graphOf(vhost.id);
   const check = (action: string, kind: string, count: number, limit: number): Refusal | null => {
     if (count >= limit) return failed(`cannot ${action}: ${kind} (${limit}) is reached`);
-    return bytes < limits.bytes ? null : failed(`cannot ${action}: size limit of all definitions (${limits.bytes} bytes) is reached`);
+    return bytes < limits.bytes ? null : failed(`cannot ${action}: memory limit of all definitions (${limits.bytes} bytes) is reached`);
   };
   switch (change.kind) {
     case 'declare-queue': {

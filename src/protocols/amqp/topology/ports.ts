@@ -89,6 +89,8 @@ export interface Routing {
   readonly delayedBy: readonly ExchangeEntry[];
   /** The result depends on the exchange and the keys alone, and holds as long as `Topology.version` does. */
   readonly isCacheable: boolean;
+  /** Routing would have held the shard for too long, so `queues` is incomplete. A publish is refused for that. */
+  readonly isCutShort?: true;
 }
 
 /** What routing may look at beside the keys. It is read only if an exchange needs it. */

@@ -5,6 +5,9 @@ import { type Binding, type BindingArguments, DELAYED, type Exchange, type Graph
 import type { ExchangeEntry, QueueEntry, RoutedMessage, Routing } from './ports.js';
 import { textIn, valueKey } from './values.js';
 
+/** A step is a binding, a key, a header or a word of a pattern that is looked at. So many take about a tenth of a second. */
+const STEPS_MAX = 1_000_000;
+
 const NO_EXCHANGES: readonly ExchangeEntry[] = [];
 const NOWHERE: Routing = { queues: [], reachesTopics: false, delayedBy: NO_EXCHANGES, isCacheable: true };
 
@@ -60,6 +63,7 @@ class Walk {
   readonly #exchanges = new Set<Exchange>();
   readonly #queues = new Set<QueueEntry>();
   #matches = 0;
+  #steps = 0;
   #isCacheable = true;
   #message: RoutedMessage | undefined;
   /** A value is replaced by its `valueKey` at its first comparison. */
@@ -87,6 +91,7 @@ class Walk {
       }
       this.#matches = 0;
       this.#match(exchange);
+      if (this.#steps > STEPS_MAX) return { ...NOWHERE, queues: [...this.#queues], isCacheable: false, isCutShort: true };
       const next = this.#matches === 0 && alternate !== null ? this.#graph.exchanges.get(alternate) : undefined;
       if (next !== undefined) this.#exchanges.add(next);
     }
@@ -102,25 +107,27 @@ class Walk {
       case 'topic':
         for (const key of this.#keys) {
           this.#followAll(itemsOf(byKey.get(key)));
-          patterns?.match(key, (pattern) => this.#followAll(itemsOf(byKey.get(pattern))));
+          const steps = patterns?.match(key, STEPS_MAX - this.#steps, (pattern) => this.#followAll(itemsOf(byKey.get(pattern))));
+          this.#steps += 1 + (steps ?? 0);
+          if (this.#steps > STEPS_MAX) return;
         }
         return;
       case 'fanout':
         this.#followAll(bindings);
         return;
       case 'headers':
-        for (const binding of bindings) if (this.#hasHeaders(binding.arguments)) this.#follow(binding);
+        for (const binding of bindings) if (this.#steps <= STEPS_MAX && this.#hasHeaders(binding.arguments)) this.#follow(binding);
         return;
       case 'x-consistent-hash':
-        this.#follow(heaviest(exchange.sorted, hashOf(this.#hashedText(exchange.entry))));
+        this.#follow(this.#heaviest(exchange.list, this.#hash(this.#hashedText(exchange.entry))));
         return;
       case 'x-modulus-hash':
-        this.#follow(exchange.sorted[hashOf(this.#keys.join('\n')) % bindings.size]);
+        this.#follow(exchange.list[this.#hash(this.#keys.join('\n')) % bindings.size]);
         return;
       default:
         // Every queue is equally near to every node, so x-local-random is the same as x-random.
         this.#isCacheable = false;
-        this.#follow(exchange.sorted[this.#random.below(bindings.size)]);
+        this.#follow(exchange.list[this.#random.below(bindings.size)]);
     }
   }
 
@@ -130,6 +137,7 @@ class Walk {
 
   #follow({ destination }: Binding): void {
     this.#matches += 1;
+    this.#steps += 1;
     if (destination instanceof Queue) this.#queues.add(destination.entry);
     else this.#exchanges.add(destination);
   }
@@ -146,6 +154,7 @@ class Walk {
   }
 
   #hasHeader(name: string, wanted: string | null): boolean {
+    this.#steps += 1;
     // The reversal lets the first of two equal names count.
     this.#headers ??= new Map([...(this.#content().headers ?? [])].reverse());
     const found = this.#headers.get(name);
@@ -167,20 +176,26 @@ class Walk {
     const { messageId, correlationId, timestamp } = this.#content();
     return String((property === 'message_id' ? messageId : property === 'correlation_id' ? correlationId : timestamp) ?? '');
   }
-}
 
-/** Weighted rendezvous hashing: a binding that comes or goes moves only the keys that it wins or had won. The binding key is the weight. */
-function heaviest(bindings: readonly Binding[], hash: number): Binding {
-  let best = bindings[0];
-  let bestScore = 0;
-  for (const binding of bindings) {
-    const fraction = (hashOf(binding.destination.entry.name, hash) + 0.5) / 2 ** 32;
-    const score = Number(binding.routingKey) / -Math.log(fraction);
-    if (score <= bestScore) continue;
-    best = binding;
-    bestScore = score;
+  /** Weighted rendezvous hashing: a binding that comes or goes moves only the keys that it wins or had won. The binding key is the weight. */
+  #heaviest(bindings: readonly Binding[], hash: number): Binding {
+    let best = bindings[0];
+    let bestScore = 0;
+    for (const binding of bindings) {
+      if (this.#steps > STEPS_MAX) break;
+      const fraction = (this.#hash(binding.destination.entry.name, hash) + 0.5) / 2 ** 32;
+      const score = Number(binding.routingKey) / -Math.log(fraction);
+      if (score <= bestScore) continue;
+      best = binding;
+      bestScore = score;
+    }
+    return best;
   }
-  return best;
+
+  #hash(text: string, seed?: number): number {
+    this.#steps += 1 + (text.length >> 5);
+    return hashOf(text, seed);
+  }
 }
 
 /** FNV-1a with the final mix of MurmurHash3. A change of it would send the keys of running applications to other queues. */

@@ -4,8 +4,8 @@ class Word {
   next: Map<string, Word> | null = null;
   /** The pattern that ends here. */
   pattern: string | null = null;
-  /** The last step of a match that has reached this word. */
-  step = 0;
+  /** The last round of a match that has reached this word. Each word of the routing key is a round. */
+  round = 0;
   readonly isHash: boolean;
 
   constructor(isHash: boolean) {
@@ -13,6 +13,8 @@ class Word {
   }
 }
 
+/** A word of the trie costs about as much as four other steps of routing. */
+const WORD_STEPS = 4;
 const WILDCARD = /(?:^|\.)[*#](?:\.|$)/;
 
 export function hasWildcard(bindingKey: string): boolean {
@@ -25,7 +27,7 @@ export function hasWildcard(bindingKey: string): boolean {
  */
 export class TopicPatterns {
   readonly #root = new Word(false);
-  #step = 0;
+  #round = 0;
 
   add(pattern: string): void {
     let word = this.#root;
@@ -54,29 +56,37 @@ export class TopicPatterns {
     }
   }
 
-  /** The empty routing key has no words. */
-  match(routingKey: string, found: (pattern: string) => void): void {
+  /**
+   * The empty routing key has no words. A pattern may be found more than once.
+   * @returns the steps that it took. It gives up when they exceed `stepsMax`.
+   */
+  match(routingKey: string, stepsMax: number, found: (pattern: string) => void): number {
+    if (this.#root.next === null) return 0;
+    let steps = routingKey.length >> 2;
     let reached: Word[] = [];
-    this.#step += 1;
+    this.#round += 1;
     this.#reach(this.#root, reached);
     for (const text of routingKey === '' ? [] : routingKey.split('.')) {
       const before = reached;
       reached = [];
-      this.#step += 1;
+      this.#round += 1;
       for (const word of before) {
-        if (word.isHash) this.#reach(word, reached);
+        if (word.isHash && word.next !== null) this.#reach(word, reached);
+        else if (word.isHash && word.pattern !== null) found(word.pattern); // A final `#` matches whatever follows.
         this.#reach(word.next?.get(text), reached);
         this.#reach(word.next?.get('*'), reached);
       }
-      if (reached.length === 0) return;
+      steps += before.length * WORD_STEPS;
+      if (reached.length === 0 || steps > stepsMax) return steps;
     }
     for (const { pattern } of reached) if (pattern !== null) found(pattern);
+    return steps;
   }
 
   /** Adds the word and every `#` that follows it, because `#` also matches no word. */
   #reach(first: Word | undefined, reached: Word[]): void {
-    for (let word = first; word !== undefined && word.step !== this.#step; word = word.next?.get('#')) {
-      word.step = this.#step;
+    for (let word = first; word !== undefined && word.round !== this.#round; word = word.next?.get('#')) {
+      word.round = this.#round;
       reached.push(word);
     }
   }

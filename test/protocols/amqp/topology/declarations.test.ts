@@ -231,5 +231,5 @@ test('amqp declarations: limits refuse what is new, and not what exists', () =>
         undefined,
       ],
     );
-    assert.match(checkRoom(LIMITS, state, LIMITS.bytes, VHOST, queue('new'))?.text ?? '', /size limit of all definitions/);
+    assert.match(checkRoom(LIMITS, state, LIMITS.bytes, VHOST, queue('new'))?.text ?? '', /memory limit of all definitions/);
   }));

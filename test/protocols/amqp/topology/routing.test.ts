@@ -128,6 +128,13 @@ test('amqp routing: a binding key with sixty # does not take exponential time', 
   assert.equal(copy.names('amq.topic', `${'a.'.repeat(126)}b`), 'q');
 });
 
+test('amqp routing: a message that needs too many comparisons is cut short', () => {
+  const copy = new Copy(queue('q'), bind('amq.topic', 'q', `${'#.a.'.repeat(60)}b`));
+  const keys = Array.from({ length: 1000 }, (_, number) => `${'a.'.repeat(125)}${number}`);
+  assert.equal(copy.view.route('amq.topic', keys.slice(0, 5), assert.fail).isCutShort, undefined);
+  assert.equal(copy.view.route('amq.topic', keys, assert.fail).isCutShort, true);
+});
+
 test('amqp routing: the default exchange finds each queue once by its name, and amq.topic is noticed over bindings', () => {
   const copy = new Copy(queue('a'), queue('b'), bind('amq.direct', 'x:amq.topic', 'mqtt'));
   const { queues } = copy.view.route('', ['b', 'none', 'a', 'b'], assert.fail);
