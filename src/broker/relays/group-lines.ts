@@ -65,8 +65,10 @@ export class GroupLines {
     return this.#backlog === null && this.#slots.size === 0;
   }
 
-  arm(): void {
+  /** @returns whether that is durable already. */
+  arm(): boolean {
     if (!this.isArmed) this.#table.put(ARMED_ROW, Uint8Array.of(1));
+    return this.#log.isSaved(TABLE, ARMED_ROW);
   }
 
   defer(bytes: Uint8Array): void {

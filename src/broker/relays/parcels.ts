@@ -27,8 +27,8 @@ const WRITES_MAX = 1024;
 const WRITTEN_BYTES_MAX = 1024 * 1024;
 /** One long message for many queues stays in one parcel up to this limit, because each parcel has a copy of it. */
 const FAN_OUT_BYTES_MAX = 32 * 1024 * 1024;
-/** What a message counts beside its own bytes. */
-const ENTRY_BYTES = 64;
+/** What each destination of a message counts beside the bytes. It also bounds the writes that one turn can cause. */
+const ENTRY_BYTES = 256;
 
 export interface OpenParcel {
   readonly parcel: Parcel;

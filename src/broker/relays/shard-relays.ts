@@ -90,10 +90,10 @@ export class ShardRelays implements Relays, TopicFeed {
       else call.answer(false);
     });
     peers.serve(ARM, (_, call) => {
-      this.#relayOf(call.log.id).lines.arm();
       this.#isAnyArmed = true;
       context.feed = this;
-      answerDurably(call.log, () => call.answer(true));
+      if (this.#relayOf(call.log.id).lines.arm()) call.answer(true);
+      else answerDurably(call.log, () => call.answer(true));
     });
     context.extensions.push({
       onTick: () => {

@@ -40,14 +40,16 @@ export interface Choices {
   readonly tiers?: readonly Tier[];
   readonly hasQueues?: boolean;
   readonly hasTopology?: boolean;
+  readonly hasCrossing?: boolean;
 }
 
 export const ANY: Choices = { faults: FAULTS, shards: null };
 
 export function drawPlan(seed: number, choices: Choices = ANY): Plan {
   const drawn = new Planner(seed, choices).plan();
-  const { hasQueues = false, hasTopology = false } = choices;
-  const plan = hasQueues || hasTopology ? { ...drawn, setup: { ...drawn.setup, hasQueues, hasTopology } } : drawn;
+  const { hasQueues = false, hasTopology = false, hasCrossing = false } = choices;
+  const plan =
+    hasQueues || hasTopology || hasCrossing ? { ...drawn, setup: { ...drawn.setup, hasQueues, hasTopology, hasCrossing } } : drawn;
   return choices.tiers === undefined ? plan : withTiers(plan, choices.tiers, choices.faults);
 }
 

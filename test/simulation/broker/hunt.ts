@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { CLUSTER_MUTANTS } from './cluster/mutants.js';
+import { CROSSING_MUTANTS } from './crossing/mutants.js';
 import { flagsFor } from './mutant-hooks.js';
 import { type BrokerMutant, MUTANTS } from './mutants.js';
 import { QUEUE_MUTANTS } from './queues/mutants.js';
@@ -9,11 +10,11 @@ import { TIERING_MUTANTS } from './store/mutants.js';
 import { TOPOLOGY_MUTANTS } from './topology/mutants.js';
 
 /*
-  node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults] [--cluster | --tiering | --queues | --topology] [WORD...]
+  node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults] [--cluster | --tiering | --queues | --topology | --crossing] [WORD...]
 
   Plants each bug in turn (or those with a WORD in their names), and plays seeds until one fails: first the known one, then N from 1 on.
   Fails if a bug survives. --all-faults draws from all faults, as a normal run does, and not only from those that the bug needs.
-  --cluster hunts the bugs of a cluster, in three nodes. --tiering, --queues and --topology hunt their own, in a broker by itself.
+  --cluster hunts the bugs of a cluster, in three nodes. The other switches hunt their own, in a broker by itself.
 */
 
 const RUNNER = fileURLToPath(new URL('./run.js', import.meta.url));
@@ -58,6 +59,7 @@ const { values, positionals: words } = parseArgs({
     'all-faults': { type: 'boolean', default: false },
     cluster: { type: 'boolean', default: false },
     queues: { type: 'boolean', default: false },
+    crossing: { type: 'boolean', default: false },
     topology: { type: 'boolean', default: false },
     tiering: { type: 'boolean', default: false },
   },
@@ -67,6 +69,7 @@ const MODES: readonly (readonly [isChosen: boolean, mutants: readonly BrokerMuta
   [values.tiering, TIERING_MUTANTS, ['--tiers', 'behind']],
   [values.queues, QUEUE_MUTANTS, ['--queues']],
   [values.topology, TOPOLOGY_MUTANTS, ['--topology']],
+  [values.crossing, CROSSING_MUTANTS, ['--crossing']],
 ];
 const [, mutants, modeFlags] = MODES.find(([isChosen]) => isChosen) ?? [true, MUTANTS, []];
 const chosen = mutants.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)));

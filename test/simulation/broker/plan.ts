@@ -74,6 +74,8 @@ export interface Setup {
   readonly hasQueues?: boolean;
   /** Each front also declares and deletes exchanges, queues, bindings and policies of AMQP. */
   readonly hasTopology?: boolean;
+  /** AMQP publishes to MQTT topics, and has a queue and a stream bound to them. */
+  readonly hasCrossing?: boolean;
 }
 
 export interface MqttProfile {

@@ -19,6 +19,7 @@ const HELP = `${PROGRAM} [options]
   --tiers A,B      a remote store, and streams with these tiers: ${TIERS.join(', ')}. It also has the faults ${TIER_FAULTS.join(', ')}
   --queues         each front also publishes to queues and consumes from them
   --topology       each front also declares and deletes exchanges, queues, bindings and policies of AMQP
+  --crossing       AMQP publishes to MQTT topics, and has a queue and a stream bound to them; not with the two above
   --shards N       shards at the first start; otherwise the seed decides
   --shrink N       plays that may go into shrinking the first failure (80); 0 turns it off
   --only TEXT      only findings whose kind has this text are failures
@@ -36,6 +37,7 @@ const { values } = parseArgs({
     nodes: { type: 'string' },
     tiers: { type: 'string' },
     queues: { type: 'boolean', default: false },
+    crossing: { type: 'boolean', default: false },
     topology: { type: 'boolean', default: false },
     shards: { type: 'string' },
     shrink: { type: 'string', default: '80' },
@@ -76,6 +78,7 @@ function readChoices(): Choices {
     shards,
     hasQueues: values.queues,
     hasTopology: values.topology,
+    hasCrossing: values.crossing,
     ...(values.tiers === undefined ? {} : { tiers: values.tiers.split(',').map(tierOf) }),
   };
   return values.nodes === undefined ? choices : { ...choices, nodes: wholeNumber('nodes', values.nodes, 2) };
@@ -90,7 +93,7 @@ function commandOf(seed: number): string {
   const flags = (['nodes', 'tiers', 'faults', 'shards', 'only'] as const).flatMap((flag) =>
     values[flag] === undefined ? [] : [`--${flag} '${values[flag]}'`],
   );
-  const switches = (['queues', 'topology'] as const).filter((flag) => values[flag]).map((flag) => `--${flag}`);
+  const switches = (['queues', 'topology', 'crossing'] as const).filter((flag) => values[flag]).map((flag) => `--${flag}`);
   return [PROGRAM, '--seed', seed, ...flags, ...switches].join(' ');
 }
 

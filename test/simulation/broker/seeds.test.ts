@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { DIST, mutate } from '../find-mutants.js';
 import { mayNeverBeStored } from './checkers/full-disk.js';
 import { CLUSTER_MUTANTS } from './cluster/mutants.js';
+import { CROSSING_MUTANTS } from './crossing/mutants.js';
 import { drawPlan } from './draw-plan.js';
 import { History } from './history.js';
 import { MUTANTS } from './mutants.js';
@@ -74,7 +75,7 @@ test('simulated broker: a session may be lost only if it began on a full disk, a
 
 test('simulated broker: every rule has a planted bug, and the place of each is in the program exactly once', () => {
   assert.deepEqual([...new Set(MUTANTS.map(({ rule }) => rule))], [1, 2, 3, 4, 5]);
-  const misplaced = [...MUTANTS, ...CLUSTER_MUTANTS, ...TIERING_MUTANTS, ...QUEUE_MUTANTS, ...TOPOLOGY_MUTANTS].filter(
+  const misplaced = [...MUTANTS, ...CLUSTER_MUTANTS, ...TIERING_MUTANTS, ...QUEUE_MUTANTS, ...TOPOLOGY_MUTANTS, ...CROSSING_MUTANTS].filter(
     (mutant) => mutate(readFileSync(join(DIST, mutant.file), 'utf8'), mutant) === null,
   );
   assert.deepEqual(

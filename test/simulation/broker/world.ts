@@ -3,6 +3,7 @@ import { STREAM_SCHEMA, type StreamChanges } from '../../../src/settings/journal
 import { Crowd } from './clients/crowd.js';
 import type { Stage } from './clients/stage.js';
 import { Cluster, FAIL_OVER_MS } from './cluster/cluster.js';
+import { CrossingCrowd } from './crossing/crossing-clients.js';
 import { History } from './history.js';
 import { Machine } from './machine/machine.js';
 import { ORDERS } from './machine/settings.js';
@@ -25,6 +26,7 @@ export class World implements Stage {
   readonly #tiered: TieredWorld | null;
   readonly #queues: QueueCrowd | null;
   readonly #topology: TopologyCrowd | null;
+  readonly #crossing: CrossingCrowd | null;
 
   constructor(plan: Plan, scheduler: Scheduler) {
     this.scheduler = scheduler;
@@ -32,7 +34,8 @@ export class World implements Stage {
     this.#tiered = plan.setup.tiering === undefined ? null : new TieredWorld(this, plan.setup.tiering);
     this.#queues = plan.setup.hasQueues === true ? new QueueCrowd(this.history, plan.setup.nodes !== undefined) : null;
     this.#topology = plan.setup.hasTopology === true ? new TopologyCrowd(this.history, plan.setup.nodes !== undefined) : null;
-    scheduler.protocolsOf = (thread) => [this.#queues, this.#topology].flatMap((crowd) => crowd?.protocolsOf(thread) ?? []);
+    this.#crossing = plan.setup.hasCrossing === true ? new CrossingCrowd(this.history, plan.setup.nodes !== undefined) : null;
+    scheduler.protocolsOf = (thread) => [this.#queues, this.#topology, this.#crossing].flatMap((crowd) => crowd?.protocolsOf(thread) ?? []);
     this.machine = new (plan.setup.nodes === undefined ? Machine : Cluster)(scheduler, plan.setup, this.history, this.#tiered);
     this.#plan = plan;
     this.#director = new Actor(scheduler, 'director');
@@ -65,6 +68,7 @@ export class World implements Stage {
     await this.#crowd.settle();
     if (this.#queues !== null && this.history.unfinished.length === 0) await this.#queues.audit(director);
     if (this.#topology !== null && this.history.unfinished.length === 0) await this.#topology.audit(director);
+    if (this.#crossing !== null && this.history.unfinished.length === 0) await this.#crossing.audit(director);
     await this.#crowd.inspect();
     if (tiered !== null && this.history.unfinished.length === 0) await tiered.finish();
     if (machine instanceof Cluster && this.history.unfinished.length === 0) await machine.compareCopies();

@@ -1,5 +1,6 @@
 import type { Identity } from '../../../auth/ports.js';
 import type { Grants, Records } from '../../../broker/records/ports.js';
+import type { QueueEntry } from '../topology/ports.js';
 
 /* A message that moves on later does so with the rights of a stored identity, by the rules of that time. The text is part of the data format. */
 
@@ -10,6 +11,7 @@ type Stored = Pick<Identity, 'tenant' | 'user' | 'clientId' | 'address' | 'isSup
 export class Principals {
   readonly #records: Records;
   readonly #texts = new WeakMap<Identity, string>();
+  readonly #ofQueues = new WeakMap<QueueEntry, Grants | null>();
   readonly #grants = new Map<string, Grants>();
 
   constructor(records: Records) {
@@ -24,6 +26,16 @@ export class Principals {
       this.#texts.set(identity, text);
     }
     return text;
+  }
+
+  /** Each queue keeps its own, because one message may go to more queues than `grantsOf` remembers. */
+  grantsOfQueue(queue: QueueEntry): Grants | null {
+    let grants = this.#ofQueues.get(queue);
+    if (grants === undefined) {
+      grants = this.grantsOf(queue.declaredBy);
+      this.#ofQueues.set(queue, grants);
+    }
+    return grants;
   }
 
   /** @param text undefined for a queue that no client has declared. */

@@ -149,9 +149,9 @@ export class AmqpRelayRouter implements RelayRouter {
   }
 
   /** A queue gets the MQTT messages that whoever declared it may receive. */
-  #mayReceive({ declaredBy, name }: QueueEntry, topic: string): boolean {
-    if (this.#principals.grantsOf(declaredBy)?.mayReceive(topic) !== false) return true;
-    this.#parts.relays.drop('the access rules do not let the user who declared the queue receive its topic', { queue: name });
+  #mayReceive(queue: QueueEntry, topic: string): boolean {
+    if (this.#principals.grantsOfQueue(queue)?.mayReceive(topic) !== false) return true;
+    this.#parts.relays.drop('the access rules do not let the user who declared the queue receive its topic', { queue: queue.name });
     return false;
   }
 

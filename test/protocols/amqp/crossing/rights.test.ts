@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { PERMISSION_PUT } from '../../../../src/admin/questions/amqp-access.js';
+import { USER_PUT } from '../../../../src/admin/questions/mqtt-access.js';
 import { SLOW_LIST } from '../../../../src/admin/questions/mqtt-slow.js';
 import type { AccessRule } from '../../../../src/auth/ports.js';
 import { Operator } from '../../../auth/operator.js';
@@ -25,8 +27,18 @@ function deny(context: TestContext, broker: AmqpBroker, filter: string, ...actio
   return write(context, broker, filter, { permission: 'deny', actions, order: 1, principal: { kind: 'user', value: 'guest' } });
 }
 
+/** Where there are rules, a user has no permissions of AMQP by default. */
+async function permit({ node }: AmqpBroker, vhost: string): Promise<void> {
+  const operator = new Operator(node);
+  // Writing the user again would end its connections.
+  if (vhost === '/') await operator.ask(USER_PUT, { name: 'guest', password: 'guest' });
+  await operator.ask(PERMISSION_PUT, { vhost, user: 'guest', configure: '.*', write: '.*', read: '.*' });
+  await operator.ask(SLOW_LIST, {});
+}
+
 async function stage(context: TestContext) {
   const broker = await amqpBroker(OWN);
+  await permit(broker, '/');
   await write(context, broker, '#', { permission: 'allow', actions: ['publish', 'subscribe'], order: 100 });
   return { broker, channel: await broker.channel(context), ...(await connectInbox(context, urlOf(broker.node))) };
 }
@@ -87,6 +99,7 @@ test('crossing rights: each tenant has a topic tree of its own', async (context)
   const { broker, channel, client, inbox } = await stage(context);
   await openTenant(context, broker.node, 'other');
   const stranger = await connectOf(context, broker.node, 'other', {});
+  await permit(broker, 'other');
   const theirs = await broker.channel(context, { vhost: 'other' });
   const [ourQueue, theirQueue] = [
     await Received.from(channel, await boundQueue(channel, 'tree', 'tree.*')),

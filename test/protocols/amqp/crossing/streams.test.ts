@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { AMQP_POLICY_DELETE, AMQP_POLICY_PUT } from '../../../../src/admin/questions/amqp-routing.js';
 import { readRecord } from '../../../../src/broker/records/record-fields.js';
 import { batchOfRecords } from '../../../../src/broker/streams/record-batch.js';
 import { BatchWriter } from '../../../../src/journal/batch/batch-writer.js';
@@ -8,6 +9,7 @@ import { BATCH_HEAD_BYTES, CODEC } from '../../../../src/journal/batch/layout.js
 import { withRecords } from '../../../../src/journal/batch/recode.js';
 import { PRODUCE } from '../../../../src/protocols/kafka/messages/records.js';
 import { ADD_PARTITIONS_TO_TXN, END_TXN, INIT_PRODUCER_ID } from '../../../../src/protocols/kafka/messages/transactions.js';
+import { Operator } from '../../../auth/operator.js';
 import { connectInbox, urlOf } from '../../../clients/running-broker.js';
 import { eventually } from '../../../resilience/deadline.js';
 import { createTopic } from '../../kafka/batches.js';
@@ -222,4 +224,16 @@ test('stream queues: arguments set the retention, any name works, and deleting c
   await channel.deleteQueue(name);
   await eventually('the consumer is cancelled', () => reader.isCancelled);
   assert.equal((await channel.assertQueue(name, { arguments: STREAM })).messageCount, 0);
+});
+
+test('stream queues: a policy sets the retention, and its removal restores that of the arguments', async (context) => {
+  const { broker, channel, kafka } = await stage(context);
+  const operator = new Operator(broker.node);
+  await channel.assertQueue('governed', { arguments: { ...STREAM, 'x-max-age': '2D' } });
+  const keeps = (ms: number): Promise<void> =>
+    eventually(`the stream keeps ${ms} ms`, async () => (await settingsOf(kafka, 'governed'))['retention.ms'] === String(ms));
+  await operator.ask(AMQP_POLICY_PUT, { name: 'short', pattern: '^governed$', definition: { 'max-age': '1h' } });
+  await keeps(3_600_000);
+  await operator.ask(AMQP_POLICY_DELETE, { name: 'short' });
+  await keeps(172_800_000);
 });

@@ -1,6 +1,7 @@
 import { checkAnswers } from './answers.js';
 import { checkComplaints } from './complaints.js';
 import { checkCopies } from './copies.js';
+import { checkCrossing } from './crossing.js';
 import { checkDelays } from './delays.js';
 import { checkDelivery } from './delivery.js';
 import { checkExactlyOnce } from './exactly-once.js';
@@ -34,6 +35,7 @@ export const CHECKERS: readonly Checker[] = [
   checkRetained,
   checkDelays,
   checkQueues,
+  checkCrossing,
   checkTopology,
   checkRefusals,
   checkAnswers,

@@ -1,0 +1,38 @@
+import type { BrokerMutant } from '../mutants.js';
+
+/* Planted bugs of the relays. They are hunted with `--crossing`. */
+
+const RELAYS = 'src/broker/relays';
+
+export const CROSSING_MUTANTS: readonly BrokerMutant[] = [
+  {
+    name: 'delayed message is confirmed before its commit',
+    rule: 2,
+    breaks: 'a confirmed message is lost',
+    file: `${RELAYS}/shard-relays.js`,
+    find: 'leadership.whenCommitted(log, answer,',
+    replace: 'answer(); leadership.whenCommitted(log, answer,',
+    faults: ['kill-process', 'end-lead'],
+    seed: 1,
+  },
+  {
+    name: 'parcel is written after its cause',
+    rule: 3,
+    breaks: 'an acknowledged MQTT message never reaches its queue',
+    file: `${RELAYS}/group-relay.js`,
+    find: 'this.#parts.unflushed.add(this);',
+    replace: 'this.#parts.context.leadership.whenCommitted(this.#log, () => this.#parts.unflushed.add(this), () => {});',
+    faults: ['kill-process', 'end-lead'],
+    seed: 1,
+  },
+  {
+    name: 'group forgets that it is armed',
+    rule: 5,
+    breaks: 'messages are lost while a new leader has no copy of the bindings',
+    file: `${RELAYS}/shard-relays.js`,
+    find: 'some(({ lines }) => lines.isArmed)',
+    replace: 'some(() => false)',
+    faults: ['kill-shard', 'pause-shard'],
+    seed: 1,
+  },
+];
