@@ -135,9 +135,9 @@ export class Consumers implements ConsumerOwner, PrefetchOwner {
   }
 
   /** @param sent deliveries that were taken from `unacked`. @param done comes when the settlement is durable, or cannot become so. */
-  settle(sent: readonly Sent[], verdict: Verdict, done?: () => void): void {
+  settle(sent: readonly Sent[], verdict: Verdict, done?: (isDurable: boolean) => void): void {
     if (sent.length === 0) {
-      done?.();
+      done?.(true);
       return;
     }
     const deliveries: Delivery[] = [];

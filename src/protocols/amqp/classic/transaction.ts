@@ -90,12 +90,14 @@ export class Transaction implements Uncommitted, Receipts {
     this.#commit = null;
     this.#settlements = [];
     let waiting = settlements.length + 1;
-    const onSettled = (): void => {
+    const onSettled = (isDurable: boolean): void => {
+      // The queue has another leader since the delivery, so the message may be delivered again.
+      if (!isDurable) commit.worst = 'failed';
       waiting -= 1;
       if (waiting === 0) commit.done(commit.worst === 'accepted' ? null : new Refusal('PRECONDITION_FAILED', 'partial tx completion'));
     };
     for (const { sent, verdict } of settlements) this.#consumers.settle(sent, verdict, onSettled);
-    onSettled();
+    onSettled(true);
   }
 
   /** The deliveries are unacknowledged again. They do not go back to their queues. */

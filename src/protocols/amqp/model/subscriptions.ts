@@ -99,6 +99,7 @@ export class QueueSource extends Source {
   #accepted: Delivery[] = [];
   /** Its cancellation is confirmed, so no delivery is on its way. */
   #isCancelled = false;
+  #isDeleted = false;
 
   constructor(context: ModelContext, owner: SourceOwner, queue: QueueEntry, options: SubscribeOptions, events: SubscriptionEvents) {
     super(context, owner, options, events);
@@ -118,6 +119,7 @@ export class QueueSource extends Source {
       },
       onDeliveries: (deliveries) => this.#deliver(deliveries),
       onEnded: (why) => {
+        this.#isDeleted = why === 'no-queue';
         if (this.hasStarted) this.end(why === 'timeout' ? 'timeout' : 'deleted');
         else {
           this.close(false);
@@ -156,7 +158,7 @@ export class QueueSource extends Source {
   override settle(deliveries: readonly Delivery[], settlement: Settlement, done?: (isDurable: boolean) => void): void {
     const consumer = this.#consumer;
     if (consumer === null || this.isClosed) {
-      done?.(false);
+      done?.(this.#isDeleted); // The messages of a deleted queue cannot come back.
       return;
     }
     if (settlement.kind === 'accept' && done === undefined) for (const delivery of deliveries) this.#accepted.push(delivery);
