@@ -6,7 +6,7 @@ import type { QueueEntry } from '../topology/ports.js';
 
 const KNOWN_MAX = 4096;
 
-type Stored = Pick<Identity, 'tenant' | 'user' | 'clientId' | 'address' | 'isSuperuser' | 'source' | 'rules'>;
+type Stored = Omit<Identity, 'expiresAtMs' | 'queueLimits'>;
 
 export class Principals {
   readonly #records: Records;
@@ -21,8 +21,8 @@ export class Principals {
   textOf(identity: Identity): string {
     let text = this.#texts.get(identity);
     if (text === undefined) {
-      const { tenant, user, clientId, address, isSuperuser, source, rules } = identity;
-      text = JSON.stringify({ tenant, user, clientId, address, isSuperuser, source, rules } satisfies Stored);
+      const { tenant, user, clientId, address, isSuperuser, source, rules, account = { tenant, user } } = identity;
+      text = JSON.stringify({ tenant, user, clientId, address, isSuperuser, source, rules, account } satisfies Stored);
       this.#texts.set(identity, text);
     }
     return text;

@@ -109,6 +109,11 @@ test('crossing rights: each tenant has a topic tree of its own', async (context)
   await stranger.subscribeAsync('tree/#', { qos: 1 });
   await stranger.publishAsync('tree/a', 'theirs', { qos: 1 });
   await theirQueue.until(1);
+  await theirs.assertQueue('tree-dead', { arguments: STREAM });
+  await theirs.assertQueue('tree-dying', { messageTtl: 0, deadLetterExchange: '', deadLetterRoutingKey: 'tree-dead' });
+  const dead = await Received.from(theirs, 'tree-dead');
+  await publishAll(theirs, '', 'tree-dying', ['of a visitor']);
+  assert.deepEqual(await dead.until(1), ['of a visitor']);
   await publishAll(theirs, 'amq.topic', 'tree.a', ['theirs too']);
   await client.publishAsync('tree/a', 'ours', { qos: 1 });
   assert.deepEqual([await ourQueue.until(1), await theirQueue.until(2)], [['ours'], ['theirs', 'theirs too']]);
