@@ -3,7 +3,7 @@ import { Refusal, resourceText } from '../message/refusal.js';
 import { fieldOf, textOf } from '../wire/fields.js';
 import { DELAYED, type Exchange, type Graph, policyKey, Queue } from './graph.js';
 import type { BindingSpec, Change, ExchangeSpec, OwnerId, QueueEntry } from './ports.js';
-import { checkNewQueue, comparedArguments, completeQueue, moduleOf, typeIn } from './queue-arguments.js';
+import { COMPARED_ARGUMENTS, checkNewQueue, completeQueue, moduleOf, typeIn } from './queue-arguments.js';
 import { EXCHANGE_TYPES } from './routing.js';
 import { textOfPolicy } from './rows.js';
 import type { TopologyState } from './state.js';
@@ -120,7 +120,7 @@ function judgeQueue(graph: Graph, vhost: VhostFacts, change: Extract<Change, { k
   return (
     compareProperty(resource, 'durable', spec.isDurable, current.isDurable) ??
     compareProperty(resource, 'auto_delete', spec.isAutoDelete, current.isAutoDelete) ??
-    compareArguments(resource, comparedArguments(current.type), spec.arguments, current.arguments) ??
+    compareArguments(resource, COMPARED_ARGUMENTS[current.type], spec.arguments, current.arguments) ??
     'unchanged'
   );
 }

@@ -62,7 +62,7 @@ const ARGUMENTS: ReadonlyMap<string, readonly [types: readonly QueueType[], chec
   ['x-max-in-memory-bytes', [QUORUM, integer()]],
   ['x-max-priority', [CLASSIC, integer((value, shown) => (value > 255 ? `{max_value_exceeded,${shown}}` : null))]],
   ['x-overflow', [QUEUES, oneOf(OVERFLOWS, 'invalid_overflow')]],
-  ['x-queue-mode', [CLASSIC, oneOf(['default', 'lazy'], 'invalid_queue_mode')]],
+  ['x-queue-mode', [CLASSIC, text((mode) => (mode === 'default' || mode === 'lazy' ? null : `"unsupported queue mode '${mode}'"`))]],
   ['x-queue-version', [CLASSIC, integer((value, shown) => (value === 1 || value === 2 ? null : `"unsupported queue version '${shown}'"`))]],
   ['x-single-active-consumer', [QUEUES, ({ type }) => (type === 't' ? null : `{unacceptable_type,${TYPE_NAMES[type]}}`)]],
   ['x-queue-type', [TYPES, text((type) => (TYPES.some((known) => known === type) ? null : `"unsupported queue type '${type}'"`))]],
@@ -82,10 +82,16 @@ const ARGUMENTS: ReadonlyMap<string, readonly [types: readonly QueueType[], chec
   ['x-member-placement-tag', [QUORUM, text((tag) => (tag === '' ? 'invalid_member_placement_tag_arg' : null))]],
 ]);
 
-/** The arguments that a second declaration must repeat. */
-export function comparedArguments(type: QueueType): string[] {
+function argumentsFor(type: QueueType): string[] {
   return [...ARGUMENTS].filter(([, [types]]) => types.includes(type)).map(([name]) => name);
 }
+
+/** The arguments that a second declaration must repeat. RabbitMQ has never compared the consumer timeout of a classic queue. */
+export const COMPARED_ARGUMENTS: Readonly<Record<QueueType, readonly string[]>> = {
+  classic: argumentsFor('classic').filter((name) => name !== 'x-consumer-timeout'),
+  quorum: argumentsFor('quorum'),
+  stream: argumentsFor('stream'),
+};
 
 /** The declaration as it is stored and compared. It always names its type, and an exclusive queue is not durable. */
 export function completeQueue(vhost: Pick<Vhost, 'defaultQueueType'>, queue: QueueSpec): QueueSpec {
@@ -117,7 +123,7 @@ export function checkNewQueue(vhost: string, queue: QueueSpec): Refusal | null {
   const resource = resourceText('queue', queue.name, vhost);
   const all = queue.arguments;
   const type = typeIn(all);
-  for (const name of ['x-queue-type', ...comparedArguments(type)]) {
+  for (const name of ['x-queue-type', ...argumentsFor(type)]) {
     const value = fieldOf(all, name);
     const fault = value && ARGUMENTS.get(name)?.[1](value, all);
     if (fault) return failed(`invalid arg '${name}' for ${resource}: ${fault}`);

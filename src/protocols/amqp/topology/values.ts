@@ -62,14 +62,18 @@ export function showValue(field: FieldValue): string {
     case 'D':
       return `{${field.value.scale},${field.value.digits}}`;
     case 'A':
-      return `[${field.value.map(showValue).join(',')}]`;
+      return `[${field.value.map((item) => `{${showNested(item)}}`)}]`;
     case 'F':
-      return `[${field.value.map(([name, value]) => `{${name},${showValue(value)}}`).join(',')}]`;
+      return `[${field.value.map(([name, value]) => `{<<"${name}">>,${showNested(value)}}`)}]`;
     case 'V':
       return 'undefined';
     default:
       return String(field.value);
   }
+}
+
+function showNested(field: FieldValue): string {
+  return `${TYPE_NAMES[field.type]},${field.type === 'S' || field.type === 'x' ? `<<"${showValue(field)}">>` : showValue(field)}`;
 }
 
 export function textIn(table: FieldTable, name: string): string | undefined {

@@ -72,7 +72,7 @@ test("amqp declarations: queues are checked and compared with RabbitMQ's texts",
     await at.make(queue('q', TTL), queue('own', {}, { isExclusive: true }, owner));
     const invalid = (name: string, fault: string): string => failed(`invalid arg '${name}' for ${NEW}: ${fault}`);
     await expectAll(at, [
-      [queue('q', { 'x-message-ttl': longField(10), 'x-queue-type': 'classic', unknown: 1 }), 'unchanged'],
+      [queue('q', { 'x-message-ttl': longField(10), 'x-queue-type': 'classic', 'x-consumer-timeout': 1, unknown: 1 }), 'unchanged'],
       [queue('q'), failed(`inequivalent arg 'x-message-ttl' for ${Q}: received none but current is the value '10' of type 'signedint'`)],
       [queue('q', { 'x-message-ttl': 11 }), failed(`inequivalent arg 'x-message-ttl' for ${Q}: received '11' but current is '10'`)],
       [queue('q', { ...TTL, ...QUORUM }), failed(`inequivalent arg 'x-queue-type' for ${Q}: received 'quorum' but current is 'classic'`)],

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { groupOfQueue } from '../../../../src/broker/queues/requests.js';
+import { DELIVER } from '../../../../src/broker/outbox/delivery.js';
 import type { Change } from '../../../../src/protocols/amqp/topology/ports.js';
-import { storageOf } from '../../../../src/protocols/amqp/topology/rows.js';
 import { decodeText } from '../../../../src/protocols/amqp/wire/text.js';
 import { bind, deleteExchange, exchange, linesOf, policy, queue, unbind, VHOST } from './changes.js';
 import { SHARDS, TopologyScene } from './topology-scene.js';
@@ -50,20 +49,26 @@ test('amqp topology: an equal declaration is answered without the home', () =>
     assert.ok(clock.monotonicMs() - beginMs < 500);
   }));
 
-test('amqp topology: no shard sees a queue before the broker has it, also when the lead of the home ends', () =>
+test('amqp topology: no shard sees a queue before the broker has it, also when the lead of the home ends', (context) =>
   TopologyScene.play(async (at) => {
-    const { scene, homeShard, otherShard } = at;
-    const slow = 3 - homeShard - otherShard;
-    const { journal, peers } = scene.engineOf(slow).context;
-    // The queue gets the next revision as its id, and must lie on the shard that will be paused.
-    for (let id = 1; !peers.isLedHere(groupOfQueue(journal, storageOf(id))); id += 1) await at.make(exchange(`filler ${id}`));
-    scene.machine.pauseShard(slow, 1000);
+    const { scene } = at;
+    const home = scene.engineOf(at.homeShard).context;
+    const ask = home.peers.ask.bind(home.peers);
+    let release = (): void => assert.fail('the outbox has sent nothing');
+    // The outbox's delivery of the order is held back. The next lead repeats it.
+    const held = context.mock.method(home.peers, 'ask', (...request: Parameters<typeof ask>) => {
+      if (request[0].name !== DELIVER.name) return ask(...request);
+      release = (): void => void ask(...request);
+      return 0;
+    });
     const declared = at.change(queue('q'));
     await scene.sleep(300);
     assert.ok(at.stored.view(VHOST.id).queue('q') !== undefined, 'the home has the entry');
     scene.machine.endLead(at.homeGroup);
     await scene.sleep(300);
-    for (const shard of [homeShard, otherShard]) assert.equal(at.topologyOf(shard).view(VHOST.id).queue('q'), undefined);
+    for (const shard of SHARDS) assert.equal(at.topologyOf(shard).view(VHOST.id).queue('q'), undefined);
+    held.mock.restore();
+    home.later(release);
     assert.match(await declared, /changed$/);
     await scene.sleep();
     at.assertConsistent();

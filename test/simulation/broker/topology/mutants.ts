@@ -6,23 +6,13 @@ const TOPOLOGY = 'src/protocols/amqp/topology';
 
 export const TOPOLOGY_MUTANTS: readonly BrokerMutant[] = [
   {
-    name: 'fronts get a change before its commit',
+    name: 'fronts get a change too early',
     rule: 2,
-    breaks: 'a copy has a change that the home has lost',
+    breaks: 'a front sees a queue that does not exist yet, or a change that is not committed',
     file: `${TOPOLOGY}/releases.js`,
     find: 'batch.waits > 0 ||',
     replace: '',
     faults: ['kill-process', 'kill-shard', 'end-lead'],
-    seed: 1,
-  },
-  {
-    name: 'a new lead does not wait for earlier orders',
-    rule: 3,
-    breaks: 'a front publishes to a queue that does not exist yet',
-    file: `${TOPOLOGY}/home.js`,
-    find: 'edits.releases.awaitEarlierOrders();',
-    replace: ';',
-    faults: ['kill-shard', 'end-lead', 'pause-shard'],
     seed: 1,
   },
   {
