@@ -100,6 +100,9 @@ const CLIENTS = {
 const AMQP_CLIENTS = {
   celery: python('celery'),
   'spring-amqp': maven('spring-amqp'),
+  'rabbitmq-amqp-java': maven('rabbitmq-amqp-java'),
+  'rabbitmq-amqp-python': python('rabbitmq-amqp-python'),
+  'qpid-proton': python('qpid-proton'),
   'amqp-tools': { needs: 'amqp-publish', install: [], jobs: [['bash', 'main.sh']] },
 };
 

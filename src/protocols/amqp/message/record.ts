@@ -12,6 +12,7 @@ import type { Message } from './ports.js';
 const HAS_SECTIONS = 1;
 const HAS_BLIND_KEYS = 2;
 const IS_DEAD_LETTER = 4;
+const IS_ANNOTATED = 8;
 const QUORUM_PRIORITY_DEFAULT = 4;
 const NO_KEYS: readonly string[] = [];
 
@@ -22,6 +23,7 @@ export function toQueueMessage(message: Message, priority: number, ttlMs: number
   const key = Buffer.allocUnsafe(length);
   key[0] =
     (sections === null ? 0 : HAS_SECTIONS) | (blindKeys.length > 0 ? HAS_BLIND_KEYS : 0) | (message.isDeadLetter ? IS_DEAD_LETTER : 0);
+  if (message.isAnnotated) key[0] |= IS_ANNOTATED;
   let at = writeName(key, writeName(key, 1, exchange), routingKey);
   if (blindKeys.length > 0) at = blindKeys.reduce((from, name) => writeName(key, from, name), key.writeUInt16BE(blindKeys.length, at));
   at = key.writeUInt32BE(properties.length, at);
@@ -69,6 +71,7 @@ export function messageOf({ key: bytes, value }: QueueRecord): Message {
     sections: flags & HAS_SECTIONS ? key.subarray(end) : null,
     blindKeys,
     isDeadLetter: (flags & IS_DEAD_LETTER) !== 0,
+    isAnnotated: (flags & IS_ANNOTATED) !== 0,
   };
 }
 
