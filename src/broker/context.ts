@@ -216,7 +216,7 @@ export class ShardContext {
   readonly holder: Holder;
   /** Messages that wait here to be published. */
   readonly delayed: Delayed;
-  readonly storageUse: StorageUse;
+  storageUse: StorageUse;
   /** The filters of the sessions whose homes are here, changes of streams, and the publishes that wait for those. */
   readonly watches: Watches = new Watches(this);
   readonly streamChanges: StreamChanges;

@@ -4,6 +4,7 @@ import { suite, type TestContext, test } from 'node:test';
 import type { RunningNode } from '../../src/runtime/main/node.js';
 import { sharedBroker } from '../clients/shared-broker.js';
 import { eventually } from '../resilience/deadline.js';
+import { AMQP_TABLE } from './operations/amqp.js';
 import { holds, QUOTA_COLUMNS, RIGHTS_COLUMNS, writeRules } from './operations/columns.js';
 import { KAFKA_TABLE } from './operations/kafka.js';
 import { MQTT_TABLE } from './operations/mqtt.js';
@@ -18,7 +19,7 @@ import { SCENE_SETTINGS, Scene } from './operations/scene.js';
 */
 
 /** By the folder in `src/protocols`. */
-const TABLES: Readonly<Record<string, ProtocolTable>> = { kafka: KAFKA_TABLE, mqtt: MQTT_TABLE };
+const TABLES: Readonly<Record<string, ProtocolTable>> = { amqp: AMQP_TABLE, kafka: KAFKA_TABLE, mqtt: MQTT_TABLE };
 const OPERATIONS = Object.values(TABLES).flatMap(({ operations }) => operations);
 const ARRIVAL_MS_MAX = 30_000;
 
@@ -62,6 +63,7 @@ async function assertColumn(
   const outcomeAt = (at: number): Outcome => {
     const result = results[at];
     if (typeof result === 'string') return result;
+    if (result.isAnswer === true) return result.hasArrived() ? 'done' : 'limited';
     return withheld === null || result.hasArrived() ? 'done' : withheld;
   };
   const isAwaited = (each: Operation, at: number): boolean =>
@@ -80,7 +82,7 @@ test('operations: the manual lists each request beside each right that it needs'
     needs.flatMap((right) => {
       if (right === 'describe-stream' && needs.some((other) => other !== right && other.endsWith('-stream'))) return []; // It is included.
       const line = lines.find((each) => each.startsWith(`| ${right === 'superuser' ? right : `\`${right}\``} |`)) ?? '';
-      return line.split(/\W+/).includes(request) ? [] : [`${request}: ${right}`];
+      return line.split(/[^\w.]+|\.(?!\w)/).includes(request) ? [] : [`${request}: ${right}`];
     }),
   );
   assert.deepEqual(missing, []);

@@ -45,11 +45,23 @@ export class ConnectionEntry implements DeferredEntry {
     return this.#enter(identityIn(tenant, this.account, clientId));
   }
 
+  get isStorageFull(): boolean {
+    return this.#connection.tenant?.isStorageFull ?? false;
+  }
+
   meter(messages: number, bytes: number): void {
-    const connection = this.#connection;
-    if (connection.phase !== 'connected') return;
-    const waitMs = connection.meter?.takeInput(messages, bytes, this.#context.nowMs) ?? 0;
-    if (waitMs > 0) pauseByMeter(this.#context, connection, waitMs);
+    this.#pauseFor(this.#connection.meter?.takeInput(messages, bytes, this.#context.nowMs) ?? 0);
+  }
+
+  meterOutput(messages: number, bytes: number): void {
+    const { meter } = this.#connection;
+    const waitMs = meter?.limitsOutput === true ? meter.takeOutput(messages, bytes, this.#context.nowMs) : 0;
+    this.#pauseFor(waitMs);
+    if (waitMs > 0) this.#connection.onMeterChanged();
+  }
+
+  #pauseFor(waitMs: number): void {
+    if (waitMs > 0 && this.#connection.phase === 'connected') pauseByMeter(this.#context, this.#connection, waitMs);
   }
 }
 

@@ -52,6 +52,10 @@ export interface DeferredEntry {
   enter(tenant: string, clientId: string): string | null;
   /** Counts messages of the client against its rates. That may pause the connection. */
   meter(messages: number, bytes: number): void;
+  /** The same for messages that go to the client. */
+  meterOutput(messages: number, bytes: number): void;
+  /** The tenant has used up its storage quota. */
+  readonly isStorageFull: boolean;
 }
 
 /** The connections of one protocol on one shard. */

@@ -70,6 +70,9 @@ export abstract class Connection implements ObservedConnection {
     return this.activity;
   }
 
+  /** A pause for a rate of deliveries has begun, or a pause for any rate is over. */
+  onMeterChanged(): void {}
+
   /** Tells the client why, as far as its protocol has words for it, and closes. */
   abstract end(cause: Cause, sentence: string): void;
 }

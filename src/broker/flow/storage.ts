@@ -9,7 +9,7 @@ import type { ClusterStorage } from './cluster-storage.js';
   What a tenant stores, looked at once a second from what the journal and the retained messages know of themselves:
 
     counted       batches in the tenant's streams that can still be read: there is where what waits for its sessions and shared subscriptions is, once;
-                  frames of its retained messages
+                  frames of its retained messages; the messages in its AMQP queues
     not counted   indexes, cursors, rows of sessions, delayed messages, further copies in a cluster, what segments hold of records that retention gave up
 
   Each shard counts what its own lanes have to the tenant's row, in KiB. While the sum is at the limit or above, nothing that would be kept is taken

@@ -102,6 +102,7 @@ export function resumeByMeter(context: ShardContext, untilMs: number): void {
     if (!connection.isHeldByMeter) return;
     connection.isHeldByMeter = false;
     resume(context, connection);
+    connection.onMeterChanged();
   });
 }
 

@@ -14,6 +14,8 @@ export interface HostedClient {
   readonly protocolVersion: string;
   /** A ban, an operator or the state of the node ends the connection. The protocol tells the client why, and closes. */
   end(reason: string): void;
+  /** A pause for a rate of deliveries has begun, or a pause for any rate is over. */
+  onMeterChanged?(): void;
 }
 
 /** The broker's half of a connection. */

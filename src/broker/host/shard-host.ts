@@ -37,6 +37,10 @@ class HostedConnection extends Connection {
     return this.phase !== 'closing';
   }
 
+  override onMeterChanged(): void {
+    this.#client.onMeterChanged?.();
+  }
+
   override end(_cause: Cause, sentence: string): void {
     if (this.phase === 'closing') return;
     if (this.identity !== null) this.#context.turnedAway.note('ended', this.identity, sentence, this.#context.nowMs);

@@ -78,6 +78,10 @@ export class GroupQueues implements GroupRole, QueueHost {
     return this.#queues.size < QUEUES_MAX;
   }
 
+  all(): Iterable<Queue> {
+    return this.#queues.values();
+  }
+
   find(name: QueueName): Queue | undefined {
     return this.#queues.get(name);
   }

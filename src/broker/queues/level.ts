@@ -93,6 +93,10 @@ export class Level implements RecordReader {
     return ready + this.partition.log.nextOffset - tail;
   }
 
+  get unsettledBytes(): number {
+    return Math.max(0, this.#bytes);
+  }
+
   get readyBytes(): number {
     return Math.max(0, this.#bytes - this.#heldBytes);
   }

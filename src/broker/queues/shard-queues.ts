@@ -63,6 +63,12 @@ export class ShardQueues implements Queues {
     return publishIn(this.#context, group, name, messages);
   }
 
+  /** The bytes of the messages in each queue that this shard leads, whether they are ready or held by a consumer. */
+  *storedBytes(): Iterable<readonly [queue: QueueName, bytes: number]> {
+    for (const group of this.#groups.values())
+      for (const { name, levels } of group.all()) yield [name, levels.reduce((sum, level) => sum + level.unsettledBytes, 0)];
+  }
+
   declare(queue: QueueName, options: QueueOptions, done: (state: QueueState | 'no-room') => void): void {
     assert(queue.length <= QUEUE_NAME_LENGTH_MAX, 'the protocol limits the names of queues');
     assert(options.priorityMax >= 0 && options.priorityMax <= PRIORITY_MAX, 'the protocol limits the priorities of a queue');

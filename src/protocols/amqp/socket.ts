@@ -50,7 +50,7 @@ export class AmqpSocket implements Socket, Model, HostedClient, OpenSocket {
   protocolVersion = '';
   client: Client | null = null;
   sentAtMs: number;
-  isCongested = false;
+  #isOutputFull = false;
   readonly #shard: SocketShard;
   readonly #kept = new KeptInput();
   #wire: Wire | null = null;
@@ -96,6 +96,11 @@ export class AmqpSocket implements Socket, Model, HostedClient, OpenSocket {
 
   get isReady(): boolean {
     return this.#shard.parts.model.isReady;
+  }
+
+  /** A client that is over a limit on its deliveries gets no credit either. */
+  get isCongested(): boolean {
+    return this.#isOutputFull || (this.connection.isHeldByMeter && this.connection.meter?.limitsOutput === true);
   }
 
   get alarm(): string | null {
@@ -236,10 +241,18 @@ export class AmqpSocket implements Socket, Model, HostedClient, OpenSocket {
   }
 
   onCongestion(isCongested: boolean): void {
-    this.isCongested = isCongested;
-    this.client?.pauseDeliveries(isCongested);
+    this.#isOutputFull = isCongested;
+    this.client?.pauseDeliveries(this.isCongested);
     this.#scheduleBacklog();
     this.onFlowChanged();
+  }
+
+  onMeterChanged(): void {
+    if (this.#isClosing) return;
+    this.client?.pauseDeliveries(this.isCongested);
+    if (this.isCongested) return;
+    this.onFlowChanged();
+    this.flush();
   }
 
   onFlowChanged(): void {
@@ -275,7 +288,7 @@ export class AmqpSocket implements Socket, Model, HostedClient, OpenSocket {
 
   get #isHeld(): boolean {
     if (this.#holds > 0) return true;
-    return this.isCongested && !this.#isGone && this.#shard.host.transport.outputBytesOf(this.connection.id) > OUTPUT_BYTES_MAX;
+    return this.#isOutputFull && !this.#isGone && this.#shard.host.transport.outputBytesOf(this.connection.id) > OUTPUT_BYTES_MAX;
   }
 
   #offerKept(): void {

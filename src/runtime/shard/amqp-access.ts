@@ -1,9 +1,12 @@
 import type { ShardContext } from '../../broker/context.js';
 import { tickOf } from '../../broker/flow/meter.js';
+import type { ShardQueues } from '../../broker/queues/shard-queues.js';
 import { METERS_COUNT } from '../../broker/quotas/ports.js';
 import { CATCH_ALL } from '../../broker/streams/definition.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
+import type { Vhosts } from '../../protocols/amqp/access/ports.js';
 import { ShardAccess } from '../../protocols/amqp/access/shard-access.js';
+import type { Topology } from '../../protocols/amqp/topology/ports.js';
 import type { Settings } from '../../settings/schema.js';
 import type { AccessBooks } from './access-books.js';
 
@@ -24,8 +27,23 @@ export function openAmqpAccess(
     events: context.accessEvents,
     rows,
     holdRow: (name) => rows.hold(name, NO_RATES, tickOf(context.nowMs)),
+    isStorageFull: (tenant) => context.tenantOf(tenant).isStorageFull,
     guest: () => settings().amqp.guest,
   });
   books.onChanged = () => access.onChanged(books.limitChanges);
   return access;
+}
+
+/** Makes the messages in queues count to the storage of their tenants. */
+export function countQueueStorage(context: ShardContext, queues: ShardQueues, topology: Topology, vhosts: Vhosts): void {
+  const ofStreams = context.storageUse;
+  context.storageUse = () => {
+    const use = new Map(ofStreams());
+    if (!topology.isReady) return use;
+    for (const [queue, bytes] of queues.storedBytes()) {
+      const vhost = bytes === 0 ? null : vhosts.findById(topology.queueByStorage(queue)?.vhostId ?? 0);
+      if (vhost !== null) use.set(vhost.tenant, (use.get(vhost.tenant) ?? 0) + bytes);
+    }
+    return use;
+  };
 }

@@ -19,7 +19,7 @@ import type { ShardTopology } from '../../protocols/amqp/topology/shard-topology
 import type { Settings } from '../../settings/schema.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import type { AccessBooks } from './access-books.js';
-import { openAmqpAccess } from './amqp-access.js';
+import { countQueueStorage, openAmqpAccess } from './amqp-access.js';
 import { openAmqpCrossing } from './amqp-crossing.js';
 import { openAmqpTopology } from './amqp-topology.js';
 
@@ -64,6 +64,7 @@ export class AmqpParts implements WireParts {
     });
     const { queues, topology } = this;
     const { vhosts } = this.access;
+    countQueueStorage(context, queues, topology, vhosts);
     this.#crossing = openAmqpCrossing(ground, queues, { topology, vhosts });
     this.model = new ShardModel({
       queues,

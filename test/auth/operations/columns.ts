@@ -36,7 +36,7 @@ export function holds({ allowed, denied }: RightsColumn, right: Right): boolean 
   return right !== denied && ['superuser' as const, right, ...(INCLUDED_IN[right] ?? [])].some((each) => allowed.includes(each));
 }
 
-const FILTERS = { topic: '#', stream: 't.*', group: '*', transaction: '*' } as const;
+const FILTERS = { topic: '#', stream: 't.*', group: '*', transaction: '*', queue: '*', exchange: '*' } as const;
 
 export async function writeRules(scene: Scene, { allowed, denied }: RightsColumn): Promise<void> {
   const write = (name: string, user: string, permission: 'allow' | 'deny', actions: readonly AccessAction[]): Promise<void>[] =>

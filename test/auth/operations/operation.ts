@@ -16,6 +16,8 @@ export interface Delivery {
   /** Publishes the message, as a superuser. */
   send(): Promise<void>;
   hasArrived(): boolean;
+  /** It is the answer to a request, which fails to arrive only if a rate has paused the connection. */
+  readonly isAnswer?: boolean;
 }
 
 export type Attempt = () => Promise<Outcome | Delivery>;

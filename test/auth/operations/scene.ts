@@ -7,6 +7,8 @@ import { TENANTS } from '../../../src/admin/questions/mqtt-rules.js';
 import { STREAM_CREATE } from '../../../src/admin/questions/streams.js';
 import type { RunningNode } from '../../../src/runtime/main/node.js';
 import { RawClient } from '../../clients/raw-client.js';
+import { AmqpUser } from '../../protocols/amqp/access/amqp-user.js';
+import { WITH_AMQP } from '../../protocols/amqp/connections.js';
 import { KafkaClient } from '../../protocols/kafka/kafka-client.js';
 import { login } from '../../protocols/kafka/users.js';
 import { eventually } from '../../resilience/deadline.js';
@@ -21,6 +23,7 @@ export const SCENE_SETTINGS: readonly string[] = [
   'runtime.shards=3',
   'kafka.tcp.enabled=true',
   'kafka.tcp.port=0',
+  ...WITH_AMQP,
   'auth.anonymous=false',
   'auth.chain=tokens',
   `auth.sources=${JSON.stringify([TOKENS])}`,
@@ -117,6 +120,10 @@ export class Scene {
     const { client, code } = await this.connectKafka(who);
     assert.equal(code, 0, `${who} logs in`);
     return client;
+  }
+
+  amqp(who: Who): AmqpUser {
+    return new AmqpUser(this.#context, listenerOf(this.#node, 'amqp.tcp').port, `${this.tenant}@${who}`, this.#tokens[who], this.tenant);
   }
 
   sharedKafka(who: Who): Promise<KafkaClient> {

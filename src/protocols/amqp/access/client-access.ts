@@ -92,6 +92,16 @@ export class ClientAccess implements Access {
     this.#connection?.entry.meter(messages, bytes);
   }
 
+  meterOutput(messages: Parameters<Access['meterOutput']>[0]): void {
+    let bytes = 0;
+    for (const { message } of messages) bytes += message.body.length;
+    this.#connection?.entry.meterOutput(messages.length, bytes);
+  }
+
+  get isStorageFull(): boolean {
+    return this.#connection?.entry.isStorageFull ?? this.#parts.isStorageFull(this.#vhost.tenant);
+  }
+
   openChannel(): Refusal | null {
     return this.#connection?.limits.openChannel() ?? null;
   }

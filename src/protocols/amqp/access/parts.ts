@@ -13,6 +13,7 @@ export interface AccessParts {
   readonly rows: QuotaRows;
   /** Holds the row of a name that has no rates. */
   holdRow(name: string): number;
+  isStorageFull(tenant: string): boolean;
   /** The setting `amqp.guest`. */
   guest(): 'loopback' | 'anywhere' | 'off';
 }

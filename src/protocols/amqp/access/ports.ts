@@ -41,6 +41,10 @@ export interface Access {
   checkTopic(right: 'write' | 'read', exchange: string, routingKey: string): Refusal | null;
   /** Counts published messages against rates and quotas. That may pause the connection. */
   meter(messages: number, bytes: number): void;
+  /** The same for deliveries. The socket is congested while the client is over its rate. */
+  meterOutput(messages: readonly { readonly message: { readonly body: Uint8Array } }[]): void;
+  /** The tenant has used up its storage quota, so its messages are refused. */
+  readonly isStorageFull: boolean;
   /** Counts a channel or session against the limit of the user. Those that are open when the connection closes need no `closeChannel`. */
   openChannel(): Refusal | null;
   closeChannel(): void;

@@ -1,5 +1,6 @@
 import type { ConsumerOptions, QueueMessage, Settlement } from '../../../broker/queues/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
+import type { Access } from '../access/ports.js';
 import { noteWith } from '../message/annotations.js';
 import type { Message } from '../message/ports.js';
 import { copyOfMessage, priorityIn, toQueueMessage } from '../message/record.js';
@@ -58,6 +59,10 @@ export class ModelChannel implements Channel {
     this.report = report;
   }
 
+  get access(): Access {
+    return this.#host.names.access;
+  }
+
   get subscriptions(): ReadonlySet<Source> {
     return new Set([...this.sources].filter(({ isStopped }) => !isStopped));
   }
@@ -79,6 +84,10 @@ export class ModelChannel implements Channel {
     const bytes = message.body.length + message.properties.length;
     access.meter(1, bytes);
     context.parts.counts[COUNT.amqpMessagesReceived] += 1;
+    if (access.isStorageFull && routing.queues.some(({ storage }) => storage !== '')) {
+      publisher.report(receipts, sequence, 'refused', null);
+      return;
+    }
     const isCrossing = crosses(routing);
     let destinations = isCrossing ? 1 : 0;
     for (const { type } of routing.queues) if (type !== 'stream') destinations += 1;

@@ -1,5 +1,6 @@
 import type { Consumer, ConsumerEnd, ConsumerOptions, Delivery as QueueDelivery, Settlement } from '../../../broker/queues/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
+import type { Access } from '../access/ports.js';
 import type { StreamReader } from '../crossing/ports.js';
 import { annotated } from '../message/annotations.js';
 import type { Message } from '../message/ports.js';
@@ -15,6 +16,7 @@ const ACCEPT: Settlement = { kind: 'accept' };
 export interface SourceOwner {
   readonly sources: Set<Source>;
   readonly isClosed: boolean;
+  readonly access: Access;
 }
 
 /** What the three kinds of subscription share. It stays with its channel until it has stopped and holds nothing. */
@@ -70,10 +72,15 @@ export abstract class Source implements Subscription {
     this.context.flush();
   }
 
+  protected handOver(deliveries: readonly Delivery[]): void {
+    this.context.parts.counts[COUNT.amqpMessagesSent] += deliveries.length;
+    this.owner.access.meterOutput(deliveries);
+    this.events.onDeliveries(deliveries);
+  }
+
   /** Passes on messages that need no settlement. */
   protected pass(messages: readonly Pick<Delivery, 'message' | 'offset'>[]): void {
-    this.context.parts.counts[COUNT.amqpMessagesSent] += messages.length;
-    this.events.onDeliveries(
+    this.handOver(
       messages.map(({ message, offset }) => ({
         message,
         source: this,
@@ -222,8 +229,7 @@ export class QueueSource extends Source {
 
   #deliver(deliveries: readonly QueueDelivery[]): void {
     if (!this.options.acceptsAtOnce) this.#held += deliveries.length;
-    this.context.parts.counts[COUNT.amqpMessagesSent] += deliveries.length;
-    this.events.onDeliveries(
+    this.handOver(
       deliveries.map((delivery) => {
         const { isRedelivered, failures, attachment, tag } = delivery;
         const note = delivery.note && Uint8Array.from(delivery.note);

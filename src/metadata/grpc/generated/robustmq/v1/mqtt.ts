@@ -552,7 +552,11 @@ export interface PutUserRequest {
     | number
     | undefined;
   /** A hash that another program made, instead of `password`. */
-  readonly passwordHash?: string | undefined;
+  readonly passwordHash?:
+    | string
+    | undefined;
+  /** Fail if the user has tags or permissions that reach other tenants. */
+  readonly isConfined?: boolean | undefined;
 }
 
 export interface PutUserResponse {
@@ -5172,6 +5176,7 @@ function createBasePutUserRequest(): PutUserRequest {
     when: 0,
     expectedRevision: undefined,
     passwordHash: undefined,
+    isConfined: undefined,
   };
 }
 
@@ -5200,6 +5205,9 @@ export const PutUserRequest: MessageFns<PutUserRequest> = {
     }
     if (message.passwordHash !== undefined) {
       writer.uint32(66).string(message.passwordHash);
+    }
+    if (message.isConfined !== undefined) {
+      writer.uint32(72).bool(message.isConfined);
     }
     return writer;
   },
@@ -5279,6 +5287,14 @@ export const PutUserRequest: MessageFns<PutUserRequest> = {
             }
 
             message.passwordHash = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.isConfined = reader.bool();
             continue;
           }
         }
