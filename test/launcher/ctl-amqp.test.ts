@@ -55,8 +55,8 @@ test('explain and metrics: a consumer that has reached its prefetch count is nam
   const channel = await confirmChannel(connection);
   await channel.assertQueue('work');
   await channel.prefetch(1);
-  const [{ clientId }] = (await read(broker, 'amqp', 'connection', 'list')).items;
-  const explain = (name: string): Promise<string> => said(broker, 'explain', '--client', clientId, '--topic', name);
+  const [{ clientId, connection: name }] = (await read(broker, 'amqp', 'connection', 'list')).items;
+  const explain = (topic: string): Promise<string> => said(broker, 'explain', '--client', clientId, '--topic', topic);
   assert.match(await explain('work'), /does not get messages.*It has no consumer on "work".*through the default exchange/s);
   assert.match(await explain('missing'), /There is no queue "missing".*refused/s);
   await channel.consume('work', () => {});
@@ -66,13 +66,13 @@ test('explain and metrics: a consumer that has reached its prefetch count is nam
   await eventually('it holds one', async () => /wait for the client.*2 ready messages.*prefetch count/s.test(await explain('work')));
   assert.match(await amqp('consumer list --queue work'), /\nwork +\/ +amq\.ctag.* 1 +1\n/);
   const lines = ['messages_ready', 'messages_unacknowledged', 'published_total'].map(
-    (name, at) => `robustmq_amqp_queue_${name}{tenant="default",queue="work"} ${[2, 1, 3][at]}\n`,
+    (metric, at) => `robustmq_amqp_queue_${metric}{tenant="default",queue="work"} ${[2, 1, 3][at]}\n`,
   );
   await eventually('the metrics have the queue', async () => {
     const text = await (await fetch(`${urlOf('http')}/metrics`)).text();
     return lines.every((line) => text.includes(line));
   });
-  assert.equal(await amqp('connection close --yes --client', clientId), 'closed 1 connection\n');
+  assert.equal(await amqp('connection close --yes --connection', name), 'closed 1 connection\n');
 });
 
 test('amqp import: a file that cannot be read changes nothing, and the message names the cause', async () => {
@@ -81,6 +81,7 @@ test('amqp import: a file that cannot be read changes nothing, and the message n
     [Buffer.from(SOURCE, 'utf16le'), /UTF-16 without a byte order mark/],
     [SOURCE.replace('"limits": {}', '"limits": {},').replaceAll('\n', '\r\n'), /line 1\d: not valid JSON/],
     ['', /the file is empty/],
+    [SOURCE.replace('"routing_key"', '"routingKey"'), /bindings\[0\]: "routingKey" must be written "routing_key"/],
     ['{"error": "not_authorized"}', /has none of users/],
     [SOURCE.replace('"destination_type": "queue"', '"destination_type": "list"'), /bindings\[0\]\.destination_type/],
     ['{"queues": [{"name": "q"}]}', /queues\[0\] names no vhost.*--vhost/s],

@@ -20,6 +20,7 @@ import {
   VHOST_PUT,
   type VhostRow,
 } from '../questions/amqp-access.js';
+import { AMQP_QUEUE_LIST } from '../questions/amqp-queues.js';
 import {
   type Json,
   LIMIT,
@@ -35,7 +36,7 @@ import {
   VHOST_LIMITS,
   vhostJson,
 } from './access-forms.js';
-import { bodyOf, readAll } from './requests.js';
+import { bodyOf, readAll, readVisible } from './requests.js';
 import { badRequest, CREATED, type ManagementCall, type ManagementReply, type ManagementRoute, NO_CONTENT, notFound, ok } from './route.js';
 
 /* Users, vhosts, permissions and limits. As in RabbitMQ, all of them are for administrators, but the lists of vhosts and their limits. */
@@ -98,8 +99,22 @@ async function visibleVhosts({ ask, vhosts, params }: ManagementCall): Promise<V
   return (await readAll(ask, VHOST_LIST, { name: params.vhost ?? '' })).filter(({ name }) => visible.has(name));
 }
 
-function vhostStatus(vhost: VhostRow): Json {
-  return { ...vhostJson(vhost), tracing: false, protected_from_deletion: false };
+async function vhostStatuses(call: ManagementCall): Promise<Json[]> {
+  const counts = new Map<string, readonly [ready: number, unacknowledged: number]>();
+  // The vhosts are listed also while the queues are not available.
+  const queues = await readVisible(call, AMQP_QUEUE_LIST).catch((error: unknown) => {
+    if (error instanceof BrokerError) return null;
+    throw error;
+  });
+  for (const { vhost, ready, unacknowledged } of queues ?? []) {
+    const sums = counts.get(vhost) ?? [0, 0];
+    counts.set(vhost, [sums[0] + (ready ?? 0), sums[1] + (unacknowledged ?? 0)]);
+  }
+  return (await visibleVhosts(call)).map((vhost) => {
+    const [ready, unacknowledged] = counts.get(vhost.name) ?? [0, 0];
+    const messages = { messages: ready + unacknowledged, messages_ready: ready, messages_unacknowledged: unacknowledged };
+    return { ...vhostJson(vhost), tracing: false, protected_from_deletion: false, ...(queues === null ? {} : messages) };
+  });
 }
 
 async function putVhost(call: ManagementCall): Promise<ManagementReply> {
@@ -197,9 +212,9 @@ export const ACCESS_ROUTES: readonly ManagementRoute[] = [
   forAdministrators('GET', '/auth/hash_password/:password', async ({ params }) =>
     ok({ ok: makeRabbitHash('sha256', randomBytes(RABBIT_SALT_BYTES), params.password) }),
   ),
-  { method: 'GET', path: '/vhosts', needs: 'management', answer: async (call) => ok((await visibleVhosts(call)).map(vhostStatus)) },
-  forAdministrators('GET', '/vhosts/:in', async ({ ask, params }) =>
-    ok(vhostStatus(only(await readAll(ask, VHOST_LIST, { name: named(params.in) })))),
+  { method: 'GET', path: '/vhosts', needs: 'management', answer: async (call) => ok(await vhostStatuses(call)) },
+  forAdministrators('GET', '/vhosts/:in', async (call) =>
+    ok(only(await vhostStatuses({ ...call, vhosts: call.vhosts.filter(({ name }) => name === call.params.in) }))),
   ),
   forAdministrators('PUT', '/vhosts/:in', putVhost),
   forAdministrators('DELETE', '/vhosts/:in', ({ ask, params }) => deleted(ask(VHOST_DELETE, { name: params.in }))),

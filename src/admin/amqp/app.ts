@@ -56,6 +56,8 @@ export async function openManagementApp(options: ManagementAppOptions): Promise<
   const app = fastify({
     logger: false,
     routerOptions: { maxParamLength: PARAMETER_LENGTH_MAX, ignoreTrailingSlash: true },
+    // Flower does not escape the name of the default vhost.
+    rewriteUrl: ({ url = '/' }) => (url === '/api/queues//' ? '/api/queues/%2F' : url),
     frameworkErrors: (error, _request, reply) => void refuse(reply, badRequest(error.message)),
   });
   // Tools send JSON under any content type, and curl calls it a form.

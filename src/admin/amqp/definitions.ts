@@ -70,6 +70,15 @@ const DEFINITIONS = z.object(
   'expected a JSON object',
 );
 
+const plainName = (name: string): string => name.toLowerCase().replace(/[\s_-]/g, '');
+/** The lists, and the fields of their entries that have a default. */
+const FIELDS: ReadonlyMap<string, string> = new Map(
+  [
+    ...Object.keys(DEFINITIONS.shape),
+    ...'type durable auto_delete internal arguments routing_key priority apply-to tags limits password_hash hashing_algorithm'.split(' '),
+  ].map((name) => [plainName(name), name]),
+);
+
 type Definitions = z.infer<typeof DEFINITIONS>;
 
 export interface ImportReport {
@@ -108,9 +117,24 @@ function isPredeclared(exchange: string): boolean {
   return exchange === '' || exchange.startsWith('amq.');
 }
 
+/** Finds a field that would be ignored as unknown, though it is a known one in another spelling, such as `Queues` or `auto-delete`. */
+function misspeltField(json: unknown): string | null {
+  const inObject = (value: unknown, place: string): string[] =>
+    Object.keys(typeof value === 'object' && value !== null ? value : {}).flatMap((name) => {
+      const meant = FIELDS.get(plainName(name));
+      return meant === undefined || meant === name ? [] : [`${place}"${name}" must be written "${meant}"`];
+    });
+  const inLists = Object.entries(json ?? {}).flatMap(([kind, list]) =>
+    Array.isArray(list) ? list.flatMap((entry, at) => inObject(entry, `${kind}[${at}]: `)) : [],
+  );
+  return inObject(json, '')[0] ?? inLists[0] ?? null;
+}
+
 /** Checks the form of everything before anything is changed. @throws BrokerError RMQ-1036. */
 function parse(json: unknown, vhost: string | null): Definitions {
   const cure = 'Use the JSON that `rabbitmqctl export_definitions` or GET /api/definitions writes';
+  const misspelt = misspeltField(json);
+  if (misspelt !== null) throw new BrokerError('RMQ-1036', `(definitions: ${misspelt})`, { cure });
   const { data, error } = DEFINITIONS.safeParse(json);
   if (error !== undefined) throw new BrokerError('RMQ-1036', `(definitions: ${faultsOf(error)})`, { cure });
   const kinds = Object.keys(DEFINITIONS.shape);

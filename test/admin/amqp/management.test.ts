@@ -37,6 +37,7 @@ test('management: a queue is created once, compared, shown, purged and deleted',
     [shown.type, shown.vhost, shown.arguments, shown.messages, shown.messages_ready, shown.consumers, shown.message_stats.publish],
     ['quorum', '/', queue.arguments, 2, 2, 0, 2],
   );
+  assert.deepEqual([namesOf(await api.get('/queues//')), (await api.get('/vhosts/%2F')).messages], [['life'], 2]);
   await api.expect(400, 'DELETE', '/queues/%2F/life?if-empty=true');
   await api.expect(204, 'DELETE', '/queues/%2F/life/contents');
   assert.equal((await api.get('/queues/%2F/life')).messages, 0);

@@ -69,8 +69,9 @@ export class ClientAccess implements Access {
     return this.#parts.catalogue.get('amqp-user', { tenant, name: user })?.tags.includes('impersonator') ?? this.#isOperator;
   }
 
-  check(right: Right | 'any', kind: 'queue' | 'exchange', name: string): Refusal | null {
+  check(right: Right | 'any', kind: 'queue' | 'exchange', name: string, isTrial = false): Refusal | null {
     this.#refresh();
+    if (isTrial) return this.#check(right, kind, name, true);
     if (this.#permission === null || this.#permission.isUnlimited) return this.#check(right, kind, name);
     const key = `${right} ${kind} ${name}`;
     return this.#allowed?.has(key) === true ? null : this.#remember(key, this.#check(right, kind, name));
@@ -114,9 +115,9 @@ export class ClientAccess implements Access {
     return this.#identity.account === undefined;
   }
 
-  #check(right: Right | 'any', kind: 'queue' | 'exchange', name: string): Refusal | null {
+  #check(right: Right | 'any', kind: 'queue' | 'exchange', name: string, isTrial = false): Refusal | null {
     if (right === 'any' ? RIGHTS.some((one) => this.#allows(one, kind, name)) : this.#allows(right, kind, name)) return null;
-    return this.#refuse(`${right === 'any' ? 'configure' : right} access to ${resourceText(kind, name, this.#vhost.name)}`);
+    return this.#refuse(`${right === 'any' ? 'configure' : right} access to ${resourceText(kind, name, this.#vhost.name)}`, isTrial);
   }
 
   #allows(right: Right, kind: 'queue' | 'exchange', name: string): boolean {
@@ -130,9 +131,9 @@ export class ClientAccess implements Access {
     return null;
   }
 
-  #refuse(what: string): Refusal {
+  #refuse(what: string, isTrial = false): Refusal {
     const { tenant, clientId, user, address } = this.#identity;
-    this.#parts.events.refused({ what: 'resource', why: what, tenant, clientId, user, address });
+    if (!isTrial) this.#parts.events.refused({ what: 'resource', why: what, tenant, clientId, user, address });
     return new Refusal('ACCESS_REFUSED', `${what} refused for user '${this.user}'`);
   }
 

@@ -26,7 +26,7 @@ export interface Vhosts {
 
 export type Right = 'configure' | 'write' | 'read';
 
-/** What one client may do in its vhost. Every call follows the current rules, and a refusal is counted and audited. */
+/** What one client may do in its vhost. Every call follows the current rules, and a refusal is audited unless `isTrial`. */
 export interface Access {
   readonly vhost: Vhost;
   /** The name that `user-id` must have. */
@@ -36,7 +36,7 @@ export interface Access {
   /** Changes whenever an answer of this object may have changed, so that callers can cache answers. */
   readonly version: number;
   /** The default exchange is named `amq.default`. `any` is for a passive declaration. @returns null if the client has the right. */
-  check(right: Right | 'any', kind: 'queue' | 'exchange', name: string): Refusal | null;
+  check(right: Right | 'any', kind: 'queue' | 'exchange', name: string, isTrial?: boolean): Refusal | null;
   /** Checks the routing key of a publish to a topic exchange, or of a binding from one. */
   checkTopic(right: 'write' | 'read', exchange: string, routingKey: string): Refusal | null;
   /** Counts published messages against rates and quotas. That may pause the connection. */

@@ -158,10 +158,11 @@ export async function listRights(
   site: OperatorSite,
   { tenant, clientId, name }: RequestOf<'rights'>,
 ): Promise<readonly ConnectionRights[]> {
-  const connections = await matching(site, { ...ANY, tenant, clientId });
+  // A client that has not named its connection has the empty id, which the filter takes for any.
+  const connections = (await matching(site, { ...ANY, tenant, clientId })).filter((connection) => connection.clientId === clientId);
   return connections.slice(0, RIGHTS_MAX).map(({ access, report, state }) => {
     const exchange = site.topology.view(access.vhost.id).exchange(name) === undefined ? 'amq.default' : name;
-    const read = access.check('read', 'queue', name)?.text ?? null;
-    return { protocol: report.protocol, state, read, write: access.check('write', 'exchange', exchange)?.text ?? null };
+    const read = access.check('read', 'queue', name, true)?.text ?? null;
+    return { protocol: report.protocol, state, read, write: access.check('write', 'exchange', exchange, true)?.text ?? null };
   });
 }
