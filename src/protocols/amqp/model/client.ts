@@ -72,8 +72,8 @@ export class ModelClient implements Client, ChannelHost {
     this.#request(done, (answer) => this.#queues.declare({ ...queue, name: cleanName(queue.name) }, answer));
   }
 
-  inspectQueue(name: string, done: Done<QueueFacts>): void {
-    this.#request(done, (answer) => this.#queues.inspect(cleanName(name), answer));
+  inspectQueue(name: string, done: Done<QueueFacts>, ignoresLock = false): void {
+    this.#request(done, (answer) => this.#queues.inspect(cleanName(name), answer, ignoresLock));
   }
 
   deleteQueue(name: string, ifUnused: boolean, ifEmpty: boolean, done: Done<number>): void {

@@ -50,11 +50,12 @@ export class Names {
   }
 
   /** Finds a queue for which the client has the right, and which no other connection owns. */
-  use(right: 'read' | 'any', name: string): QueueEntry | Refusal {
+  use(right: 'read' | 'any', name: string, ignoresLock = false): QueueEntry | Refusal {
     const denied = this.access.check(right, 'queue', name);
     if (denied !== null) return denied;
     const queue = this.find(name);
-    return queue === undefined ? this.missing('queue', name) : (this.checkLock(queue) ?? queue);
+    if (queue === undefined) return this.missing('queue', name);
+    return ignoresLock ? queue : (this.checkLock(queue) ?? queue);
   }
 
   /** Checks that the client may publish to the exchange. */

@@ -121,7 +121,8 @@ export interface Client {
   deleteExchange(name: string, ifUnused: boolean, done: Done<null>): void;
   /** The empty name asks for a generated one. */
   declareQueue(queue: QueueSpec, done: Done<QueueFacts>): void;
-  inspectQueue(name: string, done: Done<QueueFacts>): void;
+  /** @param ignoresLock the queue may be exclusive to another connection. */
+  inspectQueue(name: string, done: Done<QueueFacts>, ignoresLock?: boolean): void;
   /** `done` gets the number of messages that were ready. */
   deleteQueue(name: string, ifUnused: boolean, ifEmpty: boolean, done: Done<number>): void;
   purgeQueue(name: string, done: Done<number>): void;

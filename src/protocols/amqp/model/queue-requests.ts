@@ -34,7 +34,7 @@ export class QueueRequests {
     else done(denied);
   }
 
-  inspect(name: string, done: Done<QueueFacts>): void {
+  inspect(name: string, done: Done<QueueFacts>, ignoresLock = false): void {
     const names = this.#names;
     const { id } = names.access.vhost;
     if (name === REPLY_QUEUE || isReplyAddress(name)) {
@@ -43,7 +43,7 @@ export class QueueRequests {
       else this.#context.replies.send(id, name, null, (isThere) => done(isThere ? facts : names.missing('queue', name)));
       return;
     }
-    const queue = names.use('any', name);
+    const queue = names.use('any', name, ignoresLock);
     if (queue instanceof Refusal) done(queue);
     else this.#count(queue, false, false, (facts) => done(facts ?? names.missing('queue', name)));
   }

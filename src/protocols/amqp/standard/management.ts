@@ -63,7 +63,8 @@ class Call {
     const facts = this.#respond((found: QueueFacts) => ({ status: found.isNew ? 201 : 200, body: this.#describeQueue(found) }));
     switch (`${method} ${segments.map((each, at) => (at === 2 && segments[1] !== 'auth' ? ':name' : each)).join('/')}`) {
       case 'GET /queues/:name':
-        client.inspectQueue(nameIn(segment), facts);
+        // A responder asks this way whether the exclusive queue of its requester still exists.
+        client.inspectQueue(nameIn(segment), facts, true);
         return;
       case 'PUT /queues/:name': {
         const fields = fieldsOf(body, 'queue', ['durable', 'exclusive', 'auto_delete', 'arguments']);
