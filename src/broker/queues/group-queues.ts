@@ -219,13 +219,14 @@ export class GroupQueues implements GroupRole, QueueHost {
     priority: number,
     reason: DeadLetter['reason'],
     note: Uint8Array | null,
-  ): boolean {
+  ): boolean | 'no-route' {
     if (deadLetters === null) return true;
     const { journal, outbox, nowMs } = this.#context;
     const { route, isGuaranteed } = deadLetters;
     const { key, headers, value } = record;
     const letter = { queue: name, route, isGuaranteed, reason, record: { key, headers, value }, note, priority, nowMs };
     const targets = this.#routeDeadLetter(letter);
+    if (targets === 'no-route') return targets;
     for (const { queue, message } of targets ?? [])
       outbox.send(this.#log, groupOfQueue(journal, queue), DEAD_LETTER, { queue, message, isGuaranteed });
     return targets !== null;

@@ -63,6 +63,8 @@ export class Level implements RecordReader {
   #lookedExpiresAtMs: number = NEVER;
   #lookedHasNoTime = false;
   #hasMissed = false;
+  /** The message in `#rejected` had to stay, and is the next dead letter. */
+  #isBurying = false;
 
   constructor(partition: OwnedPartition, rows: ReadonlyMap<string, Uint8Array>, options: QueueOptions, onLoss: (why: string) => void) {
     this.partition = partition;
@@ -174,18 +176,21 @@ export class Level implements RecordReader {
 
   /**
    * Settles the next rejected message. What `bury` writes commits together with that.
-   * @param bury returns false if the message has to stay.
+   * @param bury returns false if the message has to stay, and `no-route` if it also goes to the end of the line.
    * @returns whether there was one, or why it has stayed.
    */
-  buryNext(bury: (message: StoredMessage, reason: DeadLetter['reason'], note: Uint8Array | null) => boolean): boolean | 'later' | 'route' {
+  buryNext(
+    bury: (message: StoredMessage, reason: DeadLetter['reason'], note: Uint8Array | null) => boolean | 'no-route',
+  ): boolean | 'later' | 'route' {
     const { cursor } = this;
-    if (!cursor.nextRejected(this.#rejected)) return false;
+    if (!this.#isBurying && !cursor.nextRejected(this.#rejected)) return false;
     const { offset, reason } = this.#rejected;
     const message = this.page.at(offset);
-    if (message === 'later' || (message !== 'gone' && !bury(message, reason, this.notes.of(offset)))) {
-      cursor.keepRejected(offset);
-      return message === 'later' ? 'later' : 'route';
-    }
+    const outcome = message !== 'later' && (message === 'gone' || bury(message, reason, this.notes.of(offset)));
+    this.#isBurying = outcome === false;
+    if (outcome === 'no-route') cursor.keepRejected(offset);
+    if (message === 'later') return 'later';
+    if (outcome !== true) return 'route';
     cursor.settleRejected(offset);
     this.notes.delete(offset);
     if (message === 'gone') this.#onLoss('the journal no longer has a message that was to become a dead letter');

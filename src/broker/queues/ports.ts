@@ -173,9 +173,12 @@ export interface DeadLetter {
 
 /**
  * Says which queues get a dead letter, and in which form. It runs on the queue's leader, and must break cycles itself.
- * Null means that it cannot be routed now. The queue keeps it, and asks again later.
+ * Null means that it cannot be routed now. The queue keeps it in its place, and asks again later. After `no-route` it also asks again, but
+ * tries its other dead letters first.
  */
-export type DeadLetterRouter = (letter: DeadLetter) => readonly { readonly queue: QueueName; readonly message: QueueMessage }[] | null;
+export type DeadLetterRouter = (
+  letter: DeadLetter,
+) => readonly { readonly queue: QueueName; readonly message: QueueMessage }[] | 'no-route' | null;
 
 export interface DeleteConditions {
   readonly ifUnused: boolean;

@@ -29,7 +29,7 @@ export interface QueueHost {
   readonly mayBury: boolean;
   allocate(queue: QueueName, priority: number): OwnedPartition | null;
   /** @returns false if the dead letter cannot be routed now. */
-  bury(queue: Queue, record: QueueRecord, priority: number, reason: DeadLetter['reason'], note: Uint8Array | null): boolean;
+  bury(queue: Queue, record: QueueRecord, priority: number, reason: DeadLetter['reason'], note: Uint8Array | null): boolean | 'no-route';
   send(queue: Queue, to: Attachment, deliveries: readonly Delivery[], windowBytes: number): void;
   onLoss(queue: QueueName, why: string): void;
 }

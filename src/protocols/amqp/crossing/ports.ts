@@ -6,6 +6,8 @@ import type { BindingSpec, QueueEntry, QueueSpec, Routing } from '../topology/po
 
 /** A subscription to a stream. */
 export interface StreamReader extends Omit<Subscription, 'queue'> {
+  /** Nothing is delivered meanwhile, whatever the credit. */
+  pause(isPaused: boolean): void;
   close(): void;
 }
 

@@ -72,6 +72,7 @@ class StreamConsumer implements StreamReader, ReaderEvents {
   #credit = 0;
   #drains: Drain[] = [];
   #isStepArranged = false;
+  #isPaused = false;
 
   constructor(parts: CrossingParts, reading: Reading, events: StreamEvents, onStarted: Done<StreamReader>) {
     this.#parts = parts;
@@ -83,6 +84,11 @@ class StreamConsumer implements StreamReader, ReaderEvents {
   grant(messages: number): void {
     this.#credit += messages;
     this.#arrangeStep();
+  }
+
+  pause(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    if (!isPaused) this.#arrangeStep();
   }
 
   drain(done: () => void): void {
@@ -150,7 +156,7 @@ class StreamConsumer implements StreamReader, ReaderEvents {
 
   #step(): void {
     const { reader } = this;
-    if (reader === null || !this.#mayRead()) return;
+    if (reader === null || this.#isPaused || !this.#mayRead()) return;
     const { clock } = this.#parts;
     const { queue, filters, namesPartition } = this.#reading;
     const [nowMs, endMs] = [clock.nowMs(), clock.monotonicMs() + STEP_MS_MAX];

@@ -247,6 +247,7 @@ export class ModelChannel implements Channel {
       const source = new StreamSource(this.#context, this, queue, options, events);
       this.#context.parts.crossing.readStream(names.access, queue, options, source, (reader) => {
         if (!(reader instanceof Refusal)) source.reader = reader;
+        source.pause(this.#host.isPaused);
         if (reader instanceof Refusal || source.isClosed) source.close(false);
         answer(reader instanceof Refusal ? reader : source);
       });

@@ -20,12 +20,12 @@ export function routeDeadLetter({ topology, crossing }: ModelParts, letter: Dead
   if (source === undefined || source.settings.deadLetterExchange === null) return null;
   const { deadLetterExchange: exchange, deadLetterRoutingKey: routingKey } = source.settings;
   const view = topology.view(source.vhostId);
-  if (view.exchange(exchange) === undefined) return letter.isGuaranteed ? null : [];
+  if (view.exchange(exchange) === undefined) return letter.isGuaranteed ? 'no-route' : [];
 
   const death = { queue: source.name, reason: REASONS[letter.reason], nowMs: letter.nowMs, exchange, routingKey };
   const { message, keys, priority, deaths } = recordDeath(annotated(messageOf(letter.record), letter.note), death);
   const found = view.route(exchange, keys, () => decodeProperties(message.properties));
-  if (letter.isGuaranteed && found.queues.length === 0 && !found.reachesTopics && found.delayedBy.length === 0) return null;
+  if (letter.isGuaranteed && found.queues.length === 0 && !found.reachesTopics && found.delayedBy.length === 0) return 'no-route';
   const routing = { ...found, queues: found.queues.filter(({ name }) => !isCycle(deaths, name)) };
   const direct = routing.queues
     .filter(({ type }) => type !== 'stream')

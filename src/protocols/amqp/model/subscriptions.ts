@@ -262,6 +262,10 @@ export class StreamSource extends Source {
     this.reader?.grant(messages);
   }
 
+  override pause(isPaused: boolean): void {
+    this.reader?.pause(isPaused);
+  }
+
   override drain(done: () => void): void {
     this.reader?.drain(this.context.answering<void>(this.owner, done));
   }

@@ -63,7 +63,11 @@ test('crossing: the same holds in three nodes whose leaders are killed, and a st
   await BrokerCluster.use('loopback', async (cluster) => {
     const ports = [await freePort(), await freePort(), await freePort()];
     const doorOf = ({ mqttUrl, number }: BrokerNode): Door => ({ mqttUrl, amqpPort: ports[number - 1] });
-    await cluster.startThree(undefined, (node) => ['amqp.tcp.enabled=true', `amqp.tcp.port=${doorOf(node).amqpPort}`]);
+    await cluster.startThree(undefined, (node) => [
+      'amqp.management.enabled=false',
+      'amqp.tcp.enabled=true',
+      `amqp.tcp.port=${doorOf(node).amqpPort}`,
+    ]);
     const load = new RelayLoad();
     await eventually('the cluster serves AMQP', () =>
       load.declare(doorOf(cluster.members[0])).then(
