@@ -99,6 +99,7 @@ const SLOW = [
   'test/protocols/amqp/standard/connection.test.ts',
   'test/protocols/amqp/standard/conversion.test.ts',
   'test/protocols/amqp/standard/filters.test.ts',
+  'test/protocols/amqp/standard/fuzz.test.ts',
   'test/protocols/amqp/standard/links.test.ts',
   'test/protocols/amqp/standard/management.test.ts',
   'test/protocols/amqp/standard/messaging.test.ts',

@@ -92,6 +92,8 @@ function bitSearch(segment: Segment): Search {
     mask[i >> 5] |= 1 << i;
     masks.set(wanted, mask);
   }
+  // Most text is ASCII, and an array is several times faster than the map.
+  const asciiMasks = Array.from({ length: 128 }, (_, codePoint) => masks.get(codePoint) ?? wildcards);
   const lastBit = 1 << (segment.length - 1);
   const state = new Int32Array(words);
   return (text, from) => {
@@ -99,7 +101,7 @@ function bitSearch(segment: Segment): Search {
     for (let at = from; at < text.length; ) {
       const codePoint = text.codePointAt(at) ?? 0;
       at += codePoint > 0xffff ? 2 : 1;
-      const mask = masks.get(codePoint) ?? wildcards;
+      const mask = codePoint < 128 ? asciiMasks[codePoint] : (masks.get(codePoint) ?? wildcards);
       for (let word = 0, carry = 1; word < words; word += 1) {
         const previous = state[word];
         state[word] = ((previous << 1) | carry) & mask[word];

@@ -26,8 +26,8 @@ const HANDSHAKE_FRAME_MAX = 8192;
 const REFUSAL_DELAY_MS = 3000;
 const SASL_OUTCOME = { ok: 0, auth: 1 } as const;
 /** A step is about what decoding one byte of a performative takes, so a turn's steps take some milliseconds. */
-const TURN_STEPS_MAX = 250_000;
-const FRAME_STEPS = 64;
+const TURN_STEPS_MAX = 20_000;
+const FRAME_STEPS = 16;
 const NO_BYTES = new Uint8Array(0);
 
 /**

@@ -14,7 +14,7 @@ const INCOMING_WINDOW = 400;
 const OUTGOING_WINDOW = 0xffff_ffff;
 const HANDLE_MAX = 255;
 /** What opening or closing a link counts as, in the steps of `OpenConnection.spend`. */
-const LINK_STEPS = 2000;
+const LINK_STEPS = 500;
 
 const DEFAULT_OUTCOME: ConsumerOutcome = { kind: 'released' };
 
@@ -84,7 +84,7 @@ export class Session implements OpenSession {
   }
 
   resume(): void {
-    this.connection.spend(this.#links.size * 16);
+    this.connection.spend(this.#links.size);
     for (const link of this.#links.values()) link.resume();
   }
 

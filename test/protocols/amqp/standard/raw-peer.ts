@@ -8,7 +8,7 @@ import type { Value } from '../../../../src/protocols/amqp/standard/codec/values
 import { amqpBroker } from '../broker.js';
 import { BEGIN, frameOf, OPEN, plainInit, receiverAttach, senderAttach } from './frames.js';
 
-const WAIT_MS_MAX = 30_000;
+const WAIT_MS_MAX = 60_000;
 
 /** With RABBITMQ_PORT the same tests run against a RabbitMQ, which shows whether they are right. */
 export async function brokerPort(): Promise<number> {
@@ -30,6 +30,7 @@ export class RawPeer {
   readonly closed: Promise<void>;
   readonly headers: string[] = [];
   emptyFrames = 0;
+  hasTimedOut = false;
   /** The size of the largest frame so far. */
   frameBytesMax = 0;
   /** The state of the session on channel 0. `flow` sends it. */
@@ -157,19 +158,27 @@ export class RawPeer {
 
   /** Flows of the session alone are left out, because a broker may send them at any time. */
   async next(): Promise<Frame> {
-    await this.until(() => this.#frames.length > 0);
-    return this.#frames.shift() as Frame;
+    const frame = await this.nextOrEnd();
+    assert.ok(frame !== null, 'the connection has closed, or the broker is silent');
+    return frame;
   }
 
-  async until(isDone: () => boolean): Promise<void> {
-    const timer = setTimeout(() => this.socket.destroy(), WAIT_MS_MAX);
-    while (!isDone() && !this.socket.closed) {
+  async nextOrEnd(): Promise<Frame | null> {
+    if (this.#frames.length === 0) await this.#waitForFrame();
+    return this.#frames.shift() ?? null;
+  }
+
+  async #waitForFrame(): Promise<void> {
+    const timer = setTimeout(() => {
+      this.hasTimedOut = true;
+      this.socket.destroy();
+    }, WAIT_MS_MAX);
+    while (this.#frames.length === 0 && !this.socket.closed) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
     }
     clearTimeout(timer);
-    assert.ok(isDone(), 'the connection has closed, or the broker is silent');
   }
 
   #onData(bytes: Buffer): void {

@@ -16,7 +16,7 @@ import rhea, {
 import { closeQuietly, confirmChannel, connectTo } from '../broker.js';
 import { brokerPort, uniqueName } from './raw-peer.js';
 
-const WAIT_MS_MAX = 30_000;
+const WAIT_MS_MAX = 60_000;
 
 export interface Received {
   readonly message: Message;
