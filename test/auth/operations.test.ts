@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { suite, type TestContext, test } from 'node:test';
+import { ACCESS_ACTIONS } from '../../src/base/access-actions.js';
 import type { RunningNode } from '../../src/runtime/main/node.js';
 import { sharedBroker } from '../clients/shared-broker.js';
 import { eventually } from '../resilience/deadline.js';
 import { AMQP_TABLE } from './operations/amqp.js';
-import { holds, QUOTA_COLUMNS, RIGHTS_COLUMNS, writeRules } from './operations/columns.js';
+import { holds, QUOTA_COLUMNS, RIGHTS_COLUMNS, type RightsColumn, writeRules } from './operations/columns.js';
 import { KAFKA_TABLE } from './operations/kafka.js';
 import { MQTT_TABLE } from './operations/mqtt.js';
-import type { Attempt, Delivery, Operation, Outcome, ProtocolTable } from './operations/operation.js';
+import type { Attempt, Delivery, Operation, Outcome, ProtocolTable, Right } from './operations/operation.js';
 import { SCENE_SETTINGS, Scene } from './operations/scene.js';
 
 /*
@@ -19,7 +20,7 @@ import { SCENE_SETTINGS, Scene } from './operations/scene.js';
 */
 
 /** By the folder in `src/protocols`. */
-const TABLES: Readonly<Record<string, ProtocolTable>> = { amqp: AMQP_TABLE, kafka: KAFKA_TABLE, mqtt: MQTT_TABLE };
+const TABLES: Readonly<Record<string, ProtocolTable>> = { kafka: KAFKA_TABLE, mqtt: MQTT_TABLE, amqp: AMQP_TABLE };
 const OPERATIONS = Object.values(TABLES).flatMap(({ operations }) => operations);
 const ARRIVAL_MS_MAX = 30_000;
 
@@ -37,10 +38,24 @@ function nameOf({ request, variant }: Operation): string {
   return variant === undefined ? request : `${request} (${variant})`;
 }
 
-async function prepareAll(scene: Scene): Promise<readonly Attempt[]> {
-  const attempts: Attempt[] = [];
-  for (const operation of OPERATIONS) attempts.push(await operation.prepare(scene));
-  return attempts;
+/**
+ * The column of a single action is tried on the protocols that use that action or another on its kind of thing. With OPERATIONS_ALL=1 it is
+ * tried on all of them.
+ */
+function rowsOf({ allowed, denied }: RightsColumn): readonly Operation[] {
+  const action = denied ?? (allowed.length === 1 ? allowed[0] : 'superuser');
+  if (action === 'superuser' || process.env.OPERATIONS_ALL === '1') return OPERATIONS;
+  const isRelated = (right: Right): boolean => right !== 'superuser' && ACCESS_ACTIONS[right] === ACCESS_ACTIONS[action];
+  const sets = [[...KAFKA_TABLE.operations, ...MQTT_TABLE.operations], AMQP_TABLE.operations];
+  return sets.filter((rows) => rows.some(({ needs }) => needs.some(isRelated))).flat();
+}
+
+/** The rows of AMQP are prepared first and tried last, so that members of Kafka's groups do not time out in between. */
+async function prepareAll(scene: Scene, rows: readonly Operation[]): Promise<ReadonlyMap<Operation, Attempt>> {
+  const attempts = new Map<Operation, Attempt>();
+  for (const row of new Set([...AMQP_TABLE.operations.filter((each) => rows.includes(each)), ...rows]))
+    attempts.set(row, await row.prepare(scene));
+  return new Map(rows.map((row) => [row, attempts.get(row) ?? assert.fail('it is prepared')]));
 }
 
 /**
@@ -49,12 +64,13 @@ async function prepareAll(scene: Scene): Promise<readonly Attempt[]> {
  */
 async function assertColumn(
   scene: Scene,
-  attempts: readonly Attempt[],
+  attempts: ReadonlyMap<Operation, Attempt>,
   expectedOf: (operation: Operation) => Outcome,
   withheld: Outcome | null,
 ): Promise<void> {
+  const rows = [...attempts.keys()];
   const results: (Outcome | Delivery)[] = [];
-  for (const attempt of attempts) {
+  for (const attempt of attempts.values()) {
     const result = await attempt();
     if (typeof result !== 'string' && withheld !== null) await result.send();
     results.push(result);
@@ -69,10 +85,8 @@ async function assertColumn(
   const isAwaited = (each: Operation, at: number): boolean =>
     typeof results[at] !== 'string' && expectedOf(each) === 'done' && outcomeAt(at) !== 'done';
   const wrong = (): string[] =>
-    OPERATIONS.flatMap((each, at) =>
-      outcomeAt(at) === expectedOf(each) ? [] : [`${nameOf(each)}: ${outcomeAt(at)}, not ${expectedOf(each)}`],
-    );
-  await eventually('all messages have arrived', () => !OPERATIONS.some(isAwaited), ARRIVAL_MS_MAX).catch(() => {}); // The assertion names them.
+    rows.flatMap((each, at) => (outcomeAt(at) === expectedOf(each) ? [] : [`${nameOf(each)}: ${outcomeAt(at)}, not ${expectedOf(each)}`]));
+  await eventually('all messages have arrived', () => !rows.some(isAwaited), ARRIVAL_MS_MAX).catch(() => {}); // The assertion names them.
   assert.deepEqual(wrong(), []);
 }
 
@@ -109,7 +123,7 @@ suite('operations', { concurrency: 8 }, () => {
       await writeRules(scene, column);
       await assertColumn(
         scene,
-        await prepareAll(scene),
+        await prepareAll(scene, rowsOf(column)),
         ({ needs }) => (needs.every((right) => holds(column, right)) ? 'done' : 'refused'),
         'refused',
       );
@@ -118,7 +132,7 @@ suite('operations', { concurrency: 8 }, () => {
   for (const [quota, exhaust] of Object.entries(QUOTA_COLUMNS))
     test(`operations: the quota ${quota} limits what it is about and nothing else`, async (context) => {
       const scene = await openScene(context, true);
-      const attempts = await prepareAll(scene);
+      const attempts = await prepareAll(scene, OPERATIONS);
       await exhaust(scene);
       // Under the other quotas root cannot publish, or no delivery depends on them.
       const withheld = quota === 'consumer_byte_rate' || quota === 'subscriptions' ? 'limited' : null;

@@ -41,9 +41,9 @@ export async function outcomeOf(request: Promise<unknown>): Promise<Outcome> {
     return 'done';
   } catch (error) {
     const { message } = error as Error;
-    if (/ACCESS_REFUSED|unauthorized-access/.test(message)) return 'refused';
-    assert.match(message, /message nacked|resource-limit-exceeded|too many connections|quota|ConnectionOpenOk/);
-    return 'limited';
+    if (/message nacked|resource-limit-exceeded|too many connections|quota|ConnectionOpenOk/.test(message)) return 'limited';
+    assert.match(message, /ACCESS_REFUSED|unauthorized-access/);
+    return 'refused';
   }
 }
 

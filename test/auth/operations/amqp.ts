@@ -148,7 +148,9 @@ const CLASSIC: readonly Operation[] = [
   }),
   classic('queue.purge', ['read-queue'], (channel) => channel.purgeQueue(QUEUE)),
   classic('queue.bind', BIND, (channel) => channel.bindQueue(QUEUE, EXCHANGE, '')),
-  classic('queue.bind', [...BIND, 'subscribe'], (channel) => channel.bindQueue(QUEUE, 'amq.topic', 'other.#'), { variant: 'MQTT topics' }),
+  classic('queue.bind', [...BIND, 'subscribe', 'read-stream'], (channel) => channel.bindQueue(QUEUE, 'amq.topic', 'data.bound'), {
+    variant: 'MQTT topics',
+  }),
   classic('queue.unbind', BIND, (channel) => channel.unbindQueue(QUEUE, EXCHANGE, 'none')),
   classic('basic.consume', ['read-queue'], consume, { variant: 'basic.cancel', setUp: idleQueue }),
   classic('basic.consume', ['read-queue', 'read-stream'], (channel, _name, { stream }) => consume(channel, stream), {
