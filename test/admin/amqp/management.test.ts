@@ -228,6 +228,7 @@ test('management: malformed requests are refused with their cause, and change no
     ['POST', '/exchanges/%2F/amq.direct/publish', { ...message, payload: '!', payload_encoding: 'base64' }, /not base64/],
     ['POST', '/exchanges/%2F/amq.direct/publish', { ...message, properties: { priority: 256 } }, /priority must be/],
     ['POST', '/exchanges/%2F/amq.direct/publish', { ...message, properties: { expiration: 'soon' } }, /invalid expiration/],
+    ['POST', '/exchanges/%2F/amq.direct/publish', { ...message, properties: { headers: { a: 'x'.repeat(2 ** 17) } } }, /are larger than/],
     ['POST', '/queues/%2F/bad/get', { count: 1, encoding: 'auto', ackmode: 'keep' }, /^ackmode: /],
     ['PUT', '/parameters/shovel/%2F/s', { value: {} }, /shovel is not supported/],
   ];

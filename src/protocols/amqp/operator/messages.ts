@@ -15,6 +15,9 @@ import { inModel, type OperatorSite, vhostOf, withClient } from './site.js';
 const TAKEN_BYTES_MAX = 8 * 2 ** 20;
 const TAKING_MS_MAX = 2000;
 
+/** AMQP 0-9-1 delivers the properties in one frame. This fits the usual `frame_max` of 128 KiB. */
+const PROPERTIES_BYTES_MAX = 128 * 1024 - 20;
+
 const REPORT: ChannelReport = {
   number: 1,
   prefetch: 0,
@@ -47,6 +50,8 @@ export async function publish(site: OperatorSite, ask: Publishing): Promise<bool
     body: Buffer.from(ask.payload, ask.encoding === 'base64' ? 'base64' : 'utf8'),
     sections: null,
   };
+  if (message.properties.length > PROPERTIES_BYTES_MAX)
+    throw new Refusal('PRECONDITION_FAILED', `the properties and headers are larger than ${PROPERTIES_BYTES_MAX} bytes`);
   const outcome = await withChannel(site, ask, (channel) =>
     inModel<Outcome>(site, (done) => {
       const prepared = channel.prepare(message);
