@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { AMQP_QUEUE_DECLARE } from '../../src/admin/questions/amqp-queues.js';
 import { TENANTS } from '../../src/admin/questions/mqtt-rules.js';
 import { STREAM_CREATE, STREAM_SHOW } from '../../src/admin/questions/streams.js';
 import { diskOf } from '../../src/runtime/data-directory/free-space.js';
@@ -10,6 +11,7 @@ import type { RunningNode } from '../../src/runtime/main/node.js';
 import { firstStatus } from '../../src/runtime/storage/status.js';
 import { ClusterSamples } from '../../src/runtime/watch/cluster-samples.js';
 import { storeSamples, tieringSamples } from '../../src/runtime/watch/store-samples.js';
+import { WITH_AMQP } from '../protocols/amqp/connections.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { eventually } from '../resilience/deadline.js';
 import { FakeClusterViews } from '../runtime/fake-cluster-view.js';
@@ -35,7 +37,7 @@ let client: KafkaClient;
 let samples: Sample[] = [];
 
 before(async () => {
-  const listeners = ['kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'http.enabled=true', 'mqtt.tls.enabled=true'];
+  const listeners = ['kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'http.enabled=true', 'mqtt.tls.enabled=true', ...WITH_AMQP];
   node = await sharedNode('node.id=monitoring', 'alarms.hold=0s', 'alarms.disk_free_low=1024TiB', ...listeners);
   client = await KafkaClient.connect(listenerOf(node, 'kafka.tcp').port);
   await askOf(node, TENANTS.put, { name: 'plant', quotas: { connections: 10, streams: 4 } });
@@ -44,8 +46,10 @@ before(async () => {
   for (const partition of [0, 1, 2, 3]) await produceAged(client, 'payments', partition, 3);
   await commitOffsets(client, 'ledger', 'payments', [1]);
   await beginTransaction(client, 'payment-service', 'payments', [1, 2]);
+  await askOf(node, AMQP_QUEUE_DECLARE, { name: 'jobs' });
   // A scrape does not wait long for the shards, so a first one on a busy machine may lack their samples.
   const awaited = ['robustmq_kafka_group_lag', 'robustmq_stream_bytes', 'robustmq_tenant_usage', 'robustmq_kafka_open_transactions'];
+  awaited.push('robustmq_amqp_queue_consumers');
   awaited.push('robustmq_raft_has_leader'); // It comes with the first report of the metadata thread.
   await eventually('the shards have answered and the alarm is raised', async () => {
     samples = await scrape();
