@@ -41,7 +41,8 @@ export async function outcomeOf(request: Promise<unknown>): Promise<Outcome> {
     return 'done';
   } catch (error) {
     const { message } = error as Error;
-    if (/message nacked|resource-limit-exceeded|too many connections|quota|ConnectionOpenOk/.test(message)) return 'limited';
+    if (/message nacked|resource-limit-exceeded|too many connections|quota|queue is unavailable|ConnectionOpenOk/.test(message))
+      return 'limited';
     assert.match(message, /ACCESS_REFUSED|unauthorized-access/);
     return 'refused';
   }
