@@ -33,6 +33,6 @@ export const TOPOLOGY_MUTANTS: readonly BrokerMutant[] = [
     find: 'this.#owners.check(front);',
     replace: ';',
     faults: ['kill-shard'],
-    seed: 1,
+    seed: 3,
   },
 ];
