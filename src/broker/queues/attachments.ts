@@ -107,6 +107,19 @@ export class Attachments {
     return this.#lines.get(highest)?.values().next().value ?? null;
   }
 
+  /** Whether the consumers that wait have credit for more than this number of messages. */
+  hasCreditBeyond(messages: number): boolean {
+    const next = this.next();
+    if (next === null || this.#hasSingleActive) return next !== null && next.credit > messages;
+    let credit = 0;
+    for (const line of this.#lines.values())
+      for (const attachment of line) {
+        credit += attachment.credit;
+        if (credit > messages) return true;
+      }
+    return false;
+  }
+
   #consider(consumer: Attachment): void {
     if (this.#hasSingleActive && (this.#wanted === null || consumer.options.priority > this.#wanted.options.priority))
       this.#wanted = consumer;

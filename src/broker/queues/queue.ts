@@ -50,6 +50,9 @@ export class Queue {
   /** When an auto-delete queue is deleted unless it has a consumer. It is set when one has gone. */
   abandonedAtMs: number = Number.POSITIVE_INFINITY;
   readonly #host: QueueHost;
+  /** The sizes of new messages that waiting consumers will take after the commit. They do not make the queue refuse others. */
+  readonly #passing: number[] = [];
+  #passingBytes = 0;
   #published = 0;
   #delivered = 0;
   #accepted = 0;
@@ -107,7 +110,9 @@ export class Queue {
     const host = this.#host;
     const { overflow, priorityMax, messageTtlMs } = this.options;
     const priority = Math.min(message.priority, priorityMax);
-    if (mayRefuse && overflow !== 'drop-head' && this.#exceeds(this.#sum(({ length }) => length) + 1, message.value.length)) {
+    const bytes = message.value.length;
+    const waiting = overflow === 'drop-head' ? 0 : this.#sum(({ length }) => length);
+    if (mayRefuse && overflow !== 'drop-head' && this.#exceeds(waiting - this.#passing.length + 1, bytes - this.#passingBytes)) {
       if (overflow === 'reject-publish-dlx' && host.mayBury) host.bury(this, message, priority, 'length', null);
       return 'refused';
     }
@@ -119,6 +124,15 @@ export class Queue {
     }
     const ttlMs = message.ttlMs === null ? messageTtlMs : Math.min(message.ttlMs, messageTtlMs ?? message.ttlMs);
     level.append(message, host.nowMs, ttlMs);
+    if (
+      overflow !== 'drop-head' &&
+      waiting < STEP_MESSAGES_MAX &&
+      waiting === this.#passing.length &&
+      this.attachments.hasCreditBeyond(waiting)
+    ) {
+      this.#passing.push(bytes);
+      this.#passingBytes += bytes;
+    }
     this.#published += 1;
     return 'stored';
   }
@@ -142,6 +156,7 @@ export class Queue {
     for (const level of this.levels) level.followLog();
     // Consumers come first: a message that one of them takes at once neither expires nor counts against a limit.
     const delivering = this.#deliver();
+    if (this.#passing.length > 0) this.#forgetPassed();
     if (delivering === null) this.#endDrains();
     const expiring = delivering ?? this.#expire();
     // Burying has an allowance of its own, so that rejected messages cannot pile up behind busy consumers.
@@ -193,6 +208,13 @@ export class Queue {
     }
     for (const [to, { deliveries, bytes }] of batches) this.#host.send(this, to, deliveries, bytes);
     return pause;
+  }
+
+  /** A committed message is delivered now, or else it waits like any other. */
+  #forgetPassed(): void {
+    const uncommitted = this.#sum(({ length, cursor }) => length - cursor.stats().ready);
+    const count = this.attachments.next() === null ? this.#passing.length : this.#passing.length - uncommitted;
+    for (const bytes of this.#passing.splice(0, count)) this.#passingBytes -= bytes;
   }
 
   #endDrains(): void {

@@ -205,7 +205,6 @@ export async function requestAndReply({ operator, prefix }: History): Promise<vo
   const { content } = await operator.call('basic.get', 0, queue, bits(true));
   const address = /replyTo=(\S+)/.exec(content)?.[1] ?? 'missing';
   await operator.call('queue.delete', 0, queue, 0);
-  await operator.call('queue.declare', 0, address, bits(true), {});
   await operator.publish('', address, 0, { correlationId: 'request' }, 'reply');
   for (let left = 1000; left > 0 && !operator.heard.some((line) => line.includes('<reply>')); left--) await operator.roundTrip();
   await operator.call('basic.cancel', 'replies', 0);

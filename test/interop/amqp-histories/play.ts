@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { History, type Step } from './history.js';
 import { essence } from './justified.js';
 import { close, consume, get, publish, publishWrongly, recover, requestAndReply, settle, transact } from './message-steps.js';
+import type { Plan } from './plan.js';
 import * as topology from './topology-steps.js';
 
 type Action = (history: History) => Promise<void>;
@@ -75,11 +76,11 @@ function* actionsOf(history: History): Generator<Action> {
 async function finishStep(history: History, patience: Patience, expected: Step | undefined): Promise<Step> {
   const isReplicated = [...history.existing.keys()].some(({ type }) => type !== 'classic');
   const quietMs = isReplicated || expected !== undefined ? patience.quietMs : 0;
-  const wanted = expected === undefined ? null : essence(expected);
+  const wanted = expected === undefined ? null : essence(expected, history.plan);
   let step = await history.look();
   let changedAt = performance.now();
   for (let rounds = 0; ; ) {
-    if (wanted !== null && essence(step) === wanted) return step;
+    if (wanted !== null && essence(step, history.plan) === wanted) return step;
     const waitedMs = performance.now() - changedAt;
     if (history.isBusy ? waitedMs > BUSY_MS_MAX : rounds >= patience.quietRounds && waitedMs >= quietMs) return step;
     if (rounds >= patience.quietRounds - 1)
@@ -105,7 +106,7 @@ export async function play(seed: number, port: number, patience: Patience): Prom
       const expected = patience.expected?.[steps.length];
       const step = await finishStep(history, patience, expected);
       steps.push(step);
-      if (expected !== undefined && essence(step) !== essence(expected)) break;
+      if (expected !== undefined && essence(step, history.plan) !== essence(expected, history.plan)) break;
     }
   } catch (error) {
     steps.push({ said: history.actors.flatMap(({ said }) => said), heard: [`failed: ${error}`] });
@@ -115,9 +116,9 @@ export async function play(seed: number, port: number, patience: Patience): Prom
 }
 
 /** The index of the first step that differs, or -1. A step that failed is equal to no other. */
-export function firstDifference(ours: readonly Step[], theirs: readonly Step[]): number {
+export function firstDifference(ours: readonly Step[], theirs: readonly Step[], plan: Plan): number {
   const at = ours.findIndex(
-    (step, index) => index >= theirs.length || step.heard[0].startsWith('failed') || essence(step) !== essence(theirs[index]),
+    (step, index) => index >= theirs.length || step.heard[0].startsWith('failed') || essence(step, plan) !== essence(theirs[index], plan),
   );
   return at === -1 && ours.length < theirs.length ? ours.length : at;
 }

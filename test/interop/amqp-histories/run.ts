@@ -1,7 +1,9 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Dice } from '../histories/dice.js';
 import type { Step } from './history.js';
 import { essence } from './justified.js';
+import { type Plan, planHistory } from './plan.js';
 import { firstDifference, play } from './play.js';
 
 /* node run.js OUR_PORT RABBITMQ_PORT: plays histories against two running servers and reports how they differ. See ../README.md. */
@@ -20,8 +22,8 @@ if (seeds.length === 0 || ![ourPort, theirPort, ...seeds].every(Number.isSafeInt
 const kinds = new Map<string, { text: string; seeds: number[] }>();
 const totals = { steps: 0, repeated: 0, different: 0 };
 
-function describe(ours: readonly Step[], theirs: readonly Step[], at: number): { kind: string; text: string } {
-  const [mine, other] = [ours, theirs].map((steps) => (at < steps.length ? essence(steps[at]).split('\n') : ['no such step']));
+function describe(ours: readonly Step[], theirs: readonly Step[], at: number, plan: Plan): { kind: string; text: string } {
+  const [mine, other] = [ours, theirs].map((steps) => (at < steps.length ? essence(steps[at], plan).split('\n') : ['no such step']));
   const line = Math.max(
     0,
     mine.findIndex((text, index) => text !== other[index]),
@@ -32,8 +34,8 @@ function describe(ours: readonly Step[], theirs: readonly Step[], at: number): {
   const lines = [
     ...before,
     ...said.map((text) => `> ${text}`),
-    ...mine.map((text) => `ours     ${text}`),
-    ...other.map((text) => `RabbitMQ ${text}`),
+    ...mine.filter((text) => !other.includes(text) || seeds.length === 1).map((text) => `ours     ${text}`),
+    ...other.filter((text) => !mine.includes(text) || seeds.length === 1).map((text) => `RabbitMQ ${text}`),
   ];
   return {
     kind: `${said[0]?.split(' ')[1]} ${shape(mine[line])} ${shape(other[line])}`,
@@ -46,6 +48,7 @@ function describe(ours: readonly Step[], theirs: readonly Step[], at: number): {
   than one outcome. So after a difference RabbitMQ plays again with more patience. We get no second chance against the same recording.
 */
 async function compare(seed: number): Promise<void> {
+  const plan = planHistory(new Dice(seed), '');
   const file = recordings === undefined ? null : join(recordings, `${seed}.json`);
   let theirs: Step[] =
     file !== null && existsSync(file)
@@ -54,15 +57,15 @@ async function compare(seed: number): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     if (file !== null) writeFileSync(file, JSON.stringify(theirs));
     const ours = await play(seed, ourPort, { expected: theirs, quietRounds: 10, quietMs: 3000 });
-    const at = firstDifference(ours, theirs);
+    const at = firstDifference(ours, theirs, plan);
     if (at === -1) {
       totals.steps += ours.length;
       totals.repeated += Number(attempt > 1);
       return;
     }
     const again = attempt < ATTEMPTS ? await play(seed, theirPort, { quietRounds: 3, quietMs: 150 * attempt }) : theirs;
-    if (firstDifference(again.slice(0, at + 1), theirs.slice(0, at + 1)) === -1) {
-      const { kind, text } = describe(ours, theirs, at);
+    if (firstDifference(again.slice(0, at + 1), theirs.slice(0, at + 1), plan) === -1) {
+      const { kind, text } = describe(ours, theirs, at, plan);
       kinds.set(kind, kinds.get(kind) ?? { text: `seed ${seed}, step ${at + 1}\n${text}`, seeds: [] });
       kinds.get(kind)?.seeds.push(seed);
       totals.different++;

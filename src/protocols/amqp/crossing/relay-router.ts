@@ -1,11 +1,11 @@
 import type { Forwarder, RelayRouter, TopicMessage } from '../../../broker/relays/ports.js';
 import type { Vhost } from '../access/ports.js';
-import { keysIn } from '../message/dead-letter.js';
+import { openKeysOf } from '../message/dead-letter.js';
 import type { Message } from '../message/ports.js';
 import { priorityIn, toQueueMessage } from '../message/record.js';
 import type { QueueEntry, Routing } from '../topology/ports.js';
 import { delayOf } from '../topology/routing.js';
-import { fieldOf, longField, type Properties, withField } from '../wire/fields.js';
+import { longField, type Properties, withField } from '../wire/fields.js';
 import { decodeProperties, encodeProperties } from '../wire/properties.js';
 import { decodeDelayed, delayKeyOf, encodeDelayed, recordDestinations } from './destinations.js';
 import { messageOfTopic, propertiesOfTopicMessage } from './from-records.js';
@@ -102,7 +102,7 @@ export class AmqpRelayRouter implements RelayRouter {
       headers: withField(before.headers, 'x-delay', longField(-Math.min(delayOf(before), Number.MAX_SAFE_INTEGER))),
     };
     const message = { ...delayed.message, properties: encodeProperties(properties) };
-    const keys = [message.routingKey, ...keysIn(fieldOf(properties.headers, 'CC')), ...(message.blindKeys ?? [])];
+    const keys = [...openKeysOf(message, properties.headers), ...(message.blindKeys ?? [])];
     const routing = view.exchange(exchange) === undefined ? null : view.route(exchange, keys, () => properties, true);
     if (routing === null || (routing.queues.length === 0 && !routing.reachesTopics)) {
       relays.drop('it was delayed, and has no route now', { vhost: vhost.name, exchange });

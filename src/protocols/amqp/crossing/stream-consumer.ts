@@ -29,6 +29,8 @@ interface Reading {
   readonly stream: string;
   readonly filters: readonly ((message: Message) => boolean)[];
   readonly namesPartition: boolean;
+  /** As in RabbitMQ, a consumer that asks for an offset beyond the end gets nothing before it. */
+  readonly firstOffset: number;
 }
 
 export function consumeStream(
@@ -55,7 +57,9 @@ export function consumeStream(
   else if (!('start' in wanted)) done(new Refusal('PRECONDITION_FAILED', `invalid arg '${wanted[0]}' for ${text}: ${wanted[1]}`));
   else {
     const filters = [wanted.passes, options.filter].filter((filter) => filter !== null && filter !== undefined);
-    const consumer = new StreamConsumer(parts, { access, queue, stream, filters, namesPartition: partitionCount !== 1 }, events, done);
+    const firstOffset = typeof wanted.start === 'object' && 'offset' in wanted.start ? wanted.start.offset : 0;
+    const reading = { access, queue, stream, filters, namesPartition: partitionCount !== 1, firstOffset };
+    const consumer = new StreamConsumer(parts, reading, events, done);
     consumer.reader = records.read(tenant, stream, wanted.partition, wanted.start, consumer);
   }
 }
@@ -158,7 +162,7 @@ class StreamConsumer implements StreamReader, ReaderEvents {
     const { reader } = this;
     if (reader === null || this.#isPaused || !this.#mayRead()) return;
     const { clock } = this.#parts;
-    const { queue, filters, namesPartition } = this.#reading;
+    const { queue, filters, namesPartition, firstOffset } = this.#reading;
     const [nowMs, endMs] = [clock.nowMs(), clock.monotonicMs() + STEP_MS_MAX];
     const messages: { readonly message: Message; readonly offset: number }[] = [];
     let bytes = 0;
@@ -166,7 +170,7 @@ class StreamConsumer implements StreamReader, ReaderEvents {
       const record = reader.next();
       if (record === null) break;
       const found = messageOfRecord(record, queue, nowMs);
-      if (filters.every((passes) => passes(found))) {
+      if (record.offset >= firstOffset && filters.every((passes) => passes(found))) {
         const message = namesPartition || record.partition > 0 ? withPartition(found, record.partition) : found;
         messages.push({ message, offset: record.offset });
         bytes += message.body.length + message.properties.length;

@@ -27,10 +27,15 @@ export function keysIn(header: FieldValue | undefined): string[] {
   return header?.type === 'A' ? header.value.flatMap((element) => textOf(element) ?? []) : [];
 }
 
+/** The routing keys that a consumer can see: the message's own, and those of its CC header. */
+export function openKeysOf(message: Message, headers: FieldTable | undefined): string[] {
+  return [message.routingKey, ...(message.ignoresCopies ? [] : keysIn(fieldOf(headers, 'CC')))];
+}
+
 /** Turns a message into its dead letter, with the headers that RabbitMQ writes. */
 export function recordDeath(message: Message, death: Death): DeadMessage {
   const { expiration, ...properties } = decodeProperties(message.properties);
-  const openKeys = [message.routingKey, ...keysIn(fieldOf(properties.headers, 'CC'))];
+  const openKeys = openKeysOf(message, properties.headers);
   const history = message.isDeadLetter ? fieldOf(properties.headers, 'x-death') : undefined;
   const earlier = history?.type === 'A' ? history.value.flatMap((element) => (element.type === 'F' ? [element.value] : [])) : [];
   const same = earlier.find((table) => textIn(table, 'queue') === death.queue && textIn(table, 'reason') === death.reason);
@@ -54,12 +59,20 @@ export function recordDeath(message: Message, death: Death): DeadMessage {
     headers = withField(headers, `x-${which}-death-queue`, textField(death.queue));
     headers = withField(headers, `x-${which}-death-reason`, textField(death.reason));
   }
-  if (death.routingKey !== null) headers = withField(headers, 'CC', null);
+  const ignoresCopies = death.routingKey !== null || message.ignoresCopies === true;
   const blindKeys = death.routingKey === null ? (message.blindKeys ?? []) : [];
   const keys = death.routingKey === null ? [...openKeys, ...blindKeys] : [death.routingKey];
   const encoded = encodeProperties({ ...properties, headers });
   return {
-    message: { ...message, exchange: death.exchange, routingKey: keys[0], properties: encoded, blindKeys, isDeadLetter: true },
+    message: {
+      ...message,
+      exchange: death.exchange,
+      routingKey: keys[0],
+      properties: encoded,
+      blindKeys,
+      ignoresCopies,
+      isDeadLetter: true,
+    },
     keys,
     priority: properties.priority ?? null,
     deaths,

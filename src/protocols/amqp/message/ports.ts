@@ -9,6 +9,8 @@ export interface Message {
   readonly sections: Uint8Array | null;
   /** The routing keys of the removed BCC header, which still route a dead letter. */
   readonly blindKeys?: readonly string[];
+  /** A dead-letter routing key has replaced its keys, so its CC header routes it no more. */
+  readonly ignoresCopies?: boolean;
   /** The broker has written its `x-death`. Otherwise that is a header like any other. */
   readonly isDeadLetter?: boolean;
   /** A consumer has added headers to `properties`, which `sections` does not have. */

@@ -13,6 +13,7 @@ const HAS_SECTIONS = 1;
 const HAS_BLIND_KEYS = 2;
 const IS_DEAD_LETTER = 4;
 const IS_ANNOTATED = 8;
+const IGNORES_COPIES = 16;
 const QUORUM_PRIORITY_DEFAULT = 4;
 const NO_KEYS: readonly string[] = [];
 
@@ -24,6 +25,7 @@ export function toQueueMessage(message: Message, priority: number, ttlMs: number
   key[0] =
     (sections === null ? 0 : HAS_SECTIONS) | (blindKeys.length > 0 ? HAS_BLIND_KEYS : 0) | (message.isDeadLetter ? IS_DEAD_LETTER : 0);
   if (message.isAnnotated) key[0] |= IS_ANNOTATED;
+  if (message.ignoresCopies) key[0] |= IGNORES_COPIES;
   let at = writeName(key, writeName(key, 1, exchange), routingKey);
   if (blindKeys.length > 0) at = blindKeys.reduce((from, name) => writeName(key, from, name), key.writeUInt16BE(blindKeys.length, at));
   at = key.writeUInt32BE(properties.length, at);
@@ -70,6 +72,7 @@ export function messageOf({ key: bytes, value }: QueueRecord): Message {
     body: value,
     sections: flags & HAS_SECTIONS ? key.subarray(end) : null,
     blindKeys,
+    ignoresCopies: (flags & IGNORES_COPIES) !== 0,
     isDeadLetter: (flags & IS_DEAD_LETTER) !== 0,
     isAnnotated: (flags & IS_ANNOTATED) !== 0,
   };
