@@ -9,7 +9,7 @@ import { firstDifference, play } from './play.js';
 /* node run.js OUR_PORT RABBITMQ_PORT: plays histories against two running servers and reports how they differ. See ../README.md. */
 
 const CONCURRENCY = 24;
-const KINDS_SHOWN_MAX = 40;
+const PROGRESS_EVERY = 50;
 const ATTEMPTS = 3;
 
 const [ourPort, theirPort] = process.argv.slice(2).map(Number);
@@ -18,9 +18,9 @@ const seeds = chosenSeeds?.split(',').map(Number) ?? Array.from({ length: Number
 if (seeds.length === 0 || ![ourPort, theirPort, ...seeds].every(Number.isSafeInteger))
   throw new Error('The two ports, HISTORY_SEED and HISTORIES must be whole numbers, and HISTORIES at least 1.');
 
-/** The first history with each kind of difference, and the seeds of all. */
-const kinds = new Map<string, { text: string; seeds: number[] }>();
-const totals = { steps: 0, repeated: 0, different: 0 };
+/** The first seed with each kind of difference. */
+const kinds = new Map<string, number>();
+const totals = { played: 0, steps: 0, repeated: 0, different: 0 };
 
 function describe(ours: readonly Step[], theirs: readonly Step[], at: number, plan: Plan): { kind: string; text: string } {
   const [mine, other] = [ours, theirs].map((steps) => (at < steps.length ? essence(steps[at], plan).split('\n') : ['no such step']));
@@ -66,8 +66,9 @@ async function compare(seed: number): Promise<void> {
     const again = attempt < ATTEMPTS ? await play(seed, theirPort, { quietRounds: 3, quietMs: 150 * attempt }) : theirs;
     if (firstDifference(again.slice(0, at + 1), theirs.slice(0, at + 1), plan) === -1) {
       const { kind, text } = describe(ours, theirs, at, plan);
-      kinds.set(kind, kinds.get(kind) ?? { text: `seed ${seed}, step ${at + 1}\n${text}`, seeds: [] });
-      kinds.get(kind)?.seeds.push(seed);
+      const first = kinds.get(kind) ?? seed;
+      kinds.set(kind, first);
+      process.stdout.write(`seed ${seed} differs in step ${at + 1}${first === seed ? `\n${text}` : `, as seed ${first} does\n`}`);
       totals.different++;
       return;
     }
@@ -79,11 +80,12 @@ if (recordings !== undefined) mkdirSync(recordings, { recursive: true });
 const waiting = seeds.values();
 await Promise.all(
   Array.from({ length: CONCURRENCY }, async () => {
-    for (const seed of waiting) await compare(seed);
+    for (const seed of waiting) {
+      await compare(seed);
+      if (++totals.played % PROGRESS_EVERY === 0) process.stdout.write(`${totals.played} played, ${totals.different} differ\n`);
+    }
   }),
 );
-for (const kind of [...kinds.values()].sort((a, b) => b.seeds.length - a.seeds.length).slice(0, KINDS_SHOWN_MAX))
-  process.stdout.write(`${kind.seeds.length} like this (seeds ${kind.seeds.slice(0, 12).join(',')}): ${kind.text}\n`);
 process.stdout.write(
   `${seeds.length - totals.different} of ${seeds.length} histories are equal, with ${totals.steps} steps. ` +
     `RabbitMQ had to repeat ${totals.repeated} of them. ${totals.different} differ, in ${kinds.size} ways.\n`,
