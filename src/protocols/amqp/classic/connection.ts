@@ -177,6 +177,7 @@ class ClassicConnection implements Wire, Host, HandshakeEvents, ClientEvents {
   onChannelReady(number: number, isClosed: boolean): void {
     if (isClosed && this.#channels.delete(number)) {
       if (this.#lastChannel?.number === number) this.#lastChannel = undefined;
+      this.client.access.closeChannel();
     }
     this.#stopAwaiting(number);
     if (this.#phase === 'leaving') this.#maybeLeave();
@@ -261,6 +262,11 @@ class ClassicConnection implements Wire, Host, HandshakeEvents, ClientEvents {
       this.fail(new Refusal('NOT_ALLOWED', text), NO_METHOD);
     } else if (method.name !== 'channel.open') this.fail(new Refusal('CHANNEL_ERROR', "expected 'channel.open'"), idOf(method.name));
     else {
+      const refusal = this.client.access.openChannel();
+      if (refusal !== null) {
+        this.fail(refusal, NO_METHOD);
+        return;
+      }
       this.#channels.set(number, new ClassicChannel(this, number));
       this.output.send(number, { name: 'channel.open-ok', channelId: Buffer.alloc(0) });
     }
