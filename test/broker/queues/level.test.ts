@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Level } from '../../../src/broker/queues/level.js';
+import { QUEUE_DEFAULTS } from '../../../src/broker/queues/ports.js';
+import { QueueRows } from '../../../src/broker/queues/queue-rows.js';
+import { MemoryDisk } from '../../../src/storage/memory-disk.js';
+import { openMemoryStore } from '../../../src/storage/memory-store.js';
+import { JournalRig } from '../../journal/log/rig.js';
+
+test('queues: a dead letter that has to wait keeps its place, and one without a route goes last', async () => {
+  const rig = new JournalRig({ store: openMemoryStore(new MemoryDisk()) });
+  const log = rig.journal.group(rig.journal.groupOf(0, 0)) ?? assert.fail('the group is there');
+  const partition = new QueueRows(rig.journal, log).allocate('work', 0) ?? assert.fail('a partition is free');
+  const level = new Level(partition, new Map(), QUEUE_DEFAULTS, assert.fail);
+  for (const text of ['a', 'b', 'c']) level.append({ key: new Uint8Array(0), headers: null, value: Buffer.from(text) }, 1000, 1);
+  await rig.settle();
+  level.followLog();
+  level.expire(2000);
+  const tried: string[] = [];
+  for (const outcome of [false, false, true, 'no-route', true, true] as const)
+    level.buryNext(({ value }) => {
+      tried.push(Buffer.from(value).toString());
+      return outcome;
+    });
+  assert.deepEqual(tried, ['a', 'a', 'a', 'b', 'c', 'b']);
+  assert.equal(level.cursor.stats().rejected, 0);
+});
