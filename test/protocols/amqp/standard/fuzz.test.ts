@@ -21,6 +21,7 @@ import { conditionOf, RawPeer } from './raw-peer.js';
 const FRAMES = Number(process.env.AMQP_FUZZ_FRAMES ?? 5000);
 const SEED = Number(process.env.FUZZ_SEED ?? 1);
 const ROUND_FRAMES = 250_000;
+const PROGRESS_MS = 60_000;
 const LANES = 6;
 const PROBE = fileURLToPath(new URL('../../kafka/fuzz/hold-probe.js', import.meta.url));
 const HELD_MS_MAX = 250;
@@ -143,6 +144,8 @@ test(`amqp 1.0 fuzz: no frame ends a shard, holds one for 250 ms, or exhausts th
 }, async (context) => {
   const writer = new ScriptWriter(new SeededRandom(SEED));
   const findings = new Findings();
+  const progress = setInterval(() => process.stderr.write(`${findings}\n`), PROGRESS_MS);
+  context.after(() => clearInterval(progress));
   while (findings.mutatedFrames < FRAMES) {
     const broker = new DurableBroker({
       settings: ['runtime.shards=3', 'amqp.tcp.enabled=true', 'amqp.tcp.port=0', `mqtt.overload.memory_max=${MEMORY_BYTES_MAX}`],
@@ -159,7 +162,6 @@ test(`amqp 1.0 fuzz: no frame ends a shard, holds one for 250 ms, or exhausts th
       clearInterval(timer);
       await broker.dispose();
     }
-    if (findings.mutatedFrames < FRAMES) process.stderr.write(`${findings}\n`);
   }
   context.diagnostic(String(findings));
   assert.deepEqual(findings.faults, []);

@@ -116,6 +116,9 @@ export class ScriptWriter {
 /** Predicts what a mutated frame ends. A wrong prediction costs time, but hides no fault. */
 function effectOf(frame: Buffer, original: Step): 'none' | 'link' | 'session' | 'connection' {
   let effect: 'link' | 'connection' = 'connection';
+  // Stack traces of the expected errors would take most of the fuzzer's time.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
   try {
     const { performative, payload } = decodeFrame(frame, 0, frame.length);
     if (performative?.kind !== original.performative.kind) return 'connection';
@@ -137,5 +140,7 @@ function effectOf(frame: Buffer, original: Step): 'none' | 'link' | 'session' | 
   } catch (error) {
     if (error instanceof WireViolation) return effect;
     throw error;
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
   }
 }
