@@ -55,6 +55,22 @@ test('amqp 1.0: an anonymous client needs no SASL', async (context) => {
   assert.deepEqual(peer.headers, ['0 1 0 0']);
 });
 
+test('amqp 1.0: a wrong password gets the outcome auth late, and what follows it is not served', async (context) => {
+  const peer = await RawPeer.connect(context);
+  const startMs = performance.now();
+  peer.socket.write(Buffer.concat([SASL_HEADER, frameOf(plainInit('guest', 'wrong')), AMQP_HEADER, frameOf(OPEN)]));
+  assert.equal((await peer.skipTo('sasl-outcome')).code, 1);
+  assert.ok(performance.now() - startMs >= 2900);
+  assert.equal(await peer.nextOrEnd(), null);
+});
+
+test('amqp 1.0: without anonymous clients, one that leaves SASL out gets the header of SASL and nothing else', async (context) => {
+  const peer = await RawPeer.connect(context, (await amqpBroker('auth.anonymous=false')).port);
+  peer.socket.write(Buffer.concat([AMQP_HEADER, frameOf(OPEN)]));
+  assert.equal(await peer.nextOrEnd(), null);
+  assert.deepEqual([peer.headers, peer.hasTimedOut], [['3 1 0 0'], false]);
+});
+
 test('amqp 1.0: an open that cannot be granted gets an open and a close with the reason', async (context) => {
   const cases: [Partial<Composite<'open'>>, string][] = [
     [{ hostname: 'vhost:nowhere' }, 'amqp:not-allowed'],
