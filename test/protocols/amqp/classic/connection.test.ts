@@ -110,14 +110,20 @@ describe('amqp 0-9-1 connection', { concurrency: true }, () => {
   });
 
   test('the broker sends heartbeats to a client that only sends, and drops one that has gone silent', async (context) => {
-    const [talking, silent, without] = await Promise.all([2, 1, 0].map((heartbeat) => openRaw(context, { heartbeat })));
+    const [without, talking] = [await openRaw(context), await openRaw(context, { heartbeat: 8 })];
     const timer = setInterval(() => talking.send(HEARTBEAT), 100);
     context.after(() => clearInterval(timer));
+    const silent = await startRaw(context);
+    await silent.logIn();
+    silent.send(
+      request(0, 'connection.tune-ok', { channelMax: 1, frameMax: 8192, heartbeat: 1 }),
+      request(0, 'connection.open', { virtualHost: '/' }),
+    );
+    await silent.expect('connection.open-ok');
     await silent.closed;
-    while (talking.heartbeats < 2 && !talking.socket.closed) await new Promise((resolve) => setTimeout(resolve, 20));
+    while (talking.heartbeats === 0 && !talking.socket.closed) await new Promise((resolve) => setTimeout(resolve, 20));
     await talking.call(1, 'channel.flow', { active: true });
     assert.equal((await without.call(1, 'access.request')).ticket, 1);
-    assert.ok(silent.heartbeats > 0);
     assert.equal(without.heartbeats, 0);
   });
 

@@ -45,6 +45,7 @@ export class Round {
   /** It sends nothing wrong, so it must stay connected. */
   #witness: RawClient | null = null;
   #timer: NodeJS.Timeout | undefined;
+  #port = 0;
   #residentBytes = 0;
 
   constructor(findings: Findings) {
@@ -54,6 +55,7 @@ export class Round {
   async start(): Promise<void> {
     const broker = this.#broker;
     await broker.start();
+    this.#port = broker.portOf('amqp.tcp');
     const witness = await this.#logIn();
     this.#witness = witness;
     for (const method of [...EXCHANGES.map(declareExchange), ...QUEUES.map(declareQueue)]) {
@@ -115,7 +117,7 @@ export class Round {
   }
 
   #connect(): RawClient {
-    const client = new RawClient(this.#broker.portOf('amqp.tcp'));
+    const client = new RawClient(this.#port);
     this.#clients.add(client);
     void client.closed.then(() => this.#clients.delete(client));
     this.#findings.connections += 1;
