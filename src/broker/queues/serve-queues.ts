@@ -76,8 +76,8 @@ export function serveQueues(context: ShardContext, routeDeadLetter: DeadLetterRo
     const queue = group.find(name);
     if (queue === undefined) return answerDurably(call, 'no-queue');
     const { ready, consumers } = queue.state;
-    if (ifUnused && consumers > 0) return answerCurrent(call, 'in-use');
     if (ifEmpty && ready > 0) return answerCurrent(call, 'not-empty');
+    if (ifUnused && consumers > 0) return answerCurrent(call, 'in-use');
     group.delete(queue);
     answerDurably(call, ready);
   });

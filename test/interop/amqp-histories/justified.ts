@@ -5,7 +5,7 @@ import type { Plan } from './plan.js';
 interface Justified {
   readonly reason: string;
   /** Applied to each line of both servers before they are compared. */
-  readonly rewrite: (line: string, context: { readonly said: string; readonly quorum: readonly string[] }) => string;
+  readonly rewrite: (line: string, quorumQueues: readonly string[]) => string;
 }
 
 const JUSTIFIED: readonly Justified[] = [
@@ -15,10 +15,22 @@ const JUSTIFIED: readonly Justified[] = [
   },
   {
     reason: "RabbitMQ's quorum queues count a basic.get and a cancelled consumer as consumers for as long as they hold a message.",
-    rewrite: (line, { quorum }) =>
+    rewrite: (line, quorum) =>
       line
         .replace(/(\w): (\d+ ready), \d+ consumers/g, (all, name, ready) => (quorum.includes(name) ? `${name}: ${ready}` : all))
         .replace(/(queue\.declare-ok "(\w)" \d+) \d+/, (all, start, name) => (quorum.includes(name) ? start : all)),
+  },
+  {
+    reason:
+      "RabbitMQ's quorum queues pass a message's count of deliveries on to its dead letter, whose first delivery then looks repeated.",
+    rewrite: (line, quorum) =>
+      quorum.some((name) => line.includes(` queue=S:${name} `))
+        ? line.replace(/ x-delivery-count=\S+/, '').replace(/(basic\.(?:get-ok|deliver \S+) \d+) 1/, '$1 0')
+        : line,
+  },
+  {
+    reason: 'RabbitMQ changes the order of the routing keys in x-death when BCC repeats one of them.',
+    rewrite: (line) => line.replace(/(?<=routing-keys=\[)[^\]]*/g, (keys) => keys.split(',').sort().join()),
   },
   {
     reason: 'RabbitMQ stores the messages of a stream as AMQP 1.0, and adds delivery mode 1 to one that had none.',
@@ -34,8 +46,8 @@ const JUSTIFIED: readonly Justified[] = [
 const UNORDERED = /^\w+: (tx\.commit|queue\.delete|basic\.recover)-ok/;
 
 /** What a server said in a step, without the justified differences. */
-export function essence({ said, heard }: Step, plan: Plan): string {
-  const context = { said: said.join('\n'), quorum: plan.queues.filter(({ type }) => type === 'quorum').map(({ name }) => name) };
+export function essence({ heard }: Step, plan: Plan): string {
+  const quorum = plan.queues.filter(({ type }) => type === 'quorum').map(({ name }) => name);
   const lines = [...heard.filter((line) => UNORDERED.test(line)), ...heard.filter((line) => !UNORDERED.test(line))];
-  return lines.map((line) => JUSTIFIED.reduce((text, { rewrite }) => rewrite(text, context), line)).join('\n');
+  return lines.map((line) => JUSTIFIED.reduce((text, { rewrite }) => rewrite(text, quorum), line)).join('\n');
 }

@@ -1,7 +1,7 @@
 import type { Actor, Delivery } from './actor.js';
 import { bits, type Table, type Value } from './frames.js';
 import type { History } from './history.js';
-import { HOUR_MS, type QueuePlan } from './plan.js';
+import { HOUR_MS, isLimited, type QueuePlan } from './plan.js';
 import { HEADER_VALUES, ROUTING_KEYS } from './topology-steps.js';
 
 /* Steps that publish, receive and settle messages. */
@@ -57,13 +57,25 @@ async function publishOne(history: History, actor: Actor, exchange: string, queu
   await actor.publish('', prefix + queue.name, mandatory, properties, someBody(history));
 }
 
+/** Whether the outcome of several messages depends on whether a queue takes them one by one or together. */
+function dependsOnBatches(history: History): boolean {
+  return history.plan.queues.some((queue) =>
+    queue.arguments['x-max-priority'] === undefined
+      ? queue.type === 'quorum' && isLimited(queue) && history.hasConsumer(queue)
+      : isLimited(queue) || history.hasConsumer(queue),
+  );
+}
+
 export async function publish(history: History): Promise<void> {
   const { dice, operator, prefix } = history;
   const exchange = dice.chance(50) ? '' : prefix + dice.pick(['x', 'x', 'y', 'z']);
   const queue = history.someQueue();
   // What follows a refused publish would race the close of the channel.
   const count = exchange === '' ? dice.between(1, 4) : 1;
-  for (let sent = 0; sent < count; sent++) await publishOne(history, operator, exchange, queue);
+  for (let sent = 0; sent < count; sent++) {
+    for (let left = 1000; left > 0 && dependsOnBatches(history) && operator.awaitsConfirms; left--) await history.look();
+    await publishOne(history, operator, exchange, queue);
+  }
 }
 
 export async function publishWrongly({ dice, operator, prefix }: History): Promise<void> {
@@ -161,7 +173,8 @@ async function endTransaction(history: History, worker: Actor): Promise<void> {
   const queue = history.someQueue();
   const mayRefuse = history.plan.queues.some((each) => String(each.arguments['x-overflow']).startsWith('reject'));
   if (settled.length === 0 && (isIdle || !mayRefuse))
-    for (let left = dice.between(1, 3); left > 0; left--) await publishOne(history, worker, '', queue);
+    for (let left = Math.min(dice.between(1, 3), dependsOnBatches(history) ? 1 : 3); left > 0; left--)
+      await publishOne(history, worker, '', queue);
   worker.uncommitted = [];
   const commits = dice.chance(70);
   if (!commits) worker.unacked = [...worker.unacked, ...settled].sort((a, b) => a.tag - b.tag);

@@ -101,5 +101,7 @@ export function planHistory(dice: Dice, prefix: string): Plan {
     internal: name === 'z' && dice.chance(30),
     arguments: { 'alternate-exchange': dice.chance(25) ? prefix + dice.pick(['x', 'y', 'z', 'missing']) : undefined },
   }));
-  return { queues: [a, b, c, d], exchanges, hasExpiringMessages: dropsNothing && !retries && typeOfA === 'classic' && dice.chance(40) };
+  const mayExpire = dropsNothing && !retries && typeOfA === 'classic' && dice.chance(40);
+  // We expire messages at the head of each priority, and RabbitMQ only at the head of the highest one.
+  return { queues: [a, b, c, d], exchanges, hasExpiringMessages: mayExpire && a.arguments['x-max-priority'] === undefined };
 }

@@ -85,6 +85,9 @@ export async function declareOddQueue(history: History): Promise<void> {
     [1, { autoDelete: true }],
   ]);
   const plain = { name, type, durable: true, exclusive: false, autoDelete: false, arguments: { 'x-queue-type': type } };
+  // RabbitMQ 4.2 answers these with an internal error.
+  const { 'x-max-age': age, 'x-queue-type': named = type } = oddity.arguments ?? {};
+  if ((type === 'stream' && age === 'old') || (name === '' && (named === 1 || named === 'other'))) return;
   const answer = await declare(operator, name, { ...plain, ...oddity });
   // The empty name means the queue that the channel has declared last.
   if (answer.name === 'queue.declare-ok') await operator.call('queue.delete', 0, '', 0);
