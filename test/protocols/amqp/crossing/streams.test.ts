@@ -41,7 +41,7 @@ test('stream queues: every consumer reads all, in order, from the offset that it
     ['last', 3000],
     ['next', 3001],
     [undefined, 3001],
-    [9999, 3001],
+    [3001, 3001],
     ['1h', 0],
   ] as const;
   const readers: Received[] = [];
@@ -51,6 +51,10 @@ test('stream queues: every consumer reads all, in order, from the offset that it
     assert.deepEqual(await readers[at].upTo('3001'), numbers(from, 3002), String(offset));
     assert.equal(readers[at].messages[0].properties.headers?.['x-stream-offset'], from);
   }
+  // RabbitMQ waits for an offset beyond the end, too.
+  const ahead = await read('offsets', { 'x-stream-offset': 3004 });
+  await publishAll(channel, '', 'offsets', numbers(3002, 3006));
+  assert.deepEqual(await ahead.upTo('3005'), numbers(3004, 3006));
   await assert.rejects(read('offsets', { 'x-stream-offset': 'soon' }), /406.*invalid arg 'x-stream-offset'/);
 });
 
