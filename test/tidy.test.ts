@@ -236,7 +236,9 @@ test('tidy: every file is reached from an entry', () => {
   const dead = PRODUCT.map(({ path }) => path).filter((path) => !reached.has(path) && !isWaiting(path));
   expectNone(dead, 'dead files: import, delete, or list as waiting with the reason');
   expectNone(
-    Object.keys(WAITING_FILES).filter((waiting) => PRODUCT.every(({ path }) => reached.has(path) || !path.startsWith(waiting))),
+    Object.keys(WAITING_FILES).filter((waiting) =>
+      [...reached].some((path) => path === waiting || (waiting.endsWith('/') && path.startsWith(waiting))),
+    ),
     'no longer waiting: take it off the list',
   );
   for (const { path } of SOURCES) if (path.endsWith('.test.ts')) walk(path);

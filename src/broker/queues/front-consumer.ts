@@ -105,6 +105,10 @@ export class FrontConsumer implements Consumer {
     this.#insist({ kind: 'cancel' }, done);
   }
 
+  stop(): void {
+    this.#tell({ kind: 'stop' });
+  }
+
   close(isFailure: boolean): void {
     this.#tell({ kind: 'close', isFailure });
     this.#forget();

@@ -156,6 +156,8 @@ export interface Consumer {
   settle(deliveries: readonly Pick<Delivery, 'attachment' | 'tag'>[], settlement: Settlement, done?: (isDurable: boolean) => void): void;
   /** No delivery comes after `done`. The consumer keeps the messages that it holds, until it settles them or is closed. */
   cancel(done: () => void): void;
+  /** Takes its credit away before `close`. Unlike `cancel`, it lets no other consumer become the single active one meanwhile. */
+  stop(): void;
   /** Releases the messages that it holds. No event comes afterwards. Every consumer that has not ended must be closed. */
   close(isFailure: boolean): void;
 }

@@ -66,6 +66,7 @@ export type Command =
   | { readonly kind: 'drain' }
   | { readonly kind: 'settle'; readonly tags: readonly number[]; readonly settlement: Settlement }
   | { readonly kind: 'cancel' }
+  | { readonly kind: 'stop' }
   | { readonly kind: 'close'; readonly isFailure: boolean };
 
 /** A number is the credit that a drain took back. `stale`: some of the deliveries were not held. */

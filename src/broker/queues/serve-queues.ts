@@ -167,6 +167,10 @@ function obey(group: GroupQueues, attached: Attached, command: Command, call: Ca
       group.cancel(attached);
       commits.whenCurrent(() => call.answer('done'));
       return;
+    case 'stop':
+      attachment.credit = 0;
+      queue.attachments.update(attachment);
+      return;
     case 'close':
       group.detach(attached, command.isFailure);
   }

@@ -216,3 +216,14 @@ test('queues: a paused consumer gets no more than its window, and the rest when 
     await scene.sleep(500);
     assert.equal(reader.deliveries.length, 8);
   }));
+
+test('queues: consumers that are stopped before they close get nothing back, and the next active one gets their messages first', () =>
+  Scene.play(async (scene) => {
+    await scene.declare('jobs', { hasSingleActiveConsumer: true });
+    const closing = [await scene.consume('jobs', 1), await scene.consume('jobs', 9, { acceptsAtOnce: true })];
+    const next = await scene.consume('jobs', 9, {}, 2);
+    await scene.publish('jobs', 'a', 'b');
+    for (const reader of closing) await reader.use((consumer) => consumer.stop());
+    for (const reader of closing) await reader.use((consumer) => consumer.close(false));
+    assert.deepEqual([closing[0].texts, closing[1].texts, next.texts], ['a', '', 'a* b']);
+  }));

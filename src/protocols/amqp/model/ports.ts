@@ -138,7 +138,7 @@ export interface Client {
   pauseDeliveries(isPaused: boolean): void;
   openChannel(report: () => ChannelReport): Channel;
   /**
-   * Cancels all subscriptions of these channels, and only then releases what they hold, so that none of them gets a released message.
+   * Stops all subscriptions of these channels, and only then releases what they hold, so that none of them gets a released message.
    * @param isFailure the released deliveries count as failed. @param done comes when their auto-delete queues are gone.
    */
   closeChannels(channels: readonly Channel[], isFailure: boolean, done?: () => void): void;

@@ -191,7 +191,7 @@ export class QueueSource extends Source {
   }
 
   override stop(): void {
-    if (!this.isStopped) this.#consumer?.cancel(() => {});
+    if (!this.isStopped) this.#consumer?.stop();
     super.stop();
   }
 
