@@ -39,7 +39,7 @@ export function levelOf(reader: CatalogueReader): number {
   return Number.isInteger(level) ? level : 0;
 }
 
-/** Whether no node can meet AMQP's requests and rows without knowing them. A node that is alone keeps older ones out: `faultOfVersion`. */
+/** Whether no node can meet AMQP's requests and rows without knowing them. A node that is alone keeps those out that would join its broker: `faultOfVersion`. */
 export function allowsAmqp(reader: CatalogueReader): boolean {
   return levelOf(reader) >= LEVEL_AMQP || liveNodes(reader).length < 2;
 }
@@ -58,9 +58,9 @@ export function faultOfVersion(reader: CatalogueReader, version: string): string
   const known = levelOfVersion(version);
   // A node that is alone may have tiered streams without a recorded level.
   const lacksTiering = known < LEVEL_TIERING && reader.list('stream', { limit: RECORDS_MAX.stream }).some(wasEverTiered);
-  // It may have queues too, of which the catalogue knows nothing.
+  // It may have queues too, of which the catalogue knows nothing. A node of level 0 never meets them, because it stays a separate broker.
   const nodes = liveNodes(reader);
-  const isAloneWithAmqp = nodes.length === 1 && levelOfVersion(nodes[0].version) >= LEVEL_AMQP;
+  const isAloneWithAmqp = known >= LEVEL_ONE_BROKER && nodes.length === 1 && levelOfVersion(nodes[0].version) >= LEVEL_AMQP;
   const lacksAmqp = known < LEVEL_AMQP && (isAloneWithAmqp || hasAmqpRecords(reader));
   const needed = Math.max(levelOf(reader), lacksTiering ? LEVEL_TIERING : 0, lacksAmqp ? LEVEL_AMQP : 0);
   if (known >= needed) return null;
