@@ -16,12 +16,18 @@ export interface AmqpBroker {
   channel(context: TestContext, options?: Options.Connect): Promise<ConfirmChannel>;
 }
 
+/** The requests that are in flight, by their settings. Without it, each of several concurrent tests would start a broker of its own. */
+const requests = new Map<string, Promise<RunningNode>>();
+
 /**
  * A broker with three shards, which the tests of one process share. Queues and exchanges stay, so each test uses names of its own.
  * @param assignments as of `--set`.
  */
 export async function amqpBroker(...assignments: readonly string[]): Promise<AmqpBroker> {
-  const node = await sharedBroker(...WITH_AMQP, ...assignments);
+  const key = assignments.join('\n');
+  const request = requests.get(key) ?? sharedBroker(...WITH_AMQP, ...assignments).finally(() => requests.delete(key));
+  requests.set(key, request);
+  const node = await request;
   const port = node.listeners.find(({ name }) => name === 'amqp.tcp')?.port ?? 0;
   const open = async (context: TestContext, options: Options.Connect = {}): Promise<ChannelModel> => {
     const connection = await connectTo(port, options);

@@ -3,9 +3,15 @@ import { type ChannelModel, type ConfirmChannel, connect, type Options } from 'a
 /** Settings that open the AMQP listener on a free port, for any broker of the tests. */
 export const WITH_AMQP: readonly string[] = ['amqp.tcp.enabled=true', 'amqp.tcp.port=0'];
 
-/** An error of the connection rejects the calls that wait, and does not end the process. */
+/**
+ * An error of the connection rejects the calls that wait, and does not end the process. Heartbeats are off, because amqplib never stops
+ * their timers when a vhost is refused.
+ */
 export async function connectTo(port: number, options: Options.Connect = {}): Promise<ChannelModel> {
-  const connection = await connect({ hostname: '127.0.0.1', port, username: 'guest', password: 'guest', ...options }, { noDelay: true });
+  const connection = await connect(
+    { hostname: '127.0.0.1', port, username: 'guest', password: 'guest', heartbeat: 0, ...options },
+    { noDelay: true },
+  );
   connection.on('error', () => {});
   return connection;
 }

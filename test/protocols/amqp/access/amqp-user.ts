@@ -22,7 +22,8 @@ export class AmqpUser {
 
   /** @param options for the socket and the handshake, as amqplib takes them. */
   async classic(options: object = {}): Promise<ChannelModel> {
-    const place = { hostname: '127.0.0.1', port: this.#port, vhost: encodeURIComponent(this.#vhost) };
+    // amqplib never stops the heartbeat timers of a connection whose vhost is refused, and they would keep the process alive.
+    const place = { hostname: '127.0.0.1', port: this.#port, heartbeat: 0, vhost: encodeURIComponent(this.#vhost) };
     const connection = await connectClassic({ ...place, username: this.#name, password: this.password }, { noDelay: true, ...options });
     connection.on('error', () => {});
     // A rate may have paused the connection, so that the broker would never answer a close.

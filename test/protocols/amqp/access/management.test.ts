@@ -53,8 +53,9 @@ test('management access: users, vhosts, permissions and limits are created, read
 
   const who = { user: 'ann', vhost: '/prod' };
   const metadata = { description: 'live', tags: ['eu', 'a'], default_queue_type: 'quorum' };
+  const counts = { messages: 0, messages_ready: 0, messages_unacknowledged: 0 };
   const expected: Readonly<Record<string, unknown>> = {
-    '/vhosts/%2Fprod': { name: '/prod', ...metadata, metadata, tracing: false, protected_from_deletion: false },
+    '/vhosts/%2Fprod': { name: '/prod', ...metadata, ...counts, metadata, tracing: false, protected_from_deletion: false },
     '/users/ann': {
       name: 'ann',
       password_hash: hash,
