@@ -103,7 +103,7 @@ test('amqp login: EXTERNAL takes the name of the certificate, and one that names
   await rig.ask(PERMISSION_PUT, { vhost: 'elsewhere', user: 'bound@device', ...ALL });
   const enter = async (vhost: string): Promise<string> => {
     const proof = { cert: authority.read('bound.pem'), key: authority.read('bound.key'), rejectUnauthorized: false };
-    const connection = await connect(`amqps://127.0.0.1:${rig.portOf('amqp.tls')}/${vhost}`, {
+    const connection = await connect(`amqps://127.0.0.1:${rig.portOf('amqp.tls')}/${vhost}?heartbeat=0`, {
       ...proof,
       credentials: credentials.external(),
     });
