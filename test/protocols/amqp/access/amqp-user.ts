@@ -41,7 +41,8 @@ export class AmqpUser {
   standard(): Promise<Connection> {
     const dial = (port: number, host: string, _options: unknown, onConnect: () => void): Socket => {
       const socket = connect({ port, host, noDelay: true }, onConnect);
-      this.#context.after(() => socket.destroy());
+      // rhea stops its heartbeat timer on an error, but not on a plain close.
+      this.#context.after(() => socket.destroy(new Error('the test is over')));
       return socket;
     };
     const connection = rhea.create_container().connect({
