@@ -327,7 +327,7 @@ export class ShardContext {
     this.leadership.whenCommitted(log.onDisk, done, () => this.whenLeadConfirmed(log, done));
   }
 
-  /** What the callbacks of commits give to extensions must still join the open entries. @returns whether there may be more to do. */
+  /** Work that commit callbacks pass to extensions must still join the open entries. @returns whether there may be more to do. */
   endTurnOfLeads(): boolean {
     for (const extension of this.extensions) extension.endTurn();
     const wasAnyCalled = this.leadership.endTurn();

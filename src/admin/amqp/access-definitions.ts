@@ -36,7 +36,7 @@ type Kind = 'vhosts' | 'users' | 'permissions' | 'topic_permissions';
 
 /** One entry of the definitions, checked and ready to be imported. */
 export interface AccessEntry {
-  /** For sentences: `user 'alice'`. */
+  /** Names the item in messages, such as `user 'alice'`. */
   readonly what: string;
   put(ask: Ask): Promise<unknown>;
 }

@@ -3,7 +3,7 @@ import type { Offset } from '../../journal/ports.js';
 
 const ROW_PREFIX = 'a';
 const BYTES_MAX = 4 * 2 ** 20;
-/** What a note counts beside its own bytes. */
+/** The overhead in bytes that each note adds to the total. */
 const ROW_BYTES = 64;
 
 export function isNoteRow(key: string): boolean {

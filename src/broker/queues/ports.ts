@@ -108,7 +108,7 @@ export interface Delivery extends QueueRecord {
   readonly isRedelivered: boolean;
   /** Earlier deliveries that count as failed. */
   readonly failures: number;
-  /** What the latest settlement with a note has left on the message. */
+  /** The latest note that a settlement has left on the message. */
   readonly note: Uint8Array | null;
   /** These two name the delivery in `settle`. */
   readonly attachment: number;

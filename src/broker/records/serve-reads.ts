@@ -41,7 +41,7 @@ const PAGE_BYTES = 256 * 1024;
 const WAIT_MS = 5000;
 /** The wait where no event may come: behind an open transaction, and for a stream that this shard does not know. */
 const POLL_MS = 100;
-/** `last` looks back over so many markers and aborted batches. */
+/** The maximum number of markers and aborted batches that `last` looks back over. */
 const BATCHES_BACK_MAX = 16;
 
 export class ReadServer {

@@ -3,7 +3,7 @@ import { DirectReplies } from './direct-replies.js';
 import type { ModelParts } from './parts.js';
 import { Publisher } from './publisher.js';
 
-/** What the clients of one shard share, and the batching of their requests. */
+/** The state that the clients of one shard share. It also batches their requests. */
 export class ModelContext {
   readonly parts: ModelParts;
   readonly publisher: Publisher;

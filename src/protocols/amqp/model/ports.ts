@@ -76,7 +76,7 @@ export interface SubscriptionEvents {
 
 export interface Subscription {
   readonly queue: QueueEntry;
-  /** Allows so many further deliveries. A subscription begins with none. The grants of one turn are sent together. */
+  /** Adds credit for this number of deliveries. A subscription begins with none. The grants of one turn are sent together. */
   grant(messages: number): void;
   /** Delivers the ready messages that the credit allows, takes back the rest of the credit, and then calls back. */
   drain(done: () => void): void;
@@ -84,7 +84,7 @@ export interface Subscription {
   cancel(done: () => void): void;
 }
 
-/** What the wire tells operators about a channel. */
+/** The details of a channel that operators see. */
 export interface ChannelReport {
   readonly number: number;
   readonly prefetch: number;
@@ -151,7 +151,7 @@ export interface ClientEvents {
   onBackPressure(isFull: boolean): void;
 }
 
-/** What the wire tells operators about a connection. */
+/** The details of a connection that operators see. */
 export interface ClientReport {
   readonly protocol: 'AMQP 0-9-1' | 'AMQP 1-0';
   readonly mechanism: string;

@@ -238,7 +238,7 @@ export interface RouteAsk {
   readonly headers: JsonTable;
 }
 
-/** For each request, what is asked and what is answered. Any one shard answers, except that each has only its own connections. */
+/** The request and response of each operation. Any one shard answers, except that each has only its own connections. */
 export interface OperatorRequests {
   readonly queues: readonly [
     ListAsk & { readonly match: string; readonly hasCounts: boolean; readonly skipsExclusive?: boolean },

@@ -52,7 +52,7 @@ export interface Link {
   /** The queue that is deleted with the link. */
   readonly temporaryQueue: string | null;
   onFlow(flow: Composite<'flow'>): void;
-  /** What held the link back may have passed: an alarm, a congested socket or the session's window. */
+  /** The cause that blocked the link may have ended: an alarm, a congested socket or the session's window. */
   resume(): void;
   /** It is the last call. The session closes the channel. */
   onDetached(): void;

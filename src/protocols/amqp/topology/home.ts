@@ -21,7 +21,7 @@ import {
 } from './requests.js';
 import type { RowChange } from './rows.js';
 
-/** The home continues in a later turn after so many steps, or after so long. */
+/** The home continues in a later turn when it reaches this limit of steps or of time. */
 const TURN_STEPS_MAX = 512;
 const TURN_MS_MAX = 5;
 /** Deleted vhosts and stalled orders are looked for every so many ticks. */
