@@ -4,10 +4,10 @@
   What runs is one file for each program and each kind of thread: to find, read and compile some hundred modules in every thread takes longer than all
   else that a start does.
 
-    src/main.ts  --esbuild-->  dist/bundle/main-HASH.js      everything it imports, but for NOT_BUNDLED
-                               dist/bundle/main-HASH.js.map  which line of src stands where, for bin/stacks.js
-                               dist/bundle/main.cjs          runs it by bin/bundled.js
-                               dist/src/main.js              runs it, too: whoever starts the module gets the bundle
+    src/main.ts  --esbuild-->  dist/bundle/main-HASH.js         everything it imports, but for NOT_BUNDLED
+                               dist/bundle/main-HASH.js.map.gz  which line of src stands where, for bin/stacks.js
+                               dist/bundle/main.cjs             runs it by bin/bundled.js
+                               dist/src/main.js                 runs it, too: whoever starts the module gets the bundle
 
   Tests import the other modules of dist as the compiler made them. The page for browsers is made beside: dashboard.js.
 */
@@ -45,8 +45,9 @@ async function bundle() {
   const before = fs.existsSync(BUNDLES) ? fs.readdirSync(BUNDLES) : [];
   let outputs;
   let inputs;
+  let files;
   try {
-    const { metafile } = await esbuild.build({
+    const { metafile, outputFiles } = await esbuild.build({
       absWorkingDir: ROOT,
       entryPoints: ENTRIES.map((entry) => ({ in: entry, out: nameOf(entry) })),
       entryNames: '[name]-[hash]',
@@ -66,18 +67,29 @@ async function bundle() {
       sourcemap: 'external',
       sourcesContent: false,
       metafile: true,
+      write: false,
       logLevel: 'warning',
     });
     outputs = metafile.outputs;
+    files = outputFiles;
     inputs = [...Object.keys(metafile.inputs), ...(await bundleDashboard())];
   } catch {
     return false; // It has said why.
   }
+  fs.mkdirSync(BUNDLES, { recursive: true });
+  await Promise.all(files.map(writeOutput));
   writeLicences(BUNDLES, inputs);
   for (const [file, { entryPoint }] of Object.entries(outputs)) if (entryPoint) writeStarter(entryPoint, path.basename(file, '.js'));
   const isOld = (file) => /\.js\b/.test(file) && outputs[`dist/bundle/${file.split('.js')[0]}.js`] === undefined;
   for (const file of before.filter(isOld)) fs.rmSync(path.join(BUNDLES, file), { force: true }); // Two starts may build at once.
   return true;
+}
+
+/** Source maps are rarely read, and compressing them makes the installed package 8 MB smaller. */
+async function writeOutput({ path: file, contents }) {
+  if (!file.endsWith('.map')) return fs.promises.writeFile(file, contents);
+  const gzip = require('node:util').promisify(require('node:zlib').gzip);
+  return fs.promises.writeFile(`${file}.gz`, await gzip(contents, { level: 3 }));
 }
 
 /** `bench/robust-bench/main.ts` is robust-bench. */

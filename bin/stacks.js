@@ -56,7 +56,8 @@ function placeOf(site) {
 function find(file, sites) {
   let map;
   try {
-    map = JSON.parse(fs.readFileSync(`${file}.map`, 'latin1'));
+    const { gunzipSync } = require('node:zlib');
+    map = JSON.parse(gunzipSync(fs.readFileSync(`${file}.map.gz`), { chunkSize: 2 ** 20 }).toString('latin1'));
   } catch {
     return; // Without it the stack names the bundle.
   }

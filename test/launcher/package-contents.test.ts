@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { gunzipSync } from 'node:zlib';
 import { z } from 'zod';
 import { PRODUCT_VERSION } from '../../src/base/version.js';
 
@@ -33,8 +34,8 @@ const sbom = z
 const names = sbom.components.map(({ name }) => name);
 
 test('package: the bill of materials has every package of the bundles and of the dashboard once, with its version', () => {
-  const maps = readdirSync(BUNDLES).filter((file) => file.endsWith('.js.map'));
-  const sources: string[] = maps.flatMap((file) => JSON.parse(read(BUNDLES, file)).sources);
+  const maps = readdirSync(BUNDLES).filter((file) => file.endsWith('.js.map.gz'));
+  const sources: string[] = maps.flatMap((file) => JSON.parse(gunzipSync(readFileSync(join(BUNDLES, file))).toString()).sources);
   // The source maps of some packages name files that were never published.
   const published = sources.filter((source) => !source.includes('/.build-data/'));
   const folders = new Set(published.flatMap((source) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(source)?.[0] ?? []));
