@@ -179,7 +179,8 @@ export class Peers implements GroupRequests, FrontRequests {
       return;
     }
     const ticket = done === undefined ? NO_ANSWER : this.#parts.takeTicket();
-    const message: Asked['message'] = { kind: 'front-request', ticket, name: kind.name, body };
+    const request = { kind: 'front-request', ticket, name: kind.name, body } as const;
+    const message: Asked['message'] = kind.isBulk === true ? { ...request, isBulk: true } : request;
     if (done !== undefined)
       this.#asked.set(ticket, { leader: front, policy: 'unknown', message, done: done as Asked['done'], mayRepeat: undefined });
     this.#parts.send(front, message);

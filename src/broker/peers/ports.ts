@@ -21,7 +21,7 @@ export interface RequestKind<Request, Answer> {
 export type Front = number;
 
 /** A kind of request from the leader of a group to one front. */
-export type FrontKind<Request, Answer> = Pick<RequestKind<Request, Answer>, 'name' | 'signature'>;
+export type FrontKind<Request, Answer> = Pick<RequestKind<Request, Answer>, 'name' | 'isBulk' | 'signature'>;
 
 /** One request at the group's leader. */
 export interface Call<Answer> {
@@ -46,7 +46,7 @@ export type PeerRequestMessage =
       readonly body: unknown;
       readonly isBulk?: true;
     }
-  | { readonly kind: 'front-request'; readonly ticket: number; readonly name: string; readonly body: unknown }
+  | { readonly kind: 'front-request'; readonly ticket: number; readonly name: string; readonly body: unknown; readonly isBulk?: true }
   /** Logged runs of the sender's groups found the link full. */
   | { readonly kind: 'runs-dropped' }
   /** A body of null means that the outcome is unknown. */

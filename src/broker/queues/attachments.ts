@@ -11,12 +11,14 @@ export class Attachment {
   readonly number: number;
   readonly options: ConsumerOptions;
   /** By tag, oldest first. */
-  readonly holds: Map<number, { readonly hold: Hold; readonly sinceMs: number }> = new Map();
+  readonly holds: Map<number, Hold> = new Map();
   /** Each gets the credit that was left. */
   readonly drains: ((credit: number) => void)[] = [];
   credit: number;
   windowBytes: number = WINDOW_BYTES;
   lastTag = 0;
+  /** Deliveries and answers for it that wait for a commit. */
+  waitingNotices = 0;
   isCancelled = false;
 
   constructor(front: Front, number: number, options: ConsumerOptions, credit: number) {
@@ -91,6 +93,7 @@ export class Attachments {
     const { priority, mode } = attachment.options;
     if (this.#hasSingleActive && mode !== 'pull') return;
     const line = this.#lines.get(priority) ?? new Set();
+    if (hadTurn && line.size === 1 && attachment.mayTake) return;
     if (hadTurn || !attachment.mayTake) line.delete(attachment);
     if (attachment.mayTake) line.add(attachment);
     if (line.size === 0) this.#lines.delete(priority);

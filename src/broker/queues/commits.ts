@@ -1,5 +1,6 @@
 import type { GroupLog } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
+import type { Attachment } from './attachments.js';
 
 /**
  * Holds back what the queues of one log group tell others until the group has committed. In a cluster that commit also proves that this
@@ -10,6 +11,8 @@ export class Commits {
   readonly #log: GroupLog;
   /** The callbacks of `whenCurrent`, oldest first. */
   readonly #waiting = new Set<() => void>();
+  /** The callbacks of `tellEarly`. They come before all that wait for a commit. */
+  #early: (() => void)[] = [];
 
   constructor(context: ShardContext, log: GroupLog) {
     this.#context = context;
@@ -24,13 +27,40 @@ export class Commits {
   /** Like `whenDurable`, but on a disk without any room it waits only for the next tick: consumers must be able to empty a full disk. */
   whenCurrent(done: () => void): void {
     this.#waiting.add(done);
-    this.whenDurable(() => {
-      if (this.#waiting.delete(done)) done();
+    this.whenDurable(() => this.#release(done));
+  }
+
+  /** Like `whenCurrent`, for a notice to a consumer that later deliveries must not overtake. */
+  tell(to: Attachment, done: () => void): void {
+    to.waitingNotices += 1;
+    this.whenCurrent(() => {
+      to.waitingNotices -= 1;
+      done();
     });
+  }
+
+  /** Like `tell`, for a notice that depends on no uncommitted change. It leaves with the next turn, unless an earlier one still waits. */
+  tellEarly(to: Attachment, done: () => void): void {
+    if (to.waitingNotices > 0) this.tell(to, done);
+    else if (this.#early.push(done) === 1) this.#context.later(() => this.#releaseEarly());
+  }
+
+  end(): void {
+    this.#early = [];
   }
 
   onTick(): void {
     if (this.#context.journal.hasReserve) return;
-    for (const done of [...this.#waiting]) if (this.#waiting.delete(done)) done();
+    for (const done of [...this.#waiting]) this.#release(done);
+  }
+
+  #release(done: () => void): void {
+    if (!this.#waiting.delete(done)) return;
+    this.#releaseEarly();
+    done();
+  }
+
+  #releaseEarly(): void {
+    if (this.#early.length > 0) for (const done of this.#early.splice(0)) done();
   }
 }

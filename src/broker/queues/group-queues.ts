@@ -1,3 +1,4 @@
+import type { BufferPool } from '../../base/buffer-pool.js';
 import { DeadlineHeap } from '../../base/deadline-heap.js';
 import type { GroupLog } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
@@ -6,17 +7,17 @@ import type { Front } from '../peers/ports.js';
 import { readLater } from '../read-later.js';
 import { Attachment } from './attachments.js';
 import { Commits } from './commits.js';
+import { packDeliveries } from './packing.js';
 import {
   type ConsumerEnd,
   type DeadLetter,
   type DeadLetterRouter,
-  type Delivery,
   QUEUE_DELETED,
   type QueueName,
   type QueueOptions,
   type QueueRecord,
 } from './ports.js';
-import { Queue, type QueueHost } from './queue.js';
+import { type DeliveryBatch, Queue, type QueueHost } from './queue.js';
 import { type OwnedPartition, QueueRows } from './queue-rows.js';
 import { type Attach, DEAD_LETTER, DELIVER, DETACH, groupOfQueue } from './requests.js';
 
@@ -70,6 +71,10 @@ export class GroupQueues implements GroupRole, QueueHost {
     return this.#context.nowMs;
   }
 
+  get buffers(): BufferPool {
+    return this.#context.buffers;
+  }
+
   get mayBury(): boolean {
     return this.#context.outbox.hasRoom(this.#log);
   }
@@ -115,11 +120,12 @@ export class GroupQueues implements GroupRole, QueueHost {
     });
   }
 
-  attach(queue: Queue, front: Front, { attachment: number, options, credit }: Attach): void {
+  attach(queue: Queue, front: Front, { attachment: number, options, credit }: Attach): Attachment {
     const attachment = new Attachment(front, number, options, credit);
     queue.attachments.add(attachment);
     queue.usedAtMs = this.nowMs;
     this.#attached.set(keyOf(front, number), { queue, attachment });
+    return attachment;
   }
 
   attachedAs(front: Front, number: number): Attached | undefined {
@@ -164,6 +170,8 @@ export class GroupQueues implements GroupRole, QueueHost {
     const context = this.#context;
     const pause = queue.step();
     this.#active.add(queue);
+    // In a cluster every delivery waits for a commit, which proves that this node still leads.
+    if (!context.peers.isClustered) for (const level of queue.levels) level.followMark(this.commits);
     const dueMs = Math.min(queue.nextStepMs, queue.unusedAtMs, pause === 'route' ? this.nowMs + ROUTE_RETRY_MS : Number.POSITIVE_INFINITY);
     if (Number.isFinite(dueMs)) this.#deadlines.set(queue, Math.max(dueMs, this.nowMs + 1));
     else this.#deadlines.delete(queue);
@@ -202,6 +210,7 @@ export class GroupQueues implements GroupRole, QueueHost {
 
   end(): void {
     this.#hasEnded = true;
+    this.commits.end();
     const attachments = [...this.#ending, ...Array.from(this.#attached.values(), ({ attachment }) => attachment)];
     // The fronts attach again at once, so they are told when the next lead has begun.
     this.#context.later(() => {
@@ -232,8 +241,10 @@ export class GroupQueues implements GroupRole, QueueHost {
     return targets !== null;
   }
 
-  /** Deliveries leave after the commit that notes them, so that a repetition after a crash is marked as one. */
-  send(queue: Queue, to: Attachment, deliveries: readonly Delivery[], windowBytes: number): void {
+  /** Deliveries leave when a commit has noted them, so that a repetition after a crash is marked as one. */
+  send(queue: Queue, to: Attachment, { deliveries, windowBytes, isNoted }: DeliveryBatch): void {
+    const { peers, buffers } = this.#context;
+    const packed = packDeliveries(deliveries, buffers);
     const attached = this.attachedAs(to.front, to.number);
     if (attached !== undefined) this.#watchHolds(attached);
     const onArrived = (): void => {
@@ -242,7 +253,13 @@ export class GroupQueues implements GroupRole, QueueHost {
       queue.attachments.update(to);
       if (wasFull) this.step(queue);
     };
-    this.commits.whenCurrent(() => this.#context.peers.askFront(DELIVER, to.front, { attachment: to.number, deliveries }, onArrived));
+    const deliver = (): void => {
+      peers.askFront(DELIVER, to.front, { attachment: to.number, packed }, onArrived);
+      // A link has copied the bytes. This shard's own front has released them already.
+      if (to.front !== peers.self) buffers.release(packed);
+    };
+    if (isNoted) this.commits.tellEarly(to, deliver);
+    else this.commits.tell(to, deliver);
   }
 
   onLoss(queue: QueueName, why: string): void {

@@ -1,3 +1,4 @@
+import type { BufferPool } from '../../base/buffer-pool.js';
 import {
   type CursorOptions,
   NEVER,
@@ -12,6 +13,7 @@ import { createCursor, type QueueCursor } from '../../journal/cursor/queue-curso
 import { Waiter } from '../../journal/cursor/waiter.js';
 import type { Offset } from '../../journal/ports.js';
 import { WireViolation } from '../../wire/violation.js';
+import type { Commits } from './commits.js';
 import { isNoteRow, Notes } from './notes.js';
 import type { DeadLetter, QueueOptions, QueueRecord, Settlement } from './ports.js';
 import { decodeJson, encodeJson, type OwnedPartition } from './queue-rows.js';
@@ -30,6 +32,7 @@ export interface Hold {
   readonly offset: Offset;
   readonly token: number;
   readonly bytes: number;
+  readonly sinceMs: number;
 }
 
 export interface TakenMessage extends Pick<Taken, 'isRedelivered' | 'count'> {
@@ -50,6 +53,9 @@ export class Level implements RecordReader {
   newFrom: Offset = NOTHING_IS_NEW;
   /** When the oldest ready message expires, as of `expire`. */
   headExpiresAtMs: number = NEVER;
+  /** After a crash, the messages before this offset would be marked as redelivered. The cursor's mark runs ahead of the deliveries. */
+  notedBelow: Offset = 0;
+  #savedMark: Offset = 0;
   readonly #waiter = new Waiter({ consumer: 0, messages: Number.POSITIVE_INFINITY });
   readonly #taken = newTaken();
   readonly #rejected = newRejected();
@@ -66,9 +72,15 @@ export class Level implements RecordReader {
   /** The message in `#rejected` had to stay, and is the next dead letter. */
   #isBurying = false;
 
-  constructor(partition: OwnedPartition, rows: ReadonlyMap<string, Uint8Array>, options: QueueOptions, onLoss: (why: string) => void) {
+  constructor(
+    partition: OwnedPartition,
+    rows: ReadonlyMap<string, Uint8Array>,
+    options: QueueOptions,
+    buffers: BufferPool,
+    onLoss: (why: string) => void,
+  ) {
     this.partition = partition;
-    this.page = new MessagePage(partition.log);
+    this.page = new MessagePage(partition.log, buffers);
     this.notes = new Notes(partition.sink, rows);
     this.#onLoss = onLoss;
     const totals = rows.get(TOTALS_ROW);
@@ -136,15 +148,15 @@ export class Level implements RecordReader {
   take(nowMs: number): TakenMessage | Pause | null {
     this.#lookedAt = -1; // The record must be in the page afterwards.
     const { cursor } = this;
-    const droppedBefore = cursor.stats().dropped;
+    const droppedBefore = cursor.dropped;
     const status = cursor.take(nowMs, this.#waiter, this, this.#taken);
-    if (cursor.stats().dropped > droppedBefore) this.#onLoss('the journal no longer has some of its messages');
+    if (cursor.dropped > droppedBefore) this.#onLoss('the journal no longer has some of its messages');
     if (status === 'later' || status === 'more') return status;
     if (status !== 'taken') return null;
     const { offset, token, isRedelivered, count } = this.#taken;
     const message = this.page.at(offset) as StoredMessage; // `look` has just found it.
     this.#heldBytes += message.value.length;
-    return { hold: { level: this, offset, token, bytes: message.value.length }, message, isRedelivered, count };
+    return { hold: { level: this, offset, token, bytes: message.value.length, sinceMs: nowMs }, message, isRedelivered, count };
   }
 
   settle({ offset, token, bytes }: Hold, settlement: Settlement | { readonly kind: 'overflow' }, nowMs: number): void {
@@ -221,6 +233,16 @@ export class Level implements RecordReader {
     cursor.drain(partition.sink);
     if (this.#areTotalsChanged) partition.sink.put(TOTALS_ROW, encodeJson([this.#bytes, this.#mayExpire] satisfies Totals));
     this.#areTotalsChanged = false;
+  }
+
+  /** Call it after `save`. `notedBelow` follows when the rows are committed. */
+  followMark(commits: Commits): void {
+    const mark = this.cursor.deliveredMark;
+    if (mark <= this.#savedMark) return;
+    this.#savedMark = mark;
+    commits.whenDurable(() => {
+      this.notedBelow = mark;
+    });
   }
 
   #count(bytes: number): void {

@@ -13,6 +13,7 @@ import type { QueueName, QueueOptions } from './ports.js';
 */
 export const QUEUE_STREAM: StreamId = 0x3fff_fffe;
 const TABLE = 'queues';
+const ENCODER = new TextEncoder();
 /** Retention must never remove a message that waits. */
 const SETTINGS: PartitionSettings = { flush: 'commit', retention: { timeMs: 0, bytes: 0, records: 0 }, isCompacted: false, tombstoneMs: 0 };
 
@@ -38,7 +39,7 @@ export interface StoredQueue {
 }
 
 export function encodeJson(value: unknown): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify(value));
+  return ENCODER.encode(JSON.stringify(value));
 }
 
 /** The journal has checked the bytes, and only this folder writes them. */

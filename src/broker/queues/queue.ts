@@ -1,3 +1,4 @@
+import type { BufferPool } from '../../base/buffer-pool.js';
 import { NEVER } from '../../journal/cursor/cursor-options.js';
 import { type Attachment, Attachments } from './attachments.js';
 import { Level, type Pause, type TakenMessage } from './level.js';
@@ -22,15 +23,24 @@ const STEP_BYTES_MAX = 4 * 2 ** 20;
 const DELIVERY_BYTES = 64;
 const ACCEPT: Settlement = { kind: 'accept' };
 
+/** The deliveries of one step to one consumer. Their bytes are valid until the step ends. */
+export interface DeliveryBatch {
+  readonly deliveries: Delivery[];
+  windowBytes: number;
+  /** Committed rows already say that all of them may have been delivered. */
+  isNoted: boolean;
+}
+
 /** What a queue needs of its log group. */
 export interface QueueHost {
   readonly nowMs: number;
+  readonly buffers: BufferPool;
   /** Whether the outbox takes another dead letter. */
   readonly mayBury: boolean;
   allocate(queue: QueueName, priority: number): OwnedPartition | null;
   /** @returns false if the dead letter cannot be routed now. */
   bury(queue: Queue, record: QueueRecord, priority: number, reason: DeadLetter['reason'], note: Uint8Array | null): boolean | 'no-route';
-  send(queue: Queue, to: Attachment, deliveries: readonly Delivery[], windowBytes: number): void;
+  send(queue: Queue, to: Attachment, batch: DeliveryBatch): void;
   onLoss(queue: QueueName, why: string): void;
 }
 
@@ -89,8 +99,10 @@ export class Queue {
 
   /** When a message expires or its delay ends. */
   get nextStepMs(): number {
-    const times = this.levels.flatMap(({ cursor, headExpiresAtMs }) => [cursor.nextDeadline, headExpiresAtMs]);
-    return Math.min(...times.filter((ms) => ms !== NEVER));
+    let atMs = Number.POSITIVE_INFINITY;
+    for (const { cursor, headExpiresAtMs } of this.levels)
+      atMs = Math.min(atMs, cursor.nextDeadline, headExpiresAtMs === NEVER ? atMs : headExpiresAtMs);
+    return atMs;
   }
 
   configure(options: QueueOptions): void {
@@ -99,7 +111,7 @@ export class Queue {
   }
 
   addLevel(partition: OwnedPartition, rows: ReadonlyMap<string, Uint8Array>): Level {
-    const level = new Level(partition, rows, this.options, (why) => this.#host.onLoss(this.name, why));
+    const level = new Level(partition, rows, this.options, this.#host.buffers, (why) => this.#host.onLoss(this.name, why));
     this.levels.push(level);
     this.levels.sort((left, right) => right.partition.priority - left.partition.priority);
     return level;
@@ -141,7 +153,7 @@ export class Queue {
   settle(attachment: Attachment, tags: Iterable<number>, settlement: Settlement): boolean {
     let wereAllHeld = true;
     for (const tag of tags) {
-      const hold = attachment.holds.get(tag)?.hold;
+      const hold = attachment.holds.get(tag);
       attachment.holds.delete(tag);
       hold?.level.settle(hold, settlement, this.#host.nowMs);
       if (hold !== undefined && settlement.kind === 'accept') this.#accepted += 1;
@@ -164,14 +176,17 @@ export class Queue {
     const burying = this.#buryAll();
     const isBlocked = burying === 'outbox' || burying === 'route';
     const pause = isBlocked && expiring !== null ? expiring : (burying ?? expiring ?? this.#dropExcess());
-    for (const level of this.levels) level.save();
+    for (const level of this.levels) {
+      level.save();
+      level.page.recycle();
+    }
     return pause;
   }
 
   #deliver(): Pause | null {
     const { attachments } = this;
     const { nowMs } = this.#host;
-    const batches = new Map<Attachment, { readonly deliveries: Delivery[]; bytes: number }>();
+    const batches = new Map<Attachment, DeliveryBatch>();
     let pause: Pause | null = null;
     for (let to = attachments.next(); to !== null; to = attachments.next()) {
       const taken = this.#take();
@@ -183,8 +198,12 @@ export class Queue {
       const { key, headers, value, enqueuedAtMs } = message;
       const { priority } = hold.level.partition;
       const bytes = sizeOf(message) + DELIVERY_BYTES;
-      const batch = batches.get(to) ?? { deliveries: [], bytes: 0 };
-      batches.set(to, batch);
+      let batch = batches.get(to);
+      if (batch === undefined) {
+        batch = { deliveries: [], windowBytes: 0, isNoted: !to.options.acceptsAtOnce };
+        batches.set(to, batch);
+      }
+      batch.isNoted &&= !isRedelivered && hold.offset < hold.level.notedBelow;
       to.lastTag += 1;
       batch.deliveries.push({
         key,
@@ -198,15 +217,15 @@ export class Queue {
         attachment: to.number,
         tag: to.lastTag,
       });
-      batch.bytes += bytes;
+      batch.windowBytes += bytes;
       if (to.options.acceptsAtOnce) hold.level.settle(hold, ACCEPT, nowMs);
-      else to.holds.set(to.lastTag, { hold, sinceMs: nowMs });
+      else to.holds.set(to.lastTag, hold);
       this.#delivered += 1;
       to.credit -= 1;
       to.windowBytes -= bytes;
       attachments.update(to, true);
     }
-    for (const [to, { deliveries, bytes }] of batches) this.#host.send(this, to, deliveries, bytes);
+    for (const [to, batch] of batches) this.#host.send(this, to, batch);
     return pause;
   }
 

@@ -1,3 +1,4 @@
+import type { BufferPool } from '../../base/buffer-pool.js';
 import { NEVER } from '../../journal/cursor/cursor-options.js';
 import type { Offset, PartitionLog, RecordBatch } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
@@ -12,6 +13,8 @@ const EXPIRY_BYTES = 6;
 const EXPIRY_MS_MAX = 2 ** 48 - 1;
 const PAGE_RECORDS_MAX = 512;
 const PAGE_BYTES = 128 * 1024;
+/** Most stored keys are put together here. */
+const KEY_SCRATCH = Buffer.allocUnsafeSlow(4096);
 
 export interface StoredMessage extends QueueRecord {
   readonly enqueuedAtMs: number;
@@ -23,26 +26,32 @@ export function sizeOf({ key, headers, value }: QueueRecord): number {
 }
 
 export function appendMessage(log: PartitionLog, { key, headers, value }: QueueRecord, nowMs: number, ttlMs: number | null): void {
-  const storedKey = Buffer.allocUnsafe(EXPIRY_BYTES + key.length);
+  const keyLength = EXPIRY_BYTES + key.length;
+  const storedKey = keyLength <= KEY_SCRATCH.length ? KEY_SCRATCH : Buffer.allocUnsafe(keyLength);
   storedKey.writeUIntBE(ttlMs === null ? NEVER : Math.min(nowMs + ttlMs, EXPIRY_MS_MAX), 0, EXPIRY_BYTES);
   storedKey.set(key, EXPIRY_BYTES);
   const batch = log.open(nowMs);
-  batch.writer.append(nowMs, storedKey, 0, storedKey.length, value, 0, value.length, headers, 0, headers?.length ?? 0);
+  batch.writer.append(nowMs, storedKey, 0, keyLength, value, 0, value.length, headers, 0, headers?.length ?? 0);
   batch.added(1);
 }
 
 /** Copies of consecutive records of one partition, so that a batch is not searched again for each of its records. */
 export class MessagePage {
   readonly #log: PartitionLog;
+  readonly #buffers: BufferPool;
+  /** The memory of the current messages, and that of earlier ones which may still be in use. */
+  readonly #copies: Uint8Array[] = [];
+  #staleCopies = 0;
   #first: Offset = 0;
   /** A hole is an offset without a record. */
   #messages: (StoredMessage | undefined)[] = [];
 
-  constructor(log: PartitionLog) {
+  constructor(log: PartitionLog, buffers: BufferPool) {
+    this.#buffers = buffers;
     this.#log = log;
   }
 
-  /** @returns `gone` if the journal has lost the record, and `later` if it cannot be read now. */
+  /** The message is valid until `recycle` or `clear`. @returns `gone` if the journal has lost the record, and `later` if it cannot be read now. */
   at(offset: Offset): StoredMessage | 'gone' | 'later' {
     if (offset < this.#first || offset >= this.#first + this.#messages.length) {
       const status = this.#load(offset);
@@ -51,21 +60,45 @@ export class MessagePage {
     return this.#messages[offset - this.#first] ?? 'gone';
   }
 
+  /** Gives back the memory of the messages that have left the page. */
+  recycle(): void {
+    if (this.#staleCopies > 0) for (const copy of this.#copies.splice(0, this.#staleCopies)) this.#buffers.release(copy);
+    this.#staleCopies = 0;
+  }
+
   clear(): void {
+    this.#begin(0);
+    this.recycle();
+  }
+
+  #begin(first: Offset): void {
+    this.#first = first;
     this.#messages = [];
+    this.#staleCopies = this.#copies.length;
   }
 
   #load(first: Offset): string {
-    this.#first = first;
-    this.clear();
-    let bytes = 0;
+    this.#begin(first);
+    let room = PAGE_BYTES;
     const take = (batch: RecordBatch): boolean => {
+      // The records of a batch are copied at once: the bytes from `from` to `to`.
+      let copy: ArrayBufferLike | null = null;
+      let from = 0;
+      let to = 0;
       while (batch.next()) {
         if (batch.offset < first) continue;
-        if (batch.offset - first >= PAGE_RECORDS_MAX || bytes >= PAGE_BYTES) return false;
-        const message = copyOf(batch);
-        this.#messages[batch.offset - first] = message;
-        bytes += sizeOf(message);
+        if (batch.offset - first >= PAGE_RECORDS_MAX) return false;
+        const end = batch.headersOffset + batch.headersLength;
+        if (copy === null) {
+          from = batch.keyOffset;
+          if (end - from > room && this.#messages.length > 0) return false;
+          to = Math.max(end, from + Math.min(room, batch.byteLength));
+          const bytes = this.#buffers.join([batch.recordsBytes.subarray(from, to)]);
+          this.#copies.push(bytes);
+          room -= bytes.length;
+          copy = bytes.buffer;
+        } else if (end > to) return false;
+        this.#messages[batch.offset - first] = messageIn(copy, from, batch);
       }
       return true;
     };
@@ -73,14 +106,17 @@ export class MessagePage {
   }
 }
 
-function copyOf(record: RecordBatch): StoredMessage {
-  const from = record.keyOffset;
-  const bytes = Buffer.from(record.recordsBytes.subarray(from, record.headersOffset + record.headersLength));
+/** @param copy has the bytes of the record's batch from the position `from` on. */
+function messageIn(copy: ArrayBufferLike, from: number, record: RecordBatch): StoredMessage {
+  const { recordsBytes, keyOffset, headersAt } = record;
+  let expiresAtMs = 0;
+  for (let at = keyOffset; at < keyOffset + EXPIRY_BYTES; at += 1) expiresAtMs = expiresAtMs * 256 + recordsBytes[at];
   return {
-    key: bytes.subarray(EXPIRY_BYTES, record.keyLength),
-    headers: record.headersCount === 0 ? null : bytes.subarray(record.headersAt - from),
-    value: bytes.subarray(record.valueOffset - from, record.valueOffset - from + record.valueLength),
+    key: new Uint8Array(copy, keyOffset - from + EXPIRY_BYTES, record.keyLength - EXPIRY_BYTES),
+    headers:
+      record.headersCount === 0 ? null : new Uint8Array(copy, headersAt - from, record.headersOffset + record.headersLength - headersAt),
+    value: new Uint8Array(copy, record.valueOffset - from, record.valueLength),
     enqueuedAtMs: record.timestamp,
-    expiresAtMs: bytes.readUIntBE(0, EXPIRY_BYTES),
+    expiresAtMs,
   };
 }

@@ -6,7 +6,6 @@ import type {
   ConsumerEnd,
   ConsumerOptions,
   DeleteConditions,
-  Delivery,
   PublishOutcome,
   QueueMessage,
   QueueName,
@@ -44,9 +43,14 @@ export const DESCRIBE: RequestKind<AboutQueue & { readonly isUse: boolean }, Que
   name: 'queue-describe',
   whenLeadEnds: 'ask-again',
 };
-export const PUBLISH: RequestKind<AboutQueue & { readonly messages: readonly QueueMessage[] }, readonly PublishOutcome[]> = {
+/** Messages for another shard are packed (packing.ts). A single outcome is that of all messages. */
+export const PUBLISH: RequestKind<
+  AboutQueue & { readonly messages: readonly QueueMessage[] | Uint8Array },
+  PublishOutcome | readonly PublishOutcome[]
+> = {
   name: 'queue-publish',
   whenLeadEnds: 'unknown',
+  isBulk: true,
 };
 /** Repeating one of these two could remove messages that were published after it. */
 export const PURGE: RequestKind<AboutQueue, number | 'no-queue'> = { name: 'queue-purge', whenLeadEnds: 'unknown' };
@@ -77,8 +81,10 @@ export const COMMAND: RequestKind<{ readonly attachment: number; readonly comman
   name: 'queue-command',
   whenLeadEnds: 'unknown',
 };
-export const DELIVER: FrontKind<{ readonly attachment: number; readonly deliveries: readonly Delivery[] }, true> = {
+/** The deliveries are packed (packing.ts). */
+export const DELIVER: FrontKind<{ readonly attachment: number; readonly packed: Uint8Array }, true> = {
   name: 'queue-deliver',
+  isBulk: true,
 };
 export const DETACH: FrontKind<{ readonly attachment: number; readonly why: ConsumerEnd | 'lead-ended' }, never> = { name: 'queue-detach' };
 

@@ -4,6 +4,7 @@ import type { ShardContext } from '../context.js';
 import type { Call } from '../peers/ports.js';
 import { mayAppend } from '../publish/source-group.js';
 import { type Attached, GroupQueues } from './group-queues.js';
+import { unpackMessages } from './packing.js';
 import { type DeadLetterRouter, MESSAGE_BYTES_MAX, type PublishOutcome, type QueueMessage } from './ports.js';
 import type { Queue } from './queue.js';
 import { sizeOf } from './records.js';
@@ -59,8 +60,11 @@ export function serveQueues(context: ShardContext, routeDeadLetter: DeadLetterRo
 
   peers.serve(PUBLISH, ({ queue: name, messages }, call) => {
     const group = groupOf(call.log);
-    const outcomes = publishIn(context, group, name, messages);
-    (outcomes.includes('stored') ? answerDurably : answerCurrent)(call, outcomes);
+    const isPacked = messages instanceof Uint8Array;
+    const outcomes = publishIn(context, group, name, isPacked ? unpackMessages(messages) : messages);
+    if (isPacked) context.buffers.release(messages);
+    const answer = outcomes.every((outcome) => outcome === 'stored') ? 'stored' : outcomes;
+    (outcomes.includes('stored') ? answerDurably : answerCurrent)(call, answer);
   });
 
   peers.serve(PURGE, ({ queue: name }, call) => {
@@ -87,8 +91,7 @@ export function serveQueues(context: ShardContext, routeDeadLetter: DeadLetterRo
     const queue = group.find(request.queue);
     if (queue === undefined) return answerCurrent(call, 'no-queue');
     if (!queue.attachments.admits(request.options)) return answerCurrent(call, 'in-use');
-    group.attach(queue, call.from, request);
-    answerCurrent(call, 'attached');
+    group.commits.tell(group.attach(queue, call.from, request), () => call.answer('attached'));
     group.step(queue);
   });
 
@@ -152,7 +155,7 @@ function obey(group: GroupQueues, attached: Attached, command: Command, call: Ca
       // The wait lets the messages count that were published before.
       commits.whenCurrent(() => {
         if (!queue.attachments.all.has(attachment)) return call.answer('detached');
-        attachment.drains.push((credit) => commits.whenCurrent(() => call.answer(credit)));
+        attachment.drains.push((credit) => commits.tell(attachment, () => call.answer(credit)));
         queue.draining.add(attachment);
         queue.usedAtMs = group.nowMs;
         group.step(queue);

@@ -5,6 +5,7 @@ import type { OutboxOutcome } from '../outbox/ports.js';
 import type { RequestKind } from '../peers/ports.js';
 import { FrontConsumer } from './front-consumer.js';
 import type { GroupQueues } from './group-queues.js';
+import { packMessages, unpackDeliveries } from './packing.js';
 import {
   type Consumer,
   type ConsumerEvents,
@@ -35,10 +36,11 @@ export class ShardQueues implements Queues {
     const consumers = this.#consumers;
     this.#context = context;
     this.#groups = serveQueues(context, routeDeadLetter);
-    peers.serveFront(DELIVER, ({ attachment, deliveries }, answer) => {
+    peers.serveFront(DELIVER, ({ attachment, packed }, answer) => {
       const consumer = consumers.get(attachment);
       if (consumer === undefined) answer(true);
-      else consumer.onDeliveries(deliveries, answer);
+      else consumer.onDeliveries(unpackDeliveries(packed, attachment), answer);
+      context.buffers.release(packed);
     });
     peers.serveFront(DETACH, ({ attachment, why }) => {
       if (why === 'lead-ended') consumers.get(attachment)?.attach();
@@ -90,7 +92,15 @@ export class ShardQueues implements Queues {
   }
 
   publish(queue: QueueName, messages: readonly QueueMessage[], done: (outcomes: readonly PublishOutcome[]) => void): void {
-    this.#ask(PUBLISH, { queue, messages }, (outcomes) => done(outcomes ?? messages.map(() => 'unknown')));
+    const { peers, journal, buffers } = this.#context;
+    const group = groupOfQueue(journal, queue);
+    const { length } = messages;
+    const packed = peers.isLedHere(group) ? null : packMessages(messages, buffers);
+    peers.ask(PUBLISH, group, { queue, messages: packed ?? messages }, (answer) => {
+      const outcomes = answer ?? 'unknown';
+      done(typeof outcomes === 'string' ? new Array<PublishOutcome>(length).fill(outcomes) : outcomes);
+    });
+    if (packed !== null) buffers.release(packed);
   }
 
   purge(queue: QueueName, done: (removed: number | 'no-queue' | 'unknown') => void): void {

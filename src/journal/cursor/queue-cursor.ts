@@ -318,6 +318,16 @@ export class QueueCursor {
     return this.#ledger.settled.floor;
   }
 
+  /** Once the rows of the last `drain` are committed, a restored cursor marks the records before this offset as redelivered. */
+  get deliveredMark(): number {
+    return this.#ledger.deliveredMark;
+  }
+
+  /** The same as in `stats`, but cheap enough to ask for each record. */
+  get dropped(): number {
+    return this.#ledger.dropped;
+  }
+
   stats(): CursorStats {
     const { again, dead, dropped, locks, ready, settled, slab, tail, timers } = this.#ledger;
     return {

@@ -12,7 +12,7 @@ import type { PeerMessage } from '../../broker/peer-messages.js';
   APPEND    frames for the log of another shard, in the same form (APPEND_*)
   APPENDED  the answers to APPENDs of one turn: pairs of ticket and outcome, to the end of the record
   CONTROL   one PeerMessage, by msgpackr; bytes of clients stay binary inside it
-  BULK      a CONTROL with Kafka records, which the receiver reads into a buffer of its pool
+  BULK      a CONTROL with Kafka records or queue messages, which the receiver reads into a buffer of its pool
   ACCEPTED  from the main thread: +0 listener tag  +4... accepted descriptors, to the end of the record
   PART      a piece of a RUN, APPEND, CONTROL or BULK that is longer than a record of its ring; pieces of one envelope follow one another:
             +0 type of the whole  +4 bytes of the whole  +8 the piece, to the end of the record
@@ -104,7 +104,8 @@ export function encodeControl(message: PeerMessage): readonly Uint8Array[] {
 
 /** Whether the receiver releases the message's memory to its pool. Other messages may be kept, so they get memory of their exact size. */
 export function isBulk(message: PeerMessage): boolean {
-  return message.kind === 'response' ? message.pieces !== undefined : message.kind === 'request' && message.isBulk === true;
+  if (message.kind === 'response') return message.pieces !== undefined;
+  return (message.kind === 'request' || message.kind === 'front-request') && message.isBulk === true;
 }
 
 const PEER_MESSAGE_KINDS: Readonly<Record<PeerMessage['kind'], true>> = {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { BufferPool } from '../../../src/base/buffer-pool.js';
 import { Level } from '../../../src/broker/queues/level.js';
 import { QUEUE_DEFAULTS } from '../../../src/broker/queues/ports.js';
 import { QueueRows } from '../../../src/broker/queues/queue-rows.js';
@@ -11,7 +12,7 @@ test('queues: a dead letter that has to wait keeps its place, and one without a 
   const rig = new JournalRig({ store: openMemoryStore(new MemoryDisk()) });
   const log = rig.journal.group(rig.journal.groupOf(0, 0)) ?? assert.fail('the group is there');
   const partition = new QueueRows(rig.journal, log).allocate('work', 0) ?? assert.fail('a partition is free');
-  const level = new Level(partition, new Map(), QUEUE_DEFAULTS, assert.fail);
+  const level = new Level(partition, new Map(), QUEUE_DEFAULTS, new BufferPool(), assert.fail);
   for (const text of ['a', 'b', 'c']) level.append({ key: new Uint8Array(0), headers: null, value: Buffer.from(text) }, 1000, 1);
   await rig.settle();
   level.followLog();

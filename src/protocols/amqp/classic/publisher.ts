@@ -3,7 +3,7 @@ import type { Message } from '../message/ports.js';
 import { REPLY, Refusal } from '../message/refusal.js';
 import { BASIC_CLASS, FRAME, HEADER_HEAD_BYTES, u16At, u64At } from '../wire/frames.js';
 import { idOf } from '../wire/methods.js';
-import { decodeText, isAsciiText } from '../wire/text.js';
+import { textAt } from '../wire/text.js';
 import { Confirms } from './confirms.js';
 import type { Lane } from './ports.js';
 
@@ -164,10 +164,6 @@ export function sendReturn(lane: Lane, message: Message): void {
   output.addMethod(lane.number, { name: 'basic.return', replyCode: REPLY.NO_ROUTE, replyText: 'NO_ROUTE', exchange, routingKey });
   output.addContent(lane.number, message, null);
   output.flush();
-}
-
-function textAt(bytes: Buffer, from: number, to: number, likely: string): string {
-  return isAsciiText(bytes, from, to - from, likely) ? likely : decodeText(bytes, from, to);
 }
 
 /** It is cheaper than `Buffer.subarray`. */

@@ -1,5 +1,6 @@
 import type { QueueMessage, QueueRecord } from '../../../broker/queues/ports.js';
-import { asBuffer, decodeText, encodeText } from '../wire/text.js';
+import { u16At, u32At } from '../wire/frames.js';
+import { encodeText, textAt } from '../wire/text.js';
 import type { Message } from './ports.js';
 
 /*
@@ -48,15 +49,14 @@ export function queueMessageFor(
   return toQueueMessage(message, priorityIn(queue, priority), ttlMs);
 }
 
-/** The message shares its bytes with the record. */
-export function messageOf({ key: bytes, value }: QueueRecord): Message {
-  const key = asBuffer(bytes);
+/** The message shares its bytes with the record. @param similar a message that probably has the same exchange and routing key. */
+export function messageOf({ key, value }: QueueRecord, similar?: Message): Message {
   const flags = key[0];
   const keyAt = endOfName(key, 1);
   let at = endOfName(key, keyAt);
   let blindKeys = NO_KEYS;
   if (flags & HAS_BLIND_KEYS) {
-    const count = key.readUInt16BE(at);
+    const count = u16At(key, at);
     at += 2;
     blindKeys = Array.from({ length: count }, () => {
       const from = at;
@@ -64,10 +64,10 @@ export function messageOf({ key: bytes, value }: QueueRecord): Message {
       return readName(key, from);
     });
   }
-  const end = at + 4 + key.readUInt32BE(at);
+  const end = at + 4 + u32At(key, at);
   return {
-    exchange: readName(key, 1),
-    routingKey: readName(key, keyAt),
+    exchange: readName(key, 1, similar?.exchange),
+    routingKey: readName(key, keyAt, similar?.routingKey),
     properties: key.subarray(at + 4, end),
     body: value,
     sections: flags & HAS_SECTIONS ? key.subarray(end) : null,
@@ -101,10 +101,10 @@ function writeName(key: Buffer, at: number, name: string): number {
   return at + 2 + length;
 }
 
-function endOfName(key: Buffer, at: number): number {
-  return at + 2 + key.readUInt16BE(at);
+function endOfName(key: Uint8Array, at: number): number {
+  return at + 2 + u16At(key, at);
 }
 
-function readName(key: Buffer, at: number): string {
-  return decodeText(key, at + 2, endOfName(key, at));
+function readName(key: Uint8Array, at: number, likely = ''): string {
+  return textAt(key, at + 2, endOfName(key, at), likely);
 }

@@ -229,11 +229,13 @@ export class QueueSource extends Source {
 
   #deliver(deliveries: readonly QueueDelivery[]): void {
     if (!this.options.acceptsAtOnce) this.#held += deliveries.length;
+    let message: Message | undefined;
     this.handOver(
       deliveries.map((delivery) => {
         const { isRedelivered, failures, attachment, tag } = delivery;
         const note = delivery.note && Uint8Array.from(delivery.note);
-        return { message: annotated(messageOf(delivery), note), source: this, isRedelivered, failures, offset: -1, note, attachment, tag };
+        message = annotated(messageOf(delivery, message), note);
+        return { message, source: this, isRedelivered, failures, offset: -1, note, attachment, tag };
       }),
     );
     this.context.flush();

@@ -41,6 +41,11 @@ export function isAsciiText(bytes: Uint8Array, at: number, length: number, text:
   return true;
 }
 
+/** Like `decodeText`, but makes no new string if the bytes are the likely text. */
+export function textAt(bytes: Uint8Array, from: number, to: number, likely: string): string {
+  return isAsciiText(bytes, from, to - from, likely) ? likely : decodeText(bytes, from, to);
+}
+
 /** Shortens a text that does not fit a short string, and marks that with three dots. */
 export function clipText(text: string): string {
   if (3 * text.length <= SHORT_TEXT_BYTES_MAX) return text;
