@@ -1,9 +1,10 @@
 import { parseArgs } from 'node:util';
 import { faultsOf, type LoadOutcome } from '../robust-bench/load-outcome.js';
-import type { LoadPlan, Target } from '../robust-bench/load-plan.js';
+import type { LoadPlan } from '../robust-bench/load-plan.js';
 import { medianOf, metricsOf } from '../robust-bench/metrics.js';
 import { runLoad } from '../robust-bench/run-load.js';
 import { BrokerUnderTest } from './broker-under-test.js';
+import { type Broker, parsePeer, printRow } from './peer-table.js';
 import { MACRO_SCENARIOS } from './scenarios.js';
 
 /*
@@ -14,17 +15,6 @@ import { MACRO_SCENARIOS } from './scenarios.js';
 
 const KEYS = ['received_per_second', 'latency_p50_us', 'latency_p99_us', 'broker_cpu_us_per_message', 'connects_per_second'];
 
-interface Broker {
-  readonly name: string;
-  readonly target: Target;
-}
-
-function parsePeer(word: string): Broker {
-  const [, name, port, pid] = /^(.+)=(\d+):(\d+)$/.exec(word) ?? [];
-  if (name === undefined) throw new Error(`"${word}" is not of the form NAME=PORT:PID`);
-  return { name, target: { host: '127.0.0.1', port: Number(port), pid: Number(pid) } };
-}
-
 /** Returns the outcomes of each broker's measured rounds. */
 async function runInTurn(plan: LoadPlan, brokers: readonly Broker[], rounds: number): Promise<LoadOutcome[][]> {
   const outcomes = brokers.map((): LoadOutcome[] => []);
@@ -34,10 +24,6 @@ async function runInTurn(plan: LoadPlan, brokers: readonly Broker[], rounds: num
       if (round > 0) outcomes[at].push(outcome);
     }
   return outcomes;
-}
-
-function printRow(cells: readonly (string | number)[]): void {
-  process.stdout.write(`| ${cells.map((cell) => cell.toLocaleString('en-US', { maximumSignificantDigits: 3 })).join(' | ')} |\n`);
 }
 
 const { values, positionals } = parseArgs({
