@@ -82,14 +82,36 @@ const ARGUMENTS: ReadonlyMap<string, readonly [types: readonly QueueType[], chec
   ['x-member-placement-tag', [QUORUM, text((tag) => (tag === '' ? 'invalid_member_placement_tag_arg' : null))]],
 ]);
 
-function argumentsFor(type: QueueType): string[] {
-  return [...ARGUMENTS].filter(([, [types]]) => types.includes(type)).map(([name]) => name);
+/** @param first these come first, without their `x-`. */
+function argumentsFor(type: QueueType, first: readonly string[] = []): string[] {
+  const all = [...ARGUMENTS].filter(([, [types]]) => types.includes(type)).map(([name]) => name);
+  return [...new Set([...first.map((name) => `x-${name}`), ...all])];
 }
 
-/** The arguments that a second declaration must repeat. RabbitMQ has never compared the consumer timeout of a classic queue. */
+/**
+ * The arguments that a second declaration must repeat, in RabbitMQ's order: an error names the first one that differs. RabbitMQ has never
+ * compared the consumer timeout of a classic queue.
+ */
 export const COMPARED_ARGUMENTS: Readonly<Record<QueueType, readonly string[]>> = {
   classic: argumentsFor('classic').filter((name) => name !== 'x-consumer-timeout'),
-  quorum: argumentsFor('quorum'),
+  quorum: argumentsFor('quorum', [
+    'dead-letter-exchange',
+    'dead-letter-routing-key',
+    'dead-letter-strategy',
+    'expires',
+    'max-length',
+    'max-length-bytes',
+    'max-in-memory-length',
+    'max-in-memory-bytes',
+    'overflow',
+    'single-active-consumer',
+    'queue-type',
+    'quorum-initial-group-size',
+    'delivery-limit',
+    'message-ttl',
+    'queue-leader-locator',
+    'consumer-disconnected-timeout',
+  ]),
   stream: argumentsFor('stream'),
 };
 
