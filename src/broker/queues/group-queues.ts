@@ -5,6 +5,7 @@ import type { ShardContext } from '../context.js';
 import type { GroupRole } from '../leadership/ports.js';
 import type { Front } from '../peers/ports.js';
 import { readLater } from '../read-later.js';
+import { isTurnSpent } from '../turn-budget.js';
 import { Attachment } from './attachments.js';
 import { Commits } from './commits.js';
 import { packDeliveries } from './packing.js';
@@ -69,6 +70,10 @@ export class GroupQueues implements GroupRole, QueueHost {
 
   get nowMs(): number {
     return this.#context.nowMs;
+  }
+
+  get isTurnSpent(): boolean {
+    return isTurnSpent(this.#context);
   }
 
   get buffers(): BufferPool {
@@ -147,7 +152,7 @@ export class GroupQueues implements GroupRole, QueueHost {
     this.#attached.delete(keyOf(attachment.front, attachment.number));
     this.#timeouts.delete(attached);
     queue.attachments.remove(attachment);
-    queue.settle(attachment, [...attachment.holds.keys()], { kind: 'release', isFailure, delayMs: 0 });
+    queue.releaseAll(attachment, isFailure);
     queue.draining.delete(attachment);
     for (const done of attachment.drains.splice(0)) done(attachment.credit);
   }
@@ -168,7 +173,8 @@ export class GroupQueues implements GroupRole, QueueHost {
       return;
     }
     const context = this.#context;
-    const pause = queue.step();
+    // Many consumers that go at once must not add up to a long turn.
+    const pause = queue.step(!this.#paused.more.has(queue));
     this.#active.add(queue);
     // In a cluster every delivery waits for a commit, which proves that this node still leads.
     if (!context.peers.isClustered) for (const level of queue.levels) level.followMark(this.commits);

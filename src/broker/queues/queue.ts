@@ -18,6 +18,7 @@ import { sizeOf } from './records.js';
 
 /** One step of a queue delivers, drops or buries at most so many messages. */
 const STEP_MESSAGES_MAX = 1024;
+const STEP_RELEASES_MAX = 8192;
 const STEP_BYTES_MAX = 4 * 2 ** 20;
 /** What a delivery counts in the window of its consumer, beside its own bytes. */
 const DELIVERY_BYTES = 64;
@@ -34,6 +35,7 @@ export interface DeliveryBatch {
 /** What a queue needs of its log group. */
 export interface QueueHost {
   readonly nowMs: number;
+  readonly isTurnSpent: boolean;
   readonly buffers: BufferPool;
   /** Whether the outbox takes another dead letter. */
   readonly mayBury: boolean;
@@ -63,11 +65,15 @@ export class Queue {
   /** The sizes of new messages that waiting consumers will take after the commit. They do not make the queue refuse others. */
   readonly #passing: number[] = [];
   #passingBytes = 0;
+  /** Consumers that have gone and still hold messages. Nothing is delivered until those are back in their places. */
+  readonly #leaving = new Map<Attachment, Settlement>();
   #published = 0;
   #delivered = 0;
   #accepted = 0;
   #messagesLeft = 0;
   #bytesLeft = 0;
+  /** Messages were released since the last step. */
+  #hasReleased = false;
 
   constructor(host: QueueHost, name: QueueName, options: QueueOptions) {
     this.#host = host;
@@ -152,6 +158,7 @@ export class Queue {
   /** @returns whether the attachment held all of them. */
   settle(attachment: Attachment, tags: Iterable<number>, settlement: Settlement): boolean {
     let wereAllHeld = true;
+    this.#hasReleased ||= settlement.kind === 'release';
     for (const tag of tags) {
       const hold = attachment.holds.get(tag);
       attachment.holds.delete(tag);
@@ -162,9 +169,52 @@ export class Queue {
     return wereAllHeld;
   }
 
+  /** The following steps release the messages of a consumer that has gone. */
+  releaseAll(attachment: Attachment, isFailure: boolean): void {
+    this.#leaving.set(attachment, { kind: 'release', isFailure, delayMs: 0 });
+  }
+
+  /** Removes the ready messages, and those that wait to be released. @returns their number. */
+  purge(): number {
+    let removed = this.#sum((level) => level.purge());
+    for (const [attachment, { kind }] of this.#leaving) {
+      if (kind === 'release') removed += attachment.holds.size;
+      this.#leaving.set(attachment, ACCEPT);
+    }
+    return removed;
+  }
+
   /** Delivers, expires, drops and buries what is due, and saves the result. @returns why it stopped early, or null. */
-  step(): StepPause | null {
+  step(mayRelease: boolean): StepPause | null {
+    const pause = this.#releaseLeaving(mayRelease ? STEP_RELEASES_MAX : 0) ?? this.#serve();
+    for (const level of this.levels) {
+      level.save();
+      level.page.recycle();
+    }
+    return pause;
+  }
+
+  #releaseLeaving(limit: number): Pause | null {
+    let left = limit;
+    for (const [attachment, settlement] of this.#leaving) {
+      for (const tag of attachment.holds.keys()) {
+        if (left === 0) return 'more';
+        left -= 1;
+        this.settle(attachment, [tag], settlement);
+      }
+      this.#leaving.delete(attachment);
+    }
+    return null;
+  }
+
+  #serve(): StepPause | null {
     this.#renewAllowance();
+    // Released messages can overfill the queue. Those that return to their places count at once, as in RabbitMQ's classic queues. The
+    // others may be delivered first, so the excess waits one turn for the credit that follows their release.
+    const isOverfilled = this.#hasReleased && this.#hasExcess;
+    const awaitsCredit = isOverfilled && this.options.redelivery === 'release';
+    this.#hasReleased = false;
+    if (isOverfilled && !awaitsCredit) this.#dropExcess();
     for (const level of this.levels) level.followLog();
     // Consumers come first: a message that one of them takes at once neither expires nor counts against a limit.
     const delivering = this.#deliver();
@@ -175,12 +225,7 @@ export class Queue {
     this.#renewAllowance();
     const burying = this.#buryAll();
     const isBlocked = burying === 'outbox' || burying === 'route';
-    const pause = isBlocked && expiring !== null ? expiring : (burying ?? expiring ?? this.#dropExcess());
-    for (const level of this.levels) {
-      level.save();
-      level.page.recycle();
-    }
-    return pause;
+    return isBlocked && expiring !== null ? expiring : (burying ?? expiring ?? (awaitsCredit ? 'more' : this.#dropExcess()));
   }
 
   #deliver(): Pause | null {
@@ -281,19 +326,14 @@ export class Queue {
           return host.bury(this, message, level.partition.priority, reason, note);
         });
         if (typeof buried === 'string') return buried;
+        if (host.isTurnSpent) return 'more';
       }
     return null;
   }
 
   /** The head is the message that a consumer would get next. */
   #dropExcess(): StepPause | null {
-    if (this.options.overflow !== 'drop-head') return null;
-    while (
-      this.#exceeds(
-        this.#sum(({ cursor }) => cursor.stats().ready),
-        0,
-      )
-    ) {
+    while (this.#hasExcess) {
       const taken = this.#take();
       if (taken === null || typeof taken === 'string') return taken ?? this.#buryAll();
       taken.hold.level.settle(taken.hold, { kind: 'overflow' }, this.#host.nowMs);
@@ -301,6 +341,13 @@ export class Queue {
       if (pause !== null) return pause;
     }
     return null;
+  }
+
+  get #hasExcess(): boolean {
+    const { overflow, lengthMax, bytesMax } = this.options;
+    if (overflow !== 'drop-head' || (lengthMax === null && bytesMax === null)) return false;
+    const ready = this.#sum(({ cursor }) => cursor.stats().ready);
+    return this.#exceeds(ready, 0);
   }
 
   #exceeds(length: number, addedBytes: number): boolean {

@@ -70,7 +70,7 @@ export function serveQueues(context: ShardContext, routeDeadLetter: DeadLetterRo
   peers.serve(PURGE, ({ queue: name }, call) => {
     const group = groupOf(call.log);
     const queue = group.find(name);
-    const removed = queue?.levels.reduce((sum, level) => sum + level.purge(), 0);
+    const removed = queue?.purge();
     if (queue !== undefined) group.step(queue);
     answerDurably(call, removed ?? 'no-queue');
   });

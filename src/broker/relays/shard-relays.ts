@@ -157,7 +157,7 @@ export class ShardRelays implements Relays, TopicFeed {
     const router = this.#router;
     if (router === null || !(router.isReady || this.#hasBindings) || !this.wants(tenant, topic)) return false;
     eachFrame(frames, (frame) => {
-      if (!router.isReady) this.drop('it has QoS 0, and the bindings are not known at the moment', { tenant });
+      if (!router.isReady) this.drop('it has QoS 0, and cannot be routed at the moment', { tenant });
       else if (this.#unlogged.bytes >= UNLOGGED_BYTES_MAX)
         this.drop('it has QoS 0, and its queues are slower than its publishers', { tenant });
       else router.onTopicMessage(topicMessageOf(tenant, topic, frame, frames.version, this.#context.nowMs), this.#unlogged);

@@ -44,6 +44,8 @@ export interface Socket {
   /** `onInput` is not called until every `hold` has had its `release`. The input that was left is then offered again, in a later turn. */
   hold(): void;
   release(): void;
+  /** Runs the work in a later turn, and flushes the model after it. */
+  later(work: () => void): void;
   /** Counts bytes that the wire keeps beyond the turn, such as an incomplete body. @returns false if the shard has no room for them. */
   reserve(bytes: number): boolean;
   unreserve(bytes: number): void;

@@ -98,6 +98,10 @@ export class AmqpSocket implements Socket, Model, HostedClient, OpenSocket {
     return this.#shard.parts.model.isReady;
   }
 
+  get mustYield(): boolean {
+    return this.#shard.parts.model.mustYield;
+  }
+
   /** A client that is over a limit on its deliveries gets no credit either. */
   get isCongested(): boolean {
     return this.#isOutputFull || (this.connection.isHeldByMeter && this.connection.meter?.limitsOutput === true);
@@ -155,6 +159,13 @@ export class AmqpSocket implements Socket, Model, HostedClient, OpenSocket {
     assert(this.#holds > 0, 'a release follows a hold');
     this.#holds -= 1;
     this.#scheduleBacklog();
+  }
+
+  later(work: () => void): void {
+    this.#shard.host.later(() => {
+      work();
+      this.flush();
+    });
   }
 
   reserve(bytes: number): boolean {

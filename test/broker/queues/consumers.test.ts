@@ -227,3 +227,52 @@ test('queues: consumers that are stopped before they close get nothing back, and
     for (const reader of closing) await reader.use((consumer) => consumer.close(false));
     assert.deepEqual([closing[0].texts, closing[1].texts, next.texts], ['a', '', 'a* b']);
   }));
+
+for (const [redelivery, expected] of [
+  ['offset', 'a'],
+  ['release', 'a a*'],
+] as const)
+  test(`queues: a released message overfills a queue with the redelivery order "${redelivery}", and its consumer gets "${expected}"`, () =>
+    Scene.play(async (scene) => {
+      for (const credit of [1, 2]) {
+        const queue = `jobs-${credit}`;
+        await scene.declare(queue, { redelivery, lengthMax: 0 });
+        const reader = await scene.consume(queue, credit);
+        await scene.publish(queue, 'a');
+        await reader.use((consumer) => {
+          consumer.settle(reader.deliveries, RELEASE);
+          consumer.grant(1);
+        });
+        assert.equal(reader.texts, expected);
+      }
+    }));
+
+test('queues: messages of many sizes arrive whole on every shard, while their buffers are reused', () =>
+  Scene.play(async (scene) => {
+    await scene.declare('jobs');
+    const sizes = [0, 1, 5000, 60_000, 131_072, 7, 200_000, ...Array(600).fill(300)];
+    for (const shard of [0, 1, 2]) {
+      const messages = sizes.map((size, at) =>
+        messageOf('', { key: Buffer.alloc(size % 6000, shard), value: Buffer.alloc(size, at + shard) }),
+      );
+      await scene.ask((queues, done) => queues.publish('jobs', messages, done), shard);
+      const reader = await scene.consume('jobs', sizes.length, {}, shard);
+      assert.deepEqual(
+        reader.deliveries.map(({ key, value }) => [key, value]),
+        messages.map(({ key, value }) => [key, value]),
+      );
+    }
+  }));
+
+test('queues: the messages of a consumer that held more than one step releases come back before all others', () =>
+  Scene.play(async (scene) => {
+    await scene.declare('jobs');
+    const texts = Array.from({ length: 9001 }, (_, at) => String(at));
+    await scene.publish('jobs', ...texts);
+    const first = await scene.consume('jobs', 9000);
+    const second = await scene.consume('jobs', 0);
+    await scene.sleep(500);
+    await Promise.all([first.use((consumer) => consumer.close(false)), second.use((consumer) => consumer.grant(9001))]);
+    await scene.sleep(500);
+    assert.equal(second.texts, texts.join('* '));
+  }));

@@ -152,8 +152,14 @@ export class Reader {
     this.#consumer = queues.consume(queue, options, {
       onStarted: () => this.events.push(`started with ${this.deliveries.length}`),
       onDeliveries: (deliveries) => {
-        for (const { key, headers, value, ...rest } of deliveries)
-          this.deliveries.push({ ...rest, key: Buffer.from(key), headers: headers && Buffer.from(headers), value: Buffer.from(value) });
+        for (const { key, headers, value, note, ...rest } of deliveries)
+          this.deliveries.push({
+            ...rest,
+            key: Buffer.from(key),
+            headers: headers && Buffer.from(headers),
+            value: Buffer.from(value),
+            note: note && Buffer.from(note),
+          });
       },
       onEnded: (why) => this.events.push(why),
     });

@@ -86,7 +86,7 @@ class ClassicConnection implements Wire, Host, HandshakeEvents, ClientEvents {
       } else if (end >= to) break;
       else if (bytes[end] !== FRAME_END)
         this.#breakOff(frameError(type, bytes.subarray(start, end), `{invalid_frame_end_marker,${bytes[end]}}`));
-      else if (this.#unitsLeft <= 0) {
+      else if (this.#unitsLeft <= 0 || this.socket.model.mustYield) {
         this.socket.hold();
         this.socket.release();
         break;

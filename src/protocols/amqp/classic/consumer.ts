@@ -1,7 +1,7 @@
 import type { Delivery, Subscription, SubscriptionEnd, SubscriptionEvents } from '../model/ports.js';
 
-/** The most unacknowledged deliveries of a consumer without a prefetch count. */
-const HELD_MAX = 200_000;
+/** A channel with this many unacknowledged deliveries grants no more credit. One frame can settle all of them, within one turn. */
+export const HELD_MAX = 65_536;
 /** The window limits what is on its way to a socket that may turn out to be congested. It follows the size of the messages. */
 const WINDOW_BYTES = 4 * 2 ** 20;
 /** A direct reply that finds no credit is dropped, so its window lasts through a longer congestion. */

@@ -3,7 +3,7 @@ import { Refusal } from '../message/refusal.js';
 import type { Delivery, Subscription, SubscriptionEnd } from '../model/ports.js';
 import { idOf, type Method } from '../wire/methods.js';
 import { clipText } from '../wire/text.js';
-import { Consumer, type ConsumerOwner } from './consumer.js';
+import { Consumer, type ConsumerOwner, HELD_MAX } from './consumer.js';
 import { queueNameOf } from './declarations.js';
 import { NO_METHOD } from './errors.js';
 import { GlobalPrefetch, type Parked, type PrefetchOwner } from './global-prefetch.js';
@@ -33,7 +33,13 @@ export class Consumers implements ConsumerOwner, PrefetchOwner {
   }
 
   get mayGrant(): boolean {
-    return this.#lane.isOpen && !this.#lane.host.socket.isCongested;
+    return this.#lane.isOpen && !this.#lane.host.socket.isCongested && this.outstanding < HELD_MAX;
+  }
+
+  later(work: () => void): void {
+    this.#lane.host.socket.later(() => {
+      if (this.#lane.isOpen) work();
+    });
   }
 
   onQos(method: Method<'basic.qos'>): void {
@@ -140,6 +146,7 @@ export class Consumers implements ConsumerOwner, PrefetchOwner {
       done?.(true);
       return;
     }
+    const wasFull = this.outstanding >= HELD_MAX;
     const deliveries: Delivery[] = [];
     for (const { delivery, consumer } of sent) {
       deliveries.push(delivery);
@@ -148,10 +155,11 @@ export class Consumers implements ConsumerOwner, PrefetchOwner {
       this.outstanding -= 1;
     }
     this.#lane.model.settle(deliveries, verdict, done);
-    if (this.#global !== null) {
-      this.#lane.host.spend(this.#global.consumers);
-      this.#share();
-    } else if (this.mayGrant) for (const { consumer } of sent) consumer?.renew();
+    if (wasFull) {
+      this.#lane.host.spend(this.#byTag.size);
+      this.renewAll();
+    } else if (this.#global !== null) this.#share();
+    else if (this.mayGrant) for (const { consumer } of sent) consumer?.renew();
   }
 
   sendParked(parked: readonly Parked[]): void {

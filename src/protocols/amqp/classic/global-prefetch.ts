@@ -2,6 +2,11 @@ import type { Message } from '../message/ports.js';
 import type { Delivery } from '../model/ports.js';
 import type { Consumer } from './consumer.js';
 
+/** A pass looks at every consumer. With more consumers than this, one pass in a later turn serves all changes until then. */
+const EAGER_CONSUMERS_MAX = 16;
+/** The requests that one pass sends to queues. A further pass follows for the rest. */
+const PASS_REQUESTS_MAX = 512;
+
 export interface Parked {
   readonly consumer: Consumer;
   readonly delivery: Delivery;
@@ -15,6 +20,7 @@ export interface PrefetchOwner {
   readonly mayGrant: boolean;
   sendParked(parked: readonly Parked[]): void;
   renew(consumer: Consumer): void;
+  later(work: () => void): void;
 }
 
 /**
@@ -30,6 +36,8 @@ export class GlobalPrefetch {
   readonly #turns = new Set<Consumer>();
   #parked: Parked[] = [];
   #pass: 'none' | 'running' | 'again' = 'none';
+  #isPassDue = false;
+  #requestsLeft = 0;
 
   constructor(owner: PrefetchOwner, limit: number) {
     this.#owner = owner;
@@ -39,10 +47,6 @@ export class GlobalPrefetch {
   /** How many deliveries may be sent now. */
   get room(): number {
     return this.#parked.length > 0 ? 0 : Math.max(0, this.limit - this.#owner.outstanding);
-  }
-
-  get consumers(): number {
-    return this.#turns.size;
   }
 
   add(consumer: Consumer): void {
@@ -65,11 +69,29 @@ export class GlobalPrefetch {
 
   /** The limit is lifted. */
   end(): void {
+    this.#turns.clear();
     this.#owner.sendParked(this.#parked.splice(0));
   }
 
   /** Call it after every change. The model may call back within a pass, which then leads to another. */
   share(): void {
+    if (this.#turns.size <= EAGER_CONSUMERS_MAX) this.#shareNow();
+    else if (!this.#isPassDue) {
+      this.#isPassDue = true;
+      this.#owner.later(() => {
+        this.#isPassDue = false;
+        this.#shareNow();
+        if (this.#requestsLeft < 0) this.share();
+      });
+    }
+  }
+
+  #mayRequest(): boolean {
+    this.#requestsLeft -= 1;
+    return this.#requestsLeft >= 0;
+  }
+
+  #shareNow(): void {
     if (this.#pass !== 'none') {
       this.#pass = 'again';
       return;
@@ -83,6 +105,7 @@ export class GlobalPrefetch {
 
   #shareOnce(): void {
     const owner = this.#owner;
+    this.#requestsLeft = PASS_REQUESTS_MAX;
     if (this.#parked.length > 0) owner.sendParked(this.#parked.splice(0, Math.max(0, this.limit - owner.outstanding)));
     const { room } = this;
     const consumers = [...this.#turns];
@@ -90,7 +113,7 @@ export class GlobalPrefetch {
     let free = room;
     for (const consumer of consumers) {
       if (room === 0) consumer.isIdle = false;
-      if (consumer.credit > creditMax && !consumer.isDraining) this.#drain(consumer);
+      if (consumer.credit > creditMax && !consumer.isDraining && this.#mayRequest()) this.#drain(consumer);
       if (consumer.isDraining) free -= consumer.credit;
     }
     if (room === 0 || !owner.mayGrant || this.#pass === 'again') return;
@@ -101,10 +124,10 @@ export class GlobalPrefetch {
 
     const ready = consumers.filter((consumer) => consumer.credit === 0 && consumer.room > 0);
     const busy = ready.filter((consumer) => !consumer.isIdle);
-    for (const consumer of ready) if (consumer.isIdle) consumer.grant(1);
+    for (const consumer of ready) if (consumer.isIdle && this.#mayRequest()) consumer.grant(1);
     for (const [index, consumer] of busy.entries()) {
       const part = Math.min(consumer.room, Math.ceil(free / (busy.length - index)));
-      if (part <= 0 || !this.#turns.delete(consumer)) continue;
+      if (part <= 0 || !this.#mayRequest() || !this.#turns.delete(consumer)) continue;
       free -= part;
       this.#turns.add(consumer);
       consumer.grant(part);

@@ -8,7 +8,7 @@ import { sendReturn, type Uncommitted } from './publisher.js';
 import type { Sent, Verdict } from './unacked.js';
 
 /** A commit is carried out in one turn, so these limit how long it takes. A message counts once for each of its queues. */
-const MESSAGES_MAX = 100_000;
+const MESSAGES_MAX = 50_000;
 const BYTES_MAX = 128 * 2 ** 20;
 /** What is kept beside the bytes of a message. */
 const MESSAGE_OVERHEAD_BYTES = 512;

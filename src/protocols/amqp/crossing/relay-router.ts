@@ -56,7 +56,8 @@ export class AmqpRelayRouter implements RelayRouter {
   }
 
   get isReady(): boolean {
-    return this.#parts.topology.isReady;
+    const { topology } = this.#parts;
+    return topology.isReady && !topology.mustYield;
   }
 
   hasBindings(): boolean {
@@ -117,6 +118,7 @@ export class AmqpRelayRouter implements RelayRouter {
   /** Forwards a message to the streams, the topic and the delayed exchanges of its routing. */
   cross({ vhost, principal, topic: known }: Origin, routing: Routing, message: Message, to: Forwarder): void {
     const { records, relays, clock } = this.#parts;
+    if (routing.isCutShort) relays.drop('routing it needs too many comparisons, so some queues may not get it', { vhost: vhost.name });
     const reachesTopics = routing.reachesTopics && known === null;
     if (!reachesTopics && routing.delayedBy.length === 0 && !routing.queues.some(({ type }) => type === 'stream')) return;
     const converter = this.#converter;

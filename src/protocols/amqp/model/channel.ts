@@ -23,7 +23,7 @@ import type {
 } from './ports.js';
 import type { Window } from './publisher.js';
 import { crosses, Routes, typeNameOf } from './routes.js';
-import { allOf, QueueSource, ReplySource, type Source, StreamSource } from './subscriptions.js';
+import { allOf, NO_MESSAGE, QueueSource, ReplySource, type Source, StreamSource } from './subscriptions.js';
 
 /** The limit of the consumers of one channel, together with its unacknowledged results of `basic.get`. */
 const SOURCES_MAX = 2 ** 17;
@@ -194,9 +194,10 @@ export class ModelChannel implements Channel {
       source.finishPulling();
       if (delivery === null) return answer(null);
       const got = delivery;
-      this.#context.parts.queues.describe(queue.storage, (state) =>
-        answer({ delivery: got, ready: state === 'no-queue' ? 0 : state.ready }),
-      );
+      this.#context.parts.queues.describe(queue.storage, (state) => {
+        answer({ delivery: got, ready: state === 'no-queue' ? 0 : state.ready });
+        got.message = NO_MESSAGE;
+      });
     });
   }
 

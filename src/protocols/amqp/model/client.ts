@@ -152,10 +152,13 @@ export class ModelClient implements Client, ChannelHost {
     this.#context.flush();
     const sources = channels.flatMap((channel) => [...channel.sources]);
     const abandoned = sources.filter(({ queue, isStopped }) => queue.isAutoDelete && !isStopped);
-    for (const source of sources) source.stop();
-    for (const source of sources) source.close(isFailure);
-    const each = allOf(abandoned.length, done);
-    if (each !== undefined) for (const { queue } of abandoned) whenAutoDeleted(this.#context, queue, () => each(true));
+    const context = this.#context;
+    const finish = (): void => {
+      const each = allOf(abandoned.length, done);
+      if (each !== undefined) context.inTurns(abandoned, ({ queue }) => whenAutoDeleted(context, queue, () => each(true)));
+    };
+    const close = (): void => context.inTurns(sources, (source) => source.close(isFailure), finish);
+    context.inTurns(sources, (source) => source.stop(), close);
   }
 
   #request<Value>(done: Done<Value>, run: (answer: Done<Value>) => void): void {

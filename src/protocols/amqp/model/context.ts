@@ -3,6 +3,8 @@ import { DirectReplies } from './direct-replies.js';
 import type { ModelParts } from './parts.js';
 import { Publisher } from './publisher.js';
 
+const REQUESTS_PER_TURN = 512;
+
 /** The state that the clients of one shard share. It also batches their requests. */
 export class ModelContext {
   readonly parts: ModelParts;
@@ -42,6 +44,14 @@ export class ModelContext {
   inOrder(request: () => void): void {
     this.flush();
     this.publisher.whenSent(() => this.parts.topology.whenReady(request));
+  }
+
+  /** Makes a request for each item. A short list is done within the call, and a long one over several turns. */
+  inTurns<Item>(items: readonly Item[], request: (item: Item) => void, done?: () => void, from = 0): void {
+    const to = from + REQUESTS_PER_TURN;
+    for (const item of items.slice(from, to)) request(item);
+    if (to < items.length) this.parts.later(() => this.inTurns(items, request, done, to));
+    else done?.();
   }
 
   /** Wraps a callback of a wire, which may publish, grant or settle. It is dropped once its owner is closed. */

@@ -14,7 +14,7 @@ const REASONS: Readonly<Record<DeadLetter['reason'], Death['reason']>> = {
 
 /** Routes a dead letter on the leader of its queue, by that shard's copy of the topology. */
 export function routeDeadLetter({ topology, crossing }: ModelParts, letter: DeadLetter): ReturnType<DeadLetterRouter> {
-  if (!topology.isReady) return null;
+  if (!topology.isReady || topology.mustYield) return null;
   const source = topology.queueByStorage(letter.queue);
   // The queue is being deleted, or a policy has just changed it. Its own options follow within moments.
   if (source === undefined || source.settings.deadLetterExchange === null) return null;
@@ -25,11 +25,12 @@ export function routeDeadLetter({ topology, crossing }: ModelParts, letter: Dead
   const death = { queue: source.name, reason: REASONS[letter.reason], nowMs: letter.nowMs, exchange, routingKey };
   const { message, keys, priority, deaths } = recordDeath(annotated(messageOf(letter.record), letter.note), death);
   const found = view.route(exchange, keys, () => decodeProperties(message.properties));
-  if (letter.isGuaranteed && found.queues.length === 0 && !found.reachesTopics && found.delayedBy.length === 0) return 'no-route';
+  const isUnrouted = found.queues.length === 0 && !found.reachesTopics && found.delayedBy.length === 0;
+  if (letter.isGuaranteed && (isUnrouted || found.isCutShort)) return 'no-route';
   const routing = { ...found, queues: found.queues.filter(({ name }) => !isCycle(deaths, name)) };
   const direct = routing.queues
     .filter(({ type }) => type !== 'stream')
     .map((queue) => ({ queue: queue.storage, message: queueMessageFor(queue, message, priority, null) }));
-  const crosses = direct.length < routing.queues.length || routing.reachesTopics || routing.delayedBy.length > 0;
+  const crosses = direct.length < routing.queues.length || routing.reachesTopics || routing.delayedBy.length > 0 || routing.isCutShort;
   return crosses && !crossing.relay(source, routing, message) ? null : direct;
 }

@@ -39,7 +39,7 @@ export interface Receipts {
 
 export interface Delivery {
   /** Its bytes are valid during the call that brings it. The other fields stay valid, and `Channel.settle` takes the same object. */
-  readonly message: Message;
+  message: Message;
   readonly source: Subscription;
   readonly isRedelivered: boolean;
   /** Earlier deliveries that count as failed. */
@@ -165,6 +165,8 @@ export interface Model {
   /** While this is false, `prepare`, `checkExchange`, `findQueue` and `bindingsFrom` must not be called. The engine holds input back. */
   readonly isReady: boolean;
   whenReady(done: () => void): void;
+  /** Routing has used its share of this turn, so a wire leaves its further input for a later one. */
+  readonly mustYield: boolean;
   /** @param report null for the short-lived client of an operator, for whom no queue is locked. */
   connect(access: Access, events: ClientEvents, report: ClientReport | null): Client;
   /** Sends the publishes, grants and settlements that were collected. Whoever called the model calls this before the turn ends. */

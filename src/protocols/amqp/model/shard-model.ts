@@ -30,6 +30,10 @@ export class ShardModel implements Model {
     return this.#context.parts.topology.isReady;
   }
 
+  get mustYield(): boolean {
+    return this.#context.parts.topology.mustYield;
+  }
+
   whenReady(done: () => void): void {
     this.#context.parts.topology.whenReady(done);
   }

@@ -11,6 +11,8 @@ import { replyQueue } from './direct-replies.js';
 import type { Delivery, SubscribeOptions, Subscription, SubscriptionEnd, SubscriptionEvents } from './ports.js';
 
 const ACCEPT: Settlement = { kind: 'accept' };
+/** Takes the place of a message that has been handed over, so that unsettled deliveries keep no bodies in memory. */
+export const NO_MESSAGE: Message = { exchange: '', routingKey: '', properties: new Uint8Array(0), body: new Uint8Array(0), sections: null };
 
 /** The channel of a subscription. */
 export interface SourceOwner {
@@ -76,6 +78,7 @@ export abstract class Source implements Subscription {
     this.context.parts.counts[COUNT.amqpMessagesSent] += deliveries.length;
     this.owner.access.meterOutput(deliveries);
     this.events.onDeliveries(deliveries);
+    for (const delivery of deliveries) delivery.message = NO_MESSAGE;
   }
 
   /** Passes on messages that need no settlement. */

@@ -70,7 +70,7 @@ class StandardConnection implements Wire {
     let at = from;
     this.#steps = 0;
     while (this.#phase !== 'closed' && this.#phase !== 'refused') {
-      if (this.#pauses > 0 || (this.#steps > TURN_STEPS_MAX && at < to)) {
+      if (this.#pauses > 0 || (at < to && (this.#steps > TURN_STEPS_MAX || this.#socket.model.mustYield))) {
         this.#hold();
         return at;
       }

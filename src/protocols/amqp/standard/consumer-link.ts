@@ -1,5 +1,4 @@
 import type { Settlement } from '../../../broker/queues/ports.js';
-import type { Message } from '../message/ports.js';
 import { Refusal, resourceText } from '../message/refusal.js';
 import type { Channel, Delivery, SubscribeOptions, Subscription, SubscriptionEnd, SubscriptionEvents } from '../model/ports.js';
 import type { Composite } from './codec/composites.js';
@@ -8,7 +7,6 @@ import { Fault, faultOf } from './errors.js';
 import { RELEASED } from './incoming-link.js';
 import { toTable } from './message/fields.js';
 import { encodeDelivery } from './message/outbound.js';
-import { NO_BYTES } from './message/stored-sections.js';
 import { type Link, type OpenSession, SENDER, SETTLE_MODE } from './ports.js';
 import { creditAfter, type Sender } from './transfers.js';
 
@@ -20,8 +18,6 @@ const BATCH_BYTES = 4 * 2 ** 20;
 export const UNSETTLED_MAX = 65_536;
 
 const ACCEPT: Settlement = { kind: 'accept' };
-/** An unsettled delivery is kept without its message, whose bytes would otherwise stay in memory. */
-const NO_MESSAGE: Message = { exchange: '', routingKey: '', properties: NO_BYTES, body: NO_BYTES, sections: null };
 
 export type ConsumerOutcome = Composite<'accepted' | 'rejected' | 'released' | 'modified'>;
 
@@ -107,7 +103,7 @@ export class ConsumerLink implements Link, Sender, SubscriptionEvents {
       const encoder = connection.output.payload.reset();
       const after = encodeDelivery(encoder, delivery);
       const { body } = delivery.message;
-      const kept = isTracked ? { ...delivery, message: NO_MESSAGE } : null;
+      const kept = isTracked ? delivery : null;
       const bytes = encoder.length + body.length + after.length;
       if (bytes > this.#messageBytesMax) {
         this.#fail('link:message-size-exceeded', `message size (${bytes} bytes) > maximum message size (${this.#messageBytesMax} bytes)`);

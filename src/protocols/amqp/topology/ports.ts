@@ -144,6 +144,8 @@ export interface Topology {
   readonly isReady: boolean;
   /** Calls back within a turn; within the call if it is ready. */
   whenReady(done: () => void): void;
+  /** Routing has used its share of this turn. Further messages wait for a later one. */
+  readonly mustYield: boolean;
   /** Raised by every change of this shard's copy. */
   readonly version: number;
   /** A view stays valid, and always shows the current copy. */

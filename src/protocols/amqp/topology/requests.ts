@@ -37,6 +37,7 @@ export interface TopologyHost {
   readonly isRestart: boolean;
   /** False while a node of the cluster has a version that does not know these requests. It never becomes false again. */
   isEnabled(): boolean;
+  turnBeganMs(): number;
   later(run: () => void): void;
 }
 

@@ -3,6 +3,7 @@ import { type FieldValue, fieldOf, integerOf, textOf } from '../wire/fields.js';
 import { itemsOf } from './few.js';
 import { type Binding, type BindingArguments, DELAYED, type Exchange, type Graph, Queue } from './graph.js';
 import type { ExchangeEntry, QueueEntry, RoutedMessage, Routing } from './ports.js';
+import type { RoutingBudget } from './routing-budget.js';
 import { textIn, valueKey } from './values.js';
 
 /** A step is a binding, a key, a header or a word of a pattern that is looked at. So many take about a tenth of a second. */
@@ -23,6 +24,11 @@ export const EXCHANGE_TYPES: readonly string[] = [
   'x-local-random',
 ];
 
+export interface RoutingParts {
+  readonly random: Random;
+  readonly budget?: RoutingBudget;
+}
+
 /** See `VhostView.route`. */
 export function route(
   graph: Graph,
@@ -30,11 +36,15 @@ export function route(
   keys: readonly string[],
   message: () => RoutedMessage,
   isDue: boolean,
-  random: Random,
+  { random, budget }: RoutingParts,
 ): Routing {
   if (name === '') return routeByName(graph, keys);
   const exchange = graph.exchanges.get(name);
-  return exchange === undefined ? NOWHERE : new Walk(graph, keys, message, isDue, random).from(exchange);
+  if (exchange === undefined) return NOWHERE;
+  const walk = new Walk(graph, keys, message, isDue, random);
+  const routing = walk.from(exchange);
+  budget?.spend(walk.steps);
+  return routing;
 }
 
 function routeByName(graph: Graph, keys: readonly string[]): Routing {
@@ -75,6 +85,10 @@ class Walk {
     this.#read = read;
     this.#isDue = isDue;
     this.#random = random;
+  }
+
+  get steps(): number {
+    return this.#steps;
   }
 
   from(first: Exchange): Routing {

@@ -14,6 +14,8 @@ import { ownerId } from './owners.js';
 import { checkPolicy } from './policies.js';
 import type { Change, OwnerId, QueueEntry, Topology, VhostView } from './ports.js';
 import { argumentsOf, CHANGE, INCARNATION, LOAD, SETTLED, type TopologyHost, UPDATE, withArguments } from './requests.js';
+import type { RoutingParts } from './routing.js';
+import { RoutingBudget } from './routing-budget.js';
 import { failed } from './values.js';
 import { CopyView } from './view.js';
 
@@ -27,6 +29,7 @@ export class ShardTopology implements Topology {
   readonly #host: TopologyHost;
   readonly #group: GroupId;
   readonly #copy: TopologyCopy;
+  readonly #routing: Required<RoutingParts>;
   readonly #hooks: (() => void)[] = [];
   /** The connections of this front that have asked for an exclusive queue. */
   readonly #owners = new Set<OwnerId>();
@@ -38,6 +41,7 @@ export class ShardTopology implements Topology {
   constructor(host: TopologyHost) {
     const { peers } = host;
     this.#host = host;
+    this.#routing = { random: host.random, budget: new RoutingBudget(() => host.turnBeganMs()) };
     this.#group = homeOf(host.journal, HOME_KEY);
     this.#copy = new TopologyCopy(host, this.#group, () => {
       for (const hook of this.#hooks) hook();
@@ -62,6 +66,10 @@ export class ShardTopology implements Topology {
     return this.#copy.isReady;
   }
 
+  get mustYield(): boolean {
+    return this.#routing.budget.isSpent;
+  }
+
   get version(): number {
     return this.#copy.version;
   }
@@ -79,7 +87,7 @@ export class ShardTopology implements Topology {
   }
 
   view(vhostId: number): VhostView {
-    return new CopyView(this.#copy, vhostId, this.#host.random);
+    return new CopyView(this.#copy, vhostId, this.#routing);
   }
 
   queueByStorage(storage: QueueName): QueueEntry | undefined {

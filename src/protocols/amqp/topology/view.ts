@@ -1,20 +1,19 @@
-import type { Random } from '../../../base/random.js';
 import { itemsOf } from './few.js';
 import type { Graph } from './graph.js';
 import type { BindingSpec, ExchangeEntry, PolicySpec, QueueEntry, RoutedMessage, Routing, VhostView } from './ports.js';
-import { route } from './routing.js';
+import { type RoutingParts, route } from './routing.js';
 import type { TopologyState } from './state.js';
 
 /** One vhost of a copy. */
 export class CopyView implements VhostView {
   readonly #copy: { readonly state: TopologyState };
   readonly #vhostId: number;
-  readonly #random: Random;
+  readonly #parts: RoutingParts;
 
-  constructor(copy: { readonly state: TopologyState }, vhostId: number, random: Random) {
+  constructor(copy: { readonly state: TopologyState }, vhostId: number, parts: RoutingParts) {
     this.#copy = copy;
     this.#vhostId = vhostId;
-    this.#random = random;
+    this.#parts = parts;
   }
 
   exchange(name: string): ExchangeEntry | undefined {
@@ -54,7 +53,7 @@ export class CopyView implements VhostView {
   }
 
   route(exchange: string, keys: readonly string[], message: () => RoutedMessage, isDue = false): Routing {
-    return route(this.#graph, exchange, keys, message, isDue, this.#random);
+    return route(this.#graph, exchange, keys, message, isDue, this.#parts);
   }
 
   get #graph(): Graph {

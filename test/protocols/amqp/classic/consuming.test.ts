@@ -115,11 +115,15 @@ describe('amqp 0-9-1 consuming', { concurrency: true }, () => {
   });
 
   test('a global prefetch holds for all consumers together, is not lost at empty queues, and leaves no queue behind', async (context) => {
-    for (const limit of [1, 4]) {
+    for (const [limit, consumers] of [
+      [1, 5],
+      [4, 5],
+      [4, 20],
+    ]) {
       const client = await openRaw(context);
       await client.call(1, 'basic.qos', { prefetchCount: limit, global: true });
       const queues: string[] = [];
-      while (queues.length < 5) {
+      while (queues.length < consumers) {
         queues.push(await client.declare());
         await client.call(1, 'basic.consume');
       }

@@ -14,7 +14,7 @@ const RUNS = { seed: Number(process.env.ROUTING_SEED ?? 1), numRuns: Number(proc
 /** A copy that is given its rows directly. */
 class Copy {
   readonly state = new TopologyState();
-  readonly view = new CopyView(this, 1, new SeededRandom(1));
+  readonly view = new CopyView(this, 1, { random: new SeededRandom(1) });
   #lastId = 0;
 
   constructor(...changes: readonly Change[]) {

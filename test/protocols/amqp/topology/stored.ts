@@ -28,6 +28,6 @@ export class Stored {
   }
 
   view(vhostId: number): VhostView {
-    return new CopyView(this, vhostId, new SeededRandom(1));
+    return new CopyView(this, vhostId, { random: new SeededRandom(1) });
   }
 }

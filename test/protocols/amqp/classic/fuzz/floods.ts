@@ -1,4 +1,4 @@
-import { type FieldTable, type FieldValue, textField } from '../../../../../src/protocols/amqp/wire/fields.js';
+import { type FieldTable, type FieldValue, longField, textField } from '../../../../../src/protocols/amqp/wire/fields.js';
 import { bodyFrame, headerFrame, messageFrames, request } from '../frames.js';
 
 const times = <Value>(count: number, make: (at: number) => Value): Value[] => Array.from({ length: count }, (_, at) => make(at));
@@ -9,6 +9,15 @@ const messages = (count: number): Buffer => Buffer.concat(Array(count).fill(Buff
 /** As many fields as a frame has room for. */
 function widestTable(): FieldTable {
   return times(24_000, (at) => [at.toString(36), { type: 'V', value: null }] as const);
+}
+
+/** Each of these keys takes most of the steps that one routing may have. */
+const costlyKey = (at: number): string => `${'a.'.repeat(120)}${at}`;
+
+function costlyBindings(): Buffer[] {
+  const bind = (at: number): Buffer =>
+    request(1, 'queue.bind', { exchange: 'costly', routingKey: `${'*.'.repeat(at)}${'#.a.'.repeat(50)}b` });
+  return [request(1, 'exchange.declare', { exchange: 'costly', type: 'topic', autoDelete: true }), ...times(22, bind)];
 }
 
 /** Valid frames in numbers or sizes that cost the most. Channel 1 is open before them. `scale` is 1 for the full size. */
@@ -25,6 +34,26 @@ export const FLOODS: Readonly<Record<string, (scale: number) => (Buffer | Buffer
     const message = messageFrames(1, { exchange: 'amq.topic' }, 'a', { headers: [['CC', keys]] });
     return [DECLARE, request(1, 'queue.bind', { exchange: 'amq.topic', routingKey: '#.#.*.#' }), ...times(20 * scale, () => message)];
   },
+  'short messages with costly routings': (scale) => [
+    DECLARE,
+    ...costlyBindings(),
+    ...times(400 * scale, (at) => messageFrames(1, { exchange: 'costly', routingKey: costlyKey(at) }, '')),
+  ],
+  'dead letters with costly routings': (scale) => [
+    DECLARE,
+    ...costlyBindings(),
+    request(1, 'queue.declare', {
+      queue: 'dying',
+      exclusive: true,
+      arguments: [
+        ['x-max-length', longField(0)],
+        ['x-dead-letter-exchange', textField('costly')],
+        ['x-dead-letter-routing-key', textField(costlyKey(0))],
+      ],
+    }),
+    ...times(1000 * scale, () => messageFrames(1, { routingKey: 'dying' }, '')),
+    times(20, () => request(1, 'queue.declare', { queue: 'dying', passive: true })),
+  ],
   'a body in frames of one byte': (scale) => [
     DECLARE,
     request(1, 'basic.publish', TO_QUEUE),
@@ -46,9 +75,9 @@ export const FLOODS: Readonly<Record<string, (scale: number) => (Buffer | Buffer
   'a transaction beyond its limit': (scale) => [
     DECLARE,
     request(1, 'tx.select'),
-    messages(100_000 * scale),
+    messages(50_000 * scale),
     request(1, 'tx.commit'),
-    messages(110_000 * scale),
+    messages(55_000 * scale),
   ],
   'acknowledgements that are rolled back': (scale) => [
     DECLARE,
