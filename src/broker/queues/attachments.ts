@@ -51,6 +51,7 @@ export class Attachments {
   /** With a single active consumer: the one that should be active, and the one that is. */
   #wanted: Attachment | null = null;
   #active: Attachment | null = null;
+  #isActiveDisplaced = false;
 
   constructor(hasSingleActive: boolean) {
     this.#hasSingleActive = hasSingleActive;
@@ -88,6 +89,11 @@ export class Attachments {
     this.all.delete(attachment);
   }
 
+  grant(attachment: Attachment, messages: number): void {
+    attachment.credit += messages;
+    this.update(attachment);
+  }
+
   /** Call it when `mayTake` may have changed. @param hadTurn it goes to the end of its line. */
   update(attachment: Attachment, hadTurn = false): void {
     const { priority, mode } = attachment.options;
@@ -103,8 +109,11 @@ export class Attachments {
   /** @returns null if none may take a message. */
   next(): Attachment | null {
     // A consumer that is displaced by a higher priority first settles what it holds, so that two never work at the same time.
-    if (this.#active === null || this.#active.isCancelled || this.#active.holds.size === 0) this.#active = this.#wanted;
-    if (this.#active !== null && this.#active === this.#wanted && this.#active.mayTake) return this.#active;
+    if (this.#active === null || this.#active.isCancelled || this.#active.holds.size === 0) {
+      this.#active = this.#wanted;
+      this.#isActiveDisplaced = false;
+    } else this.#isActiveDisplaced ||= this.#active !== this.#wanted;
+    if (this.#active?.mayTake === true && !this.#isActiveDisplaced) return this.#active;
     let highest = Number.NEGATIVE_INFINITY;
     for (const priority of this.#lines.keys()) highest = Math.max(highest, priority);
     return this.#lines.get(highest)?.values().next().value ?? null;

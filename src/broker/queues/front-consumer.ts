@@ -88,11 +88,18 @@ export class FrontConsumer implements Consumer {
     });
   }
 
-  settle(deliveries: readonly Pick<Delivery, 'attachment' | 'tag'>[], settlement: Settlement, done?: (isDurable: boolean) => void): void {
+  settle(
+    deliveries: readonly Pick<Delivery, 'attachment' | 'tag'>[],
+    settlement: Settlement,
+    done?: (isDurable: boolean) => void,
+    credit = 0,
+  ): void {
     const attachment = this.#attachment;
-    const tags = deliveries.filter((delivery) => delivery.attachment === attachment).map(({ tag }) => tag);
-    const command: Command = { kind: 'settle', tags, settlement };
-    if (tags.length === 0) done?.(deliveries.length === 0);
+    const tags: number[] = [];
+    for (const delivery of deliveries) if (delivery.attachment === attachment) tags.push(delivery.tag);
+    const command: Command = { kind: 'settle', tags, settlement, credit };
+    this.#credit += credit;
+    if (attachment === NONE || (tags.length === 0 && credit === 0)) done?.(deliveries.length === 0);
     else if (done === undefined) this.#tell(command);
     else
       this.#context.peers.ask(COMMAND, this.group, { attachment, command }, (answer) =>

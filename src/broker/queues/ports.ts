@@ -152,8 +152,16 @@ export interface Consumer {
   pause(isPaused: boolean): void;
   /** Delivers the ready messages that the credit allows, takes back the rest of the credit, and then calls back. */
   drain(done: () => void): void;
-  /** @param done gets true if every one of the deliveries was still held, and their settlement is durable. */
-  settle(deliveries: readonly Pick<Delivery, 'attachment' | 'tag'>[], settlement: Settlement, done?: (isDurable: boolean) => void): void;
+  /**
+   * @param done gets true if every one of the deliveries was still held, and their settlement is durable.
+   * @param credit is granted in the same step, so that the consumer competes for the messages that it releases.
+   */
+  settle(
+    deliveries: readonly Pick<Delivery, 'attachment' | 'tag'>[],
+    settlement: Settlement,
+    done?: (isDurable: boolean) => void,
+    credit?: number,
+  ): void;
   /** No delivery comes after `done`. The consumer keeps the messages that it holds, until it settles them or is closed. */
   cancel(done: () => void): void;
   /** Takes its credit away before `close`. Unlike `cancel`, it lets no other consumer become the single active one meanwhile. */

@@ -209,12 +209,9 @@ export class Queue {
 
   #serve(): StepPause | null {
     this.#renewAllowance();
-    // Released messages can overfill the queue. Those that return to their places count at once, as in RabbitMQ's classic queues. The
-    // others may be delivered first, so the excess waits one turn for the credit that follows their release.
-    const isOverfilled = this.#hasReleased && this.#hasExcess;
-    const awaitsCredit = isOverfilled && this.options.redelivery === 'release';
+    // Messages that return to their places count against a limit at once, as in RabbitMQ's classic queues. Others may be delivered first.
+    if (this.#hasReleased && this.options.redelivery === 'offset') this.#dropExcess();
     this.#hasReleased = false;
-    if (isOverfilled && !awaitsCredit) this.#dropExcess();
     for (const level of this.levels) level.followLog();
     // Consumers come first: a message that one of them takes at once neither expires nor counts against a limit.
     const delivering = this.#deliver();
@@ -225,7 +222,7 @@ export class Queue {
     this.#renewAllowance();
     const burying = this.#buryAll();
     const isBlocked = burying === 'outbox' || burying === 'route';
-    return isBlocked && expiring !== null ? expiring : (burying ?? expiring ?? (awaitsCredit ? 'more' : this.#dropExcess()));
+    return isBlocked && expiring !== null ? expiring : (burying ?? expiring ?? this.#dropExcess());
   }
 
   #deliver(): Pause | null {

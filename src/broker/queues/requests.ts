@@ -68,7 +68,7 @@ export interface Attach extends AboutQueue {
 export type Command =
   | { readonly kind: 'grant'; readonly messages: number }
   | { readonly kind: 'drain' }
-  | { readonly kind: 'settle'; readonly tags: readonly number[]; readonly settlement: Settlement }
+  | { readonly kind: 'settle'; readonly tags: readonly number[]; readonly settlement: Settlement; readonly credit: number }
   | { readonly kind: 'cancel' }
   | { readonly kind: 'stop' }
   | { readonly kind: 'close'; readonly isFailure: boolean };

@@ -148,8 +148,7 @@ function obey(group: GroupQueues, attached: Attached, command: Command, call: Ca
   const { commits } = group;
   switch (command.kind) {
     case 'grant':
-      attachment.credit += command.messages;
-      queue.attachments.update(attachment);
+      queue.attachments.grant(attachment, command.messages);
       return;
     case 'drain':
       // The wait lets the messages count that were published before.
@@ -163,6 +162,7 @@ function obey(group: GroupQueues, attached: Attached, command: Command, call: Ca
       return;
     case 'settle': {
       const wereAllHeld = queue.settle(attachment, command.tags, command.settlement);
+      queue.attachments.grant(attachment, command.credit);
       if (call.isOpen) commits.whenDurable(() => call.answer(wereAllHeld ? 'done' : 'stale'));
       return;
     }

@@ -239,10 +239,7 @@ for (const [redelivery, expected] of [
         await scene.declare(queue, { redelivery, lengthMax: 0 });
         const reader = await scene.consume(queue, credit);
         await scene.publish(queue, 'a');
-        await reader.use((consumer) => {
-          consumer.settle(reader.deliveries, RELEASE);
-          consumer.grant(1);
-        });
+        await reader.use((consumer) => consumer.settle(reader.deliveries, RELEASE, undefined, 1));
         assert.equal(reader.texts, expected);
       }
     }));

@@ -62,7 +62,7 @@ function dependsOnBatches(history: History): boolean {
   return history.plan.queues.some((queue) =>
     queue.arguments['x-max-priority'] === undefined
       ? queue.type === 'quorum' && isLimited(queue) && history.hasConsumer(queue)
-      : isLimited(queue) || history.hasConsumer(queue),
+      : isLimited(queue) || queue.arguments['x-message-ttl'] === 0 || history.hasConsumer(queue),
   );
 }
 

@@ -160,6 +160,8 @@ export class Consumers implements ConsumerOwner, PrefetchOwner {
       this.renewAll();
     } else if (this.#global !== null) this.#share();
     else if (this.mayGrant) for (const { consumer } of sent) consumer?.renew();
+    // A returned message takes its place in the queue before the client's later publishes do.
+    if (verdict.kind !== 'accept') this.#lane.host.socket.model.flush();
   }
 
   sendParked(parked: readonly Parked[]): void {

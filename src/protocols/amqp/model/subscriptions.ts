@@ -10,9 +10,14 @@ import type { ModelContext } from './context.js';
 import { replyQueue } from './direct-replies.js';
 import type { Delivery, SubscribeOptions, Subscription, SubscriptionEnd, SubscriptionEvents } from './ports.js';
 
-const ACCEPT: Settlement = { kind: 'accept' };
 /** Takes the place of a message that has been handed over, so that unsettled deliveries keep no bodies in memory. */
 export const NO_MESSAGE: Message = { exchange: '', routingKey: '', properties: new Uint8Array(0), body: new Uint8Array(0), sections: null };
+
+interface Unsent {
+  readonly deliveries: Delivery[];
+  readonly settlement: Settlement;
+  readonly done: ((isDurable: boolean) => void) | undefined;
+}
 
 /** The channel of a subscription. */
 export interface SourceOwner {
@@ -106,7 +111,8 @@ export class QueueSource extends Source {
   #consumer: Consumer | null = null;
   #held = 0;
   #credit = 0;
-  #accepted: Delivery[] = [];
+  /** The latest settlement. It leaves with the next flush, together with the credit that it has freed. */
+  #unsent: Unsent | null = null;
   /** Its cancellation is confirmed, so no delivery is on its way. */
   #isCancelled = false;
   #isDeleted = false;
@@ -166,26 +172,25 @@ export class QueueSource extends Source {
   }
 
   override settle(deliveries: readonly Delivery[], settlement: Settlement, done?: (isDurable: boolean) => void): void {
-    const consumer = this.#consumer;
-    if (consumer === null || this.isClosed) {
+    const isPlain = settlement.kind === 'accept' && done === undefined;
+    const mayJoin = isPlain && this.#unsent?.settlement.kind === 'accept' && this.#unsent.done === undefined;
+    if (!isPlain) this.context.flush();
+    else if (!mayJoin) this.#sendSettlement(0);
+    if (this.#consumer === null || this.isClosed) {
       done?.(this.#isDeleted); // The messages of a deleted queue cannot come back.
       return;
     }
-    if (settlement.kind === 'accept' && done === undefined) for (const delivery of deliveries) this.#accepted.push(delivery);
-    else {
-      this.context.flush();
-      this.#settleNow(consumer, deliveries, settlement, done);
-    }
+    this.#unsent ??= { deliveries: [], settlement, done };
+    for (const delivery of deliveries) this.#unsent.deliveries.push(delivery);
     this.#held -= deliveries.length;
     this.context.unflushed.add(this);
   }
 
   flush(): void {
     if (this.isClosed) return;
-    this.#sendAccepted();
-    const credit = this.#credit;
+    const credit = this.isStopped ? 0 : this.#credit;
     this.#credit = 0;
-    if (credit > 0 && !this.isStopped) this.#consumer?.grant(credit);
+    this.#sendSettlement(credit);
     if (this.#isCancelled && this.#held === 0) this.close(false);
   }
 
@@ -200,19 +205,19 @@ export class QueueSource extends Source {
 
   override close(isFailure: boolean): void {
     if (this.isClosed) return;
-    this.#sendAccepted();
+    this.#sendSettlement(0);
     super.close(isFailure);
     this.#consumer?.close(isFailure);
   }
 
-  #sendAccepted(): void {
-    if (this.#accepted.length === 0) return;
-    const accepted = this.#accepted;
-    this.#accepted = [];
-    this.#consumer?.settle(accepted, ACCEPT);
+  #sendSettlement(credit: number): void {
+    const unsent = this.#unsent;
+    this.#unsent = null;
+    if (unsent !== null && this.#consumer !== null) this.#settleNow(this.#consumer, unsent, credit);
+    else if (credit > 0) this.#consumer?.grant(credit);
   }
 
-  #settleNow(consumer: Consumer, deliveries: readonly Delivery[], settlement: Settlement, done?: (isDurable: boolean) => void): void {
+  #settleNow(consumer: Consumer, { deliveries, settlement, done }: Unsent, credit: number): void {
     const retry = this.context.parts.topology.queueByStorage(this.queue.storage)?.settings.delayedRetry ?? null;
     const isDelayed =
       settlement.kind === 'release' &&
@@ -220,7 +225,7 @@ export class QueueSource extends Source {
       retry !== null &&
       retry.type !== (settlement.isFailure ? 'returned' : 'failed');
     if (!isDelayed) {
-      consumer.settle(deliveries, settlement, done);
+      consumer.settle(deliveries, settlement, done, credit);
       return;
     }
     const each = allOf(deliveries.length, done);
@@ -228,6 +233,7 @@ export class QueueSource extends Source {
       const count = Math.max(1, delivery.failures + (settlement.isFailure ? 1 : 0));
       consumer.settle([delivery], { ...settlement, delayMs: Math.min(retry.minMs * count, retry.maxMs) }, each);
     }
+    if (credit > 0) consumer.grant(credit);
   }
 
   #deliver(deliveries: readonly QueueDelivery[]): void {
