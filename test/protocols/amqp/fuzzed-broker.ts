@@ -1,0 +1,124 @@
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { DurableBroker } from '../../durability/durable-broker.js';
+
+/*
+  The broker that the fuzzers of both versions send their frames to. It must stay below a memory cap, and keep all its shards responsive.
+
+    AMQP_FUZZ_FRAMES=5000000   how many mutated frames; each 250,000 get a fresh broker
+    FUZZ_SEED                  repeats the choices; the order in which connections are served differs from run to run
+*/
+
+export const SEED: number = Number(process.env.FUZZ_SEED ?? 1);
+export const WHY_SKIPPED: string | false = existsSync('/proc/thread-self/schedstat')
+  ? false
+  : 'the kernel does not report the processor time of a thread';
+
+const FRAMES = Number(process.env.AMQP_FUZZ_FRAMES ?? 5000);
+const ROUND_FRAMES = 250_000;
+const PROBE = fileURLToPath(new URL('../kafka/fuzz/hold-probe.js', import.meta.url));
+const HELD_MS_MAX = 250;
+const MEMORY_BYTES_MAX = 2 ** 30;
+const MEMORY_LOOK_MS = 50;
+const PAGE_BYTES = 4096;
+
+export class Findings {
+  readonly faults: string[] = [];
+  /** Only those that the broker is known to have read. */
+  mutatedFrames = 0;
+  longestHold = { ms: 0, cause: 'nothing' };
+  residentBytesMax = 0;
+  readonly #errors: Record<string, number> = {};
+
+  /** The broker has ended a channel, a link or a connection with this reply code or condition. */
+  countError(error: string | number): void {
+    this.#errors[error] = (this.#errors[error] ?? 0) + 1;
+  }
+
+  /** A long run shows its faults while it goes on. */
+  report(fault: string): void {
+    this.faults.push(fault);
+    process.stderr.write(`${fault}\n`);
+  }
+
+  toString(): string {
+    const hold = `longest hold ${this.longestHold.ms} ms, by ${this.longestHold.cause}`;
+    const memory = `most memory ${Math.round(this.residentBytesMax / 2 ** 20)} MiB`;
+    return `${this.mutatedFrames} mutated frames; ${hold}; ${memory}; ${JSON.stringify(this.#errors)}`;
+  }
+}
+
+export class FuzzedBroker {
+  readonly findings: Findings;
+  port = 0;
+  /** The most memory since the last `judge`. */
+  residentBytes = 0;
+  readonly #broker = new DurableBroker({
+    settings: ['runtime.shards=3', 'amqp.tcp.enabled=true', 'amqp.tcp.port=0', `mqtt.overload.memory_max=${MEMORY_BYTES_MAX}`],
+    environment: { NODE_OPTIONS: `--import ${JSON.stringify(PROBE)}` },
+    // As users run it. With --single-threaded-gc, the probe would charge a shard for work that other threads normally do.
+    nodeFlags: [],
+  });
+
+  /** @param runRound sends frames to a fresh broker until the findings count `end` of them. */
+  static async runRounds(runRound: (broker: FuzzedBroker, end: number) => Promise<void>): Promise<Findings> {
+    const findings = new Findings();
+    do {
+      const fuzzed = new FuzzedBroker(findings);
+      let timer: NodeJS.Timeout | undefined;
+      try {
+        await fuzzed.#broker.start();
+        fuzzed.port = fuzzed.#broker.portOf('amqp.tcp');
+        timer = setInterval(() => fuzzed.lookAtMemory(), MEMORY_LOOK_MS);
+        await runRound(fuzzed, Math.min(FRAMES, findings.mutatedFrames + ROUND_FRAMES));
+      } finally {
+        clearInterval(timer);
+        await fuzzed.#broker.dispose();
+      }
+      if (findings.mutatedFrames < FRAMES) process.stderr.write(`${findings}\n`);
+    } while (findings.mutatedFrames < FRAMES);
+    return findings;
+  }
+
+  private constructor(findings: Findings) {
+    this.findings = findings;
+  }
+
+  /** Holds count from now on. Before, threads were loading their code. */
+  beginJudging(): void {
+    const { complaints } = this.#broker;
+    assert.equal(complaints.filter((line) => /^held 0 .*shard/.test(line)).length, 3, `each shard has a probe: ${complaints}`);
+    complaints.length = 0;
+  }
+
+  /** Notes what the broker has reported since the last call. */
+  judge(cause: string): void {
+    const { findings } = this;
+    const { complaints, log } = this.#broker;
+    for (const line of complaints.splice(0)) {
+      const [, ms, thread] = /^held (\d+) (.*)$/.exec(line) ?? [];
+      if (ms === undefined) findings.report(`${line} after ${cause}`);
+      else if (thread.includes('shard')) {
+        if (Number(ms) > findings.longestHold.ms) findings.longestHold = { ms: Number(ms), cause };
+        if (Number(ms) >= HELD_MS_MAX) findings.report(`a shard was held for ${ms} ms by ${cause}`);
+      }
+    }
+    for (const line of log.splice(0)) {
+      if (line.level === 'error' || line.level === 'fatal') findings.report(`${JSON.stringify(line).slice(0, 1500)} after ${cause}`);
+    }
+    if (this.residentBytes > MEMORY_BYTES_MAX) findings.report(`the broker took ${this.residentBytes} bytes with ${cause}`);
+    findings.residentBytesMax = Math.max(findings.residentBytesMax, this.residentBytes);
+    this.residentBytes = 0;
+  }
+
+  /** A broker that is beyond the cap is ended, as its container would end it. */
+  lookAtMemory(): number {
+    const path = `/proc/${this.#broker.pid}/statm`;
+    const [, resident, shared] = existsSync(path) ? readFileSync(path, 'latin1').split(' ').map(Number) : [0, 0, 0];
+    const bytes = (resident - shared) * PAGE_BYTES;
+    this.residentBytes = Math.max(this.residentBytes, bytes);
+    if (bytes > MEMORY_BYTES_MAX) void this.#broker.kill();
+    return bytes;
+  }
+}
