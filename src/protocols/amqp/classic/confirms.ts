@@ -6,8 +6,10 @@ import type { Lane } from './ports.js';
 export class Confirms implements Receipts {
   readonly #lane: Lane;
   #last = 0;
-  /** In ascending order. The model's back pressure limits their number. */
-  readonly #open = new Set<number>();
+  /** No sequence number from this one on has an outcome. */
+  #openFrom = 1;
+  /** Open sequence numbers that were passed by a later outcome, in ascending order. The model's back pressure limits their number. */
+  readonly #passed = new Set<number>();
   #acks: number[] = [];
   #nacks: number[] = [];
 
@@ -16,18 +18,21 @@ export class Confirms implements Receipts {
   }
 
   get unconfirmed(): number {
-    return this.#open.size;
+    return this.#passed.size + this.#last + 1 - this.#openFrom;
   }
 
   /** Numbers a message. */
   next(): number {
     this.#last += 1;
-    this.#open.add(this.#last);
     return this.#last;
   }
 
   onOutcome(sequence: number, outcome: Outcome): void {
-    this.#open.delete(sequence);
+    if (sequence < this.#openFrom) this.#passed.delete(sequence);
+    else {
+      for (let open = this.#openFrom; open < sequence; open += 1) this.#passed.add(open);
+      this.#openFrom = sequence + 1;
+    }
     if (outcome === 'accepted' || outcome === 'released') this.#acks.push(sequence);
     else this.#nacks.push(sequence);
   }
@@ -40,7 +45,7 @@ export class Confirms implements Receipts {
     const { host, number, isOpen } = this.#lane;
     if (!isOpen) return;
 
-    let hole: number = this.#open.values().next().value ?? this.#last + 1;
+    let hole: number = this.#passed.values().next().value ?? this.#openFrom;
     for (const sequence of nacks) hole = Math.min(hole, sequence);
     let highest = 0;
     let count = 0;

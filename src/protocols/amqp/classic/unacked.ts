@@ -18,12 +18,14 @@ export interface Sent {
 
 /** The unacknowledged deliveries of a channel, by their tags. */
 export class Unacked {
-  readonly #byTag = new Map<number, Sent>();
+  #byTag = new Map<number, Sent>();
   /** No delivery has a tag outside of these, unless there is none at all. */
   #lowest = 0;
   #highest = 0;
 
   add(sent: Sent): void {
+    // V8 links the outgrown tables of a Map, so an old one keeps every later delivery alive until a full collection.
+    if (this.#byTag.size === 0) this.#byTag = new Map();
     if (this.#byTag.size === 0 || sent.tag < this.#lowest) this.#lowest = sent.tag;
     if (sent.tag > this.#highest) this.#highest = sent.tag;
     this.#byTag.set(sent.tag, sent);

@@ -116,10 +116,11 @@ export class Routes {
 
   #checkContent({ body }: Message): Refusal | null {
     const { view, parts } = this.#context;
-    const { user, mayImpersonate } = this.#names.access;
     const { messageBytesMax } = parts.settings();
     if (body.length > messageBytesMax) return failed(`message size ${body.length} is larger than max size ${messageBytesMax}`);
-    if (view.userId === null || view.userId === user || mayImpersonate) return null;
+    if (view.userId === null) return null;
+    const { user, mayImpersonate } = this.#names.access;
+    if (view.userId === user || mayImpersonate) return null;
     return failed(`user_id property set to '${view.userId}' but authenticated user was '${user}'`);
   }
 
