@@ -57,13 +57,23 @@ async function publishOne(history: History, actor: Actor, exchange: string, queu
   await actor.publish('', prefix + queue.name, mandatory, properties, someBody(history));
 }
 
+function sortsBatches(history: History, queue: QueuePlan): boolean {
+  const { 'x-max-priority': priorityMax, 'x-message-ttl': ttlMs } = queue.arguments;
+  return priorityMax !== undefined && (isLimited(queue) || ttlMs === 0 || history.hasConsumer(queue));
+}
+
 /** Whether the outcome of several messages depends on whether a queue takes them one by one or together. */
 function dependsOnBatches(history: History): boolean {
-  return history.plan.queues.some((queue) =>
-    queue.arguments['x-max-priority'] === undefined
-      ? queue.type === 'quorum' && isLimited(queue) && history.hasConsumer(queue)
-      : isLimited(queue) || queue.arguments['x-message-ttl'] === 0 || history.hasConsumer(queue),
+  return history.plan.queues.some(
+    (queue) => sortsBatches(history, queue) || (queue.type === 'quorum' && isLimited(queue) && history.hasConsumer(queue)),
   );
+}
+
+/** Whether dead letters that leave this queue together could reach a priority queue that passes them on at once. */
+function sortsDeadLetters(history: History, source: QueuePlan): boolean {
+  const [a, , , d] = history.plan.queues;
+  const targets = source === d ? [a] : d.arguments['x-message-ttl'] === 0 ? [d, a] : [d];
+  return source.arguments['x-dead-letter-exchange'] !== undefined && targets.some((queue) => sortsBatches(history, queue));
 }
 
 export async function publish(history: History): Promise<void> {
@@ -120,7 +130,9 @@ export async function consume(history: History): Promise<void> {
   // A stream refuses automatic acknowledgements by closing the connection.
   const noAck = dice.chance(15) && (queue.type !== 'stream' || worker === history.loner);
   const exclusive = queue.type === 'classic' && dice.chance(8);
-  await worker.call('basic.qos', 0, dice.pick([0, 1, 1, 2, 3, 10]), 0);
+  const prefetch = dice.pick([0, 1, 1, 2, 3, 10]);
+  // RabbitMQ's quorum queues apply the count to automatic acknowledgements too, which then race the next message.
+  await worker.call('basic.qos', 0, noAck && queue.type === 'quorum' ? 0 : prefetch, 0);
   const tag = `c${history.nextSerial()}`;
   worker.consumer = { tag, queue, noAck };
   const flags = bits(false, noAck, exclusive);
@@ -138,6 +150,7 @@ export async function get(history: History, queue: QueuePlan = history.someQueue
 }
 
 function mayRequeueTogether(history: History, deliveries: readonly Delivery[]): boolean {
+  if (deliveries.length > 1 && isLimited(deliveries[0].queue) && sortsDeadLetters(history, deliveries[0].queue)) return false;
   // RabbitMQ 4.2 counts a basic.nack towards the delivery limit of a quorum queue, and 4.3 does not.
   return (
     new Set(deliveries.map(({ queue }) => queue)).size === 1 && deliveries[0].queue.type === 'classic' && !history.isTangled(deliveries)
@@ -154,9 +167,9 @@ export async function settle(history: History): Promise<void> {
   const chosen = dice.pick(worker.unacked);
   const verb = dice.pick(['ack', 'ack', 'requeue', 'requeue', 'discard', 'discard']);
   const upTo = worker.unacked.filter(({ tag }) => tag <= chosen.tag);
-  const hasOneHolder = upTo.every(({ holder }) => holder === chosen.holder);
+  const mayDieTogether = upTo.every(({ holder }) => holder === chosen.holder) && !sortsDeadLetters(history, chosen.queue);
   const mayNack = verb !== 'requeue' || chosen.queue.type !== 'quorum';
-  const multiple = dice.chance(40) && (verb === 'requeue' ? mayRequeueTogether(history, upTo) : verb === 'ack' || hasOneHolder);
+  const multiple = dice.chance(40) && (verb === 'requeue' ? mayRequeueTogether(history, upTo) : verb === 'ack' || mayDieTogether);
   const settled = multiple ? upTo : [chosen];
   worker.unacked = worker.unacked.filter((delivery) => !settled.includes(delivery));
   if (worker.mode === 'tx') worker.uncommitted = settled;
