@@ -6,7 +6,7 @@ import { DurableBroker } from '../../durability/durable-broker.js';
 /*
   The broker that the fuzzers of both versions send their frames to. It must stay below a memory cap, and keep all its shards responsive.
 
-    AMQP_FUZZ_FRAMES=5000000   how many mutated frames; each 250,000 get a fresh broker
+    AMQP_FUZZ_FRAMES=5000000   how many mutated frames; each million gets a fresh broker
     FUZZ_SEED                  repeats the choices; the order in which connections are served differs from run to run
 */
 
@@ -16,7 +16,7 @@ export const WHY_SKIPPED: string | false = existsSync('/proc/thread-self/schedst
   : 'the kernel does not report the processor time of a thread';
 
 const FRAMES = Number(process.env.AMQP_FUZZ_FRAMES ?? 5000);
-const ROUND_FRAMES = 250_000;
+const ROUND_FRAMES = 1_000_000;
 const PROBE = fileURLToPath(new URL('../kafka/fuzz/hold-probe.js', import.meta.url));
 const HELD_MS_MAX = 250;
 const MEMORY_BYTES_MAX = 2 ** 30;

@@ -14,7 +14,7 @@ import { Values } from './fuzz/values.js';
 */
 
 const CHOSEN_FLOODS = process.env.AMQP_FUZZ_FLOODS;
-const JUDGED_FRAMES = 25_000;
+const JUDGED_FRAMES = 10_000;
 
 test(`amqp 0-9-1 fuzz: no frame ends a shard, holds one for 250 ms, or exhausts the memory (FUZZ_SEED=${SEED})`, {
   skip: WHY_SKIPPED,

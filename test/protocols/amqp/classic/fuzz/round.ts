@@ -6,9 +6,9 @@ import { methodFrame, PROTOCOL_HEADER, request } from '../frames.js';
 import { RawClient } from '../raw-client.js';
 import { declareExchange, declareQueue } from './scenes.js';
 import type { Script, ScriptWriter } from './script.js';
-import { EXCHANGES, QUEUES } from './values.js';
+import { EXCHANGE_TYPES, EXCHANGES, QUEUES } from './values.js';
 
-const LANES = 12;
+const LANES = 48;
 /** Connections that each send a mebibyte before their login. Together they may cost the broker a quarter of that. */
 const STRANGERS = 256;
 const STRANGER_BYTES = 2 ** 20;
@@ -47,6 +47,9 @@ export class Round {
     };
     await Promise.all(Array.from({ length: LANES }, runLane));
     await this.#judge(`${frames} mutated frames`);
+    // Full queues that are bound to their own dead-letter exchange multiply each other's dead letters, which would soon be all the work.
+    await this.#witness?.call(1, 'exchange.delete', { exchange: 'x0' });
+    await this.#witness?.call(1, 'exchange.declare', { exchange: 'x0', type: EXCHANGE_TYPES[0] });
   }
 
   /** One flood alone, so that a fault can be put down to it. */
