@@ -11,7 +11,7 @@ export class Commits {
   readonly #log: GroupLog;
   /** The callbacks of `whenCurrent`, oldest first. */
   readonly #waiting = new Set<() => void>();
-  /** The callbacks of `tellEarly`. They come before all that wait for a commit. */
+  /** The callbacks of `tellEarly`. They come before all that wait for a commit, so a delivery precedes the confirm of its message. */
   #early: (() => void)[] = [];
 
   constructor(context: ShardContext, log: GroupLog) {
@@ -21,7 +21,11 @@ export class Commits {
 
   whenDurable(done: () => void): void {
     this.#log.confirmLead();
-    this.#context.leadership.whenCommitted(this.#log, done, () => {});
+    const onCommitted = (): void => {
+      this.#releaseEarly();
+      done();
+    };
+    this.#context.leadership.whenCommitted(this.#log, onCommitted, () => {});
   }
 
   /** Like `whenDurable`, but on a disk without any room it waits only for the next tick: consumers must be able to empty a full disk. */

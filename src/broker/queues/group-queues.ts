@@ -176,8 +176,7 @@ export class GroupQueues implements GroupRole, QueueHost {
     // Many consumers that go at once must not add up to a long turn.
     const pause = queue.step(!this.#paused.more.has(queue));
     this.#active.add(queue);
-    // In a cluster every delivery waits for a commit, which proves that this node still leads.
-    if (!context.peers.isClustered) for (const level of queue.levels) level.followMark(this.commits);
+    this.#followMarks(queue);
     const dueMs = Math.min(queue.nextStepMs, queue.unusedAtMs, pause === 'route' ? this.nowMs + ROUTE_RETRY_MS : Number.POSITIVE_INFINITY);
     if (Number.isFinite(dueMs)) this.#deadlines.set(queue, Math.max(dueMs, this.nowMs + 1));
     else this.#deadlines.delete(queue);
@@ -195,6 +194,7 @@ export class GroupQueues implements GroupRole, QueueHost {
   /** Messages were appended. Consumers get them when they are committed. */
   onAppended(queue: Queue): void {
     for (const level of queue.levels) level.save();
+    this.#followMarks(queue);
     this.commits.whenDurable(() => this.step(queue));
   }
 
@@ -270,6 +270,11 @@ export class GroupQueues implements GroupRole, QueueHost {
 
   onLoss(queue: QueueName, why: string): void {
     this.#context.log.error('queue.damaged', `a queue is damaged: ${why}`, { queue });
+  }
+
+  /** In a cluster every delivery waits for a commit, which proves that this node still leads. */
+  #followMarks({ levels }: Queue): void {
+    if (!this.#context.peers.isClustered) for (const level of levels) level.followMark(this.commits);
   }
 
   #watchHolds(attached: Attached): void {

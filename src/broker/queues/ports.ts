@@ -127,7 +127,7 @@ export interface ConsumerOptions {
   readonly priority: number;
   /** `exclusive`: the queue has no other consumer. `pull`: it asks for single messages, and does not count as a consumer of the queue. */
   readonly mode: 'shared' | 'exclusive' | 'pull';
-  /** Messages are accepted when they are sent, so a lost connection can lose them. */
+  /** Messages are accepted when they are sent, so a lost connection can lose them. A crash can bring the latest ones back. */
   readonly acceptsAtOnce: boolean;
   /** The consumer is ended when it has held a message for so long. */
   readonly holdMsMax: number | null;

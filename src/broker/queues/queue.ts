@@ -242,7 +242,7 @@ export class Queue {
       const bytes = sizeOf(message) + DELIVERY_BYTES;
       let batch = batches.get(to);
       if (batch === undefined) {
-        batch = { deliveries: [], windowBytes: 0, isNoted: !to.options.acceptsAtOnce };
+        batch = { deliveries: [], windowBytes: 0, isNoted: true };
         batches.set(to, batch);
       }
       batch.isNoted &&= !isRedelivered && hold.offset < hold.level.notedBelow;

@@ -36,6 +36,8 @@ export class ClassicChannel implements Lane {
   #publisher: Publisher | null = null;
   #consumers: Consumers | null = null;
   #transaction: Transaction | null = null;
+  /** Notices that follow the answer to the current request. */
+  #notices: Method[] | null = null;
 
   constructor(host: Host, number: number) {
     this.host = host;
@@ -88,6 +90,14 @@ export class ClassicChannel implements Lane {
     if (this.isOpen) this.host.output.send(this.number, method);
   }
 
+  notify(notice: Method): void {
+    if (this.#state !== 'waiting') this.send(notice);
+    else {
+      this.#notices ??= [];
+      this.#notices.push(notice);
+    }
+  }
+
   fail(why: Refusal, cause: number): void {
     if (!this.isOpen) return;
     if (closesConnection(why)) this.host.fail(why, cause);
@@ -101,6 +111,7 @@ export class ClassicChannel implements Lane {
       if (this.#state !== 'waiting') return;
       if (result instanceof Refusal) this.fail(result, cause);
       else then(result);
+      for (const notice of this.#notices?.splice(0) ?? []) this.send(notice);
       if (this.#state === 'waiting') this.#become('ready');
     };
   }

@@ -133,7 +133,7 @@ export class Consumers implements ConsumerOwner, PrefetchOwner {
     const lane = this.#lane;
     if (consumer.subscription === null || !lane.isOpen) return;
     this.#remove(consumer);
-    if (lane.host.takesCancels) lane.send({ name: 'basic.cancel', consumerTag: consumer.tag, nowait: true });
+    if (lane.host.takesCancels) lane.notify({ name: 'basic.cancel', consumerTag: consumer.tag, nowait: true });
     else if (why === 'timeout') {
       const text = `delivery acknowledgement on channel ${lane.number} timed out. This timeout value can be configured, see consumers doc guide to learn more`;
       lane.fail(new Refusal('PRECONDITION_FAILED', text), NO_METHOD);

@@ -31,6 +31,8 @@ export interface Lane {
   /** The queue that the empty name stands for. */
   lastQueue: string;
   send(method: Method): void;
+  /** Like `send`, but after the answer to a request that is open, as in RabbitMQ. A client may close as soon as it gets the notice. */
+  notify(notice: Method): void;
   /** Closes the channel or the connection, depending on the reply code. */
   fail(why: Refusal, cause: number): void;
   /** Holds the later frames of the channel back until the result is called. A refusal closes the channel instead of calling `then`. */

@@ -175,6 +175,24 @@ describe('amqp 0-9-1 consuming', { concurrency: true }, () => {
     await limitTo(0, ['4', '5']);
   });
 
+  test('a channel that deletes the queue of its own consumer gets the answer before the cancellation', async (context) => {
+    const client = await openRaw(context);
+    const queue = await client.declare();
+    await client.call(1, 'basic.consume');
+    await client.call(1, 'queue.delete', { queue });
+    await client.expect('basic.cancel');
+  });
+
+  test('a waiting consumer gets a message before its own channel gets the confirm', async (context) => {
+    const client = await openRaw(context);
+    const queue = await client.declare();
+    await client.call(1, 'confirm.select');
+    await client.call(1, 'basic.consume', { noAck: true });
+    client.publish(queue, 'first');
+    assert.deepEqual(await client.bodies(1), ['first']);
+    await client.expect('basic.ack');
+  });
+
   test('a quorum queue counts the deliveries that failed', async (context) => {
     const client = await openRaw(context);
     const { queue } = await client.call(1, 'queue.declare', {
