@@ -14,7 +14,9 @@ import { Values } from './fuzz/values.js';
 */
 
 const CHOSEN_FLOODS = process.env.AMQP_FUZZ_FLOODS;
-const JUDGED_FRAMES = 10_000;
+/** Scripts and bursts take turns, each with up to so many mutated frames. */
+const SCRIPT_FRAMES = 5000;
+const BURST_FRAMES = 95_000;
 
 test(`amqp 0-9-1 fuzz: no frame ends a shard, holds one for 250 ms, or exhausts the memory (FUZZ_SEED=${SEED})`, {
   skip: WHY_SKIPPED,
@@ -30,8 +32,11 @@ test(`amqp 0-9-1 fuzz: no frame ends a shard, holds one for 250 ms, or exhausts 
           if (new RegExp(CHOSEN_FLOODS ?? '').test(name)) await round.sendFlood(name, flood(CHOSEN_FLOODS === undefined ? 0.1 : 1));
         }
       }
-      while (broker.findings.mutatedFrames < end)
-        await round.sendScripts(writer, Math.min(JUDGED_FRAMES, end - broker.findings.mutatedFrames));
+      const left = (): number => end - broker.findings.mutatedFrames;
+      while (left() > 0) {
+        await round.sendScripts(writer, Math.min(SCRIPT_FRAMES, left()), 'scripts');
+        await round.sendScripts(writer, Math.max(1, Math.min(BURST_FRAMES, left())), 'bursts');
+      }
     } finally {
       round.dispose();
     }

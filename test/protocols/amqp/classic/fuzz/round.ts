@@ -5,10 +5,10 @@ import type { Findings, FuzzedBroker } from '../../fuzzed-broker.js';
 import { methodFrame, PROTOCOL_HEADER, request } from '../frames.js';
 import { RawClient } from '../raw-client.js';
 import { declareExchange, declareQueue } from './scenes.js';
-import type { Script, ScriptWriter } from './script.js';
-import { EXCHANGE_TYPES, EXCHANGES, QUEUES } from './values.js';
+import type { Burst, Script, ScriptWriter } from './script.js';
+import { EXCHANGES, QUEUES } from './values.js';
 
-const LANES = 48;
+const LANES = { scripts: 48, bursts: 3 };
 /** Connections that each send a mebibyte before their login. Together they may cost the broker a quarter of that. */
 const STRANGERS = 256;
 const STRANGER_BYTES = 2 ** 20;
@@ -19,6 +19,8 @@ export class Round {
   readonly #findings: Findings;
   readonly #broker: FuzzedBroker;
   readonly #clients = new Set<RawClient>();
+  /** The queues that mutated declarations have made. */
+  readonly #strayQueues = new Set<string>();
   /** It sends nothing wrong, so it must stay connected. */
   #witness: RawClient | null = null;
 
@@ -38,18 +40,17 @@ export class Round {
     this.#broker.beginJudging();
   }
 
-  /** Sends scripts on many connections at once, until the broker has read so many more mutated frames. */
-  async sendScripts(writer: ScriptWriter, frames: number): Promise<void> {
+  /** Sends scripts or bursts on many connections at once, until the broker has read so many more mutated frames. */
+  async sendScripts(writer: ScriptWriter, frames: number, kind: 'scripts' | 'bursts'): Promise<void> {
     const findings = this.#findings;
     const end = findings.mutatedFrames + frames;
     const runLane = async (): Promise<void> => {
-      while (findings.mutatedFrames < end && this.#witness?.socket.closed === false) await this.#play(writer.next());
+      while (findings.mutatedFrames < end && this.#witness?.socket.closed === false)
+        await (kind === 'scripts' ? this.#play(writer.next()) : this.#playBurst(writer.nextBurst()));
     };
-    await Promise.all(Array.from({ length: LANES }, runLane));
-    await this.#judge(`${frames} mutated frames`);
-    // Full queues that are bound to their own dead-letter exchange multiply each other's dead letters, which would soon be all the work.
-    await this.#witness?.call(1, 'exchange.delete', { exchange: 'x0' });
-    await this.#witness?.call(1, 'exchange.declare', { exchange: 'x0', type: EXCHANGE_TYPES[0] });
+    await Promise.all(Array.from({ length: LANES[kind] }, runLane));
+    await this.#judge(`mutated frames in ${kind}`);
+    await this.#deleteStrayQueues();
   }
 
   /** One flood alone, so that a fault can be put down to it. */
@@ -83,6 +84,17 @@ export class Round {
     for (const client of this.#clients) client.socket.destroy();
   }
 
+  /** Otherwise each message would soon go to hundreds of queues. Each deletion has a channel of its own, because it may be refused. */
+  async #deleteStrayQueues(): Promise<void> {
+    const client = await this.#logIn();
+    const queues = [...this.#strayQueues].slice(0, LAST_CHANNEL - 2);
+    this.#strayQueues.clear();
+    client.send(...queues.map((queue, at) => [request(at + 2, 'channel.open'), request(at + 2, 'queue.delete', { queue })]));
+    client.send(request(0, 'connection.close'));
+    await this.#readUntilOpen(client, LAST_CHANNEL);
+    client.socket.destroy();
+  }
+
   #connect(): RawClient {
     const client = new RawClient(this.#broker.port);
     this.#clients.add(client);
@@ -96,6 +108,15 @@ export class Round {
     await client.expect('connection.start');
     await client.openConnection({});
     return client;
+  }
+
+  async #playBurst({ bytes, mutatedOn }: Burst): Promise<void> {
+    const client = this.#connect();
+    client.send(bytes);
+    await this.#readUntilOpen(client, mutatedOn.length, (channel) => {
+      this.#findings.mutatedFrames += mutatedOn[channel];
+    });
+    client.socket.destroy();
   }
 
   async #play({ bytes, mutatedBefore, ending }: Script): Promise<void> {
@@ -112,13 +133,15 @@ export class Round {
   }
 
   /** @returns the highest channel that was opened before the connection ended. */
-  async #readUntilOpen(client: RawClient, last: number): Promise<number> {
+  async #readUntilOpen(client: RawClient, last: number, onRolledBack?: (channel: number) => void): Promise<number> {
     let opened = 0;
     while (opened < last) {
       const frame = await client.frameOrEnd();
       if (frame === null) break;
       if (frame.type !== FRAME.method) continue;
       const method = decodeMethod(frame.payload, 0, frame.payload.length);
+      if (method.name === 'queue.declare-ok' && !QUEUES.includes(method.queue)) this.#strayQueues.add(method.queue);
+      if (method.name === 'tx.rollback-ok') onRolledBack?.(frame.channel);
       if (method.name === 'channel.open-ok') opened = frame.channel;
       if (method.name !== 'channel.close' && method.name !== 'connection.close') continue;
       this.#findings.countError(method.replyCode);

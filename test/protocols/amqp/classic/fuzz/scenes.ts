@@ -8,12 +8,15 @@ export type Step = Method | { readonly name: 'content'; readonly properties: Pro
 
 const ACK_ALL = methodOf('basic.ack', { multiple: true });
 
-/** The queues of all scenes. They are short, so that the memory of a run is the broker's own, and their dead letters go round. */
+/**
+ * The queues of all scenes. They are short, so that the memory of a run is the broker's own. The dead letters of two of them go round.
+ * With more, their number would grow with the factorial of the queues.
+ */
 export function declareQueue(queue: string): Method {
   const type: FieldTable = queue.length > 2 ? [['x-queue-type', textField(queue)]] : [['x-max-priority', longField(Number(queue[1]) + 1)]];
   const limits: FieldTable = [
     ['x-max-length', longField(50)],
-    ['x-dead-letter-exchange', textField('x0')],
+    ['x-dead-letter-exchange', textField(queue === 'q0' || queue === 'quorum' ? 'x0' : 'missing')],
   ];
   return methodOf('queue.declare', { queue, durable: true, arguments: queue === 'stream' ? type : [...type, ...limits] });
 }

@@ -6,9 +6,13 @@ import { isUtf8 } from '../../../../../src/protocols/amqp/wire/text.js';
 import { WireViolation } from '../../../../../src/wire/violation.js';
 import { bodyFrame, frameOf, headerFrame, methodFrame, methodOf, PROTOCOL_HEADER, request, startOk } from '../frames.js';
 import { type Step, sceneOf } from './scenes.js';
-import type { Values } from './values.js';
+import { EXCHANGES, type Values } from './values.js';
 
 const SCENES = 24;
+const BURST_CHANNELS = 150;
+const BURST_MESSAGES = 4;
+/** Its place in a frame of `basic.publish`. */
+const EXCHANGE_LENGTH_AT = FRAME_HEAD_BYTES + 6;
 const NAMES = Object.keys(METHODS) as MethodName[];
 const HANDSHAKE: readonly Method[] = [
   startOk(['consumer_cancel_notify', 'authentication_failure_close']),
@@ -26,6 +30,12 @@ export interface Script {
   readonly mutatedBefore: readonly number[];
   /** It follows when the last channel is open, and has a frame that probably ends the connection. */
   readonly ending: Buffer;
+}
+
+export interface Burst {
+  readonly bytes: Buffer;
+  /** The mutated frames that the broker has processed when it answers the rollback on channel n. */
+  readonly mutatedOn: readonly number[];
 }
 
 /** Writes valid conversations, and mutates their frames: the value of a field, bytes of the payload, or the framing and the order. */
@@ -62,6 +72,28 @@ export class ScriptWriter {
     const at = values.random.below(last.length);
     last[at] = this.#break(last[at]);
     return { bytes: Buffer.concat(frames), mutatedBefore, ending: Buffer.concat(last) };
+  }
+
+  /** Messages that are checked and routed in transactions, and then rolled back. They cost the broker far less than the frames of a script. */
+  nextBurst(): Burst {
+    const values = this.#values;
+    const frames = [PROTOCOL_HEADER, ...HANDSHAKE.map((method) => methodFrame(0, method))];
+    const mutatedOn = [0];
+    for (let channel = 1; channel <= BURST_CHANNELS; channel += 1) {
+      this.#mutated = 0;
+      frames.push(request(channel, 'channel.open'), request(channel, 'tx.select'));
+      for (let left = BURST_MESSAGES; left > 0; left -= 1) {
+        const publish = request(channel, 'basic.publish', { exchange: values.pick(EXCHANGES), routingKey: values.text() });
+        const flipped = this.#flip(publish, EXCHANGE_LENGTH_AT + publish[EXCHANGE_LENGTH_AT] + 2);
+        const isMutated = isHarmless(flipped) && !flipped.equals(publish);
+        this.#mutated += Number(isMutated);
+        const properties = { deliveryMode: 2, messageId: 'id', headers: values.oneIn(2) ? values.table() : [] };
+        frames.push(isMutated ? flipped : publish, ...this.#mutate(channel, { name: 'content', properties, bodyBytes: 0 }));
+      }
+      frames.push(request(channel, 'tx.rollback'));
+      mutatedOn.push(this.#mutated);
+    }
+    return { bytes: Buffer.concat([...frames, request(BURST_CHANNELS + 1, 'channel.open')]), mutatedOn };
   }
 
   /** The result is still well-formed, so that the connection usually goes on. */
