@@ -26,7 +26,9 @@ export interface AmqpSettings {
 /** One connection, as its wire sees it. */
 export interface Socket {
   readonly settings: AmqpSettings;
-  readonly model: Model;
+  readonly model: Omit<Model, 'connect'>;
+  /** Makes the model's client for this socket. */
+  readonly connect: Model['connect'];
   readonly login: AmqpLogin;
   /** Monotonic milliseconds. */
   readonly nowMs: number;
@@ -79,7 +81,7 @@ export type OpenWire = (socket: Socket, header: Uint8Array) => Wire;
 /** A connection, as operators see it. */
 export interface OpenSocket {
   readonly connection: Connection;
-  /** What the wire got from `model.connect`. Null during the handshake. */
+  /** What the wire got from `Socket.connect`. Null during the handshake. */
   readonly client: Client | null;
   readonly peer: PeerAddress;
   /** Milliseconds since the epoch. */

@@ -43,7 +43,7 @@ export interface SocketShard {
 }
 
 /** One connection, between the transport and the wire of its version of AMQP. */
-export class AmqpSocket implements Socket, Model, HostedClient, OpenSocket {
+export class AmqpSocket implements Socket, HostedClient, OpenSocket {
   readonly connection: Connection;
   readonly login: AmqpLogin;
   readonly connectedAtMs: number;
@@ -89,17 +89,8 @@ export class AmqpSocket implements Socket, Model, HostedClient, OpenSocket {
     return this.#shard.parts.settings();
   }
 
-  /** The socket stands in for the shard's model, so that it learns which client belongs to it. */
   get model(): Model {
-    return this;
-  }
-
-  get isReady(): boolean {
-    return this.#shard.parts.model.isReady;
-  }
-
-  get mustYield(): boolean {
-    return this.#shard.parts.model.mustYield;
+    return this.#shard.parts.model;
   }
 
   /** A client that is over a limit on its deliveries gets no credit either. */
@@ -128,17 +119,9 @@ export class AmqpSocket implements Socket, Model, HostedClient, OpenSocket {
     return this.#shard.host.addressOf(this.connection);
   }
 
-  whenReady(done: () => void): void {
-    this.#shard.parts.model.whenReady(done);
-  }
-
   connect(...request: Parameters<Model['connect']>): Client {
-    this.client = this.#shard.parts.model.connect(...request);
+    this.client = this.model.connect(...request);
     return this.client;
-  }
-
-  flush(): void {
-    this.#shard.parts.model.flush();
   }
 
   send(bytes: Uint8Array): void {
@@ -164,7 +147,7 @@ export class AmqpSocket implements Socket, Model, HostedClient, OpenSocket {
   later(work: () => void): void {
     this.#shard.host.later(() => {
       work();
-      this.flush();
+      this.model.flush();
     });
   }
 
@@ -214,7 +197,7 @@ export class AmqpSocket implements Socket, Model, HostedClient, OpenSocket {
     this.#state = 'ending';
     this.#endSoon();
     this.#wire.end(typeof reason === 'string' ? new Refusal('CONNECTION_FORCED', reason) : reason);
-    this.flush();
+    this.model.flush();
   }
 
   /** A read of the transport. Its bytes are valid to the end of the turn. */
@@ -263,7 +246,7 @@ export class AmqpSocket implements Socket, Model, HostedClient, OpenSocket {
     this.client?.pauseDeliveries(this.isCongested);
     if (this.isCongested) return;
     this.onFlowChanged();
-    this.flush();
+    this.model.flush();
   }
 
   onFlowChanged(): void {
@@ -318,7 +301,7 @@ export class AmqpSocket implements Socket, Model, HostedClient, OpenSocket {
     this.#hasBacklog = false;
     try {
       for (let end = at; wire !== null && at < to && !this.#isClosing; ) {
-        const isHeld = this.#hasYielded || this.#isHeld || !this.isReady;
+        const isHeld = this.#hasYielded || this.#isHeld || !this.model.isReady;
         if (end === to && !isHeld) break;
         if (isHeld || (at > from && this.#shard.host.isTurnSpent)) {
           this.#hasBacklog = true;

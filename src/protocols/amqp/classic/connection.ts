@@ -153,7 +153,7 @@ class ClassicConnection implements Wire, Host, HandshakeEvents, ClientEvents {
     this.output.frameMax = report.frameMax || this.socket.settings.messageBytesMax + FRAME_OVERHEAD_BYTES;
     this.#handshake = null;
     this.#phase = 'running';
-    this.#client = this.socket.model.connect(access, this, report);
+    this.#client = this.socket.connect(access, this, report);
     this.output.send(0, { name: 'connection.open-ok', knownHosts: '' });
     this.socket.opened(handshake.software);
     if (this.#heartbeatMs > 0) this.socket.wakeAt(this.socket.nowMs + this.#heartbeatMs / 2);

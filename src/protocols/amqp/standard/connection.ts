@@ -217,7 +217,7 @@ class StandardConnection implements Wire {
     if (this.#phase === 'closed') return;
     this.#phase = 'opened';
     this.#frameMax = settings.frameMax;
-    this.#client = model.connect(access, { onBackPressure: (isFull) => this.#onBackPressure(isFull) }, report);
+    this.#client = this.#socket.connect(access, { onBackPressure: (isFull) => this.#onBackPressure(isFull) }, report);
     this.#sessions = new Sessions({
       socket,
       client: this.#client,
