@@ -32,7 +32,8 @@ export const QUEUE_MUTANTS: readonly BrokerMutant[] = [
     file: `${QUEUES}/group-queues.js`,
     find: 'outbox.send(this.#log, groupOfQueue(journal, queue), DEAD_LETTER, { queue, message, isGuaranteed });',
     replace:
-      'this.commits.whenDurable(() => outbox.send(this.#log, groupOfQueue(journal, queue), DEAD_LETTER, { queue, message, isGuaranteed }));',
+      '{ const kept = { ...message, key: Buffer.from(message.key), value: Buffer.from(message.value) };' +
+      'this.commits.whenDurable(() => outbox.send(this.#log, groupOfQueue(journal, queue), DEAD_LETTER, { queue, message: kept, isGuaranteed })); }',
     faults: ['kill-process', 'end-lead'],
     seed: 3,
   },
