@@ -264,7 +264,8 @@ export class GroupQueues implements GroupRole, QueueHost {
       // A link has copied the bytes. This shard's own front has released them already.
       if (to.front !== peers.self) buffers.release(packed);
     };
-    if (isNoted) this.commits.tellEarly(to, deliver);
+    // In a cluster every delivery waits for a commit, which proves that this node still leads.
+    if (isNoted && !peers.isClustered) this.commits.tellEarly(to, deliver);
     else this.commits.tell(to, deliver);
   }
 
@@ -272,7 +273,6 @@ export class GroupQueues implements GroupRole, QueueHost {
     this.#context.log.error('queue.damaged', `a queue is damaged: ${why}`, { queue });
   }
 
-  /** In a cluster every delivery waits for a commit, which proves that this node still leads. */
   #followMarks({ levels }: Queue): void {
     if (!this.#context.peers.isClustered) for (const level of levels) level.followMark(this.commits);
   }

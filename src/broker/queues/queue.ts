@@ -84,11 +84,12 @@ export class Queue {
   }
 
   get state(): QueueState {
+    const returning = this.#returning;
     return {
       options: this.options,
-      ready: this.#sum(({ length }) => length),
+      ready: this.#sum(({ length }) => length) + returning,
       readyBytes: this.#sum(({ readyBytes }) => readyBytes),
-      held: this.#sum(({ cursor }) => cursor.stats().unacked),
+      held: this.#sum(({ cursor }) => cursor.stats().unacked) - returning,
       consumers: this.attachments.consumerCount,
       published: this.#published,
       delivered: this.#delivered,
@@ -176,15 +177,16 @@ export class Queue {
 
   /** Removes the ready messages, and those that wait to be released. @returns their number. */
   purge(): number {
-    let removed = this.#sum((level) => level.purge());
-    for (const [attachment, { kind }] of this.#leaving) {
-      if (kind === 'release') removed += attachment.holds.size;
-      this.#leaving.set(attachment, ACCEPT);
-    }
+    const removed = this.#sum((level) => level.purge()) + this.#returning;
+    for (const attachment of this.#leaving.keys()) this.#leaving.set(attachment, ACCEPT);
     return removed;
   }
 
-  /** Delivers, expires, drops and buries what is due, and saves the result. @returns why it stopped early, or null. */
+  /**
+   * Delivers, expires, drops and buries what is due, and saves the result.
+   * @param mayRelease false: the messages of consumers that have gone wait for a later step.
+   * @returns why it stopped early, or null.
+   */
   step(mayRelease: boolean): StepPause | null {
     const pause = this.#releaseLeaving(mayRelease ? STEP_RELEASES_MAX : 0) ?? this.#serve();
     for (const level of this.levels) {
@@ -192,6 +194,13 @@ export class Queue {
       level.page.recycle();
     }
     return pause;
+  }
+
+  /** The messages that wait to be released. They count as ready. */
+  get #returning(): number {
+    let count = 0;
+    for (const [{ holds }, { kind }] of this.#leaving) if (kind === 'release') count += holds.size;
+    return count;
   }
 
   #releaseLeaving(limit: number): Pause | null {

@@ -13,6 +13,8 @@ const EXPIRY_BYTES = 6;
 const EXPIRY_MS_MAX = 2 ** 48 - 1;
 const PAGE_RECORDS_MAX = 512;
 const PAGE_BYTES = 128 * 1024;
+/** The bytes that one step may load. It reads far more than it delivers if large messages have expired, or returned ones lie far apart. */
+const LOADED_BYTES_MAX = 32 * 2 ** 20;
 /** Most stored keys are put together here. */
 const KEY_SCRATCH = Buffer.allocUnsafeSlow(4096);
 
@@ -42,6 +44,8 @@ export class MessagePage {
   /** The memory of the current messages, and that of earlier ones which may still be in use. */
   readonly #copies: Uint8Array[] = [];
   #staleCopies = 0;
+  /** Counted since the last `recycle`. */
+  #loadedBytes = 0;
   #first: Offset = 0;
   /** A hole is an offset without a record. */
   #messages: (StoredMessage | undefined)[] = [];
@@ -54,6 +58,7 @@ export class MessagePage {
   /** The message is valid until `recycle` or `clear`. @returns `gone` if the journal has lost the record, and `later` if it cannot be read now. */
   at(offset: Offset): StoredMessage | 'gone' | 'later' {
     if (offset < this.#first || offset >= this.#first + this.#messages.length) {
+      if (this.#loadedBytes >= LOADED_BYTES_MAX) return 'later';
       const status = this.#load(offset);
       if (this.#messages.length === 0) return status === 'busy' ? 'later' : 'gone';
     }
@@ -64,6 +69,7 @@ export class MessagePage {
   recycle(): void {
     if (this.#staleCopies > 0) for (const copy of this.#copies.splice(0, this.#staleCopies)) this.#buffers.release(copy);
     this.#staleCopies = 0;
+    this.#loadedBytes = 0;
   }
 
   clear(): void {
@@ -96,6 +102,7 @@ export class MessagePage {
           const bytes = this.#buffers.join([batch.recordsBytes.subarray(from, to)]);
           this.#copies.push(bytes);
           room -= bytes.length;
+          this.#loadedBytes += bytes.length;
           copy = bytes.buffer;
         } else if (end > to) return false;
         this.#messages[batch.offset - first] = messageIn(copy, from, batch);

@@ -6,7 +6,7 @@ import { DurableBroker } from '../../durability/durable-broker.js';
 /*
   The broker that the fuzzers of both versions send their frames to. It must stay below a memory cap, and keep all its shards responsive.
 
-    AMQP_FUZZ_FRAMES=5000000   how many mutated frames; each million gets a fresh broker
+    AMQP_FUZZ_FRAMES=5000000   how many mutated frames
     FUZZ_SEED                  repeats the choices; the order in which connections are served differs from run to run
 */
 
@@ -16,7 +16,6 @@ export const WHY_SKIPPED: string | false = existsSync('/proc/thread-self/schedst
   : 'the kernel does not report the processor time of a thread';
 
 const FRAMES = Number(process.env.AMQP_FUZZ_FRAMES ?? 5000);
-const ROUND_FRAMES = 1_000_000;
 const PROBE = fileURLToPath(new URL('../kafka/fuzz/hold-probe.js', import.meta.url));
 const HELD_MS_MAX = 250;
 const MEMORY_BYTES_MAX = 2 ** 30;
@@ -62,7 +61,7 @@ export class FuzzedBroker {
   });
 
   /** @param runRound sends frames to a fresh broker until the findings count `end` of them. */
-  static async runRounds(runRound: (broker: FuzzedBroker, end: number) => Promise<void>): Promise<Findings> {
+  static async runRounds(roundFrames: number, runRound: (broker: FuzzedBroker, end: number) => Promise<void>): Promise<Findings> {
     const findings = new Findings();
     do {
       const fuzzed = new FuzzedBroker(findings);
@@ -71,7 +70,7 @@ export class FuzzedBroker {
         await fuzzed.#broker.start();
         fuzzed.port = fuzzed.#broker.portOf('amqp.tcp');
         timer = setInterval(() => fuzzed.lookAtMemory(), MEMORY_LOOK_MS);
-        await runRound(fuzzed, Math.min(FRAMES, findings.mutatedFrames + ROUND_FRAMES));
+        await runRound(fuzzed, Math.min(FRAMES, findings.mutatedFrames + roundFrames));
       } finally {
         clearInterval(timer);
         await fuzzed.#broker.dispose();

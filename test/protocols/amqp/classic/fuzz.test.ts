@@ -17,12 +17,13 @@ const CHOSEN_FLOODS = process.env.AMQP_FUZZ_FLOODS;
 /** Scripts and bursts take turns, each with up to so many mutated frames. */
 const SCRIPT_FRAMES = 5000;
 const BURST_FRAMES = 95_000;
+const ROUND_FRAMES = 1_000_000;
 
 test(`amqp 0-9-1 fuzz: no frame ends a shard, holds one for 250 ms, or exhausts the memory (FUZZ_SEED=${SEED})`, {
   skip: WHY_SKIPPED,
 }, async (context) => {
   const writer = new ScriptWriter(new Values(new SeededRandom(SEED)));
-  const findings = await FuzzedBroker.runRounds(async (broker, end) => {
+  const findings = await FuzzedBroker.runRounds(ROUND_FRAMES, async (broker, end) => {
     const round = new Round(broker);
     try {
       await round.start();

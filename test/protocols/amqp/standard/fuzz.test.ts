@@ -12,6 +12,8 @@ import { conditionOf, RawPeer } from './raw-peer.js';
 /* Mutated frames of AMQP 1.0 against a real broker. ../fuzzed-broker.ts has the variables. */
 
 const LANES = 6;
+/** A fresh broker follows after this many mutated frames, because its stream grows and is read again and again. */
+const ROUND_FRAMES = 250_000;
 
 /** @returns the highest channel whose session began before the connection ended. */
 async function readUntilBegin(peer: RawPeer, last: number, findings: Findings): Promise<number> {
@@ -85,7 +87,7 @@ test(`amqp 1.0 fuzz: no frame ends a shard, holds one for 250 ms, or exhausts th
   skip: WHY_SKIPPED,
 }, async (context) => {
   const writer = new ScriptWriter(new SeededRandom(SEED));
-  const findings = await FuzzedBroker.runRounds((broker, end) => runRound(broker, writer, end));
+  const findings = await FuzzedBroker.runRounds(ROUND_FRAMES, (broker, end) => runRound(broker, writer, end));
   context.diagnostic(String(findings));
   assert.deepEqual(findings.faults, []);
 });
