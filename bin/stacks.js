@@ -19,11 +19,12 @@ for (const [value, digit] of [...'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrst
 
 /** Of this thread, by `file:line:column` of a bundle. */
 const places = new Map();
-const bundles = new Set();
+/** Their files by name. Cached code has the path under which it was compiled, and a package has moved since then. */
+const bundles = new Map();
 
 /** @param {string} file whose stacks are to name its sources. */
 exports.nameSources = function nameSources(file) {
-  bundles.add(file);
+  bundles.set(path.basename(file), file);
   Error.prepareStackTrace = stackText;
 };
 
@@ -34,11 +35,11 @@ function stackText(error, sites) {
   } catch {
     head = 'an error that cannot be printed';
   }
-  const unknown = sites.filter((site) => bundles.has(site.getFileName()) && !places.has(placeOf(site)));
+  const unknown = sites.filter((site) => bundles.has(path.basename(site.getFileName() ?? '')) && !places.has(placeOf(site)));
   for (const file of new Set(unknown.map((site) => site.getFileName()))) {
     if (places.size > PLACES_MAX) places.clear();
     find(
-      file,
+      bundles.get(path.basename(file)),
       unknown.filter((site) => site.getFileName() === file),
     );
   }

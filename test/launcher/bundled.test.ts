@@ -97,8 +97,10 @@ test('bundled: a stack names the lines of the sources, also where a line of the 
   const program = `
     require(${JSON.stringify(esbuild)}).buildSync(${JSON.stringify(options)});
     const file = require('node:path').resolve('out/all.js');
-    fs.writeFileSync(file + '.map.gz', zlib.gzipSync(fs.readFileSync(file + '.map')));
-    require('./bin/stacks.js').nameSources(file);
+    const installed = path.resolve('moved/all.js'); // Cached code names the place where it was built.
+    fs.mkdirSync('moved');
+    fs.writeFileSync(installed + '.map.gz', zlib.gzipSync(fs.readFileSync(file + '.map')));
+    require('./bin/stacks.js').nameSources(installed);
     try { require(file); } catch (error) { console.log(error.stack); }`;
   const lines = (await run('-e', program)).split('\n');
   assert.equal(lines[0], 'Error: two');
