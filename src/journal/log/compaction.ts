@@ -133,10 +133,15 @@ export class Compaction {
     for (const group of lane.groups)
       for (const { sealed } of group.partitions())
         for (const { segment, bytes } of sealed) live.set(segment, (live.get(segment) ?? 0) + bytes);
-    for (const { id, isSealed, isQuarantined } of lane.store.list()) {
+    let readable = sealedSegmentsOf(lane);
+    for (const id of [...readable]) {
       const rest = live.get(id) ?? 0;
-      if (!isSealed || isQuarantined || this.#givenUp.has(id) || (rest === 0 && !(lane.isSealed(id) && lane.isNeeded(id)))) continue;
-      if (rest < this.#bytesAtSeal(lane, id) * LIVE_SHARE_MIN) await this.#rewrite(lane, id, new LatestKeys(this.#nowMs()));
+      if (!readable.has(id) || this.#givenUp.has(id) || (rest === 0 && !(lane.isSealed(id) && lane.isNeeded(id)))) continue;
+      if (rest >= this.#bytesAtSeal(lane, id) * LIVE_SHARE_MIN) continue;
+      await this.#rewrite(lane, id, new LatestKeys(this.#nowMs()));
+      if (this.#isClosed) return;
+      // Retention goes on meanwhile. Reading a segment that it has removed would be reported as damage.
+      readable = sealedSegmentsOf(lane);
     }
   }
 
@@ -195,6 +200,10 @@ export class Compaction {
     });
     return true;
   }
+}
+
+function sealedSegmentsOf({ store }: Lane): ReadonlySet<SegmentId> {
+  return new Set(store.list().flatMap(({ id, isSealed, isQuarantined }) => (isSealed && !isQuarantined ? [id] : [])));
 }
 
 /** Remote records cannot be compacted, and a tombstone must outlive what it replaces. So compaction waits until they have expired. */
