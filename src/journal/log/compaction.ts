@@ -138,10 +138,11 @@ export class Compaction {
       const rest = live.get(id) ?? 0;
       if (!readable.has(id) || this.#givenUp.has(id) || (rest === 0 && !(lane.isSealed(id) && lane.isNeeded(id)))) continue;
       if (rest >= this.#bytesAtSeal(lane, id) * LIVE_SHARE_MIN) continue;
-      await this.#rewrite(lane, id, new LatestKeys(this.#nowMs()));
-      if (this.#isClosed) return;
+      const rewritten = this.#rewrite(lane, id, new LatestKeys(this.#nowMs()));
+      const hasBegun = lane.rewriting !== null;
+      await rewritten;
       // Retention goes on meanwhile. Reading a segment that it has removed would be reported as damage.
-      readable = sealedSegmentsOf(lane);
+      if (hasBegun && !this.#isClosed) readable = sealedSegmentsOf(lane);
     }
   }
 

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SYSTEM_LOOP } from '../../../src/base/event-loop.js';
+import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { SeededRandom } from '../../../src/base/random.js';
+import { Compaction } from '../../../src/journal/log/compaction.js';
 import { formerGroupOfLane } from '../../../src/journal/placement.js';
 import type { PartitionSettings } from '../../../src/journal/ports.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
@@ -189,6 +192,34 @@ test('compaction: what is left of a mostly deleted segment moves, and keeps offs
   assert.equal(reopened.index('filter')?.read(1, new Float64Array(64)), 30);
   assert.deepEqual(valuesOf(reopened as typeof group), texts);
   await again.journal.close();
+});
+
+test('compaction: segments that retention removes during a rewrite are not reported as damaged', async (context) => {
+  const rig = rigOn(new MemoryDisk());
+  for (let i = 0; i < 600; i += 1) {
+    put(rig, 0, `k${i}`, 'x'.repeat(200), SETTINGS);
+    if (i % 20 === 0) put(rig, 2, `k${i}`, 'small', SETTINGS);
+    if (i % 5 === 4) await rig.settle();
+  }
+  const [lane] = rig.journal.lanes;
+  const report = context.mock.method(lane.segments, 'report');
+  context.mock.method(Compaction.prototype, 'onTick', () => {}); // The journal's own rounds would do the work first.
+  rig.empty(STREAM, 0);
+  await compact(rig);
+  const before = lane.store.list().length;
+  const compaction = new Compaction([lane], () => rig.clock.nowMs(), SILENT_LOGGER, undefined, {
+    ...SYSTEM_LOOP,
+    soon: (resume) => {
+      rig.empty(STREAM, 2);
+      void compact(rig).then(resume);
+    },
+  });
+  await compaction.round(); // It only asks for checkpoints.
+  await compact(rig);
+  await compaction.round();
+  assert.ok(lane.store.list().length < before - 3);
+  assert.equal(report.mock.callCount(), 0);
+  await rig.journal.close();
 });
 
 test(`compaction: a process that ends at any write of it leaves all that is wanted (TEST_SEED=${SEED})`, async () => {
