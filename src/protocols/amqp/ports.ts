@@ -81,7 +81,7 @@ export type OpenWire = (socket: Socket, header: Uint8Array) => Wire;
 /** A connection, as operators see it. */
 export interface OpenSocket {
   readonly connection: Connection;
-  /** What the wire got from `Socket.connect`. Null during the handshake. */
+  /** The client that `Socket.connect` returned. Null during the handshake. */
   readonly client: Client | null;
   readonly peer: PeerAddress;
   /** Milliseconds since the epoch. */
