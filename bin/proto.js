@@ -5,6 +5,7 @@
 
     src/metadata/grpc/proto  --buf, ts-proto-->  src/metadata/grpc/generated/robustmq/v1/*.ts
     and that of health checks --buf build---->   src/metadata/grpc/generated/descriptors.ts      for reflection
+    src/protocols/rocketmq/grpc/proto  ------>   src/protocols/rocketmq/grpc/generated/messaging.ts
 
   As a program: `npm run proto` generates anew. A test generates into another folder and compares.
 */
@@ -18,6 +19,8 @@ const SOURCE = path.join(ROOT, 'src/metadata/grpc/proto');
 /** Served too; its library has the file, and its own descriptors of it have names that strict clients refuse. */
 const HEALTH = path.join(ROOT, 'node_modules/grpc-health-check/proto');
 const GENERATED = path.join(ROOT, 'src/metadata/grpc/generated');
+const ROCKETMQ_SOURCE = path.join(ROOT, 'src/protocols/rocketmq/grpc/proto');
+const ROCKETMQ_GENERATED = path.join(ROOT, 'src/protocols/rocketmq/grpc/generated');
 const BUF = path.join(ROOT, 'node_modules/@bufbuild/buf/bin/buf');
 const PLUGIN = path.join(ROOT, 'node_modules/ts-proto/protoc-gen-ts_proto');
 
@@ -44,13 +47,21 @@ function whyNot() {
   return run.status === 0 ? '' : 'buf has no binary for this platform';
 }
 
-function generate(folder) {
+function generateCodecs(source, folder) {
   fs.rmSync(folder, { recursive: true, force: true });
   const template = {
     version: 'v2',
     plugins: [{ local: PLUGIN, out: folder, opt: OPTIONS, strategy: 'all' }],
   };
-  runBuf(['generate', SOURCE, '--template', JSON.stringify(template)]);
+  runBuf(['generate', source, '--template', JSON.stringify(template)]);
+}
+
+function generateRocketMq(folder) {
+  generateCodecs(ROCKETMQ_SOURCE, folder);
+}
+
+function generate(folder) {
+  generateCodecs(SOURCE, folder);
   // Sets one after the other are one set.
   const descriptors = [SOURCE, HEALTH].map((from) =>
     runBuf(['build', from, '--exclude-source-info', '--as-file-descriptor-set', '-o', '-#format=binpb']),
@@ -84,11 +95,13 @@ function runBuf(words) {
   return run.stdout;
 }
 
-module.exports = { GENERATED, generate, whyNot };
+module.exports = { GENERATED, ROCKETMQ_GENERATED, generate, generateRocketMq, whyNot };
 
 if (require.main === module) {
   const reason = whyNot();
-  if (reason === '') generate(GENERATED);
-  else process.stderr.write(`${reason}\n`);
+  if (reason === '') {
+    generate(GENERATED);
+    generateRocketMq(ROCKETMQ_GENERATED);
+  } else process.stderr.write(`${reason}\n`);
   process.exitCode = reason === '' ? 0 : 1;
 }

@@ -77,7 +77,7 @@ const OF_THE_WHOLE = [
 ];
 
 /** What bin/proto.js makes has the style of its generator. */
-const GENERATED = 'src/metadata/grpc/generated/';
+const GENERATED = ['src/metadata/grpc/generated/', 'src/protocols/rocketmq/grpc/generated/'];
 
 const ENTRIES = [
   'src/early.ts',
@@ -99,7 +99,7 @@ const SOURCES: readonly Source[] = [
   ...listFiles('dashboard', '.ts', '.tsx'),
 ].map(readSource);
 /** Written by hand: by our rules. */
-const WRITTEN = SOURCES.filter(({ path }) => !path.startsWith(GENERATED));
+const WRITTEN = SOURCES.filter(({ path }) => !GENERATED.some((folder) => path.startsWith(folder)));
 const BY_PATH: ReadonlyMap<string, Source> = new Map(SOURCES.map((source) => [source.path, source]));
 const PRODUCT = SOURCES.filter((source) => !source.path.startsWith('test/'));
 

@@ -9,4 +9,7 @@ export const FREE_PORTS: readonly string[] = [
   'kafka.tcp.port=0',
   'amqp.tcp.port=0',
   'amqp.management.port=0',
+  'rocketmq.name_server.port=0',
+  'rocketmq.broker.port=0',
+  'rocketmq.grpc.port=0',
 ];

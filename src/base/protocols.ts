@@ -8,7 +8,7 @@
 */
 
 /** In the order in which they are shown, and in which their listeners are numbered. */
-export const PROTOCOL_NAMES = ['mqtt', 'kafka', 'amqp'] as const;
+export const PROTOCOL_NAMES = ['mqtt', 'kafka', 'amqp', 'rocketmq'] as const;
 
 export type ProtocolName = (typeof PROTOCOL_NAMES)[number];
 
@@ -23,4 +23,5 @@ export const PROTOCOLS: Readonly<Record<ProtocolName, ProtocolDescriptor>> = {
   mqtt: { title: 'MQTT', schemes: { tcp: 'mqtt', tls: 'mqtts', ws: 'ws', wss: 'wss', unix: 'unix' } },
   kafka: { title: 'Kafka', schemes: { tcp: 'kafka', tls: 'kafka+tls' } },
   amqp: { title: 'AMQP', schemes: { tcp: 'amqp', tls: 'amqps' } },
+  rocketmq: { title: 'RocketMQ', schemes: { tcp: 'rocketmq', tls: 'rocketmq+tls' } },
 };

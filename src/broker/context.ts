@@ -22,7 +22,7 @@ import type { DirectAppends } from './direct/ports.js';
 import { StreamChanges } from './filters/stream-changes.js';
 import { Watches } from './filters/watches.js';
 import { Overload, type OverloadLimits } from './flow/overload.js';
-import type { ConsumerGroups, CoordinatedTransaction } from './groups/ports.js';
+import type { ConsumerGroups, CoordinatedTransaction, GuestGroups } from './groups/ports.js';
 import type { Homes } from './homes/ports.js';
 import { Leadership } from './leadership/leadership.js';
 import type { ShardLimits } from './limits.js';
@@ -143,6 +143,7 @@ export class ShardContext {
   readonly protocols: Map<string, Protocol> = new Map();
   /** Null: no protocol has any. */
   consumerGroups: ConsumerGroups | null = null;
+  guestGroups: GuestGroups | null = null;
   /** Lists the open transactions that this shard coordinates. Null: no protocol has transactions. */
   openTransactions: (() => Iterable<CoordinatedTransaction>) | null = null;
   readonly staging: Staging;

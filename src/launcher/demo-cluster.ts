@@ -17,7 +17,17 @@ import { cannotBeUsed, isLocked, makeDataDirectory } from './data-lock.js';
 const HOST = '127.0.0.1';
 const NAMES = ['n1', 'n2', 'n3'] as const;
 /** The ports of the first node. Each further node adds 100. */
-const PORTS = { mqtt: 1883, kafka: 9092, amqp: 5672, management: 15_672, http: 58_080, grpc: 1228 } as const;
+const PORTS = {
+  mqtt: 1883,
+  kafka: 9092,
+  amqp: 5672,
+  management: 15_672,
+  nameServer: 9876,
+  remoting: 10_911,
+  proxy: 8081,
+  http: 58_080,
+  grpc: 1228,
+} as const;
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const FORMING_MS_MAX = 30_000;
 const ANSWER_MS_MAX = 10_000;
@@ -75,6 +85,9 @@ async function writeSettings(folder: string, takesAnyPorts: boolean): Promise<vo
       kafka: await pick(PORTS.kafka),
       amqp: await pick(PORTS.amqp),
       management: await pick(PORTS.management),
+      nameServer: await pick(PORTS.nameServer),
+      remoting: await pick(PORTS.remoting),
+      proxy: await pick(PORTS.proxy),
       http: await pick(PORTS.http),
       grpc: await pick(PORTS.grpc),
     });
@@ -83,7 +96,7 @@ async function writeSettings(folder: string, takesAnyPorts: boolean): Promise<vo
   const peers = nodes.map(({ grpc }, at) => `"${NAMES[at]}=${HOST}:${grpc}"`).join(', ');
   const token = randomBytes(24).toString('base64url');
   makeDataDirectory(folder);
-  for (const [at, { mqtt, kafka, amqp, management, http, grpc }] of nodes.entries()) {
+  for (const [at, { mqtt, kafka, amqp, management, nameServer, remoting, proxy, http, grpc }] of nodes.entries()) {
     const lines = [
       ...[`data_path = "${NAMES[at]}"`, `node.id = "${NAMES[at]}"`, 'runtime.shards = 1'],
       ...[
@@ -95,6 +108,9 @@ async function writeSettings(folder: string, takesAnyPorts: boolean): Promise<vo
       ...[`http.port = ${http}`, `kafka.tcp.port = ${kafka}`, `mqtt.tcp.port = ${mqtt}`],
       `amqp.tcp.port = ${amqp}`,
       `amqp.management.port = ${management}`,
+      `rocketmq.name_server.port = ${nameServer}`,
+      `rocketmq.broker.port = ${remoting}`,
+      `rocketmq.grpc.port = ${proxy}`,
       ...['mqtt.tls.enabled = false', 'mqtt.ws.enabled = false', 'mqtt.wss.enabled = false'],
     ];
     const path = join(folder, `${NAMES[at]}.toml`);

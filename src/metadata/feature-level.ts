@@ -13,6 +13,7 @@ import type { CatalogueReader } from './ports.js';
     1   nodes form one broker, with copies of its lanes
     2   streams may be tiered: lanes have manifests, and records that are only in the remote store
     3   AMQP: lanes have queues and exchanges, and shards ask each other about them; the catalogue has permissions, tags and vhosts
+    4   RocketMQ: lanes have leases, held records and its consumer groups, and shards ask each other about them
 */
 
 /** The first version of each level from 1 on, as major and minor number. */
@@ -20,11 +21,13 @@ const FIRST_VERSIONS: readonly (readonly [major: number, minor: number])[] = [
   [0, 4],
   [0, 5],
   [0, 6],
+  [0, 7],
 ];
 
 export const LEVEL_ONE_BROKER = 1;
 export const LEVEL_TIERING = 2;
 export const LEVEL_AMQP = 3;
+export const LEVEL_ROCKETMQ = 4;
 /** The highest level that this build can do. */
 export const LEVEL_MAX: number = FIRST_VERSIONS.length;
 
@@ -39,9 +42,9 @@ export function levelOf(reader: CatalogueReader): number {
   return Number.isInteger(level) ? level : 0;
 }
 
-/** Whether no node can meet AMQP's requests and rows without knowing them. A node that is alone keeps those out that would join its broker: `faultOfVersion`. */
-export function allowsAmqp(reader: CatalogueReader): boolean {
-  return levelOf(reader) >= LEVEL_AMQP || liveNodes(reader).length < 2;
+/** Whether no node can meet a level's requests and rows without knowing them. A node that is alone keeps those out that would join its broker: `faultOfVersion`. */
+export function allowsLevel(reader: CatalogueReader, level: number): boolean {
+  return levelOf(reader) >= level || liveNodes(reader).length < 2;
 }
 
 /** The command that raises the level. Null if it cannot rise now. */
@@ -58,11 +61,16 @@ export function faultOfVersion(reader: CatalogueReader, version: string): string
   const known = levelOfVersion(version);
   // A node that is alone may have tiered streams without a recorded level.
   const lacksTiering = known < LEVEL_TIERING && reader.list('stream', { limit: RECORDS_MAX.stream }).some(wasEverTiered);
-  // It may have queues too, of which the catalogue knows nothing. A node of level 0 never meets them, because it stays a separate broker.
+  // It may have queues and leases too, of which the catalogue knows nothing. A node of level 0 never meets them, because it stays a separate broker.
   const nodes = liveNodes(reader);
-  const isAloneWithAmqp = known >= LEVEL_ONE_BROKER && nodes.length === 1 && levelOfVersion(nodes[0].version) >= LEVEL_AMQP;
-  const lacksAmqp = known < LEVEL_AMQP && (isAloneWithAmqp || hasAmqpRecords(reader));
-  const needed = Math.max(levelOf(reader), lacksTiering ? LEVEL_TIERING : 0, lacksAmqp ? LEVEL_AMQP : 0);
+  const levelAlone = known >= LEVEL_ONE_BROKER && nodes.length === 1 ? levelOfVersion(nodes[0].version) : 0;
+  const lacksAmqp = known < LEVEL_AMQP && hasAmqpRecords(reader);
+  const needed = Math.max(
+    levelOf(reader),
+    lacksTiering ? LEVEL_TIERING : 0,
+    lacksAmqp ? LEVEL_AMQP : 0,
+    levelAlone >= LEVEL_AMQP ? levelAlone : 0,
+  );
   if (known >= needed) return null;
   return `the cluster is at feature level ${needed}, and version ${version} supports only level ${known}; upgrade the node`;
 }

@@ -8,6 +8,8 @@ export interface ProtocolEngine {
   readonly name: string;
   /** How the transport treats a new connection of this protocol. */
   readonly connectionOptions: ConnectionOptions;
+  /** Replaces `connectionOptions` in a protocol whose listeners differ. */
+  optionsOf?(listenerTag: number): ConnectionOptions;
   /** A connection was adopted (TCP) or opened (WebSocket). Whose it is and by which listener it came is asked for later: `OriginOf`. */
   onOpen(connection: ConnectionId, listenerTag: number): void;
   /** Set by the runtime: the number of a connection was given back. */

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
 import { host } from './hosts.js';
 import { PARTITIONS_MAX } from './journal-schema.js';
+import type { FieldsOf } from './listener-schema.js';
 import {
   type BaseListenerSettings,
   baseFields,
@@ -36,15 +37,19 @@ export interface KafkaSettings {
 
 const U16_MAX = 65_535;
 
+export const ADVERTISED_FIELDS: FieldsOf<AdvertisedSettings> = {
+  advertised_host: host(
+    'advertise',
+    'Host name or address by which clients reach this listener; empty: host, or an address of this machine if host is 0.0.0.0 or ::',
+  ),
+  advertised_port: count(0, 0, U16_MAX, 'Port by which clients reach this listener; 0: port'),
+};
+
 function listenerFields(what: string, port: number) {
   return {
     ...baseFields(what, port),
     enabled: z.boolean().default(false).describe(`Open this listener${what}`),
-    advertised_host: host(
-      'advertise',
-      'Host name or address by which clients reach this listener; empty: host, or an address of this machine if host is 0.0.0.0 or ::',
-    ),
-    advertised_port: count(0, 0, U16_MAX, 'Port by which clients reach this listener; 0: port'),
+    ...ADVERTISED_FIELDS,
   };
 }
 

@@ -226,11 +226,12 @@ export function faultsOfListeners(settings: ListenedSettings): readonly (readonl
     if (names.has(name)) faults.push(['mqtt.listeners', `"${name}" is defined twice`]);
     names.add(name);
   }
-  for (const listener of listeners.filter(({ isOptional }) => !isOptional)) {
+  for (const listener of listeners) {
     for (const [key, what] of faultsOf(listener)) {
       const path = pathOfListener(listener, key);
       faults.push([path, path === 'mqtt.listeners' ? `"${listener.name}": ${key} ${what}` : what]);
     }
+    if (listener.isOptional) continue;
     const place = listener.kind === 'unix' ? listener.socket : listener.port === 0 ? '' : `${listener.host}:${listener.port}`;
     const other = places.get(place);
     if (place !== '' && other !== undefined) {
@@ -246,11 +247,14 @@ function faultsOf(listener: ListenerDefinition): readonly (readonly [key: string
   const { kind } = listener;
   if (kind === 'unix' && listener.socket === '') faults.push(['socket', 'is required: the path of the unix socket']);
   if (kind !== 'unix' && listener.socket !== '') faults.push(['socket', 'applies only to kind = "unix"']);
+  if (listener.takesPlainText === true && listener.verify === 'required') faults.push(['verify', 'requires tls_mode = "enforcing"']);
   if (!isTlsKind(kind)) {
+    const needsTls =
+      listener.protocol === 'rocketmq' ? 'requires tls_mode = "permissive" or "enforcing"' : 'applies only to the kinds tls and wss';
     const given = (['cert', 'key', 'ca', 'crl', 'psk_file'] as const).filter((key) => listener[key] !== '');
-    for (const key of given) faults.push([key, 'applies only to the kinds tls and wss']);
-    if (listener.sni.length > 0) faults.push(['sni', 'applies only to the kinds tls and wss']);
-    if (listener.verify !== 'none') faults.push(['verify', 'applies only to the kinds tls and wss']);
+    for (const key of given) faults.push([key, needsTls]);
+    if (listener.sni.length > 0) faults.push(['sni', needsTls]);
+    if (listener.verify !== 'none') faults.push(['verify', needsTls]);
   }
   if ((listener.cert === '') !== (listener.key === '')) faults.push(['cert', 'and key must be set together']);
   if (listener.verify !== 'none' && listener.ca === '') faults.push(['ca', 'is required to verify client certificates']);

@@ -9,6 +9,7 @@ import type {
   TlsListenerSettings,
   WebListenerSettings,
 } from './listener-schema.js';
+import type { RocketMqSection } from './rocketmq-schema.js';
 
 /* The listeners that settings come to. Apart from the schema, which threads that only run them need not load. */
 
@@ -23,6 +24,9 @@ export const DEFAULT_NAMES: readonly string[] = [
   'amqp.tcp',
   'amqp.tls',
   'amqp.management',
+  'rocketmq.name_server',
+  'rocketmq.broker',
+  'rocketmq.grpc',
 ];
 
 const NO_WEB: WebListenerSettings = { path: '/mqtt', engine: 'auto' };
@@ -50,6 +54,15 @@ export interface ListenedSettings {
   readonly mqtt: ListenersSettings;
   readonly kafka: KafkaSettings;
   readonly amqp: AmqpSection;
+  readonly rocketmq: RocketMqSection;
+  readonly http?: OtherPort;
+  readonly grpc?: OtherPort;
+  readonly cluster?: OtherPort;
+}
+
+interface OtherPort {
+  readonly enabled?: boolean | 'auto';
+  readonly port: number | 'auto';
 }
 
 /** A listener that is there. */
@@ -57,6 +70,8 @@ export interface ListenerDefinition extends FurtherListenerSettings, AdvertisedS
   readonly protocol: ProtocolName;
   /** Where somebody else has its port, the node does without. */
   readonly isOptional: boolean;
+  /** A TLS listener that also serves clients without TLS. */
+  readonly takesPlainText?: boolean;
   /** Small number, the same on every thread; from 1. */
   readonly tag: number;
 }
@@ -82,14 +97,31 @@ const LISTENERS: Readonly<Record<ProtocolName, (settings: ListenedSettings) => r
     { ...UNUSED, ...tcp, name: 'amqp.tcp', kind: 'tcp', enabled: tcp.enabled !== false, isOptional: tcp.enabled === 'auto' },
     { ...UNUSED, ...tls, name: 'amqp.tls', kind: 'tls' },
   ],
+  rocketmq: ({ rocketmq }) =>
+    (['name_server', 'broker', 'grpc'] as const).map((name) => {
+      const { enabled, tls_mode, ...listener } = rocketmq[name];
+      return {
+        ...UNUSED,
+        ...listener,
+        name: `rocketmq.${name}`,
+        kind: tls_mode === 'disabled' ? 'tcp' : 'tls',
+        takesPlainText: tls_mode === 'permissive',
+        enabled: enabled !== false,
+        isOptional: enabled === 'auto',
+      };
+    }),
 };
 
 /** In the order of their tags. A node without the role `broker` has none. */
 export function listenersOf(settings: ListenedSettings): ListenerDefinition[] {
   if (settings.roles?.includes('broker') === false) return [];
+  // These are bound after the listeners, so an optional listener would not find them taken.
+  const laterPorts = [settings.http, settings.grpc, settings.cluster, settings.amqp.management].map((other?: OtherPort) =>
+    other?.enabled === false ? 0 : other?.port,
+  );
   return PROTOCOL_NAMES.flatMap((protocol) => LISTENERS[protocol](settings).map((listener) => ({ ...listener, protocol })))
     .map((listener, index) => ({ ...listener, tag: index + 1 }))
-    .filter(({ enabled }) => enabled);
+    .filter(({ enabled, isOptional, port }) => enabled && !(isOptional && port !== 0 && laterPorts.includes(port)));
 }
 
 /** Of the HTTP port among files of certificates: it is no listener of clients. */

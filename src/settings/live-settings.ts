@@ -44,6 +44,7 @@ export const LIVE_RULES: ReadonlyMap<string, LiveRule> = new Map([
   ['mqtt', taken('main', 'shards')],
   ['kafka', taken('main', 'shards')],
   ['amqp', taken('main', 'shards')],
+  ['rocketmq', taken('main', 'shards')],
   ['mqtt.connections_max', upTo(CONNECTIONS_ROOM, 'needs larger connection tables', 'main', 'shards')],
   ['mqtt.packet_bytes_max', upTo(PACKET_BYTES_ROOM, 'needs larger read buffers', 'shards')],
   ['mqtt.topics_max', waits('sizes the topic table, which is created at startup')],

@@ -16,6 +16,8 @@ import { GRPC_SCHEMA, type GrpcSettings, METADATA_SCHEMA, type MetadataSettings 
 import { MQTT_KEPT, type MqttKeptSettings } from './mqtt-kept-schema.js';
 import { MQTT_OFFER, type MqttOfferSettings } from './mqtt-offer-schema.js';
 import { DATA_PATH_DEFAULT } from './places.js';
+import type { RocketMqSection } from './rocketmq-schema.js';
+import { ROCKETMQ_SCHEMA } from './rocketmq-schema.js';
 import { SHARDS_MAX, shardsFor } from './shards-default.js';
 import { SHARED_GROUPS_SCHEMA, SHARED_STRATEGY_SCHEMA, type SharedGroupSettings, type SharedStrategySetting } from './shared-schema.js';
 import { SLOW_SCHEMA, type SlowSubscriptionSettings } from './slow-schema.js';
@@ -88,6 +90,7 @@ export interface Settings {
   readonly mqtt: MqttSettings;
   readonly kafka: KafkaSettings;
   readonly amqp: AmqpSection;
+  readonly rocketmq: RocketMqSection;
   readonly alarms: AlarmSettings;
 }
 
@@ -204,5 +207,6 @@ export const SETTINGS_SCHEMA: z.ZodType<Settings> = z.strictObject({
   mqtt: mqtt.prefault({}),
   kafka: KAFKA_SCHEMA.prefault({}),
   amqp: AMQP_SCHEMA.prefault({}),
+  rocketmq: ROCKETMQ_SCHEMA.prefault({}),
   alarms: ALARMS_SCHEMA,
 });

@@ -22,6 +22,7 @@ function bridged(url: string, localUser: string): Settings {
     ...{ data_path: base.data_path, runtime: { shards: 3 }, grpc: { enabled: false }, http: { enabled: false } },
     kafka: { tcp: { enabled: false } },
     amqp: { tcp: { enabled: false }, management: { enabled: false } },
+    rocketmq: { name_server: { enabled: false }, broker: { enabled: false }, grpc: { enabled: false } },
     mqtt: { tcp: { port: 0 }, tls: { enabled: false }, ws: { enabled: false }, wss: { enabled: false }, bridges: [bridge] },
   });
 }

@@ -32,6 +32,9 @@ export const WITHOUT: readonly string[] = [
   'kafka.tcp.enabled=false',
   'amqp.tcp.enabled=false',
   'amqp.management.enabled=false',
+  'rocketmq.name_server.enabled=false',
+  'rocketmq.broker.enabled=false',
+  'rocketmq.grpc.enabled=false',
 ];
 
 /** A machine that is busy with other tests is no reason to turn clients away. */

@@ -1,27 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CLUSTER_LANES } from '../../src/admin/questions/cluster-lanes.js';
-import { NodeClient } from '../../src/launcher/ctl/node-client.js';
 import { AmqpLoad } from '../durability/amqp/load.js';
 import { countOf, seededRandom } from '../durability/run-options.js';
-import { eventually } from '../resilience/deadline.js';
+import { leadersSeenBy } from './lane-leaders.js';
 import { DEADLINE_MS, LocalNode } from './local-node.js';
 
 const KILLS = countOf('AMQP_LEADER_KILLS', 1);
 // Two shards: they make two lanes, so that fanout and dead letters cross from one leader to another.
 const SETTINGS = ['runtime.shards=2', 'mqtt.overload.enabled=false', 'kafka.tcp.enabled=false', 'amqp.management.enabled=false'];
-
-/** Waits until every lane has three copies in sync. @returns the name of each lane's leader. */
-async function leadersSeenBy({ dataPath }: LocalNode): Promise<string[]> {
-  let leaders: string[] = [];
-  const isWhole = async (): Promise<boolean> => {
-    const { lanes } = await new NodeClient(dataPath).put(CLUSTER_LANES, {});
-    leaders = lanes.map(({ leader }) => leader ?? '');
-    return lanes.length > 0 && lanes.every(({ copies }) => copies.filter(({ state }) => state === 'in-sync').length === 3);
-  };
-  await eventually('all copies are in sync', isWhole, DEADLINE_MS);
-  return leaders;
-}
 
 test(`cluster: after each of ${KILLS} kills of a leader no confirmed AMQP message is lost, no settled one returns, and the order holds`, {
   timeout: (3 + KILLS) * DEADLINE_MS,

@@ -130,6 +130,7 @@ test('shard death: the other shard does not pause, its sessions and retained mes
     runtime: { shards: SHARDS },
     kafka: { tcp: { enabled: false } },
     amqp: { tcp: { enabled: false }, management: { enabled: false } },
+    rocketmq: { name_server: { enabled: false }, broker: { enabled: false }, grpc: { enabled: false } },
     mqtt: { tcp: { port: 0 }, ws: { enabled: false }, tls: { enabled: false }, wss: { enabled: false }, overload: { enabled: false } },
     grpc: { enabled: false },
     http: { enabled: false },

@@ -27,6 +27,7 @@ test(`shard death: after ${DEATHS} of them no message of a shared subscription i
     runtime: { shards: SHARDS },
     kafka: { tcp: { enabled: false } },
     amqp: { tcp: { enabled: false }, management: { enabled: false } },
+    rocketmq: { name_server: { enabled: false }, broker: { enabled: false }, grpc: { enabled: false } },
     mqtt: {
       tcp: { port: 0 },
       tls: { enabled: false },

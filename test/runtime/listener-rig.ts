@@ -12,6 +12,7 @@ export function settingsWith(transport: 'native' | 'node', tls: object, listener
     runtime: { shards: 3, transport },
     kafka: { tcp: { enabled: false } },
     amqp: { tcp: { enabled: false }, management: { enabled: false } },
+    rocketmq: { name_server: { enabled: false }, broker: { enabled: false }, grpc: { enabled: false } },
     mqtt: { tcp: { port: 0 }, ws: { enabled: false }, wss: { enabled: false }, tls: { port: 0, ...tls }, listeners },
     grpc: { enabled: false },
     http: { port: 0, enabled: hasHttp },

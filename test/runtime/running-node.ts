@@ -42,6 +42,7 @@ export function settingsWithAllPorts(transport: 'native' | 'node', shards: numbe
     http: { port: 0 },
     kafka: { tcp: { enabled: false } },
     amqp: { tcp: { enabled: false }, management: { enabled: false } },
+    rocketmq: { name_server: { enabled: false }, broker: { enabled: false }, grpc: { enabled: false } },
   });
 }
 

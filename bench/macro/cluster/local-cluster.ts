@@ -57,6 +57,9 @@ export class LocalCluster {
       'kafka.tcp.enabled=false',
       'amqp.tcp.enabled=false',
       'amqp.management.enabled=false',
+      'rocketmq.name_server.enabled=false',
+      'rocketmq.broker.enabled=false',
+      'rocketmq.grpc.enabled=false',
       ...this.#settings,
     ];
     this.#running.set(node, await NodeProcess.start(join(this.#folder, NAMES[node]), ...own, ...shared));

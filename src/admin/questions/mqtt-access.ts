@@ -16,6 +16,7 @@ export interface UserRow {
   readonly comment: string;
   /** False: no password lets this user in. */
   readonly hasPassword: boolean;
+  readonly hasSecretKey?: boolean | undefined;
 }
 
 export interface UserKey {
@@ -23,8 +24,11 @@ export interface UserKey {
   readonly name: string;
 }
 
+const hasSecretKey = z.boolean().optional().describe('True if RocketMQ clients can log in as this user');
+
 const userRow: z.ZodType<Kept<UserRow>> = z.looseObject({
   ...{ tenant: z.string(), name: z.string(), isSuperuser: z.boolean(), comment: z.string(), hasPassword: z.boolean(), revision: z.int() },
+  hasSecretKey,
 });
 
 /** What is null stays as it is, or is what a new user has. */
@@ -37,6 +41,7 @@ export interface UserPutAsk extends UserKey, Expecting {
   readonly comment: string | null;
   /** `create`: there must be none yet. `change`: there must be one. */
   readonly when: 'create' | 'change' | 'any';
+  readonly hasSecretKey?: boolean | undefined;
   /** Always true for an operator who is restricted to one tenant. */
   readonly isConfined?: boolean | undefined;
 }
@@ -47,7 +52,7 @@ const users: ResourceQuestions<UserRow, UserKey> = resourceQuestions<UserRow, Us
   path: '/users',
   formerPath: '/mqtt/users',
   keyPath: '/{name}',
-  value: { tenant: tenantAsk, name, isSuperuser: z.boolean(), comment, hasPassword: z.boolean() },
+  value: { tenant: tenantAsk, name, isSuperuser: z.boolean(), comment, hasPassword: z.boolean(), hasSecretKey },
   key: { tenant: tenantAsk, name },
 });
 
@@ -55,7 +60,7 @@ export const USER_LIST: Question<ResourceListAsk, Page<Kept<UserRow>>> = { ...us
 
 export const USER_PUT: Question<UserPutAsk, Done> = {
   name: 'mqtt-user-put',
-  summary: 'Creates or changes a user; only a hash of the password is stored',
+  summary: 'Creates or changes a user; only a hash of the password is stored, unless it is a secret key',
   asks: z.strictObject({
     tenant: tenantAsk,
     name,
@@ -66,6 +71,10 @@ export const USER_PUT: Question<UserPutAsk, Done> = {
       .nullable()
       .default(null)
       .describe('Instead of password: a hash of mosquitto_passwd, or a bcrypt, Argon2 or PBKDF2 hash'),
+    hasSecretKey: z
+      .boolean()
+      .optional()
+      .describe('Also store the password itself, so that RocketMQ clients can use it as their secret key; absent: unchanged'),
     isSuperuser: z.boolean().nullable().default(null).describe('Exempt from all access rules; null: unchanged'),
     comment: z.string().max(1024).nullable().default(null).describe('Free-text comment; null: unchanged'),
     when: z.enum(['create', 'change', 'any']).default('any').describe('create: fail if the user exists; change: fail if it does not'),

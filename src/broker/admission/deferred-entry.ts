@@ -6,7 +6,8 @@ import { pauseByMeter } from '../flow/throttle.js';
 import type { DeferredEntry } from './ports.js';
 
 /** The steps that a deferred entry shares with every login. */
-interface LoginSteps extends Pick<DeferredEntry, 'withPassword' | 'noteRefusal'> {
+interface LoginSteps extends Pick<DeferredEntry, 'withPassword' | 'withProof' | 'noteRefusal'> {
+  isBanned(identity: Identity): boolean;
   enter(identity: Identity): string | null;
 }
 
@@ -15,18 +16,20 @@ export class ConnectionEntry implements DeferredEntry {
   account: Identity | null = null;
   onChanged: () => void = ignore;
   readonly withPassword: DeferredEntry['withPassword'];
+  readonly withProof: DeferredEntry['withProof'];
   readonly noteRefusal: DeferredEntry['noteRefusal'];
   readonly #context: ShardContext;
   readonly #connection: Connection;
-  readonly #enter: LoginSteps['enter'];
+  readonly #steps: LoginSteps;
 
   constructor(context: ShardContext, connection: Connection, steps: LoginSteps) {
     this.origin = context.originOf(connection.id);
     this.withPassword = steps.withPassword;
+    this.withProof = steps.withProof;
     this.noteRefusal = steps.noteRefusal;
     this.#context = context;
     this.#connection = connection;
-    this.#enter = steps.enter;
+    this.#steps = steps;
     connection.deferred = this;
   }
 
@@ -42,7 +45,16 @@ export class ConnectionEntry implements DeferredEntry {
     assert(this.account !== null && this.identity === null, 'a connection enters once, after its login');
     if (this.origin.tenantFrom === 'certificate' && tenant !== this.account.tenant)
       return 'the client certificate belongs to another tenant';
-    return this.#enter(identityIn(tenant, this.account, clientId));
+    return this.#steps.enter(identityIn(tenant, this.account, clientId));
+  }
+
+  rename(clientId: string): string | null {
+    assert(this.identity !== null, 'a connection has entered before it gets another id');
+    if (clientId === this.identity.clientId) return null;
+    const identity = { ...this.identity, clientId };
+    if (this.#steps.isBanned(identity)) return 'banned';
+    this.#connection.identity = identity;
+    return null;
   }
 
   get isStorageFull(): boolean {

@@ -1,4 +1,4 @@
-import type { AuthExchange, ConnectFacts, Identity, RefusalKind } from '../../auth/ports.js';
+import type { AuthExchange, ConnectFacts, Identity, Origin, RefusalKind } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
 import { PROTOCOLS, type ProtocolName } from '../../base/protocols.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
@@ -35,6 +35,8 @@ export class ConnectionLogin implements Login {
   #exchange: AuthExchange | null = null;
   /** Why the client's token was refused. It is told with the client's next message. */
   #tokenRefusal: LoginOutcome | null = null;
+  /** A deferred entry may log in after its socket has closed, when the transport no longer knows the address. */
+  #keptOrigin: Origin | null = null;
   #abandonCheck: (() => void) | null = null;
 
   constructor(context: ShardContext, protocol: ProtocolName, connection: Connection) {
@@ -74,11 +76,22 @@ export class ConnectionLogin implements Login {
   }
 
   deferEntry(): DeferredEntry {
+    this.#keptOrigin = this.#origin;
     return new ConnectionEntry(this.#context, this.#connection, {
       withPassword: (userName, password, done) => this.#check('', { userName, password }, done),
+      withProof: (userName, tenant, passwordOf, done) => {
+        const facts = this.#factsOf('', { userName, password: null }, tenant);
+        if ('refusal' in facts) done(facts);
+        else this.#authenticate({ ...facts, password: facts.userName === null ? null : passwordOf(facts.tenant, facts.userName) }, done);
+      },
+      isBanned: (identity) => this.#isBanned(identity),
       noteRefusal: (userName, sentence) => void this.#refuse('', userName, { why: 'bad-credentials', sentence }),
       enter: (identity) => this.#enter(identity),
     });
+  }
+
+  get #origin(): Origin {
+    return this.#keptOrigin ?? this.#context.originOf(this.#connection.id);
   }
 
   #stepPlain(clientId: string, bytes: Uint8Array, done: Done): void {
@@ -120,12 +133,13 @@ export class ConnectionLogin implements Login {
   }
 
   #check(clientId: string, credentials: Credentials, done: Done): void {
-    const { authenticator } = this.#context;
     const facts = this.#factsOf(clientId, credentials);
-    if ('refusal' in facts) {
-      done(facts);
-      return;
-    }
+    if ('refusal' in facts) done(facts);
+    else this.#authenticate(facts, done);
+  }
+
+  #authenticate(facts: ConnectFacts, done: Done): void {
+    const { authenticator } = this.#context;
     let isAnswered = false;
     const ticket = authenticator.authenticate(facts, (verdict) => {
       isAnswered = true;
@@ -139,9 +153,13 @@ export class ConnectionLogin implements Login {
   }
 
   /** Refuses a client that cannot enter the tenant that it names. */
-  #factsOf(clientId: string, { userName, password }: Credentials): ConnectFacts | { readonly refusal: string } {
-    const origin = this.#context.originOf(this.#connection.id);
-    const choice = chooseTenant(this.#context.tenants.facts, { clientId, username: userName, tenant: null }, origin);
+  #factsOf(
+    clientId: string,
+    { userName, password }: Credentials,
+    tenant: string | null = null,
+  ): ConnectFacts | { readonly refusal: string } {
+    const origin = this.#origin;
+    const choice = chooseTenant(this.#context.tenants.facts, { clientId, username: userName, tenant }, origin);
     if (typeof choice !== 'string') return { ...origin, protocol: this.#protocol, ...choice, password };
     this.#refuse(clientId, userName ?? '', { why: 'not-authorized', sentence: choice });
     return { refusal: choice };
@@ -163,28 +181,31 @@ export class ConnectionLogin implements Login {
     return { bytes, isIn: true };
   }
 
+  #isBanned(identity: Identity): boolean {
+    const context = this.#context;
+    const { tenant, clientId, user, address } = identity;
+    const ban = banOf(context, identity);
+    if (ban === null) return false;
+    context.accessEvents.refused({ what: 'ban', why: ban.reason, tenant, clientId, user, address });
+    context.turnedAway.note('refused', identity, 'banned', context.nowMs);
+    return true;
+  }
+
   /** Applies bans and quotas. @returns why the client is refused, or null if it is connected now. */
   #enter(identity: Identity): string | null {
     const context = this.#context;
     const connection = this.#connection;
-    const { tenant, clientId, user, address } = identity;
-    const ban = banOf(context, identity);
-    if (ban !== null) {
-      context.accessEvents.refused({ what: 'ban', why: ban.reason, tenant, clientId, user, address });
-      context.turnedAway.note('refused', identity, 'banned', context.nowMs);
-      return 'banned';
-    }
+    if (this.#isBanned(identity)) return 'banned';
     if (connection.identity === null) {
-      const itsTenant = context.tenantOf(tenant);
-      const excess =
-        enterByOrigin(context, connection, context.originOf(connection.id)) ?? enterByIdentity(context, connection, itsTenant, identity);
+      const itsTenant = context.tenantOf(identity.tenant);
+      const excess = enterByOrigin(context, connection, this.#origin) ?? enterByIdentity(context, connection, itsTenant, identity);
       if (excess !== null) {
         context.turnedAway.note('refused', identity, excess.sentence, context.nowMs);
         return excess.sentence;
       }
       connection.tenant = itsTenant;
       connection.observe(context);
-      context.recentEvents.noteClient(identity, 'connected', `${PROTOCOLS[this.#protocol].title}, from ${address}`, context.nowMs);
+      context.recentEvents.noteClient(identity, 'connected', `${PROTOCOLS[this.#protocol].title}, from ${identity.address}`, context.nowMs);
     }
     context.counts[authenticationSlot(this.#protocol, 'admitted')] += 1;
     connection.identity = identity;
@@ -198,7 +219,7 @@ export class ConnectionLogin implements Login {
     const protocol = this.#protocol;
     const { id, identity } = this.#connection;
     const tenant = identity?.tenant ?? DEFAULT_TENANT;
-    const { address } = context.originOf(id);
+    const { address } = this.#origin;
     context.counts[authenticationSlot(protocol, why)] += 1;
     context.accessEvents.refused({ what: 'authentication', why, tenant, clientId, user, address });
     context.turnedAway.note('refused', { tenant, clientId, user, address }, sentence, context.nowMs);

@@ -46,6 +46,19 @@ export interface DeferredEntry {
   onChanged: () => void;
   /** Logs in, or in again. Credentials that no source has checked are refused. */
   withPassword(userName: string | null, password: Uint8Array, done: (outcome: LoginOutcome) => void): void;
+  /**
+   * Logs in a client that proves its password without sending it. A name that no source checks is ignored, as with MQTT.
+   * @param tenant null if the client names none apart from its user name.
+   * @param passwordOf returns the password of that user if the client's proof is good for it, and null otherwise.
+   */
+  withProof(
+    userName: string | null,
+    tenant: string | null,
+    passwordOf: (tenant: string, user: string) => Uint8Array | null,
+    done: (outcome: LoginOutcome) => void,
+  ): void;
+  /** For a client that says its id after it has entered. @returns why it is refused under that id, or null. */
+  rename(clientId: string): string | null;
   /** Counts and audits a login that the protocol itself refuses. */
   noteRefusal(userName: string, sentence: string): void;
   /** @returns why the client is refused, or null if it is connected now. */

@@ -44,7 +44,7 @@ function factsOf(groups: ConsumerGroups, key: string, tenant: string, name: stri
   const positions = positionsOf(groups, key, tenant, view);
   return {
     kind: 'consumer-group',
-    protocol: 'kafka',
+    protocol: view.protocolType === 'rocketmq' ? 'rocketmq' : 'kafka',
     tenant,
     name,
     filter: '',

@@ -1,4 +1,4 @@
-import type { Offset, StreamId } from '../../journal/ports.js';
+import type { GroupLog, Offset, StreamId } from '../../journal/ports.js';
 import type { LogTarget } from '../model.js';
 import type { GroupOffsets } from './group-offsets.js';
 
@@ -53,6 +53,15 @@ export interface ConsumerGroups {
   whenCommitted(ids: readonly string[], done: (isCommitted: boolean) => void): void;
   /** Removes the groups of deleted tenants, with their members and offsets, and their transactional ids. */
   forgetTenants(isGone: (tenant: string) => boolean): void;
+}
+
+/** The consumer groups of a protocol that shares the offsets of Kafka's coordinators, and keeps its members and settings itself. */
+export interface GuestGroups {
+  idsIn(home: GroupLog): Iterable<string>;
+  /** The offsets of such a group do not expire. */
+  has(home: GroupLog, id: string): boolean;
+  view(id: string): GroupView;
+  forget(home: GroupLog, id: string): void;
 }
 
 /* What operators are told. */

@@ -9,7 +9,7 @@ import { Connection } from '../clients/connection.js';
 import type { ShardContext } from '../context.js';
 import { pause, resume } from '../flow/throttle.js';
 import { isTurnSpent } from '../turn-budget.js';
-import { DiskWatch } from './disk-watch.js';
+import type { DiskWatch } from './disk-watch.js';
 import type { Hosted, HostedClient, ProtocolHost, Shortage } from './ports.js';
 
 class HostedConnection extends Connection {
@@ -59,7 +59,7 @@ export class ShardHost implements ProtocolHost {
   readonly #admission: ShardAdmission;
   readonly #disks: DiskWatch;
 
-  constructor(context: ShardContext, protocol: ProtocolName) {
+  constructor(context: ShardContext, protocol: ProtocolName, disks: DiskWatch) {
     this.transport = context.transport;
     this.clock = context.clock;
     this.log = context.log;
@@ -67,7 +67,7 @@ export class ShardHost implements ProtocolHost {
     this.#context = context;
     this.#protocol = protocol;
     this.#admission = new ShardAdmission(context, protocol);
-    this.#disks = new DiskWatch(context);
+    this.#disks = disks;
   }
 
   get unavailable(): string | null {

@@ -1,4 +1,5 @@
 import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
+import type { Call } from '../peers/ports.js';
 import { murmur2 } from '../streams/murmur2.js';
 
 /**
@@ -39,4 +40,14 @@ const ENCODER = new TextEncoder();
  */
 export function homeOf(journal: Pick<Journal, 'groupOf'>, key: string): GroupId {
   return journal.groupOf(NO_STREAM, murmur2(ENCODER.encode(key)) & 0x7fff_ffff);
+}
+
+/** Answers when this turn's changes to the call's log group are committed. In a cluster that also proves that this node still leads it. */
+export function answerWhenCommitted<Answer>(leads: Leads, call: Call<Answer>, answer: Answer): void {
+  call.log.confirmLead();
+  leads.whenCommitted(
+    call.log,
+    () => call.answer(answer),
+    () => {},
+  );
 }

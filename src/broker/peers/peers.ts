@@ -127,7 +127,7 @@ export class Peers implements GroupRequests, FrontRequests {
     kind: RequestKind<Request, Answer>,
     group: GroupId,
     body: Request,
-    done: (answer: Answer | null) => void,
+    done: (answer: NoInfer<Answer> | null) => void,
     mayRepeat?: () => boolean,
   ): number {
     const { journal, send, takeTicket } = this.#parts;

@@ -78,7 +78,7 @@ export interface GroupRequests {
     kind: RequestKind<Request, Answer>,
     group: GroupId,
     request: Request,
-    done: (answer: Answer | null) => void,
+    done: (answer: NoInfer<Answer> | null) => void,
     mayRepeat?: () => boolean,
   ): number;
   /** Like `ask`, in the same order, but there is no answer. The request is lost if the leader dies first. */

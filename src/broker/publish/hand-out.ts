@@ -50,10 +50,15 @@ export function mayConcern(context: ShardContext, request: BatchRequest, batch: 
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).includes(RETAIN);
 }
 
+/** Records that come from AMQP have been routed to its queues already. */
+function feedsRelays(madeFor: RecordSource['madeFor']): boolean {
+  return madeFor === undefined || madeFor === 'partition';
+}
+
 /** Whether there may be subscribers to the records of a stream. */
 export function mayBeHeard(context: ShardContext, { tenant, topics, madeFor }: RecordSource): boolean {
   if (madeFor === 'log') return false;
-  if (madeFor === undefined && context.feed?.wants(tenant, topics.hasOthers ? null : topics.own) === true) return true;
+  if (feedsRelays(madeFor) && context.feed?.wants(tenant, topics.hasOthers ? null : topics.own) === true) return true;
   const isAnyHeard = context.broker.hasSubscribers || context.live?.hasTaps === true;
   if (!isAnyHeard || topics.own === null || topics.hasOthers) return isAnyHeard;
   const topic = context.transport.internTopic(Buffer.from(topics.own));
@@ -157,7 +162,7 @@ export class HandOut {
     const topic = takeFrame(context, null, topicBytes, message.frame, 5);
     const route = routeOf(context, this.#tenant, topic);
     if (message.retain === 1) this.#retain(route.routing, retainedOf(route.routing, context.run, context.nowMs));
-    if (madeFor === undefined) context.feed?.takeLogged(this.#log, route, { bytes: message.frame, offset: 0, count: 1, version: 5 });
+    if (feedsRelays(madeFor)) context.feed?.takeLogged(this.#log, route, { bytes: message.frame, offset: 0, count: 1, version: 5 });
     // Headers of No Local that a processor has passed on are not about its record: a copy is without them.
     return { route, topic, frame: message.frame, isNamed: isNamed && message.notFor + message.own === 0 };
   }

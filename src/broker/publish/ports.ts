@@ -32,8 +32,8 @@ export interface BatchRequest {
   readonly topics: StreamTopics;
   /** Whether a record may have the retain header. Set if the protocol has inflated the records, so that the owner need not do it again. */
   readonly mayRetain?: boolean | undefined;
-  /** The broker has made the batch of single messages for a destination of this kind (../records/ports.ts). */
-  readonly madeFor?: 'stream' | 'log' | 'topic';
+  /** The broker has made the batch of single messages for a destination of this kind (../records/ports.ts, ../partitions/ports.ts). */
+  readonly madeFor?: 'stream' | 'log' | 'topic' | 'partition';
 }
 
 /** Topics of the records of a stream. */

@@ -58,7 +58,7 @@ export class IdentityGrants implements Grants {
     return this.rightsBy().mayReceive(topic);
   }
 
-  noteRefused(what: 'publish' | 'subscribe', name: string): void {
+  noteRefused(what: 'publish' | 'subscribe' | 'resource', name: string): void {
     const { tenant, clientId, user, address } = this.identity;
     this.#context.accessEvents.refused({ what, why: name, tenant, clientId, user, address });
   }

@@ -13,7 +13,7 @@ const SPARE_WRITERS_MAX = 4;
 /** Where one record goes. */
 export interface Place {
   readonly tenant: string;
-  readonly kind: Destination['kind'];
+  readonly kind: Destination['kind'] | 'partition';
   readonly target: LogTarget;
   readonly topics: StreamTopics;
   /** The MQTT topic of a destination of that kind. */

@@ -24,7 +24,7 @@ export interface SharedFields {
 /** Relays store it with msgpackr, so its shape is part of the data format. */
 export interface NewRecord extends SharedFields {
   /** Chooses the partition of a stream. The record of a topic gets the key that its stream prescribes instead. */
-  readonly key: Uint8Array;
+  readonly key: Uint8Array | null;
   readonly value: Uint8Array;
   /** The protocol's own headers. Their names have its reserved prefix, such as `amqp:`. */
   readonly ownHeaders: readonly Header[];
@@ -83,7 +83,7 @@ export interface Grants {
   maySubscribe(filter: string): boolean;
   mayReceive(topic: string): boolean;
   /** Audits a refusal. */
-  noteRefused(what: 'publish' | 'subscribe', name: string): void;
+  noteRefused(what: 'publish' | 'subscribe' | 'resource', name: string): void;
 }
 
 export interface Records {

@@ -10,6 +10,7 @@ import type { Header, NewRecord, ReadRecord } from './ports.js';
 
 /** A record may have hundreds of thousands of headers. Those beyond this number are not read. */
 export const HEADERS_MAX = 4096;
+const NO_KEY = new Uint8Array(0);
 const NO_HEADERS: readonly Header[] = [];
 
 const headers = new RecordHeaders();
@@ -32,9 +33,13 @@ export function writeRecord(writer: BatchWriter, target: LogTarget, topic: Uint8
   for (const [name, bytes] of record.userHeaders) add(isReservedName(name) ? USER_PREFIX + name : name, bytes);
   const checksumAt = headers.addWrote();
   if (checksumAt >= 0)
-    writeChecksum(headers.bytes, checksumAt, messageChecksum(addressChecksum(topic ?? key, key), value, 0, value.length));
+    writeChecksum(
+      headers.bytes,
+      checksumAt,
+      messageChecksum(addressChecksum(topic ?? key ?? NO_KEY, key ?? NO_KEY), value, 0, value.length),
+    );
   headers.finish();
-  writer.append(nowMs, key, 0, key.length, value, 0, value.length, headers.bytes, headers.start, headers.end - headers.start);
+  writer.append(nowMs, key, 0, key?.length ?? 0, value, 0, value.length, headers.bytes, headers.start, headers.end - headers.start);
 }
 
 /**

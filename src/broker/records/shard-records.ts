@@ -122,7 +122,7 @@ export class ShardRecords implements Records {
   }
 
   /** Null if the stream or the tenant does not exist. */
-  placeOf(tenant: string, { kind, name }: Destination, key: Uint8Array): Place | null {
+  placeOf(tenant: string, { kind, name }: Destination, key: Uint8Array | null): Place | null {
     if (kind === 'topic') {
       const topic = Buffer.from(name);
       const target = this.#routeOf(tenant, topic)?.log ?? null;
@@ -130,7 +130,7 @@ export class ShardRecords implements Records {
     }
     const stream = this.#streams.find(tenant, name);
     if (stream === null || stream.isInternal) return null;
-    const target = this.#streams.logOf(tenant, stream, partitionOfKey(key, stream.partitionCount));
+    const target = this.#streams.logOf(tenant, stream, key === null ? 0 : partitionOfKey(key, stream.partitionCount));
     return target === null ? null : { tenant, kind, target, topics: stream.records, topic: null };
   }
 

@@ -1,6 +1,6 @@
-import type { GroupLog, Offset, StateTable } from '../../journal/ports.js';
+import type { GroupLog, Offset, StateTable, StreamId } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
-import { Line, LinePartitions } from './line.js';
+import { Line, LinePartitions, RELAY_STREAM } from './line.js';
 
 /*
   The lines of one log group. Line 0 has the topic messages that wait to be routed. The others are the slots of a hierarchical timing wheel,
@@ -14,7 +14,13 @@ import { Line, LinePartitions } from './line.js';
 
   An entry of a slot is the due step as u48, and then the protocol's bytes.
 */
-const TABLE = 'relays';
+/** Where a set of lines is stored. */
+export interface LinesPlace {
+  readonly table: string;
+  readonly stream: StreamId;
+}
+
+const OF_RELAYS: LinesPlace = { table: 'relays', stream: RELAY_STREAM };
 const ARMED_ROW = 'armed';
 const CLOCK_ROW = 'clock';
 const BACKLOG = 0;
@@ -45,11 +51,11 @@ export class GroupLines {
   #backlog: Slot | null = null;
   #clock = 0;
 
-  constructor(context: Host, log: GroupLog) {
+  constructor(context: Host, log: GroupLog, { table, stream }: LinesPlace = OF_RELAYS) {
     this.#context = context;
     this.#log = log;
-    this.#table = log.table(TABLE);
-    this.#partitions = new LinePartitions(context.journal, log);
+    this.#table = log.table(table);
+    this.#partitions = new LinePartitions(context.journal, log, stream);
     if (this.#table.size > 0) this.#restore();
   }
 
@@ -68,7 +74,7 @@ export class GroupLines {
   /** @returns whether that is durable already. */
   arm(): boolean {
     if (!this.isArmed) this.#table.put(ARMED_ROW, Uint8Array.of(1));
-    return this.#log.isSaved(TABLE, ARMED_ROW);
+    return this.#log.isSaved(this.#table.name, ARMED_ROW);
   }
 
   defer(bytes: Uint8Array): void {

@@ -18,25 +18,27 @@ interface Entry {
 export class LinePartitions {
   readonly #journal: JournalView;
   readonly #log: GroupLog;
+  readonly #stream: StreamId;
   readonly #numbers: number[] = [];
 
-  constructor(journal: JournalView, log: GroupLog) {
+  constructor(journal: JournalView, log: GroupLog, stream: StreamId) {
+    this.#stream = stream;
     this.#journal = journal;
     this.#log = log;
   }
 
   open(line: number): PartitionLog {
-    return this.#log.partition(RELAY_STREAM, this.#numberOf(line), SETTINGS);
+    return this.#log.partition(this.#stream, this.#numberOf(line), SETTINGS);
   }
 
   find(line: number): PartitionLog | undefined {
-    return this.#log.find(partitionKeyOf(RELAY_STREAM, this.#numberOf(line)));
+    return this.#log.find(partitionKeyOf(this.#stream, this.#numberOf(line)));
   }
 
   #numberOf(line: number): number {
     const numbers = this.#numbers;
     for (let number = (numbers.at(-1) ?? -1) + 1; numbers.length <= line; number += 1)
-      if (this.#journal.groupOf(RELAY_STREAM, number) === this.#log.id) numbers.push(number);
+      if (this.#journal.groupOf(this.#stream, number) === this.#log.id) numbers.push(number);
     return numbers[line];
   }
 }

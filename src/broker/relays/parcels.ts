@@ -150,7 +150,7 @@ export abstract class Parcels implements Forwarder {
 function copyOf(record: NewRecord): NewRecord {
   const copy = (bytes: Uint8Array | null): Uint8Array | null => bytes && Buffer.from(bytes);
   return {
-    key: Buffer.from(record.key),
+    key: copy(record.key),
     value: Buffer.from(record.value),
     qos: record.qos,
     expiresAtMs: record.expiresAtMs,

@@ -98,7 +98,7 @@ export interface CursorOptions {
   /** About the size of a row of a snapshot. */
   readonly chunkBytes: number;
   /**
-   * Tokens count up from here. A token of an earlier life must not fit a later one: where tokens outlive the process (RocketMQ's handles), give
+   * Tokens count up from here. A token of an earlier life must not fit a later one: where tokens outlive the process, give
    * the start time in milliseconds * 1024.
    */
   readonly tokenFirst: number;
@@ -157,6 +157,12 @@ export interface Release {
   readonly counts: boolean;
   /** Where it comes back among those that wait: where the cursor's `redelivery` says, before all or after all of them. Not with locks. */
   readonly position: 'order' | 'front' | 'back';
+}
+
+/** When a released record is ready again, and how many of its deliveries have counted. */
+export interface Delay {
+  readonly until: number;
+  readonly count: number;
 }
 
 export const RELEASE: Release = { delayMs: 0, counts: false, position: 'order' };

@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.js';
 import { Acknowledgements } from './acknowledgements.js';
 import type { RowSink } from './cursor-journal.js';
 import { CursorJournal } from './cursor-journal.js';
+import type { Delay } from './cursor-options.js';
 import {
   ANY_TOKEN,
   type CursorOptions,
@@ -218,6 +219,21 @@ export class QueueCursor {
   /** The token under which the record is held; ANY_TOKEN if nobody holds it. */
   tokenOf(offset: number): number {
     return this.#acknowledgements.tokenOf(offset);
+  }
+
+  /** @returns null unless the record was released with a delay that has not ended. */
+  delayOf(offset: number): Delay | null {
+    const { slab } = this.#ledger;
+    const slot = slab.find(offset);
+    return slot >= 0 && slab.phases[slot] === PHASE.delayed ? { until: slab.keys[slot], count: slab.counts[slot] } : null;
+  }
+
+  changeDelay(offset: number, { until, count }: Delay): void {
+    const { slab } = this.#ledger;
+    const slot = slab.find(offset);
+    assert(slot >= 0 && slab.phases[slot] === PHASE.delayed, 'the record is delayed');
+    slab.counts[slot] = count;
+    this.#ledger.delay(slot, until);
   }
 
   // Dead letters.

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import { withoutSecretKey } from '../../base/secret-keys.js';
 import { NO_LIMIT } from '../catalogue/amqp-resources.js';
 import { keysOf } from '../catalogue/forms.js';
 import { resourceOfNumber } from '../catalogue/record-forms.js';
@@ -150,7 +151,10 @@ const CONVERSIONS: Conversions = {
     fromWire: (node) => ({ ...node, roles: node.roles.map(NODE_ROLE.fromWire), state: NODE_STATE.fromWire(node.state) }),
   },
   tenant: { toWire: (tenant) => tenant, fromWire: (tenant) => ({ ...tenant, quotas: tenant.quotas ?? NO_QUOTAS }) },
-  user: plainInTenant(),
+  user: {
+    toWire: (user) => ({ ...user, scram: withoutSecretKey(user.scram) }),
+    fromWire: (user) => ({ ...user, tenant: tenantOf(user.tenant) }),
+  },
   'acl-rule': {
     toWire: (rule) => ({
       ...rule,

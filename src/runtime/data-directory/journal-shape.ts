@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { JournalShape } from '../../journal/placement.js';
+import { LEVEL_ROCKETMQ } from '../../metadata/feature-level.js';
 import type { Settings } from '../../settings/schema.js';
 import { readJsonFile, writeJsonFile } from './json-file.js';
 
@@ -27,6 +28,8 @@ const FORMAT_OF_MEMBER = 10;
 const FORMAT_WITH_REMOTE = 11;
 /** Format 9, 10 or 11 that may have queues and exchanges. A directory gets it once its node may serve AMQP, and keeps it. */
 const FORMAT_WITH_AMQP = 12;
+/** Format 12 that may have leases and held records. A directory gets it once its node may serve RocketMQ, and keeps it. */
+const FORMAT_WITH_ROCKETMQ = 13;
 const FORMAT_WITH_LANE_GROUPS = 8;
 /** The first that said its number. */
 const FORMAT_SAID_FIRST = 7;
@@ -34,7 +37,7 @@ const FORMAT_SAID_FIRST = 7;
 const COUNT = z.int().min(1);
 const SHAPE = z
   .strictObject({
-    format: z.int().min(FORMAT_SAID_FIRST).max(FORMAT_WITH_AMQP).optional(),
+    format: z.int().min(FORMAT_SAID_FIRST).max(FORMAT_WITH_ROCKETMQ).optional(),
     groups: COUNT,
     groupLanes: COUNT,
     lanes: COUNT,
@@ -68,12 +71,16 @@ export function markAlone(settings: Settings, shape: JournalShape): void {
   writeShape(settings.data_path, formatOf(settings, FORMAT), shape);
 }
 
-/** Keeps out older versions, which would drop messages between queues. @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk. */
-export function markAmqp(dataPath: string): void {
+/**
+ * Notes the format of a feature level from AMQP's on. That keeps out older versions, which would drop the messages that only this level has.
+ * @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk.
+ */
+export function markLevel(dataPath: string, level: number): void {
+  const format = level >= LEVEL_ROCKETMQ ? FORMAT_WITH_ROCKETMQ : FORMAT_WITH_AMQP;
   const stored = readJsonFile(pathOf(dataPath), SHAPE);
-  if (stored === null || stored.format === FORMAT_WITH_AMQP) return;
+  if (stored === null || (stored.format ?? 0) >= format) return;
   const { groups, groupLanes, lanes, member } = stored;
-  writeShape(dataPath, FORMAT_WITH_AMQP, { groups, groupLanes, lanes, ...(member === undefined ? {} : { member }) });
+  writeShape(dataPath, format, { groups, groupLanes, lanes, ...(member === undefined ? {} : { member }) });
 }
 
 /**

@@ -293,7 +293,7 @@ export class Listeners {
       const where = kind === 'unix' ? `//${socket}` : `//${authorityOf(host, port)}${engine === null ? '' : path}`;
       const shown = {
         name,
-        url: `${PROTOCOLS[protocol].schemes[kind]}:${where}`,
+        url: `${PROTOCOLS[protocol].schemes[definition.takesPlainText === true ? 'tcp' : kind]}:${where}`,
         host: kind === 'unix' ? socket : host,
         port,
         isTls: isTlsKind(kind),

@@ -9,7 +9,7 @@ import { HTTP_TAG, MANAGEMENT_TAG } from '../../settings/listeners.js';
 import type { Settings } from '../../settings/schema.js';
 import { AuditTrail } from '../audit/audit-trail.js';
 import { spawnAuth } from '../auth/spawn.js';
-import { markAmqp } from '../data-directory/journal-shape.js';
+import { markLevel } from '../data-directory/journal-shape.js';
 import { holdingsOfShards } from '../formation/holdings.js';
 import { dashboardLink } from '../listeners/dashboard-link.js';
 import { Dealer } from '../listeners/dealer.js';
@@ -104,7 +104,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     listeners: () => listeners.handOver(),
     audit: { onChanged: (changes) => audit.onChanged(changes) },
     spawn: spawnShard,
-    markAmqp: () => markAmqp(inForce().data_path),
+    markLevel: (level) => markLevel(inForce().data_path, level),
     membership,
     clock,
     clockAnchor: anchorClock(),

@@ -7,7 +7,7 @@ import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
 import type { ShardId } from '../../broker/model.js';
 import type { JournalShape } from '../../journal/placement.js';
-import { allowsAmqp } from '../../metadata/feature-level.js';
+import { allowsLevel, LEVEL_AMQP, LEVEL_ROCKETMQ } from '../../metadata/feature-level.js';
 import type { Settings } from '../../settings/schema.js';
 import type { AuditTrail } from '../audit/audit-trail.js';
 import { MainView } from '../cluster/main-view.js';
@@ -63,8 +63,8 @@ export interface ShardSetOptions {
   readonly spawn: SpawnShard;
   /** Without it the node is a broker by itself. */
   readonly membership?: ClusterParts;
-  /** Notes in the data directory that shards may store queues from now on. */
-  readonly markAmqp?: () => void;
+  /** Notes in the data directory that shards may store what this feature level has from now on. */
+  readonly markLevel?: (level: number) => void;
   /** Silence after which a serving shard counts as hung. */
   readonly silenceMsMax?: number;
   readonly clock: Clock;
@@ -100,7 +100,7 @@ export class ShardSet {
   /** Changes of the mode, one after another. */
   #following: Promise<void> = Promise.resolve();
   #isStopping = false;
-  #isAmqpMarked = false;
+  #markedLevel = 0;
 
   constructor(options: ShardSetOptions) {
     const { settings, cells, metadata, audit, random, log } = options;
@@ -202,17 +202,18 @@ export class ShardSet {
     await this.#endShards();
   }
 
-  #markAmqp(): void {
-    const { metadata, markAmqp } = this.#options;
-    if (this.#isAmqpMarked || !allowsAmqp(metadata.catalogue.reader)) return;
-    markAmqp?.();
-    this.#isAmqpMarked = true;
+  #markLevel(): void {
+    const { metadata, markLevel } = this.#options;
+    const level = [LEVEL_ROCKETMQ, LEVEL_AMQP].find((one) => one > this.#markedLevel && allowsLevel(metadata.catalogue.reader, one));
+    if (level === undefined) return;
+    markLevel?.(level);
+    this.#markedLevel = level;
   }
 
   /** The shards hear of a higher feature level only after this. A failure is no reason to end: the level keeps older versions out too. */
   #followLevel(): void {
     try {
-      if (this.#mode !== null) this.#markAmqp();
+      if (this.#mode !== null) this.#markLevel();
     } catch (error) {
       this.#options.log.warn('journal.format-not-noted', `the new format of the data directory was not noted: ${describeError(error)}`);
     }
@@ -250,8 +251,8 @@ export class ShardSet {
     const { supervisor } = this;
     const { membership, metadata, cells, loop } = this.#options;
     if (membership !== undefined) this.shape = await membership.formation.prepare(mode);
-    this.#isAmqpMarked = false;
-    this.#markAmqp();
+    this.#markedLevel = 0;
+    this.#markLevel();
     if (membership !== undefined && mode.kind === 'member') {
       membership.formation.publishLinkAddress(await membership.hub.start(mode.plan));
       this.#openView(membership, mode.plan);

@@ -4,9 +4,9 @@ import type { Connection } from '../../broker/clients/connection.js';
 import type { ShardContext } from '../../broker/context.js';
 import type { DeadLetterRouter } from '../../broker/queues/ports.js';
 import { ShardQueues } from '../../broker/queues/shard-queues.js';
+import type { ShardRecords } from '../../broker/records/shard-records.js';
 import type { Streams } from '../../broker/streams/ports.js';
-import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
-import { allowsAmqp, LEVEL_AMQP } from '../../metadata/feature-level.js';
+import { allowsLevel, LEVEL_AMQP } from '../../metadata/feature-level.js';
 import type { AmqpLogin } from '../../protocols/amqp/access/ports.js';
 import type { ShardAccess } from '../../protocols/amqp/access/shard-access.js';
 import { openClassic } from '../../protocols/amqp/classic/connection.js';
@@ -27,7 +27,7 @@ import { openAmqpTopology } from './amqp-topology.js';
 export interface AmqpGround {
   readonly context: ShardContext;
   readonly streams: Streams;
-  readonly resolver: StreamResolver;
+  readonly records: ShardRecords;
   readonly catalogue: ThreadCatalogue;
   readonly books: AccessBooks;
   readonly settings: () => Settings;
@@ -91,7 +91,7 @@ export class AmqpParts implements WireParts {
 
   /** Until this is true, no shard may send a request or a message of AMQP: an older node would end on it. It never falls back. */
   isEnabled(): boolean {
-    this.#isEnabled ||= allowsAmqp(this.#ground.catalogue.reader);
+    this.#isEnabled ||= allowsLevel(this.#ground.catalogue.reader, LEVEL_AMQP);
     return this.#isEnabled;
   }
 

@@ -39,12 +39,17 @@ export class Connections {
 
   /** Gives a new connection to its protocol. */
   open(connection: ConnectionId, engine: ProtocolEngine, listenerTag: number): void {
+    this.assign(connection, engine);
+    engine.onOpen(connection, listenerTag);
+  }
+
+  /** The engine gets the rows of the connection from now on. */
+  assign(connection: ConnectionId, engine: ProtocolEngine): void {
     const owner = this.#engines.indexOf(engine);
     assert(owner >= 0, 'the engine belongs to this shard');
     if (connection >= this.#owners.length) this.#grow(connection + 1);
     this.#owners[connection] = owner;
     if (owner !== 0) this.#isOfOne = false;
-    engine.onOpen(connection, listenerTag);
   }
 
   /** Hands rows out: consecutive rows of one engine in one call. */

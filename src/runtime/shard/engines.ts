@@ -1,6 +1,7 @@
 import type { ProtocolName } from '../../base/protocols.js';
 import { ShardAdmission } from '../../broker/admission/shard-admission.js';
 import type { BrokerEngine } from '../../broker/engine.js';
+import { DiskWatch } from '../../broker/host/disk-watch.js';
 import { ShardHost } from '../../broker/host/shard-host.js';
 import type { Streams } from '../../broker/streams/ports.js';
 import { AmqpEngine } from '../../protocols/amqp/engine.js';
@@ -10,6 +11,8 @@ import type { KafkaCatalogue, KafkaNode } from '../../protocols/kafka/ports.js';
 import { MqttEngine } from '../../protocols/mqtt/adapter.js';
 import type { MqttRules } from '../../protocols/mqtt/rules.js';
 import type { ProtocolEngine } from '../../protocols/ports.js';
+import type { RocketMqGround } from './rocketmq-parts.js';
+import { openRocketMq } from './rocketmq-parts.js';
 
 /** The engine of each protocol on one shard. Bridges and traces need that of MQTT itself, and operators that of AMQP. */
 export type Engines = Readonly<Record<ProtocolName, ProtocolEngine>> & { readonly mqtt: MqttEngine; readonly amqp: AmqpEngine };
@@ -22,12 +25,25 @@ export interface EngineParts {
   readonly kafkaNode: KafkaNode;
   readonly kafkaCatalogue: KafkaCatalogue;
   readonly amqp: WireParts;
+  readonly rocketMq: Omit<RocketMqGround, 'context' | 'host' | 'streams'>;
 }
 
-export function openEngines({ broker, streams, mqttRules, connectionsOfNode, kafkaNode, kafkaCatalogue, amqp }: EngineParts): Engines {
+export function openEngines({
+  broker,
+  streams,
+  mqttRules,
+  connectionsOfNode,
+  kafkaNode,
+  kafkaCatalogue,
+  amqp,
+  rocketMq,
+}: EngineParts): Engines {
+  const { context } = broker;
+  const disks = new DiskWatch(context);
   return {
     mqtt: new MqttEngine(broker, { ...mqttRules, connectionsOfNode }),
-    kafka: new KafkaEngine(broker, new ShardAdmission(broker.context, 'kafka'), streams, kafkaNode, kafkaCatalogue),
-    amqp: new AmqpEngine(new ShardHost(broker.context, 'amqp'), amqp),
+    kafka: new KafkaEngine(broker, new ShardAdmission(context, 'kafka'), streams, kafkaNode, kafkaCatalogue),
+    amqp: new AmqpEngine(new ShardHost(context, 'amqp', disks), amqp),
+    rocketmq: openRocketMq({ ...rocketMq, context, streams, host: new ShardHost(context, 'rocketmq', disks) }),
   };
 }

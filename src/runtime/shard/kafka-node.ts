@@ -52,8 +52,7 @@ export class AdvertisedNode implements KafkaNode {
 
   listen({ definition, port }: ListenerHandOver): void {
     const { tag, kind, host, advertised_host, advertised_port } = definition;
-    const ownHost = ANY.includes(host) ? addressOfMachine() : host;
-    this.#addresses.set(tag, { host: advertised_host || ownHost, port: advertised_port || port });
+    this.#addresses.set(tag, { host: advertised_host || reachableHostOf(host), port: advertised_port || port });
     if (kind === 'tls') this.#encrypted.add(tag);
     if (definition.protocol === 'kafka') this.#names.set(tag, definition.name);
   }
@@ -75,6 +74,11 @@ export class AdvertisedNode implements KafkaNode {
   #addressOf(listener: number): KafkaAddress {
     return this.#addresses.get(listener) ?? { host: hostname(), port: 0 };
   }
+}
+
+/** The host by which clients reach a listener that is bound to this one. */
+export function reachableHostOf(host: string): string {
+  return ANY.includes(host) ? addressOfMachine() : host;
 }
 
 /** The first that others can reach. */

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Origin } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
+import type { ProtocolEngine } from '../../protocols/ports.js';
 import { isTlsKind, type ListenerDefinition } from '../../settings/listeners.js';
 import { COUNT, LISTENERS_MAX } from '../../telemetry/metrics/slots.js';
 import { wayInOf } from '../../telemetry/metrics/way-in.js';
@@ -9,6 +10,7 @@ import type { ConnectionId, ConnectionOptions, PeerAddress, PeerFacts } from '..
 import { ProxyGate } from '../../transport/proxy-gate.js';
 import { SocketDeadlines } from '../../transport/socket-deadlines.js';
 import { StreamCarrier } from '../../transport/stream-carrier.js';
+import { detectTls } from '../../transport/tls/detect-tls.js';
 import type { TlsMaterial } from '../../transport/tls/material.js';
 import { TlsGate } from '../../transport/tls/tls-gate.js';
 import { BY_ADDRESS, BY_OTHERS, MESSAGE_BYTES_MAX } from '../../transport/websocket/engine.js';
@@ -80,6 +82,7 @@ export class ShardListeners {
 
   async start(): Promise<void> {
     const handOver = this.#handOver;
+    this.#parts.rocketMqListeners.take(handOver.listeners);
     for (const listener of handOver.listeners) await this.#open(listener);
     for (const [tag, material] of handOver.tls) this.setMaterial(tag, material);
     for (const listener of handOver.listeners) this.acceptFrom(listener);
@@ -93,6 +96,7 @@ export class ShardListeners {
    * listener that is gone, stay.
    */
   async take({ listeners, tls }: Pick<ShardHandOver, 'listeners' | 'tls'>): Promise<void> {
+    this.#parts.rocketMqListeners.take(listeners);
     const open = new Map(listeners.map((listener) => [listener.definition.tag, listener]));
     for (const [tag, listener] of this.#byTag.entries()) {
       if (listener === undefined || listener.isRetired || isSame(listener.handOver, open.get(tag))) continue;
@@ -200,8 +204,9 @@ export class ShardListeners {
     );
   }
 
-  #optionsOf({ protocol }: ListenerDefinition): ConnectionOptions {
-    return this.#parts.engines[protocol].connectionOptions;
+  #optionsOf({ protocol, tag }: ListenerDefinition): ConnectionOptions {
+    const engine: ProtocolEngine = this.#parts.engines[protocol];
+    return engine.optionsOf?.(tag) ?? engine.connectionOptions;
   }
 
   #enter(listener: ListenerDefinition, connection: ConnectionId): void {
@@ -221,10 +226,16 @@ export class ShardListeners {
   }
 
   /** @param source the client that a proxy speaks for; null: there is no proxy. */
-  #pass({ gate, web, carried }: Listener, socket: Socket, source: PeerAddress | null): void {
+  #pass({ definition, gate, web, carried }: Listener, socket: Socket, source: PeerAddress | null): void {
     const peer = (): PeerFacts => ({ ...PLAIN, ...(source ?? { address: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 }) });
-    if (gate !== null) {
-      gate.accept(socket, source, this.#parts.clock.monotonicMs());
+    const nowMs = this.#parts.clock.monotonicMs();
+    if (gate !== null && carried !== null && definition.takesPlainText === true) {
+      detectTls(socket, this.#deadlines, nowMs + definition.handshake_timeout, (isTls) => {
+        if (isTls) gate.accept(socket, source, nowMs);
+        else this.#carry(carried, socket, peer);
+      });
+    } else if (gate !== null) {
+      gate.accept(socket, source, nowMs);
     } else if (web !== null) {
       this.#serveWeb(web, socket, peer, UPGRADE_MS_MAX);
       socket.resume(); // Where it was accepted paused.
@@ -292,7 +303,7 @@ export class ShardListeners {
       handshakesMax: definition.handshakes_max,
       waitingMax: WAITING_MAX,
       handshakeTimeoutMs: definition.handshake_timeout,
-      alpn: web === null ? [] : ['http/1.1'],
+      alpn: web !== null ? ['http/1.1'] : this.#parts.rocketMqListeners.isGrpc(definition.tag) ? ['h2'] : [],
       hasPreSharedKeys: definition.psk_file !== '',
     };
     return new TlsGate(options, this.#deadlines, wayInOf(this.#parts.metrics.counts, definition.tag), (socket, peer) => {

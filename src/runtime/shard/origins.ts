@@ -19,6 +19,7 @@ export type OriginSource = (connection: ConnectionId) => Origin;
 export class Origins {
   /** Sources, by the listener's tag. */
   readonly #sources: (OriginSource | undefined)[] = [];
+  readonly #lent = new Map<ConnectionId, Origin>();
   readonly #places: ListenerPlace[] = [];
   /** The listener's tag, by ConnectionId. */
   #tags: Uint16Array = new Uint16Array(1024);
@@ -40,13 +41,21 @@ export class Origins {
     return this.#places[this.#tags[connection]] ?? NOWHERE;
   }
 
+  /** A connection without a socket has the origin of the client that it stands for. */
+  lend(connection: ConnectionId, origin: Origin): void {
+    this.#lent.set(connection, origin);
+  }
+
   note(connection: ConnectionId, tag: number): void {
+    this.#lent.delete(connection);
     if (connection === this.#latest) this.#latest = NOBODY;
     if (connection >= this.#tags.length) this.#grow(connection + 1);
     this.#tags[connection] = tag;
   }
 
   of(connection: ConnectionId): Origin {
+    const lent = this.#lent.get(connection);
+    if (lent !== undefined) return lent;
     const source = this.#sources[this.#tags[connection]];
     assert(source !== undefined, 'a connection comes by a listener that is known');
     if (connection !== this.#latest || this.#latestOrigin === null) {

@@ -1,4 +1,5 @@
 import { AccessEventLog } from '../../auth/audit/access-events.js';
+import type { Origin } from '../../auth/ports.js';
 import { UserBook } from '../../auth/user-book.js';
 import type { ArrivalClock } from '../../base/arrival-clock.js';
 import type { Clock } from '../../base/clock.js';
@@ -6,6 +7,7 @@ import { FRAME_BYTES_ROOM } from '../../base/packet-room.js';
 import type { Session } from '../../broker/clients/session.js';
 import { DelayedMessages } from '../../broker/delayed/delayed-messages.js';
 import { BrokerEngine } from '../../broker/engine.js';
+import { ShardRecords } from '../../broker/records/shard-records.js';
 import { ShardBroker } from '../../broker/shard-broker.js';
 import { ShardStreams } from '../../broker/streams/shard-streams.js';
 import { StreamResolver } from '../../broker/streams/stream-resolver.js';
@@ -41,6 +43,7 @@ import { Origins } from './origins.js';
 import type { ShardPlatform } from './platform.js';
 import { replayLogs } from './replay-logs.js';
 import { retainedLimits } from './retained-limits.js';
+import { RocketMqListeners } from './rocketmq-parts.js';
 import { brokerLimits, delayedMax, mqttRules } from './settings.js';
 import { sharedPolicies } from './shared-policies.js';
 import { type StreamRequests, streamRegistry } from './stream-requests.js';
@@ -69,6 +72,7 @@ export interface ShardParts {
   readonly engines: Engines;
   readonly amqp: AmqpParts;
   readonly kafkaNode: AdvertisedNode;
+  readonly rocketMqListeners: RocketMqListeners;
   readonly auth: AuthLink;
   readonly connections: Connections;
   readonly origins: Origins;
@@ -150,6 +154,7 @@ export function buildShard(
     streamRequests: front?.streamRequests ?? new MainRequests((ticket, change) => post({ kind: 'change-stream', ticket, change })),
     catalogueRequests:
       front?.catalogueRequests ?? new MainRequests((ticket, changes) => post({ kind: 'change-catalogue', ticket, changes })),
+    rocketMqListeners: new RocketMqListeners(),
     kafkaNode: front?.kafkaNode ?? new AdvertisedNode(catalogue, () => handOver.settings.kafka, directory),
   };
   const broker = openBroker(base, handOver, catalogue);
@@ -157,10 +162,11 @@ export function buildShard(
   const engine = openEngine(base, broker, rules, front?.engine.context.arrivals ?? platform.openArrivals(handOver.clockAnchor));
   const registry = streamRegistry(base.streamRequests, catalogue, () => handOver.settings.journal);
   const streams = new ShardStreams(engine.context, resolver, registry);
+  const records = new ShardRecords(engine.context, streams, resolver);
   const amqp = new AmqpParts({
     context: engine.context,
     streams,
-    resolver,
+    records,
     catalogue,
     books: base.access,
     settings: () => handOver.settings,
@@ -169,6 +175,13 @@ export function buildShard(
     broker: engine,
     streams,
     amqp,
+    rocketMq: {
+      records,
+      catalogue,
+      listeners: base.rocketMqListeners,
+      settings: () => handOver.settings,
+      openCompanion: (origin) => openCompanion(parts, origin),
+    },
     mqttRules: rules,
     connectionsOfNode: () => base.listenerCells.total,
     kafkaNode: base.kafkaNode,
@@ -181,6 +194,15 @@ export function buildShard(
   const parts: ShardParts = { ...base, broker, engine, engines, amqp, connections };
   wire(parts, post);
   return parts;
+}
+
+/** Opens a connection without a socket, for a further user on the socket of a RocketMQ client. */
+function openCompanion({ transport, engines, origins, connections }: ShardParts, origin: Origin): ConnectionId {
+  const connection = transport.openVirtual(engines.rocketmq.connectionOptions, { onOutput() {}, onReadable() {}, onClose() {} });
+  if (connection < 0) return connection;
+  origins.lend(connection, origin);
+  connections.assign(connection, engines.rocketmq);
+  return connection;
 }
 
 function openBroker(parts: BaseParts, handOver: ShardHandOver, catalogue: ThreadCatalogue): ShardBroker<Session> {

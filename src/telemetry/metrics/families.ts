@@ -110,6 +110,24 @@ export const SLOT_FAMILIES: readonly SlotFamily[] = [
     COUNT.setAside,
   ),
   {
+    name: 'robustmq_rocketmq_failed_messages_total',
+    kind: 'counter',
+    help: 'Messages that RocketMQ consumers failed to consume, by the topic that they were copied to',
+    samples: [
+      [{ topic: 'retry' }, COUNT.rocketmqRetries],
+      [{ topic: 'dead-letter' }, COUNT.rocketmqDeadLetters],
+    ],
+  },
+  {
+    name: 'robustmq_rocketmq_open_transactions_total',
+    kind: 'counter',
+    help: 'Open RocketMQ transactions about which a producer was asked (checked), and those rolled back without an answer (abandoned)',
+    samples: [
+      [{ event: 'checked' }, COUNT.rocketmqTransactionChecks],
+      [{ event: 'abandoned' }, COUNT.preparedAbandoned],
+    ],
+  },
+  {
     name: 'robustmq_kafka_requests_total',
     kind: 'counter',
     help: 'Kafka requests, by API',

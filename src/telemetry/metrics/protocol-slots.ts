@@ -44,6 +44,15 @@ export const PROTOCOL_SLOTS: Readonly<Record<ProtocolName, ProtocolSlots>> = {
     connectionsAccepted: COUNT.amqpConnectionsAccepted,
     authentications: COUNT.amqpAuthentications,
   },
+  rocketmq: {
+    messagesIn: COUNT.rocketmqMessagesReceived,
+    messagesOut: COUNT.rocketmqMessagesSent,
+    qosLevels: 1,
+    bytesIn: COUNT.rocketmqBytesReceived,
+    bytesOut: COUNT.rocketmqBytesSent,
+    connectionsAccepted: COUNT.rocketmqConnectionsAccepted,
+    authentications: COUNT.rocketmqAuthentications,
+  },
 };
 
 export function authenticationSlot(protocol: ProtocolName, result: keyof typeof AUTHENTICATION): number {

@@ -80,6 +80,18 @@ export const COUNT = {
   amqpMessagesSent: 1354,
   amqpBytesReceived: 1355,
   amqpBytesSent: 1356,
+  /** Prepared records that were rolled back because no producer gave their outcome. */
+  preparedAbandoned: 1357,
+  rocketmqRetries: 1358,
+  rocketmqDeadLetters: 1359,
+  /** Row, by refusals.ts, as that of MQTT. */
+  rocketmqAuthentications: 1360,
+  rocketmqConnectionsAccepted: 1368,
+  rocketmqMessagesReceived: 1369,
+  rocketmqMessagesSent: 1370,
+  rocketmqBytesReceived: 1371,
+  rocketmqBytesSent: 1372,
+  rocketmqTransactionChecks: 1373,
 
   /** Gauges from here on. */
   sessions: 1376,

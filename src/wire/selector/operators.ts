@@ -55,3 +55,29 @@ export const MULTIPLICATIONS: Readonly<Record<string, Operator>> = {
   '/': arithmetic((left, right) => (right === 0 ? null : left / right)),
   '%': arithmetic((left, right) => (Number.isInteger(left) && Number.isInteger(right) && right !== 0 ? left % right : null)),
 };
+
+const DECIMAL = /^[+-]?(?:\d{1,40}(?:\.\d{0,40})?|\.\d{1,40})(?:[eE][+-]?\d{1,4})?$/;
+
+/** Reads a text as a value of the other operand's type. A text that is no number is unknown beside a number. */
+function convertedFor(other: Operand, operand: Operand): Operand {
+  if (typeof operand !== 'string') return operand;
+  if (typeof other === 'boolean') return operand.toLowerCase() === 'true';
+  if (!isNumeric(other)) return operand;
+  if (!DECIMAL.test(operand)) return null;
+  return /^-?\d{16,}$/.test(operand) ? BigInt(operand) : Number(operand);
+}
+
+/** The comparisons of a dialect whose fields are all texts. */
+export const TEXT_COMPARISONS: Readonly<Record<string, Operator>> = Object.fromEntries(
+  Object.entries(COMPARISONS).map(([name, compare]): [string, Operator] => [
+    name,
+    (left, right) => compare(convertedFor(right, left), convertedFor(left, right)),
+  ]),
+);
+
+/** Further predicates of such a dialect. */
+export const TEXT_PREDICATES: ReadonlyMap<string, (text: string, part: string) => boolean> = new Map([
+  ['CONTAINS', (text: string, part: string) => text.includes(part)],
+  ['STARTSWITH', (text, part) => text.startsWith(part)],
+  ['ENDSWITH', (text, part) => text.endsWith(part)],
+]);

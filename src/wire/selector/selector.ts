@@ -1,5 +1,5 @@
 import { compileLike } from './like.js';
-import { ADDITIONS, areEqual, COMPARISONS, isNumeric, MULTIPLICATIONS, type Operator } from './operators.js';
+import { ADDITIONS, COMPARISONS, isNumeric, MULTIPLICATIONS, type Operator, TEXT_COMPARISONS, TEXT_PREDICATES } from './operators.js';
 import { type Operand, SelectorFault, type Token, tokenize } from './tokens.js';
 
 /*
@@ -24,10 +24,12 @@ export type Expression<Subject> = (subject: Subject) => Operand;
 export interface Dialect<Subject> {
   /** Double quotes delimit a name, and a hexadecimal literal is a number. Otherwise they are a string and bytes. */
   readonly isJms: boolean;
+  /** All fields are texts, as in RocketMQ. A comparison converts them, and there are CONTAINS, STARTSWITH and ENDSWITH. */
+  readonly hasOnlyText?: boolean;
   /** Called once for each name in the selector. @returns undefined if there can be no such field. */
   field(name: string, isDelimited: boolean): Expression<Subject> | undefined;
-  /** The value of `UTC()`: milliseconds since the epoch. */
-  nowMs(): number;
+  /** The value of `UTC()`: milliseconds since the epoch. Null: there is no such function. */
+  readonly nowMs: (() => number) | null;
 }
 
 /** A subject passes if the condition is true, and not if it is unknown. A selector that is not valid throws `SelectorFault`. */
@@ -61,12 +63,14 @@ function binary<Subject>(operator: Operator, left: Expression<Subject>, right: E
 class Compiler<Subject> {
   readonly #tokens: readonly Token[];
   readonly #dialect: Dialect<Subject>;
+  readonly #comparisons: typeof COMPARISONS;
   #at = 0;
   #likeCost = 0;
 
   constructor(tokens: readonly Token[], dialect: Dialect<Subject>) {
     this.#tokens = tokens;
     this.#dialect = dialect;
+    this.#comparisons = dialect.hasOnlyText === true ? TEXT_COMPARISONS : COMPARISONS;
   }
 
   compile(): Expression<Subject> {
@@ -93,7 +97,7 @@ class Compiler<Subject> {
 
   #predicate(): Expression<Subject> {
     const left = this.#sum();
-    const comparison = this.#takeOperator(COMPARISONS);
+    const comparison = this.#takeOperator(this.#comparisons);
     if (comparison !== undefined) return binary(comparison, left, this.#sum());
     if (this.#takes('IS')) {
       const wantsNull = !this.#takes('NOT');
@@ -101,10 +105,13 @@ class Compiler<Subject> {
       return (subject) => (left(subject) === null) === wantsNull;
     }
     const isNegated = this.#takes('NOT');
+    const word = this.#dialect.hasOnlyText === true ? this.#tokens.at(this.#at)?.text : undefined;
+    const textPredicate = TEXT_PREDICATES.get(word?.toUpperCase() ?? '');
     let condition: Expression<Subject>;
     if (this.#takes('BETWEEN')) condition = this.#between(left);
     else if (this.#takes('IN')) condition = this.#in(left);
     else if (this.#takes('LIKE')) condition = this.#like(left);
+    else if (textPredicate !== undefined) condition = this.#textPredicate(left, textPredicate);
     else if (isNegated) throw this.#expected('BETWEEN, IN or LIKE');
     else return left;
     return isNegated ? negation(condition) : condition;
@@ -117,8 +124,8 @@ class Compiler<Subject> {
     const high = this.#sum();
     return (subject) => {
       const value = operand(subject);
-      const isAbove = COMPARISONS['>='](value, low(subject));
-      const isBelow = COMPARISONS['<='](value, high(subject));
+      const isAbove = this.#comparisons['>='](value, low(subject));
+      const isBelow = this.#comparisons['<='](value, high(subject));
       return isAbove === false || isBelow === false ? false : isAbove && isBelow;
     };
   }
@@ -132,7 +139,7 @@ class Compiler<Subject> {
     return (subject) => {
       const value = operand(subject);
       if (value === null) return null;
-      for (const choice of choices) if (areEqual(value, choice(subject))) return true;
+      for (const choice of choices) if (this.#comparisons['='](value, choice(subject)) === true) return true;
       return false;
     };
   }
@@ -149,6 +156,15 @@ class Compiler<Subject> {
       const value = operand(subject);
       if (value instanceof Uint8Array) return test(Buffer.from(value.buffer, value.byteOffset, value.length).toString());
       return typeof value === 'string' ? test(value) : null;
+    };
+  }
+
+  #textPredicate(operand: Expression<Subject>, holds: (text: string, part: string) => boolean): Expression<Subject> {
+    this.#at += 1;
+    const part = this.#string();
+    return (subject) => {
+      const value = operand(subject);
+      return typeof value === 'string' ? holds(value, part) : null;
     };
   }
 
@@ -188,9 +204,10 @@ class Compiler<Subject> {
     if (token.kind === 'literal') return () => token.value;
     const dialect = this.#dialect;
     if (this.#takes('(')) {
-      if (token.text.toUpperCase() !== 'UTC') throw new SelectorFault(`there is no function ${token.text}`);
+      const { nowMs } = dialect;
+      if (token.text.toUpperCase() !== 'UTC' || nowMs === null) throw new SelectorFault(`there is no function ${token.text}`);
       this.#expect(')');
-      return () => dialect.nowMs();
+      return () => nowMs();
     }
     const field = dialect.field(token.text, token.isDelimited);
     if (field === undefined) throw new SelectorFault(`there is no field ${token.text}`);

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { connect, type Socket } from 'node:net';
 import type { Protocol } from '../../simulation/broker/machine/broker-process.js';
 import type { Endpoint, Link } from '../../simulation/broker/machine/network.js';
@@ -24,6 +25,7 @@ export class ClusterMachine {
   }
 
   dial(protocol: Protocol, endpoint: Endpoint): Link {
+    assert.ok(protocol !== 'rocketmq', 'these clusters serve MQTT and Kafka');
     const { client } = endpoint;
     const nodes = this.#cluster.members.filter(({ state }) => state === 'running');
     if (nodes.length === 0) {

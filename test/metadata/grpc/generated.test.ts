@@ -7,7 +7,9 @@ import { test } from 'node:test';
 
 interface Generator {
   readonly GENERATED: string;
+  readonly ROCKETMQ_GENERATED: string;
   generate(folder: string): void;
+  generateRocketMq(folder: string): void;
   /** Empty: it can. */
   whyNot(): string;
 }
@@ -38,4 +40,6 @@ test('proto: what is generated from the .proto files is what was committed', (co
   );
   const stale = fresh.filter(([, text], at) => text !== committed[at][1]).map(([name]) => name);
   assert.deepEqual(stale, [], 'run `npm run proto`');
+  generator.generateRocketMq(folder);
+  assert.deepEqual(filesOf(folder), filesOf(generator.ROCKETMQ_GENERATED), 'run `npm run proto`');
 });

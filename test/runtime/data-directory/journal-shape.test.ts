@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import {
   markAlone,
-  markAmqp,
+  markLevel,
   markMember,
   migrateJournal,
   openShape,
@@ -58,11 +58,14 @@ test('shape: a directory that may have queues keeps format 12, alone, as a membe
   const { local, remote, format } = newDirectory(context);
   const shape = openShape(local, null);
   markMember(local, shape, MEMBER);
-  markAmqp(local.data_path);
+  markLevel(local.data_path, 3);
   assert.deepEqual([format(), readShape(local.data_path)?.member], [12, MEMBER]);
   for (const step of [() => markAlone(local, shape), () => openShape(remote, null), () => markMember(remote, shape, MEMBER)]) {
     step();
     openShape(local, null);
     assert.equal(format(), 12);
   }
+  for (const level of [4, 3]) markLevel(local.data_path, level);
+  openShape(local, null);
+  assert.deepEqual([format(), readShape(local.data_path)?.member], [13, MEMBER]);
 });

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { PRODUCT_VERSION } from '../../../src/base/version.js';
 import { unionOf } from '../../../src/metadata/cluster-records.js';
-import { allowsAmqp, faultOfVersion, levelOf, levelOfVersion } from '../../../src/metadata/feature-level.js';
+import { allowsLevel, faultOfVersion, levelOf, levelOfVersion } from '../../../src/metadata/feature-level.js';
 import type { NodeAccess } from '../../../src/metadata/node-access.js';
 import { lanesOnDisk } from '../../../src/runtime/data-directory/journal-check.js';
 import { unite } from '../../../src/runtime/metadata/uniting.js';
@@ -208,19 +208,26 @@ test('formation: two nodes of one name have different names in the plan', async 
 });
 
 test('feature level: it follows from the version, and a version below the level of the cluster is refused', async (context) => {
-  assert.deepEqual(['0.3.9', '0.4.0', '0.5.0', '0.6.0', '0.10.1', '1.0.0-rc.1', 'test'].map(levelOfVersion), [0, 1, 2, 3, 3, 3, 0]);
+  assert.deepEqual(['0.3.9', '0.4.0', '0.5.0', '0.6.0', '0.10.1', '1.0.0-rc.1', 'test'].map(levelOfVersion), [0, 1, 2, 3, 4, 4, 0]);
   const cluster = await formed(context);
   assert.equal(faultOfVersion(cluster.reader, PRODUCT_VERSION), null);
-  assert.match(faultOfVersion(cluster.reader, '0.3.0') ?? '', /feature level 3, and version 0\.3\.0 supports only level 0/);
+  assert.match(faultOfVersion(cluster.reader, '0.3.0') ?? '', /feature level 4, and version 0\.3\.0 supports only level 0/);
 });
 
-test('feature level: AMQP waits for the last old node, and a node that is alone keeps old ones out', async (context) => {
-  const mixed = new FormingCluster(context);
-  for (const version of ['0.6.0', '0.5.0']) mixed.add({ version });
-  assert.deepEqual([allowsAmqp(mixed.reader), faultOfVersion(mixed.reader, '0.5.0')], [false, null]);
-  const alone = new FormingCluster(context);
-  alone.add({ version: '0.6.0' });
-  assert.ok(allowsAmqp(alone.reader));
-  assert.match(faultOfVersion(alone.reader, '0.5.0') ?? '', /feature level 3, and version 0\.5\.0 supports only level 2/);
-  assert.ok(allowsAmqp((await formed(context)).reader));
-});
+for (const [protocol, level, first, before] of [
+  ['AMQP', 3, '0.6.0', '0.5.0'],
+  ['RocketMQ', 4, '0.7.0', '0.6.0'],
+] as const)
+  test(`feature level: ${protocol} waits for the last old node, and a node that is alone keeps old ones out`, async (context) => {
+    const mixed = new FormingCluster(context);
+    for (const version of [first, before]) mixed.add({ version });
+    assert.deepEqual([allowsLevel(mixed.reader, level), faultOfVersion(mixed.reader, before)], [false, null]);
+    const alone = new FormingCluster(context);
+    alone.add({ version: first });
+    assert.ok(allowsLevel(alone.reader, level));
+    assert.match(
+      faultOfVersion(alone.reader, before) ?? '',
+      new RegExp(`level ${level}, and version ${before} supports only level ${level - 1}`),
+    );
+    assert.ok(allowsLevel((await formed(context)).reader, level));
+  });

@@ -41,15 +41,18 @@ export interface Choices {
   readonly hasQueues?: boolean;
   readonly hasTopology?: boolean;
   readonly hasCrossing?: boolean;
+  readonly hasRocketMq?: boolean;
 }
 
 export const ANY: Choices = { faults: FAULTS, shards: null };
 
 export function drawPlan(seed: number, choices: Choices = ANY): Plan {
   const drawn = new Planner(seed, choices).plan();
-  const { hasQueues = false, hasTopology = false, hasCrossing = false } = choices;
+  const { hasQueues = false, hasTopology = false, hasCrossing = false, hasRocketMq = false } = choices;
   const plan =
-    hasQueues || hasTopology || hasCrossing ? { ...drawn, setup: { ...drawn.setup, hasQueues, hasTopology, hasCrossing } } : drawn;
+    hasQueues || hasTopology || hasCrossing || hasRocketMq
+      ? { ...drawn, setup: { ...drawn.setup, hasQueues, hasTopology, hasCrossing, hasRocketMq } }
+      : drawn;
   return choices.tiers === undefined ? plan : withTiers(plan, choices.tiers, choices.faults);
 }
 

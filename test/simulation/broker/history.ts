@@ -136,6 +136,8 @@ export class History {
   readonly queues: QueueHistory = new QueueHistory();
   /** The number of answered changes of AMQP's topology, and the promises that were broken. */
   readonly topology: { changes: number; readonly faults: { kind: string; text: string }[] } = { changes: 0, faults: [] };
+  /** The number of RocketMQ's messages, and the promises to its clients that were broken. */
+  rocketMq: { readonly messages: number; readonly faults: readonly { kind: string; text: string }[] } = { messages: 0, faults: [] };
   /** When a subscriber last got a message. */
   lastDeliveryMs = 0;
 }

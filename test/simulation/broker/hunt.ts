@@ -6,11 +6,12 @@ import { CROSSING_MUTANTS } from './crossing/mutants.js';
 import { flagsFor } from './mutant-hooks.js';
 import { type BrokerMutant, MUTANTS } from './mutants.js';
 import { QUEUE_MUTANTS } from './queues/mutants.js';
+import { ROCKETMQ_MUTANTS } from './rocketmq/mutants.js';
 import { TIERING_MUTANTS } from './store/mutants.js';
 import { TOPOLOGY_MUTANTS } from './topology/mutants.js';
 
 /*
-  node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults] [--cluster | --tiering | --queues | --topology | --crossing] [WORD...]
+  node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults] [--cluster | --tiering | --queues | --topology | --crossing | --rocketmq] [WORD...]
 
   Plants each bug in turn (or those with a WORD in their names), and plays seeds until one fails: first the known one, then N from 1 on.
   Fails if a bug survives. --all-faults draws from all faults, as a normal run does, and not only from those that the bug needs.
@@ -60,6 +61,7 @@ const { values, positionals: words } = parseArgs({
     cluster: { type: 'boolean', default: false },
     queues: { type: 'boolean', default: false },
     crossing: { type: 'boolean', default: false },
+    rocketmq: { type: 'boolean', default: false },
     topology: { type: 'boolean', default: false },
     tiering: { type: 'boolean', default: false },
   },
@@ -70,6 +72,7 @@ const MODES: readonly (readonly [isChosen: boolean, mutants: readonly BrokerMuta
   [values.queues, QUEUE_MUTANTS, ['--queues']],
   [values.topology, TOPOLOGY_MUTANTS, ['--topology']],
   [values.crossing, CROSSING_MUTANTS, ['--crossing']],
+  [values.rocketmq, ROCKETMQ_MUTANTS, ['--rocketmq']],
 ];
 const [, mutants, modeFlags] = MODES.find(([isChosen]) => isChosen) ?? [true, MUTANTS, []];
 const chosen = mutants.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)));

@@ -20,6 +20,7 @@ const HELP = `${PROGRAM} [options]
   --queues         each front also publishes to queues and consumes from them
   --topology       each front also declares and deletes exchanges, queues, bindings and policies of AMQP
   --crossing       AMQP publishes to MQTT topics, and has a queue and a stream bound to them; not with the two above
+  --rocketmq       RocketMQ clients send, delay, transact and pop
   --shards N       shards at the first start; otherwise the seed decides
   --shrink N       plays that may go into shrinking the first failure (80); 0 turns it off
   --only TEXT      only findings whose kind has this text are failures
@@ -38,6 +39,7 @@ const { values } = parseArgs({
     tiers: { type: 'string' },
     queues: { type: 'boolean', default: false },
     crossing: { type: 'boolean', default: false },
+    rocketmq: { type: 'boolean', default: false },
     topology: { type: 'boolean', default: false },
     shards: { type: 'string' },
     shrink: { type: 'string', default: '80' },
@@ -79,6 +81,7 @@ function readChoices(): Choices {
     hasQueues: values.queues,
     hasTopology: values.topology,
     hasCrossing: values.crossing,
+    hasRocketMq: values.rocketmq,
     ...(values.tiers === undefined ? {} : { tiers: values.tiers.split(',').map(tierOf) }),
   };
   return values.nodes === undefined ? choices : { ...choices, nodes: wholeNumber('nodes', values.nodes, 2) };
@@ -93,7 +96,7 @@ function commandOf(seed: number): string {
   const flags = (['nodes', 'tiers', 'faults', 'shards', 'only'] as const).flatMap((flag) =>
     values[flag] === undefined ? [] : [`--${flag} '${values[flag]}'`],
   );
-  const switches = (['queues', 'topology', 'crossing'] as const).filter((flag) => values[flag]).map((flag) => `--${flag}`);
+  const switches = (['queues', 'topology', 'crossing', 'rocketmq'] as const).filter((flag) => values[flag]).map((flag) => `--${flag}`);
   return [PROGRAM, '--seed', seed, ...flags, ...switches].join(' ');
 }
 
@@ -136,7 +139,11 @@ async function main(): Promise<number> {
     const { user, system } = process.cpuUsage(before);
     totals.cpuMs += (user + system) / 1000;
     totals.seeds += 1;
-    totals.messages += outcome.history.messages.length + outcome.history.queues.messages.size + outcome.history.topology.changes;
+    totals.messages +=
+      outcome.history.messages.length +
+      outcome.history.queues.messages.size +
+      outcome.history.topology.changes +
+      outcome.history.rocketMq.messages;
     totals.faults += outcome.history.faults.length;
     totals.events += outcome.events;
     const { objects, evictions, loads } = outcome.history.store;

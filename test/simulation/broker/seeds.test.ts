@@ -14,6 +14,7 @@ import { MUTANTS } from './mutants.js';
 import { FAULTS, type Plan, type Step } from './plan.js';
 import { play } from './play.js';
 import { QUEUE_MUTANTS } from './queues/mutants.js';
+import { ROCKETMQ_MUTANTS } from './rocketmq/mutants.js';
 import { shrink } from './shrink.js';
 import { TIERING_MUTANTS } from './store/mutants.js';
 import { TOPOLOGY_MUTANTS } from './topology/mutants.js';
@@ -75,9 +76,15 @@ test('simulated broker: a session may be lost only if it began on a full disk, a
 
 test('simulated broker: every rule has a planted bug, and the place of each is in the program exactly once', () => {
   assert.deepEqual([...new Set(MUTANTS.map(({ rule }) => rule))], [1, 2, 3, 4, 5]);
-  const misplaced = [...MUTANTS, ...CLUSTER_MUTANTS, ...TIERING_MUTANTS, ...QUEUE_MUTANTS, ...TOPOLOGY_MUTANTS, ...CROSSING_MUTANTS].filter(
-    (mutant) => mutate(readFileSync(join(DIST, mutant.file), 'utf8'), mutant) === null,
-  );
+  const misplaced = [
+    ...MUTANTS,
+    ...CLUSTER_MUTANTS,
+    ...TIERING_MUTANTS,
+    ...QUEUE_MUTANTS,
+    ...TOPOLOGY_MUTANTS,
+    ...CROSSING_MUTANTS,
+    ...ROCKETMQ_MUTANTS,
+  ].filter((mutant) => mutate(readFileSync(join(DIST, mutant.file), 'utf8'), mutant) === null);
   assert.deepEqual(
     misplaced.map(({ name }) => name),
     [],

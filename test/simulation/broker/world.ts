@@ -9,6 +9,7 @@ import { Machine } from './machine/machine.js';
 import { ORDERS } from './machine/settings.js';
 import { describeStep, isFault, type Plan, type Step } from './plan.js';
 import { QueueCrowd } from './queues/queue-clients.js';
+import { simulatedLoad } from './rocketmq/rocketmq-clients.js';
 import { Actor, type Scheduler } from './scheduler.js';
 import { TieredWorld } from './store/tiered-world.js';
 import { TopologyCrowd } from './topology/topology-clients.js';
@@ -50,6 +51,8 @@ export class World implements Stage {
     const { machine } = this;
     const tiered = this.#tiered;
     if (tiered !== null) await tiered.tierStreams(machine);
+    const rocketMq = this.#plan.setup.hasRocketMq === true ? simulatedLoad(this) : null;
+    if (rocketMq !== null) await rocketMq.start();
     // A cluster takes a while to form.
     const startMs = machine instanceof Cluster ? director.nowMs : 0;
     const aftermathMs = machine instanceof Cluster ? FAIL_OVER_MS : 0;
@@ -65,7 +68,10 @@ export class World implements Stage {
       else if (!machine.take(step)) this.#crowd.take(step);
     }
     this.history.queues.isEnding = true;
+    rocketMq?.stopProducing();
     await this.#crowd.settle();
+    if (rocketMq !== null && this.history.unfinished.length === 0)
+      this.history.rocketMq = { faults: await rocketMq.finish(), messages: rocketMq.ledger.promises.size };
     if (this.#queues !== null && this.history.unfinished.length === 0) await this.#queues.audit(director);
     if (this.#topology !== null && this.history.unfinished.length === 0) await this.#topology.audit(director);
     if (this.#crossing !== null && this.history.unfinished.length === 0) await this.#crossing.audit(director);

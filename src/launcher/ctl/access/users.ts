@@ -6,18 +6,30 @@ import { questionVerb } from '../question-verb.js';
 import { type RunCall, type TenantFlag, tenant, type VerbGroup, verb } from '../verb.js';
 import { USER_IMPORT } from './user-import.js';
 
-interface AddFlags extends TenantFlag, PasswordFlag {
+interface PasswordFlags extends TenantFlag, PasswordFlag {
+  readonly secretKey?: boolean;
+}
+
+const SECRET_KEY_HELP = 'also store the password itself, so that RocketMQ clients can use it as their secret key';
+
+interface AddFlags extends PasswordFlags {
   readonly superuser?: boolean;
   readonly comment: string;
 }
 
 export const USERS: VerbGroup = {
   topic: 'user',
-  summary: 'Users of MQTT and Kafka clients, and their passwords',
+  summary: 'Users of all protocols, and their passwords',
   verbs: [
     questionVerb('user list', USER_LIST, {
       examples: ['user list', 'user list --tenant acme', 'user list --prefix sensor- -o json'],
-      columns: [['USER', 'name'], 'tenant', ['PASSWORD', ({ hasPassword }) => (hasPassword ? 'yes' : 'none')], 'isSuperuser', 'comment'],
+      columns: [
+        ['USER', 'name'],
+        'tenant',
+        ['PASSWORD', ({ hasPassword, hasSecretKey }) => (hasSecretKey === true ? 'secret key' : hasPassword ? 'yes' : 'none')],
+        'isSuperuser',
+        'comment',
+      ],
     }),
     verb<AddFlags>({
       verb: 'add',
@@ -26,6 +38,7 @@ export const USERS: VerbGroup = {
       options: [
         tenant(),
         passwordFile(),
+        new Option('--secret-key', SECRET_KEY_HELP),
         new Option('--superuser', 'exempt the user from all access rules'),
         new Option('--comment <text>', 'free-text comment').default(''),
       ],
@@ -41,10 +54,11 @@ export const USERS: VerbGroup = {
         return await putUser(call, {
           ...{ name, tenant: flags.tenant, password, when: 'create' },
           ...{ isSuperuser: flags.superuser === true, comment: flags.comment },
+          hasSecretKey: flags.secretKey,
         });
       },
     }),
-    verb<TenantFlag & PasswordFlag>({
+    verb<PasswordFlags>({
       verb: 'passwd',
       summary: 'Change the password of a user; prompts for the new one',
       description:
@@ -52,11 +66,19 @@ export const USERS: VerbGroup = {
         'an interruption, add a second user with the same rules, move the clients to it, and delete the first. ' +
         'A persistent MQTT session stays with the user that opened it: use a new client id, or delete the session',
       args: ['<name>'],
-      options: [tenant(), passwordFile()],
+      options: [tenant(), passwordFile(), new Option('--secret-key', SECRET_KEY_HELP), new Option('--no-secret-key', 'store only hashes')],
       examples: ['user passwd alice', 'user passwd alice --password-file -', 'user passwd alice --tenant acme'],
       run: async (call, [name], flags) => {
         const password = await passwordFor(call.terminal, name, flags);
-        return await putUser(call, { name, tenant: flags.tenant, password, when: 'change', isSuperuser: null, comment: null });
+        return await putUser(call, {
+          name,
+          tenant: flags.tenant,
+          password,
+          when: 'change',
+          isSuperuser: null,
+          comment: null,
+          hasSecretKey: flags.secretKey,
+        });
       },
     }),
     verb<TenantFlag>({
@@ -90,6 +112,7 @@ interface UserWish {
   readonly password: string | null;
   readonly isSuperuser: boolean | null;
   readonly comment: string | null;
+  readonly hasSecretKey?: boolean | undefined;
   readonly when: 'create' | 'change';
 }
 

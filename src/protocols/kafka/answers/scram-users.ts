@@ -1,4 +1,5 @@
 import { digestBytesOf, parseScramKeys, SCRAM_MECHANISMS, type ScramMechanism, scramKeysText } from '../../../base/scram-keys.js';
+import { withoutSecretKey } from '../../../base/secret-keys.js';
 import { type CatalogueCommand, type CatalogueReader, reachesOtherTenants } from '../../../metadata/ports.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
@@ -101,7 +102,8 @@ function commandFor(
   const mechanism = MECHANISMS[(upsertion ?? request.deletions.find((each) => each.name === name))?.mechanism ?? 0];
   if (mechanism === undefined) return { errorCode: ERROR.unsupportedSaslMechanism, errorMessage: 'unknown SCRAM mechanism' };
   const own = `${mechanism}$`;
-  const others = (known?.scram ?? []).filter((text) => !text.startsWith(own));
+  const before = withoutSecretKey(known?.scram ?? []); // It is the old password.
+  const others = before.filter((text) => !text.startsWith(own));
   const expected = known?.revision ?? 0;
   if (upsertion !== undefined) {
     const fault = faultOf(upsertion, digestBytesOf(mechanism));
@@ -114,7 +116,7 @@ function commandFor(
       expected,
     };
   }
-  if (known === null || others.length === known.scram.length)
+  if (known === null || others.length === before.length)
     return { errorCode: ERROR.resourceNotFound, errorMessage: 'the user has no credentials for this mechanism' };
   const { passwordHash, isSuperuser: isSuper, comment } = known;
   // A password that these keys verified is that of the others now.

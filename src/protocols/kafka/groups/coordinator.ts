@@ -80,6 +80,7 @@ export class Coordinator implements GroupRole {
   }
 
   view(id: string): GroupView {
+    if (this.#isGuest(id) && (this.find(id)?.members.size ?? 0) === 0) return this.#context.guestGroups?.view(id) ?? EMPTY_GROUP;
     const classic = this.groups.get(id);
     if (classic !== undefined) return viewOfClassic(classic);
     const group = this.consumers.get(id);
@@ -90,12 +91,13 @@ export class Coordinator implements GroupRole {
   ids(): Set<string> {
     const ids = new Set([...this.groups.keys(), ...this.offsets.groups(), ...this.transactions.groups()]);
     for (const { id } of this.consumers.all()) ids.add(id);
+    for (const id of this.#context.guestGroups?.idsIn(this.#home) ?? []) ids.add(id);
     return ids;
   }
 
   /** Whether the group exists, if only by its offsets. */
   has(id: string): boolean {
-    return this.find(id) !== undefined || this.offsets.has(id) || this.transactions.has(id);
+    return this.find(id) !== undefined || this.offsets.has(id) || this.transactions.has(id) || this.#isGuest(id);
   }
 
   forget(id: string): boolean {
@@ -105,6 +107,7 @@ export class Coordinator implements GroupRole {
     this.groups.forget(id);
     this.offsets.forget(id);
     this.transactions.forget(id);
+    this.#context.guestGroups?.forget(this.#home, id);
     return true;
   }
 
@@ -196,13 +199,17 @@ export class Coordinator implements GroupRole {
     if (nowMs < this.#expireAtMs) return;
     this.#expireAtMs = nowMs + EXPIRY_EVERY_MS;
     if (nowMs >= this.#returnUntilMs) {
-      this.offsets.expire(epochMs, OFFSETS_MS_MAX, (id) => (this.find(id)?.members.size ?? 0) > 0);
+      this.offsets.expire(epochMs, OFFSETS_MS_MAX, (id) => (this.find(id)?.members.size ?? 0) > 0 || this.#isGuest(id));
       this.transactions.expire(epochMs - OFFSETS_MS_MAX);
     }
     for (const id of this.ids()) {
       const isIdle = this.groups.get(id)?.isIdle ?? consumers.get(id)?.members.size === 0;
-      if (isIdle && !this.offsets.has(id) && !this.transactions.has(id)) this.forget(id);
+      if (isIdle && !this.offsets.has(id) && !this.transactions.has(id) && !this.#isGuest(id)) this.forget(id);
     }
+  }
+
+  #isGuest(id: string): boolean {
+    return this.#context.guestGroups?.has(this.#home, id) === true;
   }
 
   #downgrade(group: ConsumerGroup, nowMs: number): void {

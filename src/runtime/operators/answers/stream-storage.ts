@@ -1,5 +1,7 @@
 import { STORAGE_SHOW, type StorageUse } from '../../../admin/questions/stream-storage.js';
 import { DELAYED_STREAM } from '../../../broker/delayed/delay-classes.js';
+import { DELAYED_RECORDS_STREAM } from '../../../broker/held/delayed-records.js';
+import { PREPARED_RECORDS_STREAM } from '../../../broker/held/prepared-records.js';
 import { RELAY_STREAM } from '../../../broker/relays/line.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 
@@ -17,7 +19,7 @@ async function showStorage(node: AskedNode): Promise<StorageUse> {
   for (const { stream, bytes, copyBytes } of totals.bodies.flatMap(([, some]) => some)) {
     const definition = node.catalogue.streamOfId(stream);
     if (definition?.storage === 'memory') continue;
-    if (stream === DELAYED_STREAM || stream === RELAY_STREAM) internalBytes += bytes;
+    if ([DELAYED_STREAM, RELAY_STREAM, DELAYED_RECORDS_STREAM, PREPARED_RECORDS_STREAM].includes(stream)) internalBytes += bytes;
     if (definition === null) continue;
     streamsBytes += bytes;
     internalBytes += copyBytes;

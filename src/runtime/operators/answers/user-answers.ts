@@ -5,6 +5,7 @@ import type { Kept } from '../../../admin/questions/resources.js';
 import type { Credentials } from '../../../auth/passwords/credentials.js';
 import { parseStoredPassword, whyUnsupported } from '../../../auth/passwords/stored-password.js';
 import { BrokerError } from '../../../base/errors.js';
+import { secretKeyIn, secretKeyText, withoutSecretKey } from '../../../base/secret-keys.js';
 import type { ResourceRecord } from '../../../metadata/catalogue/resources.js';
 import { reachesOtherTenants } from '../../../metadata/ports.js';
 import { takesAnonymous } from '../../../settings/auth-chain.js';
@@ -23,10 +24,12 @@ async function putUser(node: AskedNode, ask: UserPutAsk): Promise<Done> {
     throw new BrokerError('RMQ-1040', `(user "${name}" has tags or permissions that reach other tenants)`, {
       cure: 'Sign in as an operator without a tenant restriction',
     });
+  const { passwordHash, scram } = (await newCredentials(ask)) ?? known ?? { passwordHash: '', scram: [] };
   const value = {
     tenant,
     name,
-    ...((await newCredentials(ask)) ?? { passwordHash: known?.passwordHash ?? '', scram: known?.scram ?? [] }),
+    passwordHash,
+    scram: withSecretKey(scram, ask, secretKeyIn(known?.scram ?? []) !== null),
     isSuperuser: ask.isSuperuser ?? known?.isSuperuser ?? false,
     comment: ask.comment ?? known?.comment ?? '',
   };
@@ -34,6 +37,14 @@ async function putUser(node: AskedNode, ask: UserPutAsk): Promise<Done> {
   // What was left as it was must not have changed meanwhile.
   await change(node, { kind: 'put-user', value, expected: ask.expected ?? known?.revision ?? 0 }, `user "${name}"`);
   return doneText(`${known === null ? 'created' : 'changed'} user "${name}"`, note, await noteOfPassword(password));
+}
+
+/** A user who had a secret key gets the new password as one. @throws BrokerError RMQ-1036. */
+function withSecretKey(keys: readonly string[], { password, hasSecretKey }: UserPutAsk, hadOne: boolean): readonly string[] {
+  if (!(hasSecretKey ?? hadOne)) return withoutSecretKey(keys);
+  if (password !== null && password !== '') return [...keys, secretKeyText(password)];
+  if (hasSecretKey === true && secretKeyIn(keys) === null) throw new BrokerError('RMQ-1036', '(a secret key needs the password itself)');
+  return keys;
 }
 
 /** Null: the password stays as it is. @throws BrokerError RMQ-1036. */
@@ -78,8 +89,8 @@ export async function credentialsOf(password: string): Promise<Credentials> {
   }
 }
 
-function rowOf({ passwordHash, scram: _, ...user }: ResourceRecord<'user'>): Kept<UserRow> {
-  return { ...user, hasPassword: passwordHash !== '' };
+function rowOf({ passwordHash, scram, ...user }: ResourceRecord<'user'>): Kept<UserRow> {
+  return { ...user, hasPassword: passwordHash !== '', ...(secretKeyIn(scram) === null ? {} : { hasSecretKey: true }) };
 }
 
 export const USER_ANSWERS: readonly Answerer[] = [

@@ -13,6 +13,7 @@ import { checkProgress } from './progress.js';
 import { checkQueues } from './queues.js';
 import { checkRefusals } from './refusals.js';
 import { checkRetained } from './retained.js';
+import { checkRocketMq } from './rocketmq.js';
 import { checkSessions } from './sessions.js';
 import { checkStore } from './store.js';
 import { checkTopology } from './topology.js';
@@ -36,6 +37,7 @@ export const CHECKERS: readonly Checker[] = [
   checkDelays,
   checkQueues,
   checkCrossing,
+  checkRocketMq,
   checkTopology,
   checkRefusals,
   checkAnswers,

@@ -57,7 +57,7 @@ export class SimulatedTransport extends NodeTransport {
   }
 
   override adopt(_descriptor: number, options: ConnectionOptions): ConnectionId {
-    return this.#arriving?.open(options) ?? -1;
+    return this.#arriving?.open({ ...options, frameBytesMax: Math.min(options.frameBytesMax, FRAME_BYTES_MAX) }) ?? -1;
   }
 
   override refuse(): void {

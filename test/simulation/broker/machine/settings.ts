@@ -1,5 +1,6 @@
 import { loadSettings } from '../../../../src/settings/parse.js';
 import type { Settings } from '../../../../src/settings/schema.js';
+import { LOAD_SETTINGS } from '../../../durability/rocketmq/load.js';
 import type { Setup } from '../plan.js';
 
 /** The stream of the Kafka clients. The keys of their records are topics that it is bound to, so MQTT clients get them too. */
@@ -21,6 +22,9 @@ const BASE: Settings = loadSettings({
   assignments: [
     'kafka.tcp.enabled=true',
     'amqp.tcp.enabled=false',
+    'rocketmq.name_server.enabled=false',
+    ...LOAD_SETTINGS,
+    'rocketmq.grpc.enabled=false',
     'kafka.request_bytes_max=1MiB',
     'mqtt.packet_bytes_max=64KiB',
     'mqtt.topics_max=1024',

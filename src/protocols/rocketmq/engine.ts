@@ -1,0 +1,125 @@
+import type { Origin } from '../../auth/ports.js';
+import { COUNT } from '../../telemetry/metrics/slots.js';
+import type { ConnectionId, ConnectionOptions } from '../../transport/ports.js';
+import { EVENT, FRAMING, ROW_CONNECTION, ROW_INTS, ROW_KIND, ROW_LENGTH, ROW_OFFSET } from '../../transport/ports.js';
+import type { ProtocolEngine } from '../ports.js';
+import { Http2Wire } from './grpc/http2-wire.js';
+import { Session } from './model/session.js';
+import type { RocketMqModel } from './model/shard-model.js';
+import { RemotingWire } from './remoting/remoting-wire.js';
+import { REMOTING_ROUTES } from './remoting/routes.js';
+import type { SocketShard } from './socket.js';
+import { RocketMqSocket } from './socket.js';
+
+const MIB = 2 ** 20;
+/** Silent clients are looked for once in this time. */
+const SWEEP_MS = 10_000;
+/** Closed connections are logged at most once in this time. */
+const LOG_INTERVAL_MS = 1000;
+
+const REMOTING_OPTIONS: ConnectionOptions = {
+  framing: FRAMING.u32be,
+  frameBytesMax: 16 * MIB,
+  gated: false,
+  highMarkBytes: MIB,
+  lowMarkBytes: MIB / 4,
+  outputBytesMax: 256 * MIB,
+};
+const GRPC_OPTIONS: ConnectionOptions = { ...REMOTING_OPTIONS, framing: FRAMING.raw, frameBytesMax: MIB };
+
+/** Both of RocketMQ's protocols on one shard. The name server and the broker are the same service on two ports. */
+export class RocketMqEngine implements ProtocolEngine, SocketShard {
+  readonly name = 'rocketmq';
+  readonly connectionOptions: ConnectionOptions = REMOTING_OPTIONS;
+  readonly model: RocketMqModel;
+  onReleased: (connection: ConnectionId) => void = () => {};
+  openBytes = 0;
+  readonly #sockets = new Map<ConnectionId, RocketMqSocket>();
+  /** The connections of further sessions on a socket. They have no bytes of their own. */
+  readonly #companions = new Map<ConnectionId, Session>();
+  #sweepAtMs = 0;
+  #quietUntilMs = 0;
+
+  constructor(model: RocketMqModel) {
+    this.model = model;
+  }
+
+  get connectionCount(): number {
+    return this.#sockets.size;
+  }
+
+  optionsOf(listenerTag: number): ConnectionOptions {
+    return this.model.parts.isGrpc(listenerTag) ? GRPC_OPTIONS : REMOTING_OPTIONS;
+  }
+
+  onOpen(id: ConnectionId, listenerTag: number): void {
+    const { host, parts } = this.model;
+    const socket = new RocketMqSocket(id, listenerTag, this, (opened) =>
+      parts.isGrpc(listenerTag) ? new Http2Wire(opened) : new RemotingWire(opened, REMOTING_ROUTES),
+    );
+    this.#sockets.set(id, socket);
+    const refusal = host.unavailable ?? parts.whyUnavailable();
+    if (refusal !== null) socket.close(refusal);
+  }
+
+  onRows(from: number, to: number): void {
+    const { transport, counts, clock } = this.model.host;
+    const { rows, arena } = transport;
+    const nowMs = clock.monotonicMs();
+    for (let at = from * ROW_INTS; at < to * ROW_INTS; at += ROW_INTS) {
+      const kind = rows[at + ROW_KIND];
+      const socket = this.#sockets.get(rows[at + ROW_CONNECTION]);
+      if (socket === undefined) {
+        if (kind === EVENT.closed) this.#releaseCompanion(rows[at + ROW_CONNECTION]);
+      } else if (kind === EVENT.frame) {
+        counts[COUNT.rocketmqBytesReceived] += rows[at + ROW_LENGTH];
+        socket.onInput(Buffer.from(arena.subarray(rows[at + ROW_OFFSET], rows[at + ROW_OFFSET] + rows[at + ROW_LENGTH])), nowMs);
+      } else if (kind === EVENT.closed) socket.onGone();
+      else if (kind === EVENT.congested || kind === EVENT.relieved) socket.onCongestion(kind === EVENT.congested);
+      else if (kind === EVENT.fault) socket.close('a frame is longer than 16 MiB; the client may be using TLS or gRPC on this port');
+    }
+  }
+
+  onTick(): void {
+    const nowMs = this.model.host.clock.monotonicMs();
+    this.model.onTick();
+    if (nowMs < this.#sweepAtMs) return;
+    this.#sweepAtMs = nowMs + SWEEP_MS;
+    for (const socket of this.#sockets.values()) socket.dropSilent(nowMs);
+  }
+
+  beginDrain(): void {
+    for (const socket of this.#sockets.values()) socket.close('');
+  }
+
+  openCompanion(socket: RocketMqSocket, origin: Origin): Session | null {
+    const id = this.model.parts.openCompanion(origin);
+    if (id < 0) return null;
+    const session = new Session(socket, id, socket.connection.listener);
+    this.#companions.set(id, session);
+    return session;
+  }
+
+  logClosed({ connection, peer }: RocketMqSocket, reason: string): void {
+    const { log, clock } = this.model.host;
+    const nowMs = clock.monotonicMs();
+    if (nowMs < this.#quietUntilMs) return;
+    this.#quietUntilMs = nowMs + LOG_INTERVAL_MS;
+    const fields = { address: peer.address, tenant: connection.identity?.tenant ?? '', user: connection.identity?.user ?? '' };
+    log.warn('rocketmq.connection-closed', `a RocketMQ connection was closed: ${reason}`, fields);
+  }
+
+  forget({ connection, logins }: RocketMqSocket): void {
+    const { host } = this.model;
+    for (const companion of logins.sessions.slice(1)) host.transport.commands.close(companion.connection.id, 0);
+    this.#sockets.delete(connection.id);
+    host.leave(connection);
+    this.onReleased(connection.id);
+  }
+
+  #releaseCompanion(id: ConnectionId): void {
+    const session = this.#companions.get(id);
+    this.#companions.delete(id);
+    if (session !== undefined) this.model.host.leave(session.connection);
+  }
+}

@@ -1,0 +1,190 @@
+import type { DelayedName, HoldFault, PreparedRecord, Resolution } from '../../../broker/held/ports.js';
+import type { AppendedRecord, PartitionAddress, Position } from '../../../broker/partitions/ports.js';
+import type { BodyCodec } from '../ports.js';
+import type { NewMessage, StoredMessage } from './message.js';
+import { messageOf, recordOf, SENT_PROPERTIES_BYTES_MAX } from './message.js';
+import { checkGroupName, topicNameOf } from './names.js';
+import { PROPERTY, propertyText } from './properties.js';
+import { quoted, Refusal } from './refusal.js';
+import type { Session } from './session.js';
+import type { Task } from './task.js';
+import { wait } from './task.js';
+import type { Topic } from './topics.js';
+
+/** The records port reads no more headers than about this. */
+const PROPERTIES_MAX = 4000;
+const SEND_OVERHEAD_BYTES = 1024;
+/** A larger message would not fit into the 16 MiB that clients allow for a response. */
+const INFLATED_BYTES_MAX = 15 * 2 ** 20;
+const ID_LENGTH_MAX = 255;
+const DELAY_MS_MAX = 100 * 365 * 86_400_000;
+const CHECK_AFTER_SECONDS_MAX = 86_400;
+/** A delayed message has no place in its queue yet. */
+const NOWHERE: AppendedRecord = { offset: 0, position: 0 };
+
+export interface SendReceipt extends AppendedRecord {
+  readonly recallHandle?: string;
+}
+
+/** Checks and stores the messages of one request. Only a single message can be delayed or transactional. */
+export function* produce(session: Session, topic: Topic, queue: number, messages: readonly NewMessage[]): Task<readonly SendReceipt[]> {
+  const address = topic.queue(queue);
+  let bytes = 0;
+  for (const message of messages) bytes += checkMessage(topic, message);
+  checkStorage(session);
+  const nowMs = session.model.host.clock.nowMs();
+  const { delayLevelsMs } = session.model.parts.settings();
+  const [first] = messages;
+  if (messages.length > 1 && messages.some((message) => isPrepared(message) || dueTimeOf(message, delayLevelsMs, nowMs) > nowMs))
+    throw new Refusal('bad-message', 'a batch cannot have delayed or transactional messages');
+  const dueMs = dueTimeOf(first, delayLevelsMs, nowMs);
+  session.countReceived(topic.stream, messages.length, bytes);
+  session.socket.countUnstored(bytes + SEND_OVERHEAD_BYTES);
+  try {
+    if (isPrepared(first)) return [yield* prepare(session, address, first)];
+    if (dueMs <= nowMs) return yield* appendMessages(session, address, messages);
+    const name = yield* delayMessage(session, address, first, dueMs);
+    return [
+      first.properties.has(PROPERTY.delayLevel) || name.id === '' ? NOWHERE : { ...NOWHERE, recallHandle: recallHandleOf(session, name) },
+    ];
+  } finally {
+    session.socket.countUnstored(-bytes - SEND_OVERHEAD_BYTES);
+  }
+}
+
+/** Checks the size of a body as it was sent. Bodies are stored uncompressed, so that the other protocols can read them. */
+export function plainBodyOf({ model: { parts } }: Session, body: Uint8Array, codec: BodyCodec | null): Uint8Array {
+  const { messageBytesMax } = parts.settings();
+  if (body.length > messageBytesMax)
+    throw new Refusal('body-too-large', `the body has ${body.length} bytes; rocketmq.message_bytes_max is ${messageBytesMax}`);
+  const plain = codec === null ? body : parts.inflate(codec, body, INFLATED_BYTES_MAX);
+  if (plain === null) throw new Refusal('bad-message', `the body is not valid ${codec}, or is larger than 15 MiB when it is decompressed`);
+  return plain;
+}
+
+export function checkStorage(session: Session): void {
+  if (session.entry.isStorageFull) throw new Refusal('unavailable', `the storage quota of tenant ${quoted(session.tenant)} is used up`);
+}
+
+export function* appendMessages({ model }: Session, address: PartitionAddress, messages: readonly NewMessage[]): Task<AppendedRecord[]> {
+  const receipts: AppendedRecord[] = [];
+  let open = messages.length;
+  let failed = 0;
+  yield* wait((resume) => {
+    for (let at = 0; at < messages.length; at += 1)
+      model.parts.partitions.append(address, recordOf(messages[at]), (appended) => {
+        if (appended === null) failed += 1;
+        else receipts[at] = appended;
+        open -= 1;
+        if (open === 0) resume();
+      });
+  });
+  if (failed > 0) throw notStored('unknown');
+  return receipts;
+}
+
+export function* delayMessage({ model }: Session, address: PartitionAddress, message: NewMessage, dueMs: number): Task<DelayedName> {
+  const name = { address, dueMs, id: message.properties.get(PROPERTY.id) ?? '' };
+  const outcome = yield* wait<'stored' | HoldFault>((resume) => model.parts.held.delay(name, recordOf(message), resume));
+  if (outcome !== 'stored') throw notStored(outcome);
+  return name;
+}
+
+/** @returns the id of the message. */
+export function* recall(session: Session, topic: Topic, handle: string): Task<string> {
+  const [version, topicName, , due, id, queue] = Buffer.from(handle.slice(0, 4096), 'base64url').toString().split(' ');
+  const dueMs = Number(due);
+  if (version !== 'v1' || !/^\d{1,15} \d{1,7}$/.test(`${due} ${queue}`) || session.plainName(topicName) !== topic.name)
+    throw new Refusal('bad-recall', `the recall handle is not one of topic ${quoted(topic.name)}`);
+  const name = { address: topic.queue(Number(queue)), dueMs, id: id.replaceAll('\u0002', ' ') };
+  const outcome = yield* wait<'recalled' | 'too-late' | HoldFault>((resume) => session.model.parts.held.recall(name, resume));
+  if (outcome === 'too-late') throw new Refusal('bad-recall', 'the message is already due, and cannot be recalled');
+  if (outcome !== 'recalled') throw notStored(outcome);
+  return name.id;
+}
+
+/** The owner is the producer group within the tenant; empty for gRPC, whose producers have none. */
+export function* endTransaction(session: Session, topic: Topic, ending: Omit<Resolution, 'topicId'>): Task<void> {
+  session.require('use-transaction', ending.owner || topic.stream.name);
+  const outcome = yield* wait<string>((resume) => session.model.parts.held.resolve({ ...ending, topicId: topic.stream.topicId }, resume));
+  if (outcome === 'mismatch') throw new Refusal('bad-transaction', 'the transaction belongs to another topic, message or producer group');
+}
+
+/** The message that a check brings to a producer. */
+export function preparedMessageOf({ record, storedMs, checks }: PreparedRecord, position: Position): StoredMessage {
+  const message = messageOf({ ...record, offset: 0, timestampMs: storedMs }, position);
+  return { ...message, properties: message.properties + propertyText(PROPERTY.checks, checks + 1) };
+}
+
+/** Levels count from 1, and one beyond the last means the last. */
+export function delayOfLevel(levelsMs: readonly number[], level: number): number {
+  return level <= 0 ? 0 : levelsMs[Math.min(level, levelsMs.length) - 1];
+}
+
+function* prepare(session: Session, address: PartitionAddress, message: NewMessage): Task<SendReceipt> {
+  const { parts, host } = session.model;
+  const { properties } = message;
+  const group = properties.get(PROPERTY.producerGroup);
+  const owner = group === undefined ? '' : checkGroupName(session.plainName(group));
+  session.require('use-transaction', owner || address.stream);
+  session.connection.activity?.usedTransaction(owner || address.stream, host.clock.nowMs());
+  const seconds = Math.min(CHECK_AFTER_SECONDS_MAX, Math.floor(Number(properties.get(PROPERTY.checkAfterSeconds))));
+  const checkAfterMs = seconds > 0 ? seconds * 1000 : parts.settings().transactionTimeoutMs;
+  const name = { address, id: properties.get(PROPERTY.id) ?? '', owner };
+  const outcome = yield* wait<Position | HoldFault>((resume) => parts.held.prepare(name, recordOf(message), checkAfterMs, resume));
+  if (typeof outcome === 'string') throw notStored(outcome);
+  return { offset: 0, position: outcome };
+}
+
+/** A committed message keeps the property, also when its consumer sends it to a retry topic. */
+function isPrepared({ properties, retries }: NewMessage): boolean {
+  return retries === 0 && properties.get(PROPERTY.isTransactional) === 'true';
+}
+
+/** @returns the size of the message. */
+export function checkMessage({ name, stream }: Topic, { properties, body }: NewMessage): number {
+  let length = 0;
+  for (const [property, value] of properties) length += property.length + value.length + 2;
+  // A character has at most three bytes, so most messages need no exact count.
+  if (length * 3 > SENT_PROPERTIES_BYTES_MAX) length = Buffer.byteLength([...properties].flat().join(' '));
+  if (length > SENT_PROPERTIES_BYTES_MAX || properties.size > PROPERTIES_MAX)
+    throw new Refusal(
+      'properties-too-large',
+      `a message has at most ${PROPERTIES_MAX} properties of ${SENT_PROPERTIES_BYTES_MAX} bytes together`,
+    );
+  if ((properties.get(PROPERTY.id)?.length ?? 0) > ID_LENGTH_MAX)
+    throw new Refusal('bad-message-id', `the message id is longer than ${ID_LENGTH_MAX} characters`);
+  if (stream.settings.isCompacted && !properties.has(PROPERTY.keys) && !properties.has(PROPERTY.messageGroup))
+    throw new Refusal('bad-key', `topic ${quoted(name)} is compacted, so its messages need a key`);
+  return length + body.length;
+}
+
+/** A delay level has precedence over the properties of version 5, as in RocketMQ. */
+function dueTimeOf({ properties }: NewMessage, levelsMs: readonly number[], nowMs: number): number {
+  const level = integerOf(properties, PROPERTY.delayLevel) ?? 0;
+  if (level > 0) return nowMs + delayOfLevel(levelsMs, level);
+  const seconds = integerOf(properties, PROPERTY.delaySeconds);
+  const delayMs = seconds === null ? integerOf(properties, PROPERTY.delayMs) : seconds * 1000;
+  const dueMs = delayMs === null ? (integerOf(properties, PROPERTY.deliverAtMs) ?? nowMs) : nowMs + delayMs;
+  if (dueMs > nowMs + DELAY_MS_MAX) throw new Refusal('bad-delivery-time', 'the delivery time is more than 100 years ahead');
+  return dueMs;
+}
+
+function integerOf(properties: ReadonlyMap<string, string>, name: string): number | null {
+  const text = properties.get(name);
+  if (text === undefined) return null;
+  if (/^-?\d{1,19}$/.test(text)) return Number(text);
+  throw new Refusal('bad-delivery-time', `the property ${name} is ${quoted(text)}, but must be an integer`);
+}
+
+/** Java's remoting client reads the first five fields. No property can have the character that stands for a space in the id. */
+function recallHandleOf(session: Session, { address, dueMs, id }: DelayedName): string {
+  const topic = session.clientName(topicNameOf(address.stream));
+  const fields = ['v1', topic, session.model.parts.settings().brokerName, dueMs, id.replaceAll(' ', '\u0002'), address.partition];
+  return Buffer.from(fields.join(' ')).toString('base64url');
+}
+
+function notStored(fault: HoldFault): Refusal {
+  if (fault === 'no-room') return new Refusal('unavailable', 'the disk is full, or there are too many open transactions or recalls');
+  return new Refusal('unavailable', 'the message may not have been stored: the disk is full, or the leader of its queue has changed');
+}

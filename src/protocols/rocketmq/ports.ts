@@ -1,0 +1,69 @@
+import type { Identity, Origin } from '../../auth/ports.js';
+import type { Random } from '../../base/random.js';
+import type { ConsumerGroups } from '../../broker/groups/ports.js';
+import type { HeldRecords } from '../../broker/held/ports.js';
+import type { ProtocolHost } from '../../broker/host/ports.js';
+import type { Leads } from '../../broker/leadership/ports.js';
+import type { Leases } from '../../broker/leases/ports.js';
+import type { PartitionMessages } from '../../broker/partitions/ports.js';
+import type { FrontRequests, GroupRequests } from '../../broker/peers/ports.js';
+import type { Grants } from '../../broker/records/ports.js';
+import type { Streams } from '../../broker/streams/ports.js';
+import type { JournalView } from '../../journal/ports.js';
+import type { ConnectionId } from '../../transport/ports.js';
+import type { StoredMessage } from './model/message.js';
+
+/* What the runtime gives RocketMQ on one shard. */
+
+export interface RocketMqSettings {
+  readonly clusterName: string;
+  readonly brokerName: string;
+  readonly autoCreatesTopics: boolean;
+  readonly defaultQueues: number;
+  readonly messageBytesMax: number;
+  /** The delay of level 1 comes first. */
+  readonly delayLevelsMs: readonly number[];
+  readonly transactionTimeoutMs: number;
+  readonly transactionCheckIntervalMs: number;
+  readonly transactionChecksMax: number;
+}
+
+/** Where the clients of this node reach its remoting port. */
+export interface BrokerAddress {
+  /** Host and port, as routes have them. */
+  readonly authority: string;
+  /** An IPv4 address and the port as 8 bytes in hexadecimal, as messages and their ids have them. */
+  readonly hex: string;
+}
+
+/** `zlib` also takes gzip. */
+export type BodyCodec = 'zlib' | 'lz4' | 'zstd';
+
+export interface RocketMqParts {
+  readonly host: ProtocolHost;
+  readonly random: Random;
+  readonly streams: Streams;
+  readonly partitions: PartitionMessages<StoredMessage>;
+  readonly leases: Leases<StoredMessage>;
+  readonly held: HeldRecords;
+  readonly peers: GroupRequests & FrontRequests;
+  readonly leads: Leads;
+  readonly journal: Pick<JournalView, 'groupOf' | 'allGroups' | 'isVolatile'>;
+  /** The consumer groups whose homes this shard leads. */
+  consumerGroups(): ConsumerGroups;
+  grantsOf(identity: Identity): Grants;
+  hasTenant(name: string): boolean;
+  /** Null if the user does not exist, or may not sign requests. */
+  secretKeyOf(tenant: string, user: string): Uint8Array | null;
+  /** @returns null if the bytes are not of that codec, or inflate to more than the limit. */
+  inflate(codec: BodyCodec, bytes: Uint8Array, bytesMax: number): Uint8Array | null;
+  /** The partition that Kafka's producers choose for the key. */
+  partitionOfKey(key: Uint8Array, partitions: number): number;
+  settings(): RocketMqSettings;
+  brokerAddress(): BrokerAddress;
+  isGrpc(listenerTag: number): boolean;
+  /** A sentence while older nodes of the cluster would not understand RocketMQ's requests. */
+  whyUnavailable(): string | null;
+  /** Opens a connection that has no socket and the origin of another one. The engine gets its `closed` row. @returns -1 at a limit. */
+  openCompanion(origin: Origin): ConnectionId;
+}

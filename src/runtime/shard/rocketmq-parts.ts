@@ -1,0 +1,149 @@
+import { isIPv4 } from 'node:net';
+import { unzipSync } from 'node:zlib';
+import type { Identity, Origin } from '../../auth/ports.js';
+import { authorityOf } from '../../base/authority.js';
+import { secretKeyIn } from '../../base/secret-keys.js';
+import type { ShardContext } from '../../broker/context.js';
+import type { OutcomeChecker } from '../../broker/held/ports.js';
+import { ShardHeld } from '../../broker/held/shard-held.js';
+import type { ProtocolHost } from '../../broker/host/ports.js';
+import { ShardLeases } from '../../broker/leases/shard-leases.js';
+import { groupsOf } from '../../broker/operator/list-consumer-groups.js';
+import { PartitionDirectory } from '../../broker/partitions/partition-directory.js';
+import { ShardPartitions } from '../../broker/partitions/shard-partitions.js';
+import type { Records } from '../../broker/records/ports.js';
+import { partitionOfKey } from '../../broker/streams/murmur2.js';
+import type { Streams } from '../../broker/streams/ports.js';
+import { BatchError } from '../../journal/batch/batch-error.js';
+import { inflateRecords } from '../../journal/batch/inflate.js';
+import { CODEC } from '../../journal/batch/layout.js';
+import { allowsLevel, LEVEL_ROCKETMQ } from '../../metadata/feature-level.js';
+import { RocketMqEngine } from '../../protocols/rocketmq/engine.js';
+import { FilteringCodec } from '../../protocols/rocketmq/model/filters.js';
+import { RocketMqModel } from '../../protocols/rocketmq/model/shard-model.js';
+import { runTask } from '../../protocols/rocketmq/model/task.js';
+import type { BodyCodec, BrokerAddress, RocketMqParts, RocketMqSettings } from '../../protocols/rocketmq/ports.js';
+import type { Settings } from '../../settings/schema.js';
+import type { ConnectionId } from '../../transport/ports.js';
+import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
+import { reachableHostOf } from './kafka-node.js';
+import type { ListenerHandOver } from './orders.js';
+
+const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const LOOPBACK = '127.0.0.1';
+
+/** What RocketMQ is built on. */
+export interface RocketMqGround {
+  readonly context: ShardContext;
+  readonly host: ProtocolHost;
+  readonly streams: Streams;
+  readonly records: Records;
+  readonly catalogue: ThreadCatalogue;
+  readonly listeners: RocketMqListeners;
+  readonly settings: () => Settings;
+  readonly openCompanion: (origin: Origin) => ConnectionId;
+}
+
+/** The RocketMQ listeners of this node, as its shards hear of them. */
+export class RocketMqListeners {
+  address: BrokerAddress = addressOf(LOOPBACK, LOOPBACK, 0);
+  readonly #names = new Map<number, string>();
+
+  /** @param all the listeners that are open now. */
+  take(all: readonly ListenerHandOver[]): void {
+    for (const { definition } of all) this.#names.set(definition.tag, definition.name);
+    // The name server serves every request, so it stands in for a broker listener that has given way to another program.
+    const [serving] = ['rocketmq.broker', 'rocketmq.name_server', 'rocketmq.grpc'].flatMap((name) =>
+      all.filter(({ definition }) => definition.name === name),
+    );
+    if (serving === undefined) return;
+    const { host, advertised_host, advertised_port } = serving.definition;
+    const own = reachableHostOf(host);
+    this.address = addressOf(advertised_host || own, [advertised_host, own].find(isIPv4) ?? LOOPBACK, advertised_port || serving.port);
+  }
+
+  isGrpc(tag: number): boolean {
+    return this.#names.get(tag) === 'rocketmq.grpc';
+  }
+}
+
+/** Call it while the shard is built. It sends nothing to other shards until a RocketMQ client has done something. */
+export function openRocketMq({ context, host, streams, records, catalogue, listeners, ...ground }: RocketMqGround): RocketMqEngine {
+  const codec = new FilteringCodec();
+  const directory = new PartitionDirectory(context, streams, {
+    nameOf: (stream) => catalogue.reader.streamOfId(stream)?.name ?? null,
+    isDeleted: (stream) => catalogue.isDeleted(stream),
+  });
+  let converted: { readonly from: Settings; readonly settings: RocketMqSettings } | null = null;
+  const settings = (): RocketMqSettings => {
+    const from = ground.settings();
+    if (converted?.from !== from) converted = { from, settings: rocketMqSettingsOf(from) };
+    return converted.settings;
+  };
+  const partitions = new ShardPartitions(directory, codec);
+  const checker: OutcomeChecker = {
+    get intervalMs(): number {
+      return settings().transactionCheckIntervalMs;
+    },
+    get checksMax(): number {
+      return settings().transactionChecksMax;
+    },
+    check: (name, position, done) => runTask(model.clients.check(name, position), (wasAsked) => done(wasAsked === true)),
+  };
+  const parts: RocketMqParts = {
+    host,
+    random: context.random,
+    streams,
+    partitions,
+    leases: new ShardLeases(directory, partitions.pages),
+    held: new ShardHeld(directory, checker),
+    peers: context.peers,
+    leads: context.leadership,
+    journal: context.journal,
+    consumerGroups: () => groupsOf(context),
+    grantsOf: (identity: Identity) => records.grantsOf(identity),
+    hasTenant: (name) => context.tenants.facts.has(name),
+    secretKeyOf: (tenant, name) => secretKeyIn(catalogue.reader.get('user', { tenant, name })?.scram ?? []),
+    inflate,
+    partitionOfKey,
+    settings,
+    brokerAddress: () => listeners.address,
+    isGrpc: (tag) => listeners.isGrpc(tag),
+    whyUnavailable: () =>
+      allowsLevel(catalogue.reader, LEVEL_ROCKETMQ)
+        ? null
+        : `RocketMQ needs feature level ${LEVEL_ROCKETMQ}; upgrade all nodes of the cluster to version 0.7 or later`,
+    openCompanion: ground.openCompanion,
+  };
+  const model = new RocketMqModel(parts, codec);
+  context.guestGroups = model.homes;
+  return new RocketMqEngine(model);
+}
+
+function rocketMqSettingsOf({ rocketmq }: Settings): RocketMqSettings {
+  return {
+    clusterName: rocketmq.cluster_name,
+    brokerName: rocketmq.broker_name,
+    autoCreatesTopics: rocketmq.auto_create_topics,
+    defaultQueues: rocketmq.default_queues,
+    messageBytesMax: rocketmq.message_bytes_max,
+    delayLevelsMs: Array.from(rocketmq.delay_levels.matchAll(/(\d+)([a-z]+)/g), ([, amount, unit]) => Number(amount) * UNITS_MS[unit]),
+    transactionTimeoutMs: rocketmq.transaction_timeout,
+    transactionCheckIntervalMs: rocketmq.transaction_check_interval,
+    transactionChecksMax: rocketmq.transaction_checks_max,
+  };
+}
+
+function addressOf(host: string, ipv4: string, port: number): BrokerAddress {
+  const bytes = Buffer.from([...ipv4.split('.').map(Number), 0, 0, port >> 8, port & 0xff]);
+  return { authority: authorityOf(host, port), hex: bytes.toString('hex').toUpperCase() };
+}
+
+function inflate(codec: BodyCodec, bytes: Uint8Array, bytesMax: number): Uint8Array | null {
+  try {
+    return codec === 'zlib' ? unzipSync(bytes, { maxOutputLength: bytesMax }) : Buffer.from(inflateRecords(CODEC[codec], bytes, bytesMax));
+  } catch (error) {
+    if (codec !== 'zlib' && !(error instanceof BatchError)) throw error;
+    return null;
+  }
+}

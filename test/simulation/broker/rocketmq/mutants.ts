@@ -1,0 +1,46 @@
+import type { BrokerMutant } from '../mutants.js';
+
+/* Planted bugs of leases, held records and RocketMQ's consumer groups. They are hunted with `--rocketmq`. */
+
+export const ROCKETMQ_MUTANTS: readonly BrokerMutant[] = [
+  {
+    name: 'acknowledgement is confirmed before its commit',
+    rule: 4,
+    breaks: 'an acknowledged pop returns',
+    file: 'src/broker/leases/group-leases.js',
+    find: 'answerWhenCommitted(context.leadership, call, wereLeased)',
+    replace: 'call.answer(wereLeased)',
+    faults: ['kill-process', 'end-lead'],
+    seed: 1,
+  },
+  {
+    name: 'restored lease forgets its ordering key',
+    rule: 2,
+    breaks: 'a message overtakes a leased one',
+    file: 'src/journal/cursor/cursor-restore.js',
+    find: 'state.reason, state.key)',
+    replace: 'state.reason, 0)',
+    faults: ['kill-process', 'end-lead'],
+    seed: 1,
+  },
+  {
+    name: 'held record is confirmed before its commit',
+    rule: 4,
+    breaks: 'a delayed or committed message is lost',
+    file: 'src/broker/held/shard-held.js',
+    find: 'answerWhenCommitted(context.leadership, call, answer)',
+    replace: 'call.answer(answer)',
+    faults: ['kill-process', 'end-lead'],
+    seed: 1,
+  },
+  {
+    name: 'lock of a queue is only in memory',
+    rule: 1,
+    breaks: 'two orderly consumers have one queue',
+    file: 'src/protocols/rocketmq/groups/queue-locks.js',
+    find: 'this.#table.put(key, new TextEncoder().encode(clientId))',
+    replace: 'void 0',
+    faults: ['kill-process', 'end-lead'],
+    seed: 1,
+  },
+];
