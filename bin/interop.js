@@ -8,6 +8,7 @@
     npm run interop -- histories                   only the comparison with Apache Kafka
     AMQP_PORT=5672 npm run interop -- celery       with another AMQP broker on 127.0.0.1, such as a real RabbitMQ
     npm run interop -- amqp-histories              only the comparison with RabbitMQ
+    ROCKETMQ_PORTS=9876,8081 npm run interop       with another RocketMQ on 127.0.0.1: the ports of its name server and of gRPC
 */
 
 const { spawn, spawnSync } = require('node:child_process');
@@ -106,6 +107,32 @@ const AMQP_CLIENTS = {
   'amqp-tools': { needs: 'amqp-publish', install: [], jobs: [['bash', 'main.sh']] },
 };
 
+const rocketMqProgram = (name, ...words) => ['node', path.join(ROOT, `dist/test/interop/rocketmq/${name}.js`), ...words];
+/** The clients write their logs below the home folder. */
+const rocketMqJava = (name) => ['java', `-Duser.home=${path.join(CACHE, name)}`, '-cp', `${path.join(CACHE, name)}/*`];
+
+function javaRemoting(version, jobsOf) {
+  const name = `rocketmq-java-${version}`;
+  const install = [[...maven(name).install[0], `-Drocketmq.version=${version}`]];
+  return { needs: 'mvn', source: 'rocketmq-java', install, jobs: jobsOf(rocketMqJava(name), path.join(CACHE, name)) };
+}
+
+const ROCKETMQ_CLIENTS = {
+  'rocketmq-java-4.9.3': javaRemoting('4.9.3', (run) => [[...run, 'Main.java']]),
+  'rocketmq-java-5.5.0': javaRemoting('5.5.0', (run) => [
+    [...run, 'Main.java'],
+    rocketMqProgram('example', 'Java', 'Example.java', ...run),
+  ]),
+  'rocketmq-java-binary': javaRemoting('5.5.0', (run) => [[...run, '-Drocketmq.serialize.type=ROCKETMQ', 'Main.java']]),
+  'rocketmq-mqadmin': javaRemoting('5.5.0', (_, folder) => [['bash', 'mqadmin.sh', folder]]),
+  'rocketmq-java-grpc': { ...maven('rocketmq-java-grpc'), jobs: [[...rocketMqJava('rocketmq-java-grpc'), 'Main.java']] },
+  'rocketmq-spring': {
+    ...maven('rocketmq-spring'),
+    jobs: [rocketMqProgram('example', 'Spring', 'Example.java', ...rocketMqJava('rocketmq-spring'))],
+  },
+  'rocketmq-go': { ...go('rocketmq-go'), jobs: [...go('rocketmq-go').jobs, rocketMqProgram('example', 'Go', 'example.go', 'go', 'run')] },
+};
+
 /** A port that nobody has now. */
 function freePort() {
   return new Promise((resolve) => {
@@ -118,10 +145,11 @@ function freePort() {
 
 async function startBroker() {
   const data = fs.mkdtempSync(path.join(os.tmpdir(), 'robustmq-interop-'));
-  const [port, amqpPort] = await Promise.all([freePort(), freePort()]);
+  const [port, amqpPort, ...rocketMqPorts] = await Promise.all([freePort(), freePort(), freePort(), freePort()]);
   const ports = ['mqtt.tcp', 'mqtt.tls', 'mqtt.ws', 'mqtt.wss', 'grpc', 'http', 'amqp.management'].map((listener) => `${listener}.port=0`);
   const settings = [`data_path=${data}`, 'runtime.shards=3', ...ports, 'kafka.tcp.enabled=true', `kafka.tcp.port=${port}`];
   settings.push('amqp.tcp.enabled=true', `amqp.tcp.port=${amqpPort}`);
+  settings.push(`rocketmq.name_server.port=${rocketMqPorts[0]}`, `rocketmq.grpc.port=${rocketMqPorts[1]}`, 'rocketmq.broker.port=0');
   const server = spawn('node', [
     path.join(ROOT, 'bin/robust-server'),
     'start',
@@ -142,7 +170,7 @@ async function startBroker() {
     await ended;
     fs.rmSync(data, { recursive: true, force: true });
   };
-  return { address: `127.0.0.1:${port}`, port, amqpPort, stop };
+  return { address: `127.0.0.1:${port}`, port, amqpPort, rocketMqPorts, stop };
 }
 
 /** @returns what it said, if it failed. */
@@ -220,16 +248,18 @@ async function compareAmqpHistories() {
 async function main() {
   if (!buildIfStale(false)) throw new Error('RMQ-1007 build failed (see above).');
   const wanted = process.argv.slice(2);
-  const known = [...Object.keys(CLIENTS), ...Object.keys(AMQP_CLIENTS), HISTORIES, AMQP_HISTORIES];
+  const known = [...Object.keys(CLIENTS), ...Object.keys(AMQP_CLIENTS), ...Object.keys(ROCKETMQ_CLIENTS), HISTORIES, AMQP_HISTORIES];
   const unknown = wanted.find((name) => !known.includes(name));
   if (unknown !== undefined) throw new Error(`${unknown} is none of ${known.join(', ')}`);
   const { KAFKA_BROKER: given, AMQP_PORT: givenAmqpPort } = process.env;
-  const isForeign = (given ?? givenAmqpPort) !== undefined;
-  const broker = isForeign ? { address: given, amqpPort: givenAmqpPort, stop: async () => {} } : await startBroker();
+  const rocketMqPorts = process.env.ROCKETMQ_PORTS?.split(',');
+  const isForeign = (given ?? givenAmqpPort ?? rocketMqPorts) !== undefined;
+  const broker = isForeign ? { address: given, amqpPort: givenAmqpPort, rocketMqPorts, stop: async () => {} } : await startBroker();
   const failed = [];
-  for (const [name, client] of Object.entries({ ...CLIENTS, ...AMQP_CLIENTS })) {
+  for (const [name, client] of Object.entries({ ...CLIENTS, ...AMQP_CLIENTS, ...ROCKETMQ_CLIENTS })) {
     if (wanted.length > 0 && !wanted.includes(name)) continue;
-    if ((name in AMQP_CLIENTS ? broker.amqpPort : broker.address) === undefined) continue;
+    const isRocketMq = name in ROCKETMQ_CLIENTS;
+    if ((isRocketMq ? broker.rocketMqPorts : name in AMQP_CLIENTS ? broker.amqpPort : broker.address) === undefined) continue;
     process.stdout.write(`\n${name}\n`);
     if (spawnSync(client.needs, ['version']).error !== undefined) {
       process.stdout.write(`left out: ${client.needs} is not installed\n`);
@@ -238,10 +268,13 @@ async function main() {
     const environment = {
       BROKER: broker.address,
       AMQP_PORT: String(broker.amqpPort),
-      TOPIC: `interop-${name}-${Date.now()}`,
+      NAMESRV_ADDR: `127.0.0.1:${broker.rocketMqPorts?.[0]}`,
+      ROCKETMQ_ENDPOINTS: `127.0.0.1:${broker.rocketMqPorts?.[1]}`,
+      TOPIC: `interop-${name.replaceAll('.', '-')}-${Date.now()}`,
     };
     const cwd = client.copies ? path.join(CACHE, name) : path.join(SOURCES, client.source ?? name);
-    const faults = [install(name, client), ...client.jobs.map((job) => () => run(job, cwd, environment))];
+    const jobs = isRocketMq ? [rocketMqProgram('prepare'), ...client.jobs] : client.jobs;
+    const faults = [install(name, client), ...jobs.map((job) => () => run(job, cwd, environment))];
     for (const fault of faults) {
       const told = typeof fault === 'function' ? fault() : fault;
       if (told === null) continue;

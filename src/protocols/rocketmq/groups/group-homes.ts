@@ -93,7 +93,7 @@ export class GroupHomes implements GuestGroups {
   }
 
   onTick(): void {
-    this.#members.notify();
+    this.#members.onTick();
     for (const locks of this.#locks.values()) locks.expire();
   }
 }

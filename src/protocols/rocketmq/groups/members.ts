@@ -7,6 +7,8 @@ const MEMBERS_OF_GROUP_MAX = 4096;
 /** The memory for the members of all consumer groups whose homes one shard leads. */
 const BYTES_MAX = 64 * 2 ** 20;
 const MEMBER_BYTES = 512;
+/** So many members are told of a change at once in each tick. Further changes wait for its end, so that a crowd causes one rebalance. */
+const PROMPT_NOTICES_MAX = 256;
 
 export interface Subscription {
   /** Its name within the tenant. */
@@ -54,6 +56,7 @@ export class Members {
   readonly #peers: FrontRequests;
   readonly #changed = new Set<string>();
   #bytes = 0;
+  #promptNotices = 0;
 
   constructor(peers: FrontRequests) {
     this.#peers = peers;
@@ -84,7 +87,7 @@ export class Members {
     this.#bytes += added;
     this.groups.set(key, group);
     group.presences.set(id, { front, member, topics, bytes });
-    if (before?.topics !== topics) this.#changed.add(key);
+    if (before?.topics !== topics) this.noteChange(key);
     return true;
   }
 
@@ -96,21 +99,25 @@ export class Members {
     this.#bytes -= presence.bytes;
     presences.delete(id);
     if (presences.size === 0) this.groups.delete(key);
-    this.#changed.add(key);
+    this.noteChange(key);
   }
 
-  /** Makes the members rebalance. */
+  /** Makes the members rebalance. Until they do, two of them may consume the same queue. */
   noteChange(key: string): void {
-    this.#changed.add(key);
+    this.#promptNotices += this.groups.get(key)?.presences.size ?? 0;
+    if (this.#promptNotices <= PROMPT_NOTICES_MAX) this.#notify(key);
+    else this.#changed.add(key);
   }
 
-  /** Tells the members of the groups that have changed. It runs once a tick, so that many arrivals cause one rebalance. */
-  notify(): void {
-    for (const key of this.#changed) {
-      this.#changed.delete(key);
-      const presences = [...(this.groups.get(key)?.presences.values() ?? [])];
-      for (const [front, its] of groupBy(presences, (presence) => presence.front))
-        this.#peers.askFront(GROUP_CHANGED, front, [splitSessionKey(key).clientId, its.map(({ member }) => member.number)]);
-    }
+  onTick(): void {
+    this.#promptNotices = 0;
+    for (const key of this.#changed) this.#notify(key);
+  }
+
+  #notify(key: string): void {
+    this.#changed.delete(key);
+    const presences = [...(this.groups.get(key)?.presences.values() ?? [])];
+    for (const [front, its] of groupBy(presences, (presence) => presence.front))
+      this.#peers.askFront(GROUP_CHANGED, front, [splitSessionKey(key).clientId, its.map(({ member }) => member.number)]);
   }
 }

@@ -17,8 +17,8 @@ import { encodeMessages } from './message-codec.js';
 import type { RemotingRequest } from './request.js';
 
 const PULL_FLAG = { commits: 1, mayWait: 2, hasSubscription: 4 } as const;
-/** RocketMQ gives 32 messages at most. Clients that ask for more get them here. */
-const MESSAGES_MAX = 1024;
+/** As in RocketMQ, whatever the client asks for. */
+const MESSAGES_MAX = 32;
 const BYTES_MAX = 256 * 1024;
 export const WAIT_MS_MAX = 60_000;
 /** A pull waits this long for the heartbeat that brings its SQL expression. */
