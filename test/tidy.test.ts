@@ -38,7 +38,7 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   auth: ['base', 'wire', 'telemetry', 'settings', '*ports'],
   protocols: ['base', 'wire', 'telemetry', 'broker', '*ports'],
   connectors: ['base', 'wire', 'telemetry', '*ports'],
-  clients: ['base', 'wire', 'journal', 'protocols/kafka'], // journal: record batches; kafka: tables of its messages.
+  clients: ['base', 'wire', 'journal', 'protocols/kafka', 'protocols/rocketmq'], // journal: record batches; the protocols: their codecs.
   rules: ['base', 'wire', 'telemetry', '*ports'],
   admin: ['base', 'wire', 'telemetry', 'settings', '*ports'],
   runtime: ['*'],

@@ -1,8 +1,10 @@
 import { CommanderError } from 'commander';
 import { KafkaCallFailure } from '../../src/clients/kafka/kafka-calls.js';
+import { RemotingFailure } from '../../src/clients/rocketmq/remoting-calls.js';
 import { runAmqp } from './amqp/run-amqp.js';
 import { runKafka } from './kafka/run-kafka.js';
 import { createProgram } from './program.js';
+import { runRocketMq } from './rocketmq/run-rocketmq.js';
 import { LoadFailure } from './run-load.js';
 import { runSeries, type Screen } from './run-series.js';
 
@@ -29,6 +31,9 @@ async function run(): Promise<void> {
     async (request) => {
       process.exitCode = (await runAmqp(request, screen, interrupt.signal)) ? EXIT.sound : EXIT.unsound;
     },
+    async (request) => {
+      process.exitCode = (await runRocketMq(request, screen, interrupt.signal)) ? EXIT.sound : EXIT.unsound;
+    },
   );
   await program.parseAsync();
 }
@@ -41,6 +46,6 @@ function exitCodeOf(error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode; // It has written its own words.
   process.stderr.write(`robust-bench: ${error instanceof Error ? error.message : String(error)}\n`);
   if (interrupt.signal.aborted) return EXIT.interrupted;
-  if (error instanceof LoadFailure || error instanceof KafkaCallFailure) return EXIT[error.kind];
+  if (error instanceof LoadFailure || error instanceof KafkaCallFailure || error instanceof RemotingFailure) return EXIT[error.kind];
   return EXIT.unsound;
 }

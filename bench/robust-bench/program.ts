@@ -29,6 +29,8 @@ import {
   type TransportChoice,
   WINDOW_MAX,
 } from './load-plan.js';
+import { addRocketMq } from './rocketmq/rocketmq-command.js';
+import type { RocketMqRequest } from './rocketmq/run-rocketmq.js';
 import type { SeriesRequest } from './run-series.js';
 
 /** One source address has about 28,000 ports to connect from; near that we spread over several, where loopback gives us more. */
@@ -115,6 +117,7 @@ export function createProgram(
   onRequest: (request: SeriesRequest) => Promise<void>,
   onKafka: (request: KafkaRequest) => Promise<void> = async () => {},
   onAmqp: (request: AmqpRequest) => Promise<void> = async () => {},
+  onRocketMq: (request: RocketMqRequest) => Promise<void> = async () => {},
 ): Command {
   const program = new Command('robust-bench').description(
     'Load generator: measures throughput, latency, loss and order of a message broker.',
@@ -128,6 +131,7 @@ Examples:
   $ robust-bench mqtt fanin --against 10.0.0.5:1883  the same load on two brokers in turn
   $ robust-bench kafka --consumers 4               50 producers of Kafka, and 4 consumers
   $ robust-bench amqp --queue-type quorum          1 producer and 1 consumer of AMQP
+  $ robust-bench rocketmq --pop                    1 producer and 1 consumer of RocketMQ
 
 Exit codes: 0 sound, 1 messages lost, out of order or connections dropped, 2 wrong usage, 3 broker unreachable, 4 refused by the broker.`,
   );
@@ -151,8 +155,9 @@ Exit codes: 0 sound, 1 messages lost, out of order or connections dropped, 2 wro
   }
   const kafka = addKafka(program, onKafka);
   const amqp = addAmqp(program, onAmqp);
+  const rocketMq = addRocketMq(program, onRocketMq);
   // Commander ends with 1 on wrong usage; 1 says here that a run was not sound.
-  for (const command of [program, mqtt, ...mqtt.commands, kafka, amqp]) {
+  for (const command of [program, mqtt, ...mqtt.commands, kafka, amqp, rocketMq]) {
     command.exitOverride((error) => {
       if (error instanceof InvalidArgumentError || (error.exitCode !== 0 && error.exitCode !== 2)) error.exitCode = 2;
       throw error;

@@ -150,12 +150,16 @@ async function untilFormed(dataPaths: readonly string[], signal: AbortSignal): P
 
 function bannerOf(folder: string, inputs: readonly SettingsInput[]): string {
   const rows = inputs.map((input) => {
-    const { node, mqtt, kafka, amqp, http } = loadSettings(input).settings;
-    return [node.id, `${HOST}:${mqtt.tcp.port}`, `${HOST}:${kafka.tcp.port}`, `${HOST}:${amqp.tcp.port}`, `http://${HOST}:${http.port}`];
+    const { node, mqtt, kafka, amqp, rocketmq, http } = loadSettings(input).settings;
+    return [
+      node.id,
+      ...[mqtt.tcp, kafka.tcp, amqp.tcp, rocketmq.name_server].map(({ port }) => `${HOST}:${port}`),
+      `http://${HOST}:${http.port}`,
+    ];
   });
   return [
     'Three nodes run as one broker.\n',
-    columns(['NODE', 'MQTT', 'KAFKA', 'AMQP', 'HTTP'], rows),
+    columns(['NODE', 'MQTT', 'KAFKA', 'AMQP', 'ROCKETMQ', 'HTTP'], rows),
     `See the cluster   robust-ctl cluster status --data-path ${join(folder, 'n1')}`,
     `Sign in           robust-ctl dashboard --data-path ${join(folder, 'n1')}`,
     `Stop a node       robust-server stop ${join(folder, 'n2.toml')}`,

@@ -10,6 +10,7 @@ import { holds, QUOTA_COLUMNS, RIGHTS_COLUMNS, type RightsColumn, writeRules } f
 import { KAFKA_TABLE } from './operations/kafka.js';
 import { MQTT_TABLE } from './operations/mqtt.js';
 import type { Attempt, Delivery, Operation, Outcome, ProtocolTable, Right } from './operations/operation.js';
+import { ROCKETMQ_TABLE } from './operations/rocketmq.js';
 import { SCENE_SETTINGS, Scene } from './operations/scene.js';
 
 /*
@@ -20,7 +21,12 @@ import { SCENE_SETTINGS, Scene } from './operations/scene.js';
 */
 
 /** By the folder in `src/protocols`. */
-const TABLES: Readonly<Record<string, ProtocolTable>> = { kafka: KAFKA_TABLE, mqtt: MQTT_TABLE, amqp: AMQP_TABLE };
+const TABLES: Readonly<Record<string, ProtocolTable>> = {
+  kafka: KAFKA_TABLE,
+  mqtt: MQTT_TABLE,
+  amqp: AMQP_TABLE,
+  rocketmq: ROCKETMQ_TABLE,
+};
 const OPERATIONS = Object.values(TABLES).flatMap(({ operations }) => operations);
 const ARRIVAL_MS_MAX = 30_000;
 
@@ -46,14 +52,14 @@ function rowsOf({ allowed, denied }: RightsColumn): readonly Operation[] {
   const action = denied ?? (allowed.length === 1 ? allowed[0] : 'superuser');
   if (action === 'superuser' || process.env.OPERATIONS_ALL === '1') return OPERATIONS;
   const isRelated = (right: Right): boolean => right !== 'superuser' && ACCESS_ACTIONS[right] === ACCESS_ACTIONS[action];
-  const sets = [[...KAFKA_TABLE.operations, ...MQTT_TABLE.operations], AMQP_TABLE.operations];
+  const sets = [[...KAFKA_TABLE.operations, ...MQTT_TABLE.operations], AMQP_TABLE.operations, ROCKETMQ_TABLE.operations];
   return sets.filter((rows) => rows.some(({ needs }) => needs.some(isRelated))).flat();
 }
 
-/** The rows of AMQP are prepared first and tried last, so that members of Kafka's groups do not time out in between. */
+/** The rows of AMQP and RocketMQ are prepared first and tried last, so that members of Kafka's groups do not time out. */
 async function prepareAll(scene: Scene, rows: readonly Operation[]): Promise<ReadonlyMap<Operation, Attempt>> {
   const attempts = new Map<Operation, Attempt>();
-  for (const row of new Set([...AMQP_TABLE.operations.filter((each) => rows.includes(each)), ...rows]))
+  for (const row of new Set([...[...AMQP_TABLE.operations, ...ROCKETMQ_TABLE.operations].filter((each) => rows.includes(each)), ...rows]))
     attempts.set(row, await row.prepare(scene));
   return new Map(rows.map((row) => [row, attempts.get(row) ?? assert.fail('it is prepared')]));
 }

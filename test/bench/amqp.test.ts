@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CommanderError } from 'commander';
-import { AmqpTally } from '../../bench/robust-bench/amqp/amqp-plan.js';
-import { outcomeOf } from '../../bench/robust-bench/amqp/amqp-report.js';
 import { type AmqpRequest, runAmqp } from '../../bench/robust-bench/amqp/run-amqp.js';
+import { LoadTally } from '../../bench/robust-bench/confirmed/plan.js';
+import { outcomeOf } from '../../bench/robust-bench/confirmed/report.js';
 import { createProgram } from '../../bench/robust-bench/program.js';
 import { amqpBroker } from '../protocols/amqp/broker.js';
 
@@ -42,8 +42,8 @@ test('robust-bench amqp: a named queue is kept, and a refusal is reported with i
 
 test('robust-bench amqp: what is lost, refused or out of order is reported', async () => {
   const { plan } = await requestOf('--consumers 1');
-  const faultsOf = (changes: Partial<AmqpTally>): readonly string[] => {
-    const tally = Object.assign(new AmqpTally(), { sent: 10, confirmed: 10, received: 10 }, changes);
+  const faultsOf = (changes: Partial<LoadTally>): readonly string[] => {
+    const tally = Object.assign(new LoadTally(), { sent: 10, confirmed: 10, received: 10 }, changes);
     return outcomeOf(plan, tally, { own: 1, broker: null }, null, []).faults;
   };
   assert.deepEqual(faultsOf({}), []);

@@ -6,15 +6,18 @@ import { DurableBroker } from '../durability/durable-broker.js';
 import { WITH_AMQP } from '../protocols/amqp/connections.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { batchOf, NO_ID, produceOf } from '../protocols/kafka/requests.js';
+import { WITH_ROCKETMQ } from '../protocols/rocketmq/listeners.js';
 import { read, run, said } from './run-ctl.js';
 
 /* What robust-ctl does for Kafka's clients. */
 
-const broker = new DurableBroker({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', ...WITH_AMQP] });
+const broker = new DurableBroker({
+  settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', ...WITH_AMQP, ...WITH_ROCKETMQ],
+});
 before(() => broker.start());
 after(() => broker.dispose());
 
-test('robust-ctl: the demo takes messages between MQTT, Kafka and AMQP', async () => {
+test('robust-ctl: the demo takes messages between MQTT, Kafka, AMQP and RocketMQ', async () => {
   const { steps } = await read(broker, 'demo');
   const texts = steps.map(({ protocol, text }: { protocol: string; text: string }) => `${protocol} ${text}`);
   assert.match(texts[1], /^MQTT a subscriber receives "hello"$/);
@@ -23,6 +26,7 @@ test('robust-ctl: the demo takes messages between MQTT, Kafka and AMQP', async (
     texts.slice(3).map((text: string) => `${text.split(' ')[0]} ${/\w+ ".*"/.exec(text)}`),
     [
       'AMQP receives "hello"',
+      'RocketMQ receives "hello"',
       'AMQP publishes "hello from AMQP"',
       'MQTT receives "hello from AMQP"',
       'Kafka receives "hello from AMQP"',
@@ -31,7 +35,7 @@ test('robust-ctl: the demo takes messages between MQTT, Kafka and AMQP', async (
       'AMQP receives "hello back"',
     ],
   );
-  assert.match(await said(broker, 'demo'), /^MQTT {3}publishes "hello" to demo\//);
+  assert.match(await said(broker, 'demo'), /^MQTT {6}publishes "hello" to demo\//);
 });
 
 test('robust-ctl: a consumer group is shown, set back only when somebody says yes, and deleted', async () => {

@@ -333,7 +333,7 @@ test('robust-ctl: the demo says what is missing for Kafka', async () => {
   const shown = await said(await runningBroker(), 'demo');
   assert.match(
     shown,
-    /^MQTT {3}publishes "hello" to demo\/\S+\nMQTT {3}a subscriber receives "hello"\nThe Kafka port is closed\. .*\nThe AMQP port is closed\. .*\n$/,
+    /^MQTT {6}publishes "hello" to demo\/\S+\nMQTT {6}a subscriber receives "hello"\nThe Kafka port is closed\. .*\nThe AMQP port is closed\. .*\nThe RocketMQ port .*\n$/,
   );
 });
 

@@ -7,7 +7,7 @@ import { leadersSeenBy } from './lane-leaders.js';
 import { DEADLINE_MS, LocalNode } from './local-node.js';
 
 const KILLS = countOf('ROCKETMQ_LEADER_KILLS', 1);
-// Two shards make two lanes, so that a queue and the home of its consumer group can have different leaders.
+// Two shards: with two lanes, a queue and the home of its consumer group can have different leaders.
 const SETTINGS = ['runtime.shards=2', 'mqtt.overload.enabled=false', 'amqp.management.enabled=false', ...LOAD_SETTINGS];
 
 test(`cluster: after ${KILLS} kills of a leader RocketMQ has lost nothing, repeats no acknowledged pop, and keeps its order`, {

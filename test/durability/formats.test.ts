@@ -8,11 +8,13 @@ import { promisify } from 'node:util';
 import { type Finding, isDamage } from '../../src/journal/verify/findings.js';
 import { verifyLane } from '../../src/journal/verify/verify-lane.js';
 import { WITH_AMQP } from '../protocols/amqp/connections.js';
+import { WITH_ROCKETMQ } from '../protocols/rocketmq/listeners.js';
 import { eventually } from '../resilience/deadline.js';
 import { DurableBroker } from './durable-broker.js';
 import { expectQueues } from './formats/amqp-content.js';
 import { clockOf, unpackData } from './formats/archive.js';
 import { expectAccounts, expectContent } from './formats/content.js';
+import { expectRocketMq } from './formats/rocketmq-content.js';
 import { NEEDS_ROOT } from './full-lane.js';
 import { mountSmall } from './mounts.js';
 import { TEST_DISK } from './run-options.js';
@@ -35,14 +37,15 @@ async function expectWhole(context: TestContext, archive: string, format: number
   for (const lane of readdirSync(journal).filter((entry) => entry.startsWith('lane-')))
     await verifyLane(join(journal, lane), (finding) => isDamage(finding) && damage.push(finding));
   assert.deepEqual(damage, []);
-  const broker = new DurableBroker({ dataPath, environment, settings: WITH_AMQP });
+  const broker = new DurableBroker({ dataPath, environment, settings: [...WITH_AMQP, ...WITH_ROCKETMQ] });
   context.after(() => broker.dispose());
   await broker.start();
   await expectContent(broker.url);
   if (format >= 5) await expectAccounts(dataPath);
   if (format >= 12) await expectQueues(broker.portOf('amqp.tcp'));
+  if (format >= 13) await expectRocketMq(broker.portOf('rocketmq.broker'));
   assert.deepEqual(broker.alarms(), []);
-  assert.equal(JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8')).format, 12, 'older versions keep their hands off');
+  assert.equal(JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8')).format, 13, 'older versions keep their hands off');
 }
 
 for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
@@ -51,8 +54,8 @@ for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
 
 test('formats: an archive of this version can be made, and opens', async (context) => {
   const archive = join(newFolder(context), 'this.gz');
-  await promisify(execFile)(process.execPath, [MAKE, '--amqp', MAIN, archive]);
-  await expectWhole(context, archive, 12);
+  await promisify(execFile)(process.execPath, [MAKE, '--amqp', '--rocketmq', MAIN, archive]);
+  await expectWhole(context, archive, 13);
 });
 
 test('formats: a migration that finds the disk full says so, and works when there is room', { skip: NEEDS_ROOT }, async (context) => {

@@ -1,11 +1,11 @@
 import { FieldWriter } from '../../../src/protocols/amqp/wire/field-writer.js';
+import { STAMP } from '../confirmed/plan.js';
+import type { TimedRun } from '../confirmed/timed-run.js';
 import { type AmqpLink, FRAME, FRAME_OVERHEAD, METHOD, methodFrame, writeFrame, writeTexts } from './amqp-link.js';
-import { type AmqpRun, STAMP_BYTES } from './amqp-plan.js';
+import type { AmqpPlan } from './amqp-plan.js';
 
 const BASIC_CLASS = 60;
 const HAS_DELIVERY_MODE = 0x1000;
-/** Where the fields of a body's stamp are. */
-const STAMP = { run: 0, producer: 4, sequence: 8, dueUs: 12 } as const;
 const ANSWERED = -1;
 
 export async function declareQueue(link: AmqpLink, name: string, type: string, isExclusive: boolean): Promise<void> {
@@ -28,7 +28,7 @@ export async function deleteQueue(link: AmqpLink, name: string): Promise<void> {
 /** Publishes to one queue with confirms. The frames of a message are built once, and copied. */
 export class Producer {
   readonly #link: AmqpLink;
-  readonly #run: AmqpRun;
+  readonly #run: TimedRun<AmqpPlan>;
   readonly #number: number;
   readonly #frames: Buffer;
   readonly #stampAt: number;
@@ -38,12 +38,12 @@ export class Producer {
   /** All messages before this one are answered. */
   #oldest = 0;
 
-  static async open(link: AmqpLink, run: AmqpRun, number: number, queue: string): Promise<Producer> {
+  static async open(link: AmqpLink, run: TimedRun<AmqpPlan>, number: number, queue: string): Promise<Producer> {
     await link.ask(METHOD.selectConfirms, (writer) => writer.writeU8(0));
     return new Producer(link, run, number, queue);
   }
 
-  private constructor(link: AmqpLink, run: AmqpRun, number: number, queue: string) {
+  private constructor(link: AmqpLink, run: TimedRun<AmqpPlan>, number: number, queue: string) {
     const { size, transient, window } = run.plan;
     const writer = new FieldWriter();
     writeFrame(writer, FRAME.method, 1, () => {
@@ -84,17 +84,14 @@ export class Producer {
   /** Sends what is due and fits into the window. */
   pump(): void {
     const { plan, tally } = this.#run;
-    const { rate, producers, window } = plan;
+    const { window } = plan;
     const nowUs = this.#run.nowUs();
-    const endUs = (plan.warmupMs + plan.durationMs) * 1000;
-    const dueBy = (us: number): number => Math.ceil(((us * rate) / 1e6 - this.#number) / producers);
-    const due = rate > 0 ? dueBy(Math.min(nowUs, endUs)) : nowUs < endUs ? Number.POSITIVE_INFINITY : 0;
-    const count = Math.min(due, this.#oldest + window) - this.#next;
+    const count = Math.min(this.#run.dueCount(this.#number, nowUs), this.#oldest + window) - this.#next;
     if (count <= 0) return;
     const { length } = this.#frames;
     const bytes = Buffer.allocUnsafe(count * length).fill(this.#frames);
     for (let at = this.#stampAt; at < bytes.length; at += length) {
-      const dueUs = Math.floor(rate > 0 ? ((this.#next * producers + this.#number) * 1e6) / rate : nowUs);
+      const dueUs = this.#run.dueUsOf(this.#number, this.#next, nowUs);
       bytes.writeUInt32BE(this.#next, at + STAMP.sequence);
       bytes.writeUInt32BE(dueUs, at + STAMP.dueUs);
       this.#dueUs[this.#next % window] = dueUs;
@@ -128,36 +125,19 @@ export class Producer {
 }
 
 /** Consumes one queue, and acknowledges the deliveries of each read together. */
-export async function startConsumer(link: AmqpLink, run: AmqpRun, queue: string): Promise<void> {
-  const { tally, plan } = run;
+export async function startConsumer(link: AmqpLink, run: TimedRun<AmqpPlan>, queue: string): Promise<void> {
+  const { plan } = run;
   /** The next sequence number of each producer. Several consumers of a queue each see a part of them. */
   const next = new Float64Array(plan.producers);
   let deliveries = 0;
   let acknowledged = 0;
   let missingBytes = 0;
   let isFirstFrame = false;
-  const onBodyStart = (bytes: Buffer, from: number, to: number): void => {
-    const nowUs = run.nowUs();
-    const isOwn = to - from >= STAMP_BYTES && bytes.readUInt32BE(from + STAMP.run) === run.id;
-    const dueUs = isOwn ? bytes.readUInt32BE(from + STAMP.dueUs) : nowUs;
-    const isMeasured = run.isMeasured(dueUs, nowUs);
-    if (isMeasured) tally.windowReceived += 1;
-    if (!isOwn) {
-      tally.foreign += 1;
-      return;
-    }
-    const producer = bytes.readUInt32BE(from + STAMP.producer);
-    const sequence = bytes.readUInt32BE(from + STAMP.sequence);
-    tally.received += 1;
-    if (sequence < next[producer]) tally.disordered += 1;
-    else next[producer] = sequence + 1;
-    if (isMeasured) tally.deliver.record(Math.floor(nowUs - dueUs), 1);
-  };
   link.onFrame = (type, bytes, from, to) => {
     if (type === FRAME.header) missingBytes = bytes.readUInt32BE(from + 8);
     else if (type === FRAME.body) missingBytes -= to - from;
     else return;
-    if (type === FRAME.body ? isFirstFrame : missingBytes === 0) onBodyStart(bytes, from, to);
+    if (type === FRAME.body ? isFirstFrame : missingBytes === 0) run.countArrival(next, bytes, from, to);
     isFirstFrame = type === FRAME.header;
     if (missingBytes === 0) deliveries += 1;
   };

@@ -1,17 +1,14 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { countOf, durationOf, processOf, sizeOf } from '../flags.js';
+import type { RunFlags } from '../confirmed/run-options.js';
+import { addRunOptions } from '../confirmed/run-options.js';
+import { countOf, sizeOf } from '../flags.js';
 import type { AmqpAddress } from './amqp-link.js';
 import { type AmqpPlan, faultOfAmqpPlan } from './amqp-plan.js';
 import type { AmqpRequest } from './run-amqp.js';
 
-interface Flags extends Omit<AmqpPlan, 'pid' | 'durationMs' | 'warmupMs' | 'drainMsMax' | 'queue'> {
+interface Flags extends Omit<AmqpPlan, 'pid' | 'durationMs' | 'warmupMs' | 'drainMsMax' | 'queue'>, RunFlags {
   readonly url: AmqpAddress;
   readonly queue?: string;
-  readonly pid?: number;
-  readonly duration: number;
-  readonly warmup: number;
-  readonly drain: number;
-  readonly output: 'table' | 'json';
 }
 
 const DEFAULT_URL = 'amqp://guest:guest@127.0.0.1:5672';
@@ -58,14 +55,8 @@ export function addAmqp(program: Command, onRequest: (request: AmqpRequest) => P
     .option('--transient', 'publish with delivery mode 1 instead of 2', false)
     .option('--rate <n>', 'messages per second over all producers; 0: as fast as it goes', countOf(0, 100_000_000), 0)
     .option('--window <n>', 'unconfirmed messages of a producer', countOf(1, 100_000), 500)
-    .option('--prefetch <n>', 'unacknowledged messages of a consumer; 0: no limit', countOf(0, 65_535), 200)
-    .addOption(new Option('--duration <time>', 'measured time').argParser(durationOf(100, 1_800_000)).default(10_000, '10s'))
-    .addOption(new Option('--warmup <time>', 'load before measuring begins').argParser(durationOf(0, 600_000)).default(1000, '1s'))
-    .addOption(
-      new Option('--drain <time>', 'how long the rest may take to arrive').argParser(durationOf(0, 600_000)).default(60_000, '60s'),
-    )
-    .option('--pid <pid>', "broker's process, to report its CPU and memory", processOf)
-    .addOption(new Option('-o, --output <form>', 'form of the report, on standard output').choices(['table', 'json']).default('table'))
+    .option('--prefetch <n>', 'unacknowledged messages of a consumer; 0: no limit', countOf(0, 65_535), 200);
+  addRunOptions(command)
     .addHelpText('after', EXAMPLES)
     .action(async () => {
       const { url, pid = 0, duration, warmup, drain, output, queue = '', ...rest } = command.opts<Flags>();

@@ -28,7 +28,7 @@ const CHARTS: readonly ChartPlan[] = [
   { title: t.consumers.lagTime, format: duration, lines: [{ series: 'lagMs', name: t.consumers.lagTime }] },
 ];
 
-/** One Kafka consumer group: its lag, partitions and members. */
+/** One consumer group: its lag, partitions and members. */
 export function GroupPage({ rest, query }: PlaceProps): JSX.Element {
   const [tenant, name = ''] = rest;
   const path = `/groups/${part(name, 'group')}`;
@@ -36,6 +36,7 @@ export function GroupPage({ rest, query }: PlaceProps): JSX.Element {
   const { value, problem, again } = useAnswer<typeof GROUP_SHOW>(path, { tenant }, { everyMs: AGAIN_MS });
   const partitions = useList<GroupPartitionRow>(value && `${path}/partitions`, { tenant }, AGAIN_MS);
   const group = value?.group;
+  const protocol = group?.protocolType === 'rocketmq' ? 'rocketmq' : 'kafka';
   const isBlocked = longOpen(value?.transactions ?? []).length > 0;
   const onReset = (): void => {
     again();
@@ -60,7 +61,7 @@ export function GroupPage({ rest, query }: PlaceProps): JSX.Element {
       title={name}
       parent={{ title: t.consumers.title, link: linkTo(['consumers']) }}
       badges={group && <ConsumerState state={group.state} isBlocked={isBlocked} />}
-      about={group && t.group.about(t.group.protocols[group.type])}
+      about={group && (protocol === 'rocketmq' ? t.group.aboutRocketMq : t.group.about(t.group.protocols[group.type]))}
       actions={actions}
     >
       <ProblemNotice problem={problem} />
@@ -78,9 +79,9 @@ export function GroupPage({ rest, query }: PlaceProps): JSX.Element {
             ]}
           />
           {tab === 'members' ? (
-            <Members path={path} tenant={tenant} />
+            <Members path={path} tenant={tenant} protocol={protocol} />
           ) : (
-            <Partitions list={partitions} tenant={tenant} isBlocked={isBlocked} />
+            <Partitions list={partitions} tenant={tenant} protocol={protocol} isBlocked={isBlocked} />
           )}
         </>
       )}
@@ -104,11 +105,12 @@ function Figures({ of: { lag, lagMs, hasMore, members, protocol, partitions } }:
 interface PartitionsProps {
   readonly list: ListState<GroupPartitionRow>;
   readonly tenant: string;
+  readonly protocol: string;
   /** The group has waited for a transaction long enough to point it out. */
   readonly isBlocked: boolean;
 }
 
-function Partitions({ list, tenant, isBlocked }: PartitionsProps): JSX.Element {
+function Partitions({ list, tenant, protocol, isBlocked }: PartitionsProps): JSX.Element {
   return (
     <List
       list={list}
@@ -131,14 +133,14 @@ function Partitions({ list, tenant, isBlocked }: PartitionsProps): JSX.Element {
         { name: t.stream.endOffset, isNumber: true, cell: ({ end }) => count(end) },
         {
           name: t.group.assignedTo,
-          cell: ({ memberId, clientId }) => (memberId === '' ? '–' : <Member tenant={tenant} clientId={clientId} />),
+          cell: ({ memberId, clientId }) => (memberId === '' ? '–' : <ClientLink of={{ tenant, clientId, protocol }} />),
         },
       ]}
     />
   );
 }
 
-function Members({ path, tenant }: { readonly path: string; readonly tenant: string }): JSX.Element {
+function Members({ path, tenant, protocol }: Readonly<Record<'path' | 'tenant' | 'protocol', string>>): JSX.Element {
   const list = useList<MemberRow>(`${path}/members`, { tenant }, AGAIN_MS);
   return (
     <List
@@ -147,7 +149,7 @@ function Members({ path, tenant }: { readonly path: string; readonly tenant: str
       empty={<Empty title={t.group.noMembers} about={t.group.noMembersAbout} />}
       keyOf={({ memberId }) => memberId}
       columns={[
-        { name: t.words.client, cell: ({ clientId }) => <Member tenant={tenant} clientId={clientId} /> },
+        { name: t.words.client, cell: ({ clientId }) => <ClientLink of={{ tenant, clientId, protocol }} /> },
         { name: t.words.address, cell: ({ address }) => address },
         { name: t.streams.partitions, isNumber: true, cell: ({ partitions }) => count(partitions) },
         { name: t.group.memberId, isWide: true, cell: ({ memberId }) => <ForeignText of={memberId} lengthMax={100} /> },
@@ -155,8 +157,4 @@ function Members({ path, tenant }: { readonly path: string; readonly tenant: str
       ]}
     />
   );
-}
-
-function Member({ tenant, clientId }: { readonly tenant: string; readonly clientId: string }): JSX.Element {
-  return <ClientLink of={{ tenant, clientId, protocol: 'kafka' }} />;
 }

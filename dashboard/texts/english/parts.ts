@@ -56,7 +56,7 @@ export const PARTS = {
     unitOf: (field: string) => `Unit of ${field}`,
     usage: (used: string, limit: string) => `${used} of ${limit}`,
     listensOn: (protocol: string) => `${protocol} clients connect to`,
-    protocols: { mqtt: 'MQTT', kafka: 'Kafka', amqp: 'AMQP' } as Readonly<Record<string, string>>,
+    protocols: { mqtt: 'MQTT', kafka: 'Kafka', amqp: 'AMQP', rocketmq: 'RocketMQ' } as Readonly<Record<string, string>>,
     backTo: (list: string) => `Back to ${list}`,
   },
   charts: {

@@ -5,7 +5,7 @@ import { plural } from './plural.js';
 export const STREAMS = {
   streams: {
     title: 'Streams',
-    about: 'Streams store messages. Kafka clients see each one as a topic, and MQTT topics are bound to one by its filters.',
+    about: 'Streams store messages. Kafka and RocketMQ clients see each one as a topic, and MQTT topics are bound to one by its filters.',
     records: 'Records',
     rate: 'Rate',
     retention: 'Retention',
@@ -131,7 +131,7 @@ export const STREAMS = {
   },
   consumers: {
     title: 'Consumers',
-    about: 'Kafka consumer groups, persistent MQTT sessions and shared subscriptions, and how far each is behind.',
+    about: 'Kafka and RocketMQ consumer groups, persistent MQTT sessions and shared subscriptions, and how far each is behind.',
     consumer: 'Consumer',
     kinds: { 'consumer-group': 'Consumer group', session: 'Session', 'shared-subscription': 'Shared subscription' },
     allKinds: 'All types',
@@ -147,6 +147,7 @@ export const STREAMS = {
   },
   group: {
     about: (protocol: string) => `Kafka consumer group, ${protocol}`,
+    aboutRocketMq: 'RocketMQ consumer group',
     protocols: { classic: 'classic protocol', consumer: 'consumer protocol (KIP-848)' },
     sections: 'Sections of the consumer group',
     unread: 'Records not yet committed',

@@ -39,7 +39,7 @@ const ROWS_MAX = 100_000;
 /** `robust-ctl group`. */
 export const GROUPS: VerbGroup = {
   topic: 'group',
-  summary: 'Kafka consumer groups: members, offsets, lag',
+  summary: 'Kafka and RocketMQ consumer groups: members, offsets, lag',
   verbs: [
     questionVerb('group list', GROUP_LIST, {
       examples: ['group list --sort lag', "group list --match 'billing-*' --state stable", 'group list -o json'],

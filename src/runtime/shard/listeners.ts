@@ -148,10 +148,9 @@ export class ShardListeners {
     }
   }
 
+  /** The material may be that of a listener which has given way to another program, and which the shard does not have. */
   setMaterial(tag: number, material: TlsMaterial): void {
-    const gate = this.#byTag[tag]?.gate ?? null;
-    assert(gate !== null, 'material is of a TLS listener');
-    gate.setMaterial(material);
+    this.#byTag[tag]?.gate?.setMaterial(material);
   }
 
   /** The connection's number is given back. */

@@ -36,11 +36,12 @@ export function holds({ allowed, denied }: RightsColumn, right: Right): boolean 
   return right !== denied && ['superuser' as const, right, ...(INCLUDED_IN[right] ?? [])].some((each) => allowed.includes(each));
 }
 
+const REPLY_TOPIC = 'DefaultCluster_REPLY_TOPIC';
 const FILTERS = { topic: '#', stream: 't.*', group: '*', transaction: '*', queue: '*', exchange: '*' } as const;
 
 export async function writeRules(scene: Scene, { allowed, denied }: RightsColumn): Promise<void> {
   const write = (name: string, user: string, permission: 'allow' | 'deny', actions: readonly AccessAction[]): Promise<void>[] =>
-    Object.entries(FILTERS).flatMap(([thing, filter]) => {
+    [...Object.entries(FILTERS), ['stream', REPLY_TOPIC]].flatMap(([thing, filter], at) => {
       const ofThing = actions.filter((action) => ACCESS_ACTIONS[action] === thing);
       const fields = {
         permission,
@@ -48,7 +49,7 @@ export async function writeRules(scene: Scene, { allowed, denied }: RightsColumn
         principal: { kind: 'user', value: user },
         order: permission === 'deny' ? 0 : 1,
       } as const;
-      return ofThing.length === 0 ? [] : [scene.operator.write(`${name}-${thing}`, filter, fields, scene.tenant)];
+      return ofThing.length === 0 ? [] : [scene.operator.write(`${name}-${at}`, filter, fields, scene.tenant)];
     });
   await Promise.all([
     ...write('others', 'other', 'allow', ACCESS_ACTION_WORDS),

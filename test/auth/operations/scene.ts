@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { SignJWT } from 'jose';
 import type { IConnectPacket } from 'mqtt-packet';
+import { USER_PUT } from '../../../src/admin/questions/mqtt-access.js';
 import { RETAINED_LIST } from '../../../src/admin/questions/mqtt-retained.js';
 import { TENANTS } from '../../../src/admin/questions/mqtt-rules.js';
 import { STREAM_CREATE } from '../../../src/admin/questions/streams.js';
@@ -11,6 +12,10 @@ import { AmqpUser } from '../../protocols/amqp/access/amqp-user.js';
 import { WITH_AMQP } from '../../protocols/amqp/connections.js';
 import { KafkaClient } from '../../protocols/kafka/kafka-client.js';
 import { login } from '../../protocols/kafka/users.js';
+import { RocketMqStage } from '../../protocols/rocketmq/broker.js';
+import type { GrpcClient } from '../../protocols/rocketmq/grpc-client.js';
+import { WITH_ROCKETMQ } from '../../protocols/rocketmq/listeners.js';
+import type { RemotingClient } from '../../protocols/rocketmq/remoting-client.js';
 import { eventually } from '../../resilience/deadline.js';
 import { listenerOf } from '../../runtime/listener-rig.js';
 import { Operator } from '../operator.js';
@@ -18,12 +23,15 @@ import { Operator } from '../operator.js';
 const SECRET = 'of a test and of nothing else, 32 bytes';
 const TOKENS = { name: 'tokens', type: 'jwt', algorithms: ['HS256'], secret: SECRET, superuser_claim: 'super', tenants: ['*'] };
 
-/** Users log in with tokens, which cost no password hash. */
+/** Users log in with tokens, which cost no password hash. RocketMQ's clients need secret keys. */
 export const SCENE_SETTINGS: readonly string[] = [
   'runtime.shards=3',
   'kafka.tcp.enabled=true',
   'kafka.tcp.port=0',
   ...WITH_AMQP,
+  ...WITH_ROCKETMQ,
+  'rocketmq.broker.chain=users',
+  'rocketmq.grpc.chain=users',
   'auth.anonymous=false',
   'auth.chain=tokens',
   `auth.sources=${JSON.stringify([TOKENS])}`,
@@ -51,6 +59,14 @@ export class Scene {
       new SignJWT({ super: isSuper }).setProtectedHeader({ alg: 'HS256' }).setSubject(who).sign(Buffer.from(SECRET));
     const scene = new Scene(context, node, tenant, { user: await tokenOf('user', isSuperuser), root: await tokenOf('root', true) });
     await scene.operator.ask(TENANTS.put, { name: tenant });
+    for (const name of ['user', 'root'])
+      await scene.operator.ask(USER_PUT, {
+        tenant,
+        name,
+        password: SECRET,
+        hasSecretKey: true,
+        isSuperuser: isSuperuser || name === 'root',
+      });
     await eventually('the tenant has its catch-all stream', async () => (await scene.connectMqtt('root')).code === 0);
     await scene.createStream(scene.stream, ['data/#']);
     return scene;
@@ -124,6 +140,14 @@ export class Scene {
 
   amqp(who: Who): AmqpUser {
     return new AmqpUser(this.#context, listenerOf(this.#node, 'amqp.tcp').port, `${this.tenant}@${who}`, this.#tokens[who], this.tenant);
+  }
+
+  remoting(who: Who): RemotingClient {
+    return new RocketMqStage(this.#context, this.#node).remoting([`${this.tenant}@${who}`, SECRET]);
+  }
+
+  grpc(who: Who): GrpcClient {
+    return new RocketMqStage(this.#context, this.#node).grpc(this.newName('client-')).sign(`${this.tenant}@${who}`, SECRET);
   }
 
   sharedKafka(who: Who): Promise<KafkaClient> {

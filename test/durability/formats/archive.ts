@@ -22,6 +22,7 @@ const MADE_AT: Readonly<Record<string, string>> = {
   'format-9.gz': '2026-12-26T14:54Z',
   'format-10.gz': '2026-12-27T04:19Z',
   'format-12.gz': '2026-12-28T05:46Z',
+  'format-13.gz': '2026-12-28T19:30Z',
 };
 
 /** Files of a data directory, whose broker does not run, as one file. */

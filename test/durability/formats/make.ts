@@ -8,18 +8,23 @@ import { freePort } from '../../resilience/free-port.js';
 import { fillQueues } from './amqp-content.js';
 import { packData } from './archive.js';
 import { fill, fillAccounts } from './content.js';
+import { fillRocketMq } from './rocketmq-content.js';
 
 /*
   Makes the archive of a format: what a version has on the disk when it is killed.
 
-    node dist/test/durability/formats/make.js [--member] [--amqp] OTHER/dist/src/main.js test/durability/formats/format-N.gz
+    node dist/test/durability/formats/make.js [--member] [--amqp] [--rocketmq] OTHER/dist/src/main.js test/durability/formats/format-N.gz
 
   With --member the node is a member of a cluster. It is the last member, so that the archive opens without other nodes.
-  With --amqp it also gets queues, which needs version 0.6 or later.
+  With --amqp it also gets queues, which needs version 0.6 or later. With --rocketmq it gets consumer groups and held messages (0.7).
 */
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { member: { type: 'boolean', default: false }, amqp: { type: 'boolean', default: false } },
+  options: {
+    member: { type: 'boolean', default: false },
+    amqp: { type: 'boolean', default: false },
+    rocketmq: { type: 'boolean', default: false },
+  },
 });
 const [main, file] = positionals.map((path) => resolve(path));
 const newDataPath = (): string => mkdtempSync(join(tmpdir(), 'robustmq-format-'));
@@ -46,12 +51,15 @@ const dataPath = newDataPath();
 const [grpcPort, settings] = values.member ? await clusterSettings() : [0, []];
 const amqpPort = await freePort();
 if (values.amqp) settings.push('amqp.tcp.enabled=true', `amqp.tcp.port=${amqpPort}`);
+const rocketMqPort = await freePort();
+if (values.rocketmq) settings.push('rocketmq.broker.enabled=true', `rocketmq.broker.port=${rocketMqPort}`);
 // One shard: the archive stays small.
 const node = await NodeProcess.startFrom(main, dataPath, 'runtime.shards=1', ...settings);
 try {
   if (values.member) await becomeMember(dataPath, grpcPort);
   await fill(`mqtt://127.0.0.1:${node.port}`);
   if (values.amqp) await fillQueues(amqpPort);
+  if (values.rocketmq) await fillRocketMq(rocketMqPort);
   await fillAccounts(dataPath);
 } finally {
   await node.end('SIGKILL');

@@ -133,8 +133,7 @@ export function bodiesOf(frame: Frame): string[] {
 }
 
 /** A map whose keys are message queues gets keys such as `orders/0`. */
-// biome-ignore lint/suspicious/noExplicitAny: tests look into bodies of many shapes.
-export function jsonOf({ body }: Frame): any {
+export function jsonOf({ body }: Frame): ReturnType<typeof JSON.parse> {
   const keyOf = (_: string, key: string): string => `"${JSON.parse(key).topic}/${JSON.parse(key).queueId}":`;
   return JSON.parse(
     body

@@ -35,6 +35,7 @@ test('node numbers: rates are those of the last second, over shards and protocol
     { protocol: 'mqtt', messagesIn: 150, messagesOut: 0, bytesIn: 0, bytesOut: 2500 },
     { protocol: 'kafka', messagesIn: 50, messagesOut: 0, bytesIn: 0, bytesOut: 0 },
     { protocol: 'amqp', messagesIn: 0, messagesOut: 0, bytesIn: 0, bytesOut: 0 },
+    { protocol: 'rocketmq', messagesIn: 0, messagesOut: 0, bytesIn: 0, bytesOut: 0 },
   ]);
   assert.deepEqual(
     numbers.dropReasons.map(({ reason, total, rate }) => [reason, total, rate]),

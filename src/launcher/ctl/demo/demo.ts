@@ -11,6 +11,7 @@ import { pause } from '../terminal.js';
 import { type RunCall, type Verb, verb } from '../verb.js';
 import type { AmqpSide } from './amqp-side.js';
 import type { KafkaSide } from './kafka-side.js';
+import type { RocketMqSide } from './rocketmq-side.js';
 
 interface DemoFlags {
   readonly user?: string;
@@ -22,21 +23,22 @@ const STREAM = 'mqtt';
 const KAFKA_CLOSED = 'The Kafka port is closed. With kafka.tcp.enabled = true Kafka clients read and write the same messages.';
 const AMQP_CLOSED = 'The AMQP port is closed. With amqp.tcp.enabled = true the exchange amq.topic has them too.';
 
+const ROCKETMQ_CLOSED = 'The RocketMQ port is closed. With rocketmq.broker.enabled = true its clients have them as well.';
 const ARRIVAL_MS_MAX = 10_000;
 const LOOK_MS = 10;
 
 /** One thing that happened. */
 interface Step {
-  readonly protocol: 'MQTT' | 'Kafka' | 'AMQP';
+  readonly protocol: 'MQTT' | 'Kafka' | 'AMQP' | 'RocketMQ';
   readonly text: string;
 }
 
 export const DEMO_VERB: Verb = verb<DemoFlags>({
   verb: 'demo',
-  summary: 'Send messages between MQTT, Kafka and AMQP, and show each step',
+  summary: 'Send messages between MQTT, Kafka, AMQP and RocketMQ, and show each step',
   description:
-    'Send messages between MQTT, Kafka and AMQP, and show each step. A protocol whose port is closed is left out. The messages stay in the ' +
-    `stream ${STREAM}, under a unique topic that begins with demo/`,
+    'Send messages between MQTT, Kafka, AMQP and RocketMQ, and show each step. A protocol whose port is closed is left out. ' +
+    `The messages stay in the stream ${STREAM}, under a unique topic that begins with demo/`,
   args: [],
   options: [
     new Option('--user <name>', 'user name, if clients must log in'),
@@ -50,18 +52,25 @@ export const DEMO_VERB: Verb = verb<DemoFlags>({
     const steps: Step[] = [];
     const tell = async (protocol: Step['protocol'], text: string): Promise<void> => {
       steps.push({ protocol, text });
-      if (call.form === 'table') await call.terminal.out(`${protocol.padEnd(5)}  ${text}\n`);
+      if (call.form === 'table') await call.terminal.out(`${protocol.padEnd(8)}  ${text}\n`);
     };
     const { listeners } = await call.node.status();
     const kafka = listeners.find(({ name }) => name === 'kafka.tcp');
     const amqp = listeners.find(({ name }) => name === 'amqp.tcp');
     const kafkaSide = kafka === undefined ? null : await openKafka(reachable(kafka), login);
     const amqpSide = amqp === undefined ? null : new (await import('./amqp-side.js')).AmqpSide(reachable(amqp));
-    await show(call, kafkaSide, amqpSide, login, tell);
-    if (call.form === 'json') await call.terminal.out(json({ steps, isKafkaOpen: kafka !== undefined, isAmqpOpen: amqp !== undefined }));
+    const rocketMq = listeners.find(({ name }) => name === 'rocketmq.broker');
+    const rocketMqSide =
+      rocketMq === undefined ? null : new (await import('./rocketmq-side.js')).RocketMqSide(reachable(rocketMq), STREAM, login);
+    await show(call, { kafka: kafkaSide, amqp: amqpSide, rocketMq: rocketMqSide }, login, tell);
+    if (call.form === 'json')
+      await call.terminal.out(
+        json({ steps, isKafkaOpen: kafka !== undefined, isAmqpOpen: amqp !== undefined, isRocketMqOpen: rocketMq !== undefined }),
+      );
     else {
       if (kafka === undefined) await call.terminal.out(`${KAFKA_CLOSED}\n`);
       if (amqp === undefined) await call.terminal.out(`${AMQP_CLOSED}\n`);
+      if (rocketMq === undefined) await call.terminal.out(`${ROCKETMQ_CLOSED}\n`);
     }
     return EXIT.ok;
   },
@@ -69,10 +78,16 @@ export const DEMO_VERB: Verb = verb<DemoFlags>({
 
 type Login = { readonly userName: string; readonly password: string } | null;
 
+/** A side is null if its port is closed. */
+interface Sides {
+  readonly kafka: KafkaSide | null;
+  readonly amqp: AmqpSide | null;
+  readonly rocketMq: RocketMqSide | null;
+}
+
 async function show(
   call: RunCall,
-  kafka: KafkaSide | null,
-  amqp: AmqpSide | null,
+  { kafka, amqp, rocketMq }: Sides,
   login: Login,
   tell: (protocol: Step['protocol'], text: string) => Promise<void>,
 ): Promise<void> {
@@ -110,6 +125,7 @@ async function show(
   const converse = async (): Promise<void> => {
     await subscribed;
     await amqp?.open(key, login);
+    await rocketMq?.open();
     await tell('MQTT', `publishes "hello" to ${topic}`);
     await call.node.put(PUBLISH, {
       ...{ tenant: 'default', topic, payload: 'hello', qos: 1, retain: false, expirySeconds: 0, contentType: '', userProperties: [] },
@@ -118,6 +134,9 @@ async function show(
     const partition = kafka === null ? 0 : await readOverKafka(kafka);
     if (amqp !== null) {
       await tell('AMQP', `a queue that is bound to amq.topic receives "${await amqp.receive()}": routing key ${key}`);
+    }
+    if (rocketMq !== null) await tell('RocketMQ', await rocketMq.describeMessage(topic));
+    if (amqp !== null) {
       await tell('AMQP', 'publishes "hello from AMQP" to amq.topic with this routing key');
       amqp.publish(key, 'hello from AMQP');
       await amqp.receive();
@@ -137,6 +156,7 @@ async function show(
     end.abort();
     kafka?.close();
     amqp?.close();
+    await rocketMq?.close();
   }
 }
 

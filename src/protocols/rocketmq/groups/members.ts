@@ -1,7 +1,6 @@
 import { groupBy } from '../../../base/group-by.js';
 import { splitSessionKey } from '../../../base/tenant-names.js';
 import type { Front, FrontKind, FrontRequests } from '../../../broker/peers/ports.js';
-import type { ClientFacts } from '../model/clients.js';
 
 const MEMBERS_OF_GROUP_MAX = 4096;
 /** The memory for the members of all consumer groups whose homes one shard leads. */
@@ -25,6 +24,14 @@ export interface Membership {
   readonly isBroadcasting: boolean;
   readonly consumeFrom: string;
   readonly subscriptions: readonly Subscription[];
+}
+
+export interface ClientFacts {
+  readonly clientId: string;
+  readonly address: string;
+  readonly language: string;
+  /** The number of a RocketMQ release. */
+  readonly version: number;
 }
 
 export interface Member extends ClientFacts, Membership {

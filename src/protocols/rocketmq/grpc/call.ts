@@ -68,7 +68,7 @@ export function statusOf(outcome: unknown): Status {
 }
 
 /** The status of a response that has one for each entry. */
-export function commonStatusOf(outcomes: readonly unknown[]): Status {
+export function overallStatusOf(outcomes: readonly unknown[]): Status {
   const [first = OK, ...others] = outcomes.map(statusOf);
   return others.every(({ code }) => code === first.code) ? first : MULTIPLE_RESULTS;
 }

@@ -16,7 +16,7 @@ import { Refusal } from '../model/refusal.js';
 import type { Task } from '../model/task.js';
 import { settleEach, shareTurn } from '../model/task.js';
 import type { Topic } from '../model/topics.js';
-import { commonStatusOf, decodeMessage, type GrpcCall, millisecondsOf, OK, statusOf, timeOf } from './call.js';
+import { decodeMessage, type GrpcCall, millisecondsOf, OK, overallStatusOf, statusOf, timeOf } from './call.js';
 import {
   AckRequest,
   AckResponse,
@@ -97,7 +97,7 @@ export function* onAckMessage(call: GrpcCall, bytes: Buffer): Task<void> {
     yield* changeLeases(session, group, address, [handle], { kind: 'settle' });
   });
   call.write(AckResponse, {
-    status: commonStatusOf(outcomes),
+    status: overallStatusOf(outcomes),
     results: entries.map((entry, at) => ({ ...entry, status: statusOf(outcomes[at]) })),
   });
 }

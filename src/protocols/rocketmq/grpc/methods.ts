@@ -9,9 +9,9 @@ import { onEndTransaction, onRecallMessage, onSendMessage } from './producing.js
 import { onQueryAssignment, onQueryRoute } from './routing.js';
 import { onClientTermination, onHeartbeat, onTelemetry } from './telemetry.js';
 
-const SERVICE = '/apache.rocketmq.v2.MessagingService/';
+const PATH_PREFIX = '/apache.rocketmq.v2.MessagingService/';
 /** The only call whose client sends more than one message. */
-export const TELEMETRY_PATH: string = `${SERVICE}Telemetry`;
+export const TELEMETRY_PATH: string = `${PATH_PREFIX}Telemetry`;
 
 /** By path. RocketMQ's own proxy does not serve the pull and offset calls of the API either. */
 export const GRPC_METHODS: ReadonlyMap<string, GrpcMethod> = new Map(
@@ -28,7 +28,7 @@ export const GRPC_METHODS: ReadonlyMap<string, GrpcMethod> = new Map(
     AckMessage: onAckMessage,
     ChangeInvisibleDuration: onChangeInvisibleDuration,
     ForwardMessageToDeadLetterQueue: onForwardToDeadLetters,
-  }).map(([name, method]) => [SERVICE + name, method]),
+  }).map(([name, method]) => [PATH_PREFIX + name, method]),
 );
 
 /** Serves one message of a call, in its turn among the requests of the socket. */

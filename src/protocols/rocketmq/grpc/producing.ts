@@ -7,7 +7,7 @@ import { PROPERTY } from '../model/properties.js';
 import { quoted, Refusal } from '../model/refusal.js';
 import type { Task } from '../model/task.js';
 import { settleEach } from '../model/task.js';
-import { commonStatusOf, decodeMessage, type GrpcCall, OK, statusOf } from './call.js';
+import { decodeMessage, type GrpcCall, OK, overallStatusOf, statusOf } from './call.js';
 import {
   EndTransactionRequest,
   RecallRequest,
@@ -62,7 +62,7 @@ export function* onSendMessage(call: GrpcCall, bytes: Buffer): Task<void> {
     const transactionId = receipt !== null && properties.has(PROPERTY.isTransactional) ? String(receipt.position) : messageId;
     return { status: statusOf(outcome), messageId, transactionId, offset: receipt?.offset ?? 0, recallHandle: receipt?.recallHandle ?? '' };
   });
-  call.write(SendResponse, { status: commonStatusOf(outcomes), results });
+  call.write(SendResponse, { status: overallStatusOf(outcomes), results });
 }
 
 /** The id of a transaction is the position of its message, so any node can end it. */

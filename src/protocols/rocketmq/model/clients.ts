@@ -3,7 +3,7 @@ import type { PreparedName, PreparedRecord } from '../../../broker/held/ports.js
 import type { Position } from '../../../broker/partitions/ports.js';
 import type { Front, FrontKind } from '../../../broker/peers/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
-import type { Membership } from '../groups/members.js';
+import type { ClientFacts, Membership } from '../groups/members.js';
 import type { RocketMqParts } from '../ports.js';
 import { askEveryFront } from './fronts.js';
 import { quoted, Refusal } from './refusal.js';
@@ -35,14 +35,6 @@ export interface ClientLink {
   checkTransaction(client: Client, prepared: PreparedRecord, position: Position): boolean;
   /** @param done gets null if the client does not answer. */
   ask(command: RelayedCommand, done: (response: RelayedCommand | null) => void): void;
-}
-
-export interface ClientFacts {
-  readonly clientId: string;
-  readonly address: string;
-  readonly language: string;
-  /** The number of a RocketMQ release. */
-  readonly version: number;
 }
 
 /** One client object of an application. A remoting client has all producers and consumers of an instance, and a gRPC client is one of them. */

@@ -2,7 +2,6 @@ import { isUtf8 } from 'node:buffer';
 import type { Position } from '../../../broker/partitions/ports.js';
 import type { Header, NewRecord, ReadRecord } from '../../../broker/records/ports.js';
 import type { Offset } from '../../../journal/ports.js';
-import type { BrokerAddress } from '../ports.js';
 import { canBeProperty, PROPERTIES_BYTES_MAX, PROPERTY, propertyText, SYSTEM_PROPERTIES } from './properties.js';
 
 /*
@@ -134,7 +133,7 @@ export function sizeOfMessage({ properties, body }: StoredMessage): number {
 }
 
 /** The id by which mqadmin finds a message: the broker's address and the position, in hexadecimal. */
-export function offsetIdOf({ hex }: BrokerAddress, position: Position): string {
+export function offsetIdOf({ hex }: { readonly hex: string }, position: Position): string {
   return hex + position.toString(16).toUpperCase().padStart(16, '0');
 }
 

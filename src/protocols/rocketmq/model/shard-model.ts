@@ -1,10 +1,10 @@
 import { DeadlineHeap } from '../../../base/deadline-heap.js';
 import type { ProtocolHost } from '../../../broker/host/ports.js';
 import { GroupHomes } from '../groups/group-homes.js';
-import { Groups } from '../groups/groups.js';
 import type { RocketMqParts } from '../ports.js';
 import { Clients } from './clients.js';
 import type { FilteringCodec } from './filters.js';
+import { Groups } from './groups.js';
 import type { Task } from './task.js';
 import { wait } from './task.js';
 import { Topics } from './topics.js';

@@ -1,5 +1,5 @@
-import type { Subscription } from '../groups/members.js';
-import type { ClientFacts, RelayedCommand } from '../model/clients.js';
+import type { ClientFacts, Subscription } from '../groups/members.js';
+import type { RelayedCommand } from '../model/clients.js';
 import { listingOf } from '../model/clients.js';
 import { checkGroupName } from '../model/names.js';
 import { lookUp } from '../model/reads.js';

@@ -46,8 +46,9 @@ export function* onPutTopic(request: RemotingRequest): Task<Content> {
   }
   const existing = { name: stream, topicId: known.topicId };
   const grows = partitionCount > known.partitionCount;
-  session.require(grows ? 'alter-stream' : 'describe-stream', stream);
+  if (grows) session.require('alter-stream', stream);
   if (configs.length > 0) session.require('configure-stream', stream);
+  session.require('describe-stream', stream);
   if (grows) yield* model.topics.change(session, { ...existing, kind: 'grow', partitionCount });
   if (configs.length > 0) yield* model.topics.change(session, { ...existing, kind: 'configure', configs, replacesAll: false });
   return {};
@@ -59,6 +60,7 @@ export function* onDeleteTopic(request: RemotingRequest): Task<Content> {
   const session = yield* request.logIn(fields.text('topic'));
   const stream = streamNameOf(session.plainName(fields.text('topic')));
   session.require('delete-stream', stream);
+  session.require('describe-stream', stream);
   const topic = model.topics.ofStream(session.tenant, stream);
   // In RocketMQ, deleting the route alone loses no message, and the route comes back with the broker's next registration.
   if (topic !== null && request.command.code === REQUEST.deleteTopic)

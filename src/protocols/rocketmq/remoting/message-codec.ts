@@ -36,10 +36,10 @@ export interface DeliveredMessage {
 /** @param topic as the client writes it. */
 export function encodeMessages({ parts }: RocketMqModel, topic: string, delivered: readonly DeliveredMessage[]): Buffer {
   const storeHost = Buffer.from(parts.brokerAddress().hex, 'hex');
-  const common =
+  const ofBroker =
     propertyText('CLUSTER', parts.settings().clusterName) + propertyText('MSG_REGION', REGION) + propertyText('TRACE_ON', 'true');
   const topicLengthBytes = topic.length > SHORT_TOPIC_LENGTH_MAX ? 2 : 1;
-  const texts = delivered.map(({ message, added = '' }) => message.properties + added + common);
+  const texts = delivered.map(({ message, added = '' }) => message.properties + added + ofBroker);
   const fixedBytes = BEFORE_BODY_BYTES + IPV6_EXTRA_BYTES + topicLengthBytes + topic.length + 2;
   const bytes = Buffer.allocUnsafe(
     delivered.reduce((sum, { message }, at) => sum + fixedBytes + message.body.length + Buffer.byteLength(texts[at]), 0),

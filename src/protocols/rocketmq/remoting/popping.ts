@@ -27,8 +27,8 @@ export function* onPop(request: RemotingRequest): Task<Content> {
   const invisibleTime = checkInvisibleTime(fields.integer('invisibleTime'), 0);
   const { session, topic, leased, untilMs, ready } = yield* poll(request, countMax, invisibleTime);
   const popTime = leased.length === 0 ? model.host.clock.nowMs() : untilMs - invisibleTime;
-  const common = { popTime, invisibleTime, reviveQid: 0, restNum: ready };
-  if (leased.length === 0) return { code: RESPONSE.pollTimedOut, remark: 'NO_MESSAGE_IN_QUEUE', fields: common };
+  const lease = { popTime, invisibleTime, reviveQid: 0, restNum: ready };
+  if (leased.length === 0) return { code: RESPONSE.pollTimedOut, remark: 'NO_MESSAGE_IN_QUEUE', fields: lease };
   const delivered = leased.map(({ address: { partition: queue }, message, attempt }) => ({
     queue,
     message: { ...message, retries: attempt - 1 },
@@ -41,7 +41,7 @@ export function* onPop(request: RemotingRequest): Task<Content> {
   return {
     remark: 'FOUND',
     fields: {
-      ...common,
+      ...lease,
       startOffsetInfo: queues.map(({ queue, offsets }) => `0 ${queue} ${offsets[0]}`).join(';'),
       msgOffsetInfo: queues.map(({ queue, offsets }) => `0 ${queue} ${offsets.join()}`).join(';'),
     },

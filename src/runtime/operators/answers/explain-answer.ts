@@ -9,6 +9,7 @@ import type { StreamDefinition } from '../../../broker/streams/definition.js';
 import { heldTopics } from '../../../broker/streams/held-topics.js';
 import { isStreamName } from '../../../broker/streams/topic-name.js';
 import { isTopicName } from '../../../broker/topics/topic-syntax.js';
+import { findStreamName } from '../../../protocols/rocketmq/model/names.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { findClients } from './client-parts.js';
 import { explainAmqpClient } from './explain-amqp.js';
@@ -72,9 +73,10 @@ async function explainWithoutSession(
 
 /** A name that a Kafka topic can have does not stand for the catch-all stream: the caller means a topic that does not exist. */
 function streamOf({ streams }: AskedNode, { tenant, topic }: ExplainAsk, routed: number | null): StreamDefinition | null {
-  const named = streams.all.find((stream) => stream.tenant === tenant && stream.name === topic);
+  const name = findStreamName(topic) ?? topic; // RocketMQ spells some names differently.
+  const named = streams.all.find((stream) => stream.tenant === tenant && stream.name === name);
   const stream = named ?? streams.all.find(({ id }) => id === routed) ?? null;
-  return named === undefined && stream?.origin === 'system' && isStreamName(topic) ? null : stream;
+  return named === undefined && stream?.origin === 'system' && isStreamName(name) ? null : stream;
 }
 
 /** One shard may know the user and address of the client, and the others not. */

@@ -5,10 +5,11 @@ import type { Findings } from '../../../broker/observe/findings.js';
 import { counted, secondsText } from '../../../broker/observe/sentences.js';
 import type { ClientPart, Permission } from '../../../broker/operator/client-details.js';
 import type { StreamDefinition } from '../../../broker/streams/definition.js';
+import { findStreamName } from '../../../protocols/rocketmq/model/names.js';
 import type { AskedNode } from './answerer.js';
 import { askIfThere, type GroupOfClient, lagOfPartitions, readGroupsOf } from './client-parts.js';
 
-/* `explain` for a client that reads and writes streams by offset, as Kafka clients do. */
+/* `explain` for a client that reads and writes streams by offset, as Kafka and RocketMQ clients do. */
 
 /** A consumer that has not fetched for this long is paused or stuck. Brokers answer a fetch within 30 seconds. */
 const FETCH_SILENCE_MS = 35_000;
@@ -32,13 +33,16 @@ export async function explainStreamClient(
   stream: StreamDefinition | null,
 ): Promise<StreamFindings> {
   const { protocol, connections } = client.summary;
-  const connected = `It is connected over ${protocol[0].toUpperCase()}${protocol.slice(1)}, with ${counted(connections, 'connection')}.`;
+  const connected = `It is connected over ${protocol === 'rocketmq' ? 'RocketMQ' : 'Kafka'}, with ${counted(connections, 'connection')}.`;
   if (stream === null) {
     const missing: Findings = { verdict: 'no', sentences: [connected, `The topic "${topic}" does not exist.`] };
     return { reading: missing, writing: { verdict: 'no', sentences: missing.sentences.slice(1) } };
   }
   const qos = stream.takesQos0 ? '' : ' MQTT messages with QoS 0 are not stored there.';
-  const storage = stream.name === topic ? [] : [`There is no topic "${topic}" for it; those messages are in "${stream.name}".${qos}`];
+  const storage =
+    stream.name === (protocol === 'rocketmq' ? (findStreamName(topic) ?? topic) : topic)
+      ? []
+      : [`There is no topic "${topic}" for it; those messages are in "${stream.name}".${qos}`];
   const reading = await explainReading(node, client, stream);
   return {
     reading: { verdict: reading.verdict, sentences: [connected, ...storage, ...reading.sentences] },
@@ -58,7 +62,7 @@ async function explainReading(node: AskedNode, client: ClientPart, stream: Strea
   const silenceMs = node.clock.nowMs() - (fetching?.lastAtMs ?? 0);
   const isFetching = silenceMs < FETCH_SILENCE_MS;
   const isAssigned = groups.some(({ assigned }) => assigned.length > 0);
-  const membership = groups.map((group) => groupSentence(group, stream, isFetching));
+  const membership = groups.map((group) => groupSentence(group, stream, isFetching, client.summary.protocol));
   if (!isFetching && !isAssigned) {
     const idle = fetching === undefined ? otherStreamsSentence(client, name) : `It last fetched "${name}" ${secondsText(silenceMs)} ago.`;
     return { verdict: 'no', sentences: [...deniedGroups, idle, ...membership] };
@@ -86,7 +90,12 @@ function otherStreamsSentence({ uses }: ClientPart, name: string): string {
   return `It does not fetch "${name}". It fetches ${others.slice(0, NAMES_MAX).join(', ')}${others.length > NAMES_MAX ? ' and others' : ''}.`;
 }
 
-function groupSentence({ group, partitions, assigned }: GroupOfClient, stream: StreamDefinition, isFetching: boolean): string {
+function groupSentence(
+  { group, partitions, assigned }: GroupOfClient,
+  stream: StreamDefinition,
+  isFetching: boolean,
+  protocol: string,
+): string {
   const lagText = (lag: number | null): string => (lag === null ? 'no offset is committed yet' : `the lag is ${counted(lag, 'record')}`);
   if (assigned.length > 0) {
     const numbers = assigned.map(({ partition }) => partition);
@@ -98,6 +107,8 @@ function groupSentence({ group, partitions, assigned }: GroupOfClient, stream: S
   }
   if (partitions.some(({ memberId }) => memberId !== ''))
     return `The consumer group "${group}" has assigned the partitions of "${stream.name}" to other members.`;
+  if (isFetching && protocol === 'rocketmq')
+    return `It consumes in the group "${group}" without partitions of its own; ${lagText(lagOfPartitions(partitions))}.`;
   if (isFetching && partitions.length > 0)
     return `It chooses its partitions itself and commits offsets to the consumer group "${group}"; ${lagText(lagOfPartitions(partitions))}.`;
   return `The consumer group "${group}" has assigned it no partition of "${stream.name}": it is rebalancing, or does not subscribe to it.`;

@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../../../src/base/random.js';
-import { FuzzedBroker, SEED, WHY_SKIPPED } from '../fuzzed-broker.js';
+import { FuzzedBroker, SEED, WHY_SKIPPED } from '../../fuzzed-broker.js';
+import { WITH_AMQP } from '../connections.js';
 import { FLOODS } from './fuzz/floods.js';
 import { Round } from './fuzz/round.js';
 import { ScriptWriter } from './fuzz/script.js';
 import { Values } from './fuzz/values.js';
 
 /*
-  Mutated frames of AMQP 0-9-1 against a real broker. ../fuzzed-broker.ts has further variables.
+  Mutated frames of AMQP 0-9-1 against a real broker. ../../fuzzed-broker.ts has further variables.
 
     AMQP_FUZZ_FLOODS=tables    the floods with such a name run at their full size, and the others not; by default all run at a tenth
 */
@@ -23,7 +24,7 @@ test(`amqp 0-9-1 fuzz: no frame ends a shard, holds one for 250 ms, or exhausts 
   skip: WHY_SKIPPED,
 }, async (context) => {
   const writer = new ScriptWriter(new Values(new SeededRandom(SEED)));
-  const findings = await FuzzedBroker.runRounds(ROUND_FRAMES, async (broker, end) => {
+  const findings = await FuzzedBroker.runRounds('AMQP_FUZZ_FRAMES', WITH_AMQP, ROUND_FRAMES, async (broker, end) => {
     const round = new Round(broker);
     try {
       await round.start();

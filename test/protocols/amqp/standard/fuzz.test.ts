@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../../../src/base/random.js';
-import { closeQuietly, confirmChannel, connectTo } from '../connections.js';
-import { type Findings, FuzzedBroker, SEED, WHY_SKIPPED } from '../fuzzed-broker.js';
+import { type Findings, FuzzedBroker, SEED, WHY_SKIPPED } from '../../fuzzed-broker.js';
+import { closeQuietly, confirmChannel, connectTo, WITH_AMQP } from '../connections.js';
 import { BEGIN, frameOf } from './frames.js';
 import { FLOODS } from './fuzz/floods.js';
 import { QUEUES } from './fuzz/scenes.js';
 import { HANDSHAKE, type Script, ScriptWriter } from './fuzz/script.js';
 import { conditionOf, RawPeer } from './raw-peer.js';
 
-/* Mutated frames of AMQP 1.0 against a real broker. ../fuzzed-broker.ts has the variables. */
+/* Mutated frames of AMQP 1.0 against a real broker. ../../fuzzed-broker.ts has the variables. */
 
 const LANES = 6;
 /** A fresh broker follows after this many mutated frames, because its stream grows and is read again and again. */
@@ -43,7 +43,8 @@ async function play(port: number, { bytes, mutatedBefore, ending }: Script, find
 }
 
 async function runRound(broker: FuzzedBroker, writer: ScriptWriter, end: number): Promise<void> {
-  const { port, findings } = broker;
+  const { findings } = broker;
+  const port = broker.portOf('amqp.tcp');
   // It sends nothing wrong, so it must stay connected.
   const witness = await connectTo(port);
   let isConnected = true;
@@ -87,7 +88,9 @@ test(`amqp 1.0 fuzz: no frame ends a shard, holds one for 250 ms, or exhausts th
   skip: WHY_SKIPPED,
 }, async (context) => {
   const writer = new ScriptWriter(new SeededRandom(SEED));
-  const findings = await FuzzedBroker.runRounds(ROUND_FRAMES, (broker, end) => runRound(broker, writer, end));
+  const findings = await FuzzedBroker.runRounds('AMQP_FUZZ_FRAMES', WITH_AMQP, ROUND_FRAMES, (broker, end) =>
+    runRound(broker, writer, end),
+  );
   context.diagnostic(String(findings));
   assert.deepEqual(findings.faults, []);
 });

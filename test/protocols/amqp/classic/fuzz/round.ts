@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { FRAME } from '../../../../../src/protocols/amqp/wire/frames.js';
 import { decodeMethod } from '../../../../../src/protocols/amqp/wire/methods.js';
-import type { Findings, FuzzedBroker } from '../../fuzzed-broker.js';
+import type { Findings, FuzzedBroker } from '../../../fuzzed-broker.js';
 import { methodFrame, PROTOCOL_HEADER, request } from '../frames.js';
 import { RawClient } from '../raw-client.js';
 import { declareExchange, declareQueue } from './scenes.js';
@@ -96,7 +96,7 @@ export class Round {
   }
 
   #connect(): RawClient {
-    const client = new RawClient(this.#broker.port);
+    const client = new RawClient(this.#broker.portOf('amqp.tcp'));
     this.#clients.add(client);
     void client.closed.then(() => this.#clients.delete(client));
     return client;

@@ -556,7 +556,11 @@ export interface PutUserRequest {
     | string
     | undefined;
   /** Fail if the user has tags or permissions that reach other tenants. */
-  readonly isConfined?: boolean | undefined;
+  readonly isConfined?:
+    | boolean
+    | undefined;
+  /** Also store the password in a readable form, as the secret key of RocketMQ clients. */
+  readonly hasSecretKey?: boolean | undefined;
 }
 
 export interface PutUserResponse {
@@ -5177,6 +5181,7 @@ function createBasePutUserRequest(): PutUserRequest {
     expectedRevision: undefined,
     passwordHash: undefined,
     isConfined: undefined,
+    hasSecretKey: undefined,
   };
 }
 
@@ -5208,6 +5213,9 @@ export const PutUserRequest: MessageFns<PutUserRequest> = {
     }
     if (message.isConfined !== undefined) {
       writer.uint32(72).bool(message.isConfined);
+    }
+    if (message.hasSecretKey !== undefined) {
+      writer.uint32(80).bool(message.hasSecretKey);
     }
     return writer;
   },
@@ -5295,6 +5303,14 @@ export const PutUserRequest: MessageFns<PutUserRequest> = {
             }
 
             message.isConfined = reader.bool();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.hasSecretKey = reader.bool();
             continue;
           }
         }

@@ -4,10 +4,10 @@ import { type CpuUse, NO_LINES } from '../kafka/kafka-report.js';
 import { type LatencySummary, summarizeLatency } from '../latency-cells.js';
 import { describeMachine } from '../machine.js';
 import { formatNumber } from '../report.js';
-import type { AmqpPlan, AmqpTally } from './amqp-plan.js';
+import type { ConfirmedPlan, LoadTally } from './plan.js';
 
 /** What one load measured. Rates are those of the measured time, and latencies are microseconds. */
-export interface AmqpOutcome {
+export interface ConfirmedOutcome {
   readonly confirmedPerSecond: number;
   readonly consumedPerSecond: number;
   readonly confirm: LatencySummary | null;
@@ -24,7 +24,13 @@ export interface AmqpOutcome {
 }
 
 /** @param failures why connections have ended. */
-export function outcomeOf(plan: AmqpPlan, tally: AmqpTally, cpu: CpuUse, idleKib: number | null, failures: readonly string[]): AmqpOutcome {
+export function outcomeOf(
+  plan: ConfirmedPlan,
+  tally: LoadTally,
+  cpu: CpuUse,
+  idleKib: number | null,
+  failures: readonly string[],
+): ConfirmedOutcome {
   const seconds = plan.durationMs / 1000;
   const messages = Math.max(tally.windowConfirmed, tally.windowReceived);
   const counts = [
@@ -52,7 +58,7 @@ export function outcomeOf(plan: AmqpPlan, tally: AmqpTally, cpu: CpuUse, idleKib
   };
 }
 
-export function formatOutcome(plan: AmqpPlan, outcome: AmqpOutcome): string {
+export function formatOutcome(protocol: string, queues: string, plan: ConfirmedPlan, outcome: ConfirmedOutcome): string {
   const table = new Table({ chars: NO_LINES, style: { head: [], border: [] }, colAligns: ['left', 'right'] });
   const add = (label: string, value: number | null): void => {
     if (value !== null) table.push([label, formatNumber(value)]);
@@ -72,12 +78,10 @@ export function formatOutcome(plan: AmqpPlan, outcome: AmqpOutcome): string {
   add('broker memory per idle connection (KiB)', outcome.brokerKibPerIdleConnection);
   add('generator CPU (cores)', outcome.generatorCores);
   const { cpu, cores, kernel, node } = describeMachine();
-  const { producers, consumers, queues, queueType, size, rate, durationMs } = plan;
+  const { producers, consumers, size, rate, durationMs } = plan;
   const pace = rate === 0 ? 'as fast as it goes' : `${formatNumber(rate)} messages/s`;
   const lines = [
-    colors.bold(
-      `amqp: ${producers} producers, ${consumers} consumers, ${queues} ${queueType} queues, ${size} B, ${pace}, ${durationMs / 1000} s`,
-    ),
+    colors.bold(`${protocol}: ${producers} producers, ${consumers} consumers, ${queues}, ${size} B, ${pace}, ${durationMs / 1000} s`),
     table.toString(),
     `${cpu}, ${cores} cores, Linux ${kernel}, Node ${node}`,
     ...outcome.faults.map((fault) => colors.red(fault)),

@@ -1,19 +1,19 @@
 import { sessionKey } from '../../../base/tenant-names.js';
 import { homeOf } from '../../../broker/leadership/ports.js';
 import type { GroupId } from '../../../journal/ports.js';
-import type { Client, Clients } from '../model/clients.js';
-import { quoted, Refusal } from '../model/refusal.js';
-import type { Session } from '../model/session.js';
-import type { Task } from '../model/task.js';
-import { shareTurn, wait } from '../model/task.js';
-import type { Topic } from '../model/topics.js';
+import type { GroupConfig } from '../groups/group-config.js';
+import type { GroupHome } from '../groups/group-home.js';
+import type { HomeOperation, ListedGroup } from '../groups/group-homes.js';
+import { ASK_HOME, LIST_GROUPS } from '../groups/group-homes.js';
+import type { Member, Membership } from '../groups/members.js';
+import { GROUP_CHANGED } from '../groups/members.js';
 import type { RocketMqParts } from '../ports.js';
-import type { GroupConfig } from './group-config.js';
-import type { GroupHome } from './group-home.js';
-import type { HomeOperation, ListedGroup } from './group-homes.js';
-import { ASK_HOME, LIST_GROUPS } from './group-homes.js';
-import type { Member, Membership } from './members.js';
-import { GROUP_CHANGED } from './members.js';
+import type { Client, Clients } from './clients.js';
+import { quoted, Refusal } from './refusal.js';
+import type { Session } from './session.js';
+import type { Task } from './task.js';
+import { shareTurn, wait } from './task.js';
+import type { Topic } from './topics.js';
 
 /** A front asks for the settings of a consumer group again when its copy is this old. */
 const CONFIG_MS = 1000;

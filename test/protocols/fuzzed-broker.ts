@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { DurableBroker } from '../../durability/durable-broker.js';
+import { DurableBroker } from '../durability/durable-broker.js';
 
 /*
-  The broker that the fuzzers of both versions send their frames to. It must stay below a memory cap, and keep all its shards responsive.
+  The broker that the fuzzers of AMQP and RocketMQ send their frames to. It must stay below a memory cap, and keep its shards responsive.
 
-    AMQP_FUZZ_FRAMES=5000000   how many mutated frames
+    AMQP_FUZZ_FRAMES=5000000   how many mutated frames; ROCKETMQ_FUZZ_FRAMES likewise
     FUZZ_SEED                  repeats the choices; the order in which connections are served differs from run to run
 */
 
@@ -15,8 +15,7 @@ export const WHY_SKIPPED: string | false = existsSync('/proc/thread-self/schedst
   ? false
   : 'the kernel does not report the processor time of a thread';
 
-const FRAMES = Number(process.env.AMQP_FUZZ_FRAMES ?? 5000);
-const PROBE = fileURLToPath(new URL('../kafka/fuzz/hold-probe.js', import.meta.url));
+const PROBE = fileURLToPath(new URL('./kafka/fuzz/hold-probe.js', import.meta.url));
 const HELD_MS_MAX = 250;
 const MEMORY_BYTES_MAX = 2 ** 30;
 const MEMORY_LOOK_MS = 50;
@@ -50,38 +49,47 @@ export class Findings {
 
 export class FuzzedBroker {
   readonly findings: Findings;
-  port = 0;
   /** The most memory since the last `judge`. */
   residentBytes = 0;
-  readonly #broker = new DurableBroker({
-    settings: ['runtime.shards=3', 'amqp.tcp.enabled=true', 'amqp.tcp.port=0', `mqtt.overload.memory_max=${MEMORY_BYTES_MAX}`],
-    environment: { NODE_OPTIONS: `--import ${JSON.stringify(PROBE)}` },
-    // As users run it. With --single-threaded-gc, the probe would charge a shard for work that other threads normally do.
-    nodeFlags: [],
-  });
+  readonly #broker: DurableBroker;
 
   /** @param runRound sends frames to a fresh broker until the findings count `end` of them. */
-  static async runRounds(roundFrames: number, runRound: (broker: FuzzedBroker, end: number) => Promise<void>): Promise<Findings> {
+  static async runRounds(
+    variable: string,
+    settings: readonly string[],
+    roundFrames: number,
+    runRound: (broker: FuzzedBroker, end: number) => Promise<void>,
+  ): Promise<Findings> {
+    const frames = Number(process.env[variable] ?? 5000);
     const findings = new Findings();
     do {
-      const fuzzed = new FuzzedBroker(findings);
+      const fuzzed = new FuzzedBroker(findings, settings);
       let timer: NodeJS.Timeout | undefined;
       try {
         await fuzzed.#broker.start();
-        fuzzed.port = fuzzed.#broker.portOf('amqp.tcp');
         timer = setInterval(() => fuzzed.lookAtMemory(), MEMORY_LOOK_MS);
-        await runRound(fuzzed, Math.min(FRAMES, findings.mutatedFrames + roundFrames));
+        await runRound(fuzzed, Math.min(frames, findings.mutatedFrames + roundFrames));
       } finally {
         clearInterval(timer);
         await fuzzed.#broker.dispose();
       }
-      if (findings.mutatedFrames < FRAMES) process.stderr.write(`${findings}\n`);
-    } while (findings.mutatedFrames < FRAMES);
+      if (findings.mutatedFrames < frames) process.stderr.write(`${findings}\n`);
+    } while (findings.mutatedFrames < frames);
     return findings;
   }
 
-  private constructor(findings: Findings) {
+  private constructor(findings: Findings, settings: readonly string[]) {
     this.findings = findings;
+    this.#broker = new DurableBroker({
+      settings: ['runtime.shards=3', ...settings, `mqtt.overload.memory_max=${MEMORY_BYTES_MAX}`],
+      environment: { NODE_OPTIONS: `--import ${JSON.stringify(PROBE)}` },
+      // As users run it. With --single-threaded-gc, the probe would charge a shard for work that other threads normally do.
+      nodeFlags: [],
+    });
+  }
+
+  portOf(listener: string): number {
+    return this.#broker.portOf(listener);
   }
 
   /** Holds count from now on. Before, threads were loading their code. */
