@@ -44,7 +44,7 @@ const SIDES: Readonly<Record<string, (context: TestContext, stage: RocketMqStage
     return {
       send: (key, from, body) => client.publishAsync(key, body, { qos: 1, properties: { userProperties: { from } } }),
       async listen() {
-        await client.subscribeAsync('plant/#', { qos: 1 });
+        await client.subscribeAsync(KEYS, { qos: 1 });
         return async () => inbox.messages.map(({ topic, properties, payload }) => [topic, Object(properties.userProperties).from, payload]);
       },
     };
@@ -84,7 +84,8 @@ const SIDES: Readonly<Record<string, (context: TestContext, stage: RocketMqStage
       send: (key, from, body) =>
         onChannel(sender, () => publishAll(sender, 'amq.topic', key.replace('/', '.'), [body], { headers: { from } })),
       async listen() {
-        const { messages } = await Received.from(receiver, await boundQueue(receiver, username, 'plant.#'));
+        for (const key of KEYS) await boundQueue(receiver, username, key.replace('/', '.'));
+        const { messages } = await Received.from(receiver, username);
         return async () =>
           messages.map(({ fields, properties, content }) => [
             fields.routingKey.replace('.', '/'),
@@ -97,7 +98,7 @@ const SIDES: Readonly<Record<string, (context: TestContext, stage: RocketMqStage
   async rocketmq(_context, stage, username) {
     const client = stage.remoting([username, PASSWORD]);
     return {
-      send: (KEYS, from, body) => ok(client.send(STREAM, body, { KEYS, from })),
+      send: (key, from, body) => ok(client.send(STREAM, body, { KEYS: key, from })),
       async listen() {
         await ok(client.join(username, 'pullers', { topic: STREAM }));
         return async () =>
@@ -123,6 +124,8 @@ const SIDES: Readonly<Record<string, (context: TestContext, stage: RocketMqStage
     };
   },
 };
+
+const KEYS = Object.keys(SIDES).map((name) => `plant/${name}`);
 
 test('all protocols: each receives what each has sent, with its key and header, and a denied user can do neither', async (context) => {
   const stage = await RocketMqStage.open(context, 'node.id=all-pairs', 'auth.anonymous=false', ...WITH_KAFKA, ...WITH_AMQP);

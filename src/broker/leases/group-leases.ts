@@ -51,7 +51,7 @@ export class GroupLeases<Message extends PlacedMessage> implements GroupRole, Cu
   take(request: TakeRequest, call: Call<TakenMessages<Message> | null>): void {
     const { context } = this.directory;
     const retry = (): void => this.take(request, call);
-    this.directory.serve(request.address, call, (log) => {
+    this.directory.serveMessages(request.address, call, (log) => {
       const cursor = this.#cursorFor(request);
       if (cursor === null) call.answer(null);
       const leases = cursor?.openCurrent(log, request.start, retry) ?? null;
@@ -60,7 +60,15 @@ export class GroupLeases<Message extends PlacedMessage> implements GroupRole, Cu
       cursor.step();
       if (typeof taken === 'number') this.pages.load(request.address, log, taken, retry);
       else if (taken.length === 0) call.answer({ taken, ready: leases.ready });
-      else answerWhenCommitted(context.leadership, call, { taken, ready: leases.ready });
+      else {
+        const answer = { taken, ready: leases.ready };
+        call.log.confirmLead();
+        context.leadership.whenCommitted(
+          call.log,
+          () => this.directory.whenAnswerFits(call, () => call.answer(answer)),
+          () => {},
+        );
+      }
     });
   }
 

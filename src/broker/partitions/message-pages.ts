@@ -1,4 +1,5 @@
 import { eachRecord } from '../../journal/batch/each-record.js';
+import { CODEC } from '../../journal/batch/layout.js';
 import type { Offset, RecordBatch, Sequence } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
 import { isTrusted } from '../publish/trusted-batch.js';
@@ -10,6 +11,8 @@ import type { MessageCodec, PartitionAddress, PlacedMessage, Position } from './
 import { positionOf } from './positions.js';
 
 const PAGE_RECORDS_MAX = 256;
+/** A page gets so many records even in a spent turn. Otherwise the consumers of a busy shard would get one batch for each request. */
+const PAGE_RECORDS_MIN = 32;
 const PAGE_BYTES = 256 * 1024;
 /** Consumer groups at different offsets of one partition each need a page. */
 const PAGES_OF_PARTITION_MAX = 8;
@@ -22,6 +25,8 @@ export interface ConvertedPage<Message> {
   readonly from: Offset;
   readonly to: Offset;
   readonly messages: ReadonlyMap<Offset, Message>;
+  /** It costs little time to read and to filter. */
+  readonly isSmall: boolean;
 }
 
 /** Keeps converted records for a moment. Clients ask for a few messages at a time, and a batch may have thousands and be compressed. */
@@ -74,9 +79,12 @@ export class MessagePages<Message extends PlacedMessage> {
     const messages = new Map<Offset, Message>();
     let to = from;
     let bytes = 0;
+    let hasInflated = false;
     const isFull = (): boolean => messages.size >= PAGE_RECORDS_MAX || bytes >= PAGE_BYTES;
+    const isSmall = (): boolean => messages.size < PAGE_RECORDS_MIN && !isFull() && !hasInflated;
     const take = (batch: RecordBatch, baseSequence: Sequence): boolean => {
       if (batch.baseOffset >= end) return false;
+      hasInflated ||= batch.codec !== CODEC.none;
       if (!batch.isControl && !log.transactions.isAborted(batch))
         eachRecord(batch, () => {
           if (batch.offset < to || batch.offset > batch.lastOffset) return true;
@@ -86,7 +94,7 @@ export class MessagePages<Message extends PlacedMessage> {
           return !isFull();
         });
       if (!isFull()) to = Math.max(to, batch.lastOffset + 1);
-      return !isFull() && !isTurnSpent(context);
+      return !isFull() && (isSmall() || !isTurnSpent(context));
     };
     let status = 'busy';
     streams.lend(() => {
@@ -97,7 +105,7 @@ export class MessagePages<Message extends PlacedMessage> {
       if (status === 'corrupt') context.log.warn('stream.unreadable', 'a damaged record of a stream was skipped', { offset: from });
       to = status === 'ok' ? end : from + 1; // Compaction has removed the rest.
     }
-    return this.#keep(log, { from, to, messages }, bytes + messages.size * MESSAGE_OVERHEAD_BYTES);
+    return this.#keep(log, { from, to, messages, isSmall: isSmall() }, bytes + messages.size * MESSAGE_OVERHEAD_BYTES);
   }
 
   #keep(log: PartitionReader, page: ConvertedPage<Message>, bytes: number): ConvertedPage<Message> {

@@ -79,6 +79,31 @@ export class PartitionDirectory {
     });
   }
 
+  /** Runs work that may answer with megabytes, as soon as the turn has time and the link to the caller has room. */
+  whenAnswerFits(call: Pick<Call<null>, 'isOpen' | 'from'>, work: () => void): void {
+    whenTurnAllows(this.context, () => {
+      if (!call.isOpen) return;
+      if (this.#isLinkFull(call)) this.afterTick(() => this.whenAnswerFits(call, work));
+      else work();
+    });
+  }
+
+  #isLinkFull({ from }: Pick<Call<null>, 'from'>): boolean {
+    return this.context.runLinks.isFull(from);
+  }
+
+  /** Like `serve`, for a request whose answer has messages. */
+  serveMessages(
+    address: PartitionAddress,
+    call: Pick<Call<null>, 'isOpen' | 'answer' | 'from'>,
+    use: (log: PartitionReader) => void,
+  ): void {
+    this.serve(address, call, (log) => {
+      if (this.#isLinkFull(call)) this.afterTick(() => this.serveMessages(address, call, use));
+      else use(log);
+    });
+  }
+
   /** Runs work soon after the next tick. It is for conditions whose end nothing announces. */
   afterTick(work: () => void): void {
     this.#waiting.push(work);

@@ -4,7 +4,7 @@ import { unlessBusy } from '../../storage/ports.js';
 import type { Call, RequestKind } from '../peers/ports.js';
 import { readLater } from '../read-later.js';
 import type { PartitionReader } from '../streams/ports.js';
-import { isTurnSpent, whenTurnAllows } from '../turn-budget.js';
+import { isTurnSpent } from '../turn-budget.js';
 import type { MessagePages } from './message-pages.js';
 import type { PartitionDirectory } from './partition-directory.js';
 import type { FetchedMessages, FetchLimits, FoundMessage, OffsetRange, PartitionAddress, PlacedMessage } from './ports.js';
@@ -56,7 +56,7 @@ export function serveFetches<Message extends PlacedMessage>(
       if (found === 'busy') readLater(context, lookUp);
       else call.answer(found);
     };
-    whenTurnAllows(context, lookUp);
+    directory.whenAnswerFits(call, lookUp);
   });
   return kinds;
 }
@@ -73,7 +73,7 @@ function serveFetch<Message extends PlacedMessage>(
 ): void {
   const { context } = directory;
   const { address, from, filter, countMax, bytesMax } = request;
-  directory.serve(address, call, (log) => {
+  directory.serveMessages(address, call, (log) => {
     const { start, end } = readableRangeOf(log);
     const messages: Message[] = [];
     if (from < start || from > log.highWatermark) {
@@ -103,7 +103,7 @@ function serveFetch<Message extends PlacedMessage>(
         messages.push(message);
       }
       next = stop;
-      if (stop < page.to || isTurnSpent(context)) break;
+      if (stop < page.to || bytes > bytesMax || (!page.isSmall && isTurnSpent(context))) break;
     }
     call.answer({ start, end, messages, next, isOutOfRange: false });
   });

@@ -61,7 +61,8 @@ export class ShardPartitions<Message extends PlacedMessage> implements Partition
   append(address: PartitionAddress, record: NewRecord, done: OnAppended): void {
     const place = this.#directory.placeOf(address);
     if (place === null) done(null);
-    else this.#batches.add(place, record, this.#directory.context.nowMs, done);
+    // The start of the turn could lie before a delivery time that the caller has just found to have passed.
+    else this.#batches.add(place, record, this.#directory.context.clock.nowMs(), done);
   }
 
   fetch(address: PartitionAddress, from: Offset, limits: FetchLimits, done: (fetched: FetchedMessages<Message> | null) => void): void {
@@ -100,7 +101,7 @@ export class ShardPartitions<Message extends PlacedMessage> implements Partition
     else peers.ask(this.#kinds.lookUp, parts.group, { tenant, sequence: parts.number }, done);
   }
 
-  #store(request: BatchRequest, receipts: readonly OnAppended[]): void {
+  #store(request: BatchRequest, receipts: OnAppended[]): void {
     const { context, streams } = this.#directory;
     const { group } = request.target;
     const onStored = ({ outcome, baseOffset, baseSequence = 0 }: StoredBatch): void => {
@@ -110,6 +111,8 @@ export class ShardPartitions<Message extends PlacedMessage> implements Partition
             ? { offset: baseOffset + at, position: positionOf(context.journal, group, baseSequence + at) }
             : null,
         );
+      // The outgrown table of a Map may still point here. It would carry all these requests into the old generation of the heap.
+      receipts.length = 0;
     };
     streams.append(request, onStored, PRODUCER);
   }

@@ -8,7 +8,8 @@ import { writeRecord } from './record-fields.js';
 /** A batch is closed at these limits. Kafka's consumers expect batches of at most 1 MiB. */
 const RECORDS_MAX = 1024;
 const BYTES_MAX = 512 * 1024;
-const SPARE_WRITERS_MAX = 4;
+/** The memory of the writers that are kept for later batches. */
+const SPARE_BYTES_MAX = 4 * 2 ** 20;
 
 /** Where one record goes. */
 export interface Place {
@@ -31,10 +32,11 @@ interface OpenBatch<Receipt> {
 export class OpenBatches<Receipt> {
   readonly #open = new Map<string, OpenBatch<Receipt>>();
   readonly #spare: BatchWriter[] = [];
-  readonly #send: (request: BatchRequest, receipts: readonly Receipt[]) => void;
+  #spareBytes = 0;
+  readonly #send: (request: BatchRequest, receipts: Receipt[]) => void;
 
   /** @param send the bytes of the request are valid during the call. */
-  constructor(send: (request: BatchRequest, receipts: readonly Receipt[]) => void) {
+  constructor(send: (request: BatchRequest, receipts: Receipt[]) => void) {
     this.#send = send;
   }
 
@@ -49,7 +51,9 @@ export class OpenBatches<Receipt> {
       this.#close(key, earlier);
     let batch = this.#open.get(key);
     if (batch === undefined) {
-      batch = { place, writer: this.#spare.pop() ?? new BatchWriter(), receipts: [], nowMs };
+      const spare = this.#spare.pop();
+      this.#spareBytes -= spare?.bytes.length ?? 0;
+      batch = { place, writer: spare ?? new BatchWriter(), receipts: [], nowMs };
       batch.writer.begin(0, nowMs);
       this.#open.set(key, batch);
     }
@@ -71,6 +75,8 @@ export class OpenBatches<Receipt> {
       { tenant, target, bytes, recordCount: receipts.length, maxTimestampMs: nowMs, topics, mayRetain: false, madeFor: kind },
       receipts,
     );
-    if (this.#spare.length < SPARE_WRITERS_MAX && writer.bytes.length <= 2 * BYTES_MAX) this.#spare.push(writer);
+    if (writer.bytes.length > Math.min(2 * BYTES_MAX, SPARE_BYTES_MAX - this.#spareBytes)) return;
+    this.#spare.push(writer);
+    this.#spareBytes += writer.bytes.length;
   }
 }

@@ -30,10 +30,8 @@ export const SCENE_SETTINGS: readonly string[] = [
   'kafka.tcp.port=0',
   ...WITH_AMQP,
   ...WITH_ROCKETMQ,
-  'rocketmq.broker.chain=users',
-  'rocketmq.grpc.chain=users',
   'auth.anonymous=false',
-  'auth.chain=tokens',
+  'auth.chain=tokens,users',
   `auth.sources=${JSON.stringify([TOKENS])}`,
   'mqtt.limits.on_excess=reject',
 ];

@@ -19,7 +19,7 @@ const client = {
 const producer = new Producer({ ...client, producerGroup: 'producers' });
 await producer.ready();
 
-async function send(topic: string, body: string, properties = {}): Promise<{ messageQueue: { queueId: number } }> {
+async function send(topic: string, body: string, properties = {}): Promise<{ messageQueue: { queueId: string } }> {
   const message = new Message(topic, 'wanted', body);
   Object.assign(message.properties, properties);
   const result = await producer.send(message);
@@ -44,7 +44,7 @@ await runAndExit({
   },
   async ordered(name) {
     const ofFirstQueue: string[] = [];
-    for (const body of NUMBERS) if ((await send(name, body)).messageQueue.queueId === 0) ofFirstQueue.push(body);
+    for (const body of NUMBERS) if ((await send(name, body)).messageQueue.queueId === '0') ofFirstQueue.push(body);
     const bodies = consume(name);
     await expectBodies(bodies, NUMBERS);
     assert.ok(ofFirstQueue.length > 1);

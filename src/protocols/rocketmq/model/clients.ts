@@ -9,12 +9,12 @@ import { askEveryFront } from './fronts.js';
 import { quoted, Refusal } from './refusal.js';
 import type { Session } from './session.js';
 import type { Task } from './task.js';
-import { runTask, wait } from './task.js';
+import { runTask, shareTurn, wait } from './task.js';
 
 const CLIENTS_OF_SESSION_MAX = 256;
 export const CLIENT_ID_LENGTH_MAX = 255;
 /** The names under which the clients of one shard can be found. */
-const LISTINGS_MAX = 2 ** 19;
+const LISTINGS_MAX = 2 ** 18;
 const LISTINGS_OF_CLIENT_MAX = 4096;
 const KNOWN_FRONTS_MAX = 4096;
 const DESCRIBED_MAX = 1024;
@@ -119,7 +119,7 @@ export class Clients {
     if (!this.byNumber.delete(client.number)) return;
     client.session.clients.delete(client.facts.clientId);
     for (const listing of client.listings) this.unlist(client, listing);
-    for (const group of client.memberships.keys()) runTask(client.session.model.groups.leave(client, group));
+    runTask(this.#leaveGroups(client));
   }
 
   /** The clients of the whole cluster that have the listing. */
@@ -175,6 +175,13 @@ export class Clients {
     this.byNumber.set(client.number, client);
     this.list(client, listingOf('id', session.tenant, facts.clientId));
     return client;
+  }
+
+  *#leaveGroups(client: Client): Task<void> {
+    for (const group of client.memberships.keys()) {
+      yield* shareTurn(this.#parts.host);
+      runTask(client.session.model.groups.leave(client, group));
+    }
   }
 
   #find(listing: string): Client[] {

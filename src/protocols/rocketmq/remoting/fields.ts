@@ -2,6 +2,8 @@ import { CLIENT_ID_LENGTH_MAX } from '../model/clients.js';
 import { Refusal } from '../model/refusal.js';
 
 const JSON_BYTES_MAX = 2 ** 20;
+/** Arrays and objects take far longer to parse than texts of the same size. */
+const CONTAINERS_MAX = 65_536;
 const ITEMS_MAX = 4096;
 const INTEGER = /^-?\d{1,19}$/;
 const I32_MAX = 2 ** 31 - 1;
@@ -12,6 +14,7 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
 
 /** @returns null unless the text is a JSON object. */
 export function parseObject(text: string): Readonly<Record<string, unknown>> | null {
+  if (text.length > CONTAINERS_MAX && text.split(/[[{]/, CONTAINERS_MAX).length === CONTAINERS_MAX) return null;
   try {
     const value: unknown = JSON.parse(text);
     return isObject(value) ? value : null;

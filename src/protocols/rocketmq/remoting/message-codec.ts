@@ -39,7 +39,7 @@ export function encodeMessages({ parts }: RocketMqModel, topic: string, delivere
   const ofBroker =
     propertyText('CLUSTER', parts.settings().clusterName) + propertyText('MSG_REGION', REGION) + propertyText('TRACE_ON', 'true');
   const topicLengthBytes = topic.length > SHORT_TOPIC_LENGTH_MAX ? 2 : 1;
-  const texts = delivered.map(({ message, added = '' }) => message.properties + added + ofBroker);
+  const texts = delivered.map(({ message, added = '' }) => message.properties + added + ofBroker + transactionIdOf(message));
   const fixedBytes = BEFORE_BODY_BYTES + IPV6_EXTRA_BYTES + topicLengthBytes + topic.length + 2;
   const bytes = Buffer.allocUnsafe(
     delivered.reduce((sum, { message }, at) => sum + fixedBytes + message.body.length + Buffer.byteLength(texts[at]), 0),
@@ -51,8 +51,7 @@ export function encodeMessages({ parts }: RocketMqModel, topic: string, delivere
     const start = at;
     const { body } = message;
     if (message.bornAddress !== bornAddress) [bornAddress, bornHost] = [message.bornAddress, addressBytesOf(message.bornAddress)];
-    const isCommitted =
-      message.properties.includes(PROPERTY.isTransactional) && propertyIn(message.properties, PROPERTY.isTransactional) === 'true';
+    const isCommitted = isTransactional(message) && propertyIn(message.properties, PROPERTY.checks) === null;
     at = bytes.writeUInt32BE(topicLengthBytes === 1 ? MAGIC : MAGIC_OF_LONG_TOPIC, at + 4);
     at = bytes.writeUInt32BE(body.length === 0 ? 0 : crc32(body) & 0x7fff_ffff, at);
     at = bytes.writeInt32BE(queue, at);
@@ -98,6 +97,16 @@ export function decodeBatch(batch: Uint8Array): Pick<NewMessage, 'flag' | 'body'
     at = end;
   }
   return messages;
+}
+
+function isTransactional({ properties }: StoredMessage): boolean {
+  return properties.includes(PROPERTY.isTransactional) && propertyIn(properties, PROPERTY.isTransactional) === 'true';
+}
+
+/** Applications find their local transaction by this property. A retried message may have no room for it. */
+function transactionIdOf(message: StoredMessage): string {
+  const id = isTransactional(message) && message.retries === 0 ? propertyIn(message.properties, PROPERTY.id) : null;
+  return id === null || Buffer.byteLength(id) > 255 ? '' : propertyText('__transactionId__', id);
 }
 
 /** Anything but an IP address gives 0.0.0.0. */

@@ -72,7 +72,10 @@ async function playPulls(note: Note, broker: RemotingClient, topic: string): Pro
     [1, '%RETRY%'],
     [-1, '%DLQ%'],
   ] as const) {
-    await note(`send back to ${prefix}`, broker.ask(36, { group: topic, offset: first.position, delayLevel, maxReconsumeTimes: 16 }));
+    await note(
+      `send back to ${prefix}`,
+      broker.ask(36, { group: topic, offset: first.position, delayLevel, originTopic: topic, maxReconsumeTimes: 16 }),
+    );
     await note(`pull ${prefix}`, broker.pull(topic, prefix + topic, 0, WAIT));
   }
 }

@@ -31,7 +31,8 @@ export const FLOODS: Readonly<Record<string, (topic: string, remoting: RemotingC
       {},
       { clientID: 'c', consumerDataSet: times(4096, (at) => ({ groupName: `g${at}`, subscriptionDataSet: [{ topic }] })) },
     ),
-  'nested JSON': (_topic, client) => client.ask(34, {}, `{"a":${'['.repeat(500_000)}${']'.repeat(500_000)}}`),
+  'nested JSON': (_topic, client) =>
+    Promise.all([65_000, 500_000].map((depth) => client.ask(34, {}, `{"a":${'['.repeat(depth)}${']'.repeat(depth)}}`))),
   'many locks': (topic, client) =>
     client.ask(41, {}, { clientId: 'c', consumerGroup: 'g', mqSet: times(4096, () => ({ topic, queueId: 0 })) }),
   'many acknowledgements': (t, client) =>
