@@ -86,7 +86,7 @@ export interface ListenersSettings {
 }
 
 const U16_MAX = 65_535;
-/** With the four that are there by default, as many as counters tell apart: telemetry/metrics/slots.ts. */
+/** With the listeners of all protocols, no more than counters tell apart: telemetry/metrics/slots.ts. */
 const LISTENERS_MAX = 59;
 const SERVER_NAMES_MAX = 1000;
 const HOST_NAME = /^(\*\.)?[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$/;

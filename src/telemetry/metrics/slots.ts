@@ -18,7 +18,7 @@ export const AUTHENTICATION_RESULTS_MAX = 8;
 export const DROPS_MAX = 32;
 export const ENDINGS_MAX = 16;
 /** Listeners of a node that are told apart; the last stands for all others. */
-export const LISTENERS_MAX = 64;
+export const LISTENERS_MAX = 72;
 /** Keys of Kafka's APIs. */
 export const KAFKA_KEYS_MAX = 96;
 /** Of each listener: way-in.ts. */

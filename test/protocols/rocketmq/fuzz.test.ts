@@ -15,12 +15,12 @@ import { type Fixture, grpcRequests, makeFixture, remotingRequests, requestCodeO
 
 /* Mutated remoting frames and gRPC messages against a real broker. ../fuzzed-broker.ts has the variables. */
 
-const ROUND_FRAMES = 500_000;
+const ROUND_FRAMES = 2_000_000;
 /** Each fixture gets so many remoting connections, and one of gRPC. */
 const LANES = 8;
 const SCRIPT_FRAMES = 500;
-/** These are sent less often, because few requests would get past their first check after them. */
-const RARE = /^(?:putTopic|deleteTopic|putGroup)/;
+/** These are sent less often. The first three make most later requests fail early, and the lists are costly but have little input. */
+const RARE = /^(?:putTopic|deleteTopic|putGroup|all|topicsOfCluster|groupsOfTopic|brokerStatus)/;
 /** HTTP/2's preface, settings, and a request with a few bytes of data. */
 const HTTP2_START = Buffer.concat([
   Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
