@@ -42,6 +42,7 @@ const ROWS: readonly (readonly string[])[] = [
   ['docs/running.md', 'docs/upgrades.md'],
   ['docs/kafka.md', 'docs/kafka-clients.md'],
   ['docs/amqp.md', 'docs/amqp-management.md', 'docs/amqp-access.md'],
+  ['docs/rocketmq.md'],
   ['docs/cluster.md'],
   ['docs/storage.md'],
 ];

@@ -10,6 +10,9 @@ import { ROOT } from './pages.js';
 
 /** Ports that the pages name. Each is another one here, so that tests can run beside each other and beside a broker. */
 const NAMED_PORTS = {
+  8081: 'ROCKETMQ_GRPC',
+  9876: 'ROCKETMQ_NAME_SERVER',
+  10911: 'ROCKETMQ_BROKER',
   1883: 'MQTT_TCP',
   1884: 'MQTT_TLS',
   8083: 'MQTT_WS',
