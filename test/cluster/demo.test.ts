@@ -23,7 +23,7 @@ test('demo cluster: one command runs three nodes as one broker, Ctrl-C stops the
       });
     try {
       await eventually('the nodes run', () => output.includes('Ctrl-C') || demo.exitCode !== null, DEADLINE_MS);
-      assert.match(output, /^n3( +127\.0\.0\.1:\d+){3} +http:/m);
+      assert.match(output, /^n3( +127\.0\.0\.1:\d+){4} +http:/m);
       await work();
     } finally {
       demo.kill('SIGINT');

@@ -88,6 +88,7 @@ export class FuzzedBroker {
     });
   }
 
+  /** Call it before the first `judge`, which empties the log that names the ports. */
   portOf(listener: string): number {
     return this.#broker.portOf(listener);
   }

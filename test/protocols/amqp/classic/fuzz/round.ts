@@ -18,6 +18,7 @@ const LAST_CHANNEL = 2047;
 export class Round {
   readonly #findings: Findings;
   readonly #broker: FuzzedBroker;
+  readonly #port: number;
   readonly #clients = new Set<RawClient>();
   /** The queues that mutated declarations have made. */
   readonly #strayQueues = new Set<string>();
@@ -26,6 +27,7 @@ export class Round {
 
   constructor(broker: FuzzedBroker) {
     this.#broker = broker;
+    this.#port = broker.portOf('amqp.tcp');
     this.#findings = broker.findings;
   }
 
@@ -96,7 +98,7 @@ export class Round {
   }
 
   #connect(): RawClient {
-    const client = new RawClient(this.#broker.portOf('amqp.tcp'));
+    const client = new RawClient(this.#port);
     this.#clients.add(client);
     void client.closed.then(() => this.#clients.delete(client));
     return client;
