@@ -11,7 +11,7 @@ import type { MessageCodec, PartitionAddress, PlacedMessage, Position } from './
 import { positionOf } from './positions.js';
 
 const PAGE_RECORDS_MAX = 256;
-/** A page gets so many records even in a spent turn. Otherwise the consumers of a busy shard would get one batch for each request. */
+/** A read goes on to this many records when the shard is short of time. Otherwise each pull from a busy shard would get one batch. */
 const PAGE_RECORDS_MIN = 32;
 const PAGE_BYTES = 256 * 1024;
 /** Consumer groups at different offsets of one partition each need a page. */

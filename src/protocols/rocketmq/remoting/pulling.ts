@@ -17,7 +17,7 @@ import { encodeMessages } from './message-codec.js';
 import type { RemotingRequest } from './request.js';
 
 const PULL_FLAG = { commits: 1, mayWait: 2, hasSubscription: 4 } as const;
-/** As in RocketMQ, whatever the client asks for. */
+/** A pull returns at most this many messages, as in RocketMQ, even if the client asks for more. */
 const MESSAGES_MAX = 32;
 const BYTES_MAX = 256 * 1024;
 export const WAIT_MS_MAX = 60_000;
