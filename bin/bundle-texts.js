@@ -95,7 +95,10 @@ function settingsAsJson() {
       stdio: ['pipe', 'pipe', 'inherit'],
     });
     if (run.status !== 0) throw new Error('the schema of settings cannot be written as JSON');
-    json = run.stdout;
+    // Some defaults follow the cores and memory of the machine that builds. Readers show the text in `usually` instead.
+    json = JSON.stringify(JSON.parse(run.stdout), (_, node) =>
+      typeof node?.usually === 'string' && typeof node.default === 'number' ? { ...node, default: undefined } : node,
+    );
   }
   return `JSON.parse(${JSON.stringify(json)})`;
 }
