@@ -46,6 +46,7 @@ const SLOW = [
   'test/clients/message-order.test.ts',
   'test/cluster/amqp-leaders.test.ts',
   'test/cluster/amqp-operators.test.ts',
+  'test/cluster/bootstrap.test.ts',
   'test/cluster/demo.test.ts',
   'test/cluster/faults/crashes.test.ts',
   'test/cluster/faults/direct.test.ts',

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { BrokerError } from '../base/errors.js';
 import { settingAt } from '../settings/changes.js';
 import type { Problem } from '../settings/layers.js';
-import { dataPathOf, type ExaminedSettings, examineSettings, type SettingsInput } from '../settings/parse.js';
+import { dataPathOf, type ExaminedSettings, examineSettings, type SettingsInput, settingsFileOf } from '../settings/parse.js';
 import type { Settings } from '../settings/schema.js';
 import { shownSetting } from '../settings/secrets.js';
 import { EXIT } from './command-line.js';
@@ -46,7 +46,7 @@ const ANSWER_MS_MAX = 10_000;
 /** @returns the exit code. */
 export async function checkSettings(input: SettingsInput, output: 'table' | 'json', faultsOfWorld: CheckWorld): Promise<number> {
   const report = await reportOn(input, faultsOfWorld);
-  process.stdout.write(output === 'json' ? `${JSON.stringify(report, null, 2)}\n` : textOf(report, input.configPath));
+  process.stdout.write(output === 'json' ? `${JSON.stringify(report, null, 2)}\n` : textOf(report, settingsFileOf(input)));
   return report.isGood ? EXIT.ok : EXIT.failure;
 }
 

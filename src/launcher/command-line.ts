@@ -6,7 +6,7 @@ import { hideEmptyDefaults, pointToHelp } from './help.js';
   robust-server <verb> [config.toml] [--set section.key=value]...
 */
 
-export type Verb = 'start' | 'stop' | 'restart' | 'status' | 'reload' | 'check' | 'restore' | 'settings' | 'demo-cluster';
+export type Verb = 'start' | 'stop' | 'restart' | 'status' | 'health' | 'reload' | 'check' | 'restore' | 'settings' | 'demo-cluster';
 
 export interface CommandLine {
   readonly verb: Verb;
@@ -73,6 +73,12 @@ const PAGES: readonly VerbPage[] = [
     examples: ['status', 'status -o json', 'status --set data_path=/var/lib/robustmq'],
   },
   {
+    verb: 'health',
+    summary: 'Exit with 0 if the server is ready for clients, and with 1 otherwise',
+    details: 'It gives the answer of /health/ready over the control socket, for the health check of a container',
+    examples: ['health', 'health config/server.toml', 'health --set data_path=/var/lib/robustmq'],
+  },
+  {
     verb: 'reload',
     summary: 'Apply changed settings, and list those that need a restart',
     details: 'A file given here replaces the previous one; --set applies until the next reload',
@@ -121,7 +127,7 @@ export function parseCommandLine(args: readonly string[], version: string): Comm
       .command(verb)
       .summary(summary)
       .description(details === undefined ? summary : `${summary}. ${details}`)
-      .argument('[config]', 'settings file; default: built-in settings')
+      .argument('[config]', 'settings file; default: $ROBUST_MQ_CONFIG, or /etc/robustmq/server.toml in a system installation')
       .addOption(new Option('--set <section.key=value>', 'override a setting; may be repeated').argParser(appendTo))
       .addHelpText('after', examplesText(examples));
     if (verb === 'start') command.option('-f, --foreground', 'stay in the foreground and log to standard output', false);

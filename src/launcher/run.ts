@@ -8,6 +8,7 @@ import { type CommandLine, EXIT, isCommandLine, parseCommandLine } from './comma
 import { askControl } from './control-client.js';
 import type { ControlRequest } from './control-wire.js';
 import { errorText } from './error-text.js';
+import { readinessFaults } from './health.js';
 import { otherSettings } from './other-settings.js';
 import type { CheckWorld, RestoreFromStore, StartNode } from './ports.js';
 import { ServerProcess } from './serve.js';
@@ -60,6 +61,8 @@ async function runVerb(run: Run): Promise<number> {
       return startBehind(input, parsed, run.scriptPath);
     case 'status':
       return showStatus(input, parsed.output);
+    case 'health':
+      return showHealth(input);
     case 'reload':
       return reload(input);
     case 'check':
@@ -115,6 +118,15 @@ async function showStatus(input: SettingsInput, output: 'table' | 'json'): Promi
   const isTerminal = process.stdout.isTTY === true;
   process.stdout.write(output === 'json' ? `${JSON.stringify(report, null, 2)}\n` : statusTable(report, isTerminal));
   return EXIT.ok;
+}
+
+/** Docker defines only the exit codes 0 and 1 for a health check, so a server that is not running also gives 1. */
+async function showHealth(input: SettingsInput): Promise<number> {
+  const dataPath = dataPathOf(input);
+  const answer = await askControl(dataPath, { verb: 'status' }, CONTROL_DEADLINE_MS);
+  const faults = answer === null ? [`no broker is using ${dataPath}`] : readinessFaults(STATUS_REPORT.parse(answer.body));
+  process.stdout.write(faults.length === 0 ? 'ready\n' : `not ready: ${faults.join('; ')}\n`);
+  return faults.length === 0 ? EXIT.ok : EXIT.failure;
 }
 
 async function reload(input: SettingsInput): Promise<number> {

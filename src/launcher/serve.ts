@@ -3,7 +3,7 @@ import picocolors from 'picocolors';
 import { BrokerError, describeError } from '../base/errors.js';
 import type { Logger } from '../base/logger.js';
 import { changesBetween, type SettingChange, settingAt, threadsOf, withLiveChanges } from '../settings/changes.js';
-import { type LoadedSettings, loadSettings, type SettingsInput } from '../settings/parse.js';
+import { type LoadedSettings, loadSettings, type SettingsInput, settingsFileOf } from '../settings/parse.js';
 import type { Settings } from '../settings/schema.js';
 import { shownSetting } from '../settings/secrets.js';
 import { LogOutput, openLog } from '../telemetry/log.js';
@@ -17,6 +17,8 @@ import type { ReloadReport, ShownChange, StatusReport } from './status-page.js';
 
 /** A drain that takes longer is cut off: the supervisor above us would do the same, less politely. */
 const STOP_DEADLINE_MS = 30_000;
+/** The time that a start has to finish after a request to stop. It is below the 10 s after which Docker kills a container. */
+const START_GRACE_MS = 5000;
 
 export interface ServeOptions {
   readonly input: SettingsInput;
@@ -140,9 +142,18 @@ export class ServerProcess {
 
   #beginStop(reason: string): void {
     if (this.#state === 'stopping') return;
+    if (this.#node === null) setTimeout(() => this.#maybeAbandonStart(), START_GRACE_MS).unref();
     this.#state = 'stopping';
     this.#stopReason = reason;
     this.#wakeStop();
+  }
+
+  /** A start can wait for the other nodes of its cluster without end. Each of its steps is safe against a crash. */
+  #maybeAbandonStart(): void {
+    if (this.#node !== null) return;
+    this.#log.warn('server.stopped', 'stopped before the start had finished', { reason: this.#stopReason });
+    this.#lock.release();
+    process.exit();
   }
 
   /** Something that nobody can recover from: end in order as far as that goes, and say so by the exit code. */
@@ -234,7 +245,7 @@ export class ServerProcess {
     const sources = new Map(this.#loaded.sources);
     for (const { path } of live) sources.set(path, wanted.sources.get(path) ?? { kind: 'default', where: '' });
     this.#loaded = { settings, sources, files: wanted.files, warnings: wanted.warnings };
-    const otherFile = other?.config != null && other.config !== resolve(this.#input.configPath ?? '') ? other.config : '';
+    const otherFile = other?.config != null && other.config !== resolve(settingsFileOf(this.#input) ?? '') ? other.config : '';
     this.#input = { ...this.#input, configPath: input.configPath }; // What --set said holds until the next reload.
     this.#waiting = changes.filter(({ isHot }) => !isHot).map(shownChange);
     const applied = live.map(({ path }) => path);

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { takesAnonymous } from './auth-chain.js';
 import { faultsOfAuth } from './auth-schema.js';
+import { faultsOfBootstrap } from './bootstrap-schema.js';
 import { faultsOfBridges } from './bridge-schema.js';
 import { faultsOfStream } from './journal-schema.js';
 import { faultsOfListeners } from './listener-schema.js';
@@ -33,6 +34,7 @@ export function contradictionsIn(settings: Settings): (readonly [path: string, w
   if (metadata.peers.length > 0 && !settings.roles.includes('meta')) report('metadata.peers', 'needs "meta" in roles');
   faults.push(...faultsOfMetadata(node.id, metadata, grpc, isLoopback(grpc.host)));
   faults.push(...faultsOfAuth(settings.auth, listenerNamesOf(settings)));
+  faults.push(...faultsOfBootstrap(settings.bootstrap));
   faults.push(...faultsOfBridges(mqtt.bridges));
   faults.push(...faultsOfFilters(settings));
   faults.push(...faultsOfStorage(settings.storage));

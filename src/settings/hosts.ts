@@ -13,7 +13,7 @@ const HOST_NAME = /^[\p{L}\p{N}_][\p{L}\p{N}_.-]*$/u;
 const URL_PARTS = /^(?<scheme>[A-Za-z][\w+.-]*:\/\/)?(?<host>\[[^\]]*\]|[^:/]*)(?::(?<port>\d+))?(?<path>\/.*)?$/;
 
 /** The schema of a host. An advertised host may be empty, which is its default. */
-export function host(use: HostUse, meaning: string): z.ZodType<string, string | undefined> {
+export function host(use: HostUse, meaning: string): z.ZodDefault<z.ZodString> {
   const [hostKey, portKey] = use === 'advertise' ? ['advertised_host', 'advertised_port'] : ['host', 'port'];
   const usual = use === 'advertise' ? '' : '127.0.0.1';
   return z

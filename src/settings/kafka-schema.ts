@@ -40,7 +40,7 @@ const U16_MAX = 65_535;
 export const ADVERTISED_FIELDS: FieldsOf<AdvertisedSettings> = {
   advertised_host: host(
     'advertise',
-    'Host name or address by which clients reach this listener; empty: host, or an address of this machine if host is 0.0.0.0 or ::',
+    'Host name or address by which clients reach this listener; empty: node.advertised_host, else host, or an address of this machine if host is 0.0.0.0 or ::',
   ),
   advertised_port: count(0, 0, U16_MAX, 'Port by which clients reach this listener; 0: port'),
 };

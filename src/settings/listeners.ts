@@ -51,6 +51,7 @@ const NOT_ADVERTISED: AdvertisedSettings = { advertised_host: '', advertised_por
 export interface ListenedSettings {
   /** Absent: the node has every role. */
   readonly roles?: readonly string[];
+  readonly node?: { readonly advertised_host: string };
   readonly mqtt: ListenersSettings;
   readonly kafka: KafkaSettings;
   readonly amqp: AmqpSection;
@@ -119,8 +120,9 @@ export function listenersOf(settings: ListenedSettings): ListenerDefinition[] {
   const laterPorts = [settings.http, settings.grpc, settings.cluster, settings.amqp.management].map((other?: OtherPort) =>
     other?.enabled === false ? 0 : other?.port,
   );
+  const nodeHost = settings.node?.advertised_host ?? '';
   return PROTOCOL_NAMES.flatMap((protocol) => LISTENERS[protocol](settings).map((listener) => ({ ...listener, protocol })))
-    .map((listener, index) => ({ ...listener, tag: index + 1 }))
+    .map((listener, index) => ({ ...listener, advertised_host: listener.advertised_host || nodeHost, tag: index + 1 }))
     .filter(({ enabled, isOptional, port }) => enabled && !(isOptional && port !== 0 && laterPorts.includes(port)));
 }
 

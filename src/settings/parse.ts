@@ -1,6 +1,8 @@
 import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { BrokerError } from '../base/errors.js';
 import { contradictionsIn, doubtsIn, exposureOf } from './contradictions.js';
+import { defaultSettingsFile } from './default-file.js';
 import { issueText } from './issue-text.js';
 import { type FileLayer, readLayerFile } from './layer-file.js';
 import {
@@ -24,7 +26,7 @@ import { type Environment, fillSecrets } from './secret-sources.js';
 */
 
 export interface SettingsInput {
-  /** Settings file, or null for none. */
+  /** Settings file, or null for the default one, if there is any (default-file.ts). */
   readonly configPath: string | null;
   /** Arguments of `--set`, in order. */
   readonly assignments: readonly string[];
@@ -81,7 +83,9 @@ export function loadSettings(input: SettingsInput): LoadedSettings {
 
 /** The directory of the broker that these settings are of. Whatever else is wrong with them: that broker can be asked and stopped. Throws RMQ-1001 and RMQ-1002. */
 export function dataPathOf(input: SettingsInput): string {
-  const { layers, workingDirectory } = readLayers(input);
+  // A command that names the directory does not need the default file, which its user may not be allowed to read.
+  const named = readLayers(input, input.configPath);
+  const { layers, workingDirectory } = input.configPath === null && dataPathIn(named.layers) === null ? readLayers(input) : named;
   const problems = layers.flatMap((layer) => layer.problems);
   const path = dataPathIn(layers);
   if (path === null && problems.length > 0) throw problemsError(problems); // It may stand in a line that is not understood.
@@ -140,12 +144,20 @@ export function examineSettings(input: SettingsInput): ExaminedSettings {
   return { loaded: { settings, sources, files, warnings }, problems, exposure, whereOf };
 }
 
+/** The settings file that is read, or null if there is none. */
+export function settingsFileOf({ configPath, environment = process.env }: SettingsInput): string | null {
+  return configPath ?? defaultSettingsFile(environment, fileURLToPath(import.meta.url));
+}
+
 /** All but the override file, in their order. */
-function readLayers(input: SettingsInput): { layers: Layer[]; file: FileLayer | null; workingDirectory: string } {
+function readLayers(
+  input: SettingsInput,
+  configPath = settingsFileOf(input),
+): { layers: Layer[]; file: FileLayer | null; workingDirectory: string } {
   const workingDirectory = input.workingDirectory ?? process.cwd();
-  const file = input.configPath === null ? null : readLayerFile(resolve(workingDirectory, input.configPath), 'file', workingDirectory);
-  if (input.configPath !== null && file === null) {
-    throw new BrokerError('RMQ-1001', `from ${input.configPath}: there is no such file`);
+  const file = configPath === null ? null : readLayerFile(resolve(workingDirectory, configPath), 'file', workingDirectory);
+  if (configPath !== null && file === null) {
+    throw new BrokerError('RMQ-1001', `from ${configPath}: there is no such file`);
   }
   const others = [fromEnvironment(input.environment ?? process.env), ...input.assignments.map(fromAssignment)];
   const meant = others.map((layer) => meantLayer(layer, { own: null, standing: workingDirectory }));

@@ -4,9 +4,11 @@ import { MACHINE } from '../base/machine.js';
 import { AUDIT_SCHEMA, type AuditSettings, FLAPPING_SCHEMA, type FlappingSettings } from './access-schema.js';
 import { AMQP_SCHEMA, type AmqpSection } from './amqp-schema.js';
 import { AUTH_SCHEMA, type AuthSettings } from './auth-schema.js';
+import { BOOTSTRAP_SCHEMA, type BootstrapSettings } from './bootstrap-schema.js';
 import { BRIDGES_SCHEMA, type BridgeSettings } from './bridge-schema.js';
 import { CLUSTER_SCHEMA, type ClusterSettings } from './cluster-schema.js';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
+import { host } from './hosts.js';
 import { HTTP_SCHEMA, type HttpSettings } from './http-schema.js';
 import { JOURNAL_SCHEMA, type JournalSettings, STREAMS_SCHEMA, type StreamSettings } from './journal-schema.js';
 import { KAFKA_SCHEMA, type KafkaSettings } from './kafka-schema.js';
@@ -70,7 +72,7 @@ export interface MqttSettings extends MqttKeptSettings, MqttOfferSettings, Liste
 }
 
 export interface Settings {
-  readonly node: { readonly id: string; readonly zone: string };
+  readonly node: { readonly id: string; readonly zone: string; readonly advertised_host: string };
   readonly roles: readonly Role[];
   /** Absolute. */
   readonly data_path: string;
@@ -85,6 +87,7 @@ export interface Settings {
   readonly grpc: GrpcSettings;
   readonly cluster: ClusterSettings;
   readonly auth: AuthSettings;
+  readonly bootstrap: BootstrapSettings;
   readonly audit: AuditSettings;
   readonly http: HttpSettings;
   readonly mqtt: MqttSettings;
@@ -156,6 +159,10 @@ export const SETTINGS_SCHEMA: z.ZodType<Settings> = z.strictObject({
         .regex(/^[A-Za-z0-9._-]{0,63}$/, 'must be letters, digits, . _ - (at most 63)')
         .default('')
         .describe('Availability zone or rack of this node; a cluster spreads the copies of messages over zones'),
+      advertised_host: host(
+        'advertise',
+        'Host name or address by which Kafka and RocketMQ clients reach this node, unless a listener has its own',
+      ),
     })
     .prefault({}),
   roles: z
@@ -202,6 +209,7 @@ export const SETTINGS_SCHEMA: z.ZodType<Settings> = z.strictObject({
   grpc: GRPC_SCHEMA.prefault({}),
   cluster: CLUSTER_SCHEMA.prefault({}),
   auth: AUTH_SCHEMA.prefault({}),
+  bootstrap: BOOTSTRAP_SCHEMA.prefault({}),
   audit: AUDIT_SCHEMA.prefault({}),
   http: HTTP_SCHEMA.prefault({}),
   mqtt: mqtt.prefault({}),

@@ -1,7 +1,14 @@
 /* What of the settings nobody is shown: those of SECRET_PATHS, and parts of tables. */
 
 /** Settings that nobody is shown. */
-const SECRET_PATHS: readonly string[] = ['metadata.token', 'http.token', 'storage.remote.secret_access_key', 'storage.remote.token'];
+const SECRET_PATHS: readonly string[] = [
+  'metadata.token',
+  'http.token',
+  'storage.remote.secret_access_key',
+  'storage.remote.token',
+  'bootstrap.password',
+  'bootstrap.operator_password',
+];
 
 /** URLs that must have no secret. One that has is refused, and the error must not repeat it. */
 const PLAIN_URL_PATHS: readonly string[] = ['storage.remote.url', 'storage.remote.endpoint'];

@@ -19,6 +19,9 @@ const SQL = 'database = "d"\nquery = "q"';
 /** A secret setting: its path, the table that it stands in, and a valid value. */
 const SECRETS: readonly (readonly [path: string, table: string, value?: string])[] = [
   ['http.token', '[http]'],
+  ['bootstrap.password', '[bootstrap]'],
+  ['bootstrap.operator_password', '[bootstrap]'],
+  ['bootstrap.users.0.password', '[[bootstrap.users]]\nname = "u"'],
   ['metadata.token', '[metadata]'],
   ['storage.remote.secret_access_key', '[storage.remote]\naccess_key_id = "key"'],
   ['storage.remote.token', '[storage.remote]'],

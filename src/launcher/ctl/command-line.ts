@@ -107,7 +107,12 @@ function define(command: Command, page: Verb, take: (line: CtlLine) => void): vo
 /** Options that select the broker and the output format. */
 function addSharedOptions(command: Command, hasOutputFile: boolean): void {
   command
-    .addOption(new Option('--config <file>', 'settings file of the broker; default: built-in settings'))
+    .addOption(
+      new Option(
+        '--config <file>',
+        'settings file of the broker; default: $ROBUST_MQ_CONFIG, or /etc/robustmq/server.toml in a system installation',
+      ),
+    )
     .addOption(new Option('--data-path <directory>', 'data_path of the broker, instead of a settings file'))
     .addOption(new Option('--set <section.key=value>', 'a setting of the broker; may be repeated').argParser(appendTo));
   if (!hasOutputFile) command.addOption(new Option('-o, --output <format>', 'output format').choices(['table', 'json']).default('table'));

@@ -16,6 +16,7 @@ import { levelIndexOf } from '../threads/port-logger.js';
 import { ThreadCells } from '../threads/thread-cells.js';
 import type { TlsFiles } from '../tls/tls-files.js';
 import { adminAccess, type NodeFacts } from './admin-access.js';
+import { createBootstrapAccounts } from './bootstrap-accounts.js';
 import { endInHaste } from './haste.js';
 import { MemoryKeeper } from './memory-keeper.js';
 import { MetadataLink } from './metadata-link.js';
@@ -184,8 +185,8 @@ export class RunningNode {
   }
 
   async #startThreads(): Promise<void> {
-    const { shards, supervisor, metadata, membership, auth } = this.#parts;
-    await shards.start();
+    const { shards, supervisor, metadata, membership, auth, settings, log } = this.#parts;
+    await shards.start(() => createBootstrapAccounts(settings.inForce.bootstrap, metadata, log, () => this.#stopped === null));
     await auth.ready();
     supervisor.onFatal = (error) => this.onFatal(error);
     metadata.onFatal = (error) => this.onFatal(error);

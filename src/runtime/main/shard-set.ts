@@ -156,8 +156,9 @@ export class ShardSet {
   /**
    * Shards load while the metadata service finds its cluster; they open their logs when they have the catalogue. Resolves when all serve, or at
    * once if the node has to wait for its cluster.
+   * @param prepareCatalogue runs when the catalogue is there, before any client is served.
    */
-  async start(): Promise<void> {
+  async start(prepareCatalogue?: () => Promise<void>): Promise<void> {
     const { supervisor } = this;
     const { metadata, settings, membership, clock, loop } = this.#options;
     let failure: unknown = null;
@@ -167,6 +168,7 @@ export class ShardSet {
     supervisor.start();
     await metadata.ready();
     await this.catalogue.takeSettings(settings().streams);
+    if (prepareCatalogue !== undefined) await prepareCatalogue();
     void this.tenantStreams.look();
     if (membership !== undefined) {
       membership.formation.onChange = () => this.#follow();

@@ -12,7 +12,7 @@ export function statusReport(node: NodeFacts): object {
     ...counters.statusOf(shard),
   }));
   return {
-    checks: checksOf(node).map(({ name, isWell, sentence }) => ({ name, isWell, sentence })),
+    checks: checksOf(node).map(({ name, isWell, isNeeded, sentence }) => ({ name, isWell, isNeeded, sentence })),
     transport: node.transportKind,
     shardRestarts: supervisor.restarts,
     connectionsRefused: node.dealer.refused,
