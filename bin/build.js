@@ -37,6 +37,7 @@ const SOURCE_FILES = [
   'tsconfig.json',
   'package-lock.json',
   'native-bindings/build.mjs',
+  'native-bindings/compile.mjs',
 ];
 
 /** @returns {boolean} false if the build failed; why is on standard error. */
@@ -99,7 +100,7 @@ function buildNative() {
 }
 
 function hasNative() {
-  return listFiles(path.join(NATIVE, 'build')).some((file) => path.basename(file).startsWith('robustmq-'));
+  return listFiles(path.join(NATIVE, 'build')).some((file) => path.basename(file) === `robustmq-napi8-${process.arch}.node`);
 }
 
 /** Output whose source is gone would still be found by the tests. */

@@ -64,15 +64,17 @@ function installed(place) {
 function addon(name) {
   const folder = path.dirname(installed(`node_modules/${name}-${process.platform}-${process.arch}/package.json`));
   const kinds = [`abi${process.versions.modules}.glibc`, 'napi.glibc', 'napi.musl'].map((kind) => path.join(folder, `node.${kind}.node`));
-  let fault = new Error(`${folder} is not installed: npm leaves it out with --omit=optional`);
-  for (const file of kinds.filter((kind) => fs.existsSync(kind))) {
+  // The npm package has its own build of LMDB for systems that are too old for these: see native-bindings/lmdb/recipe.mjs.
+  const own = path.join(ROOT, `native-bindings/build/${path.basename(name)}-${process.arch}.node`);
+  let fault;
+  for (const file of [...kinds, own].filter((kind) => fs.existsSync(kind))) {
     try {
       return require(file);
     } catch (error) {
-      fault = error; // It is for another C library.
+      fault ??= error; // It is for another C library, or a newer one. The first error names the missing version.
     }
   }
-  throw fault;
+  throw fault ?? new Error(`${folder} is not installed: npm leaves it out with --omit=optional`);
 }
 
 class KeptCode {

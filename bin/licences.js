@@ -15,8 +15,13 @@ const path = require('node:path');
 
 const ROOT = path.resolve(__dirname, '..');
 const THIRD_PARTY = path.join(__dirname, 'third-party');
-/** Packages that are in native-bindings/build instead of a bundle. */
-const NATIVE_PACKAGES = ['node_modules/uWebSockets.js', 'node_modules/node-api-headers'];
+/** Packages that are in binaries instead of a bundle. */
+const NATIVE_PACKAGES = [
+  'node_modules/uWebSockets.js',
+  'node_modules/node-api-headers',
+  'node_modules/node-addon-api',
+  'node_modules/msgpackr-extract',
+];
 
 /** @typedef {{ name: string, version?: string, license: string, purl: string, within: string, text: string }} Part */
 

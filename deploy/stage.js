@@ -27,19 +27,16 @@ const PRODUCT_FILES = [
   ['dist/bundle', /\.(c?js|map\.gz|json|txt)$/],
   ['dist/dashboard', /^[^.]/],
   ['dist/workers', /\.js(on)?$/],
-  ['native-bindings/build', /^robustmq-napi8\.node$/],
+  ['native-bindings/build', new RegExp(`^robustmq-napi8-${arch}\\.node$`)],
 ];
 /** Without this binary, as on Node 24, WebSocket runs on the bundled package `ws`. */
 const UWS_BINARY = `native-bindings/build/uws_linux_${arch}_${versions.modules}.node`;
 
-/** Type declarations, tools that compile addons, and binaries for musl. */
-const UNUSED_PACKAGE =
-  /\/(@types\/.*|undici-types|strict-event-emitter-types|node-addon-api|node-gyp-build-optional-packages|detect-libc|.*-musl)$/;
-/** The code of these packages is in the bundles. Their licences also cover their binaries, which are packages of their own. */
-const BUNDLED_PACKAGE = /\/(lmdb|msgpackr|msgpackr-extract|ordered-binary|weak-lru-cache|@harperfast\/extended-iterable)$/;
+/** Type declarations, and binaries for musl. */
+const UNUSED_PACKAGE = /\/(@types\/.*|undici-types|strict-event-emitter-types|.*-musl)$/;
 const RUNTIME_FILE = /\.([cm]?js|json|proto|wasm)$/;
 const LICENCE_FILE = /(^|\/)(licen[cs]e|copying|copyright|notice)[^/]*$/i;
-const DEVELOPMENT_FILE = /(^|\/)(\.|(tests?|bench|benchmarks?|examples?|docs?|bin)\/|(eslint|tsconfig)[^/]*$)|\.test\.js$/;
+const DEVELOPMENT_FILE = /(^|\/)(\.|(tests?|bench|benchmarks?|examples?|docs?|bin|etc)\/|(eslint|tsconfig)[^/]*$)|\.test\.js$/;
 const BROWSER_BUILD = /\/(protobufjs\/dist\/|bson\/lib\/bson\.(bundle|rn)\.)/;
 
 /** @returns {string[]} paths relative to the clone. */
@@ -69,7 +66,6 @@ function packageFiles(folder) {
   // A package without a licence file has the text in its README.
   const licencePattern = all.some((file) => LICENCE_FILE.test(file)) ? LICENCE_FILE : /^readme/i;
   const licences = all.filter((file) => licencePattern.test(file));
-  if (BUNDLED_PACKAGE.test(folder)) return ['package.json', ...licences];
   const code = all.filter((file) => RUNTIME_FILE.test(file) && !BROWSER_BUILD.test(`${folder}/${file}`));
   // Where a package has several builds, bin/bundled.js loads the first of these.
   const preferred = [`node.abi${versions.modules}.glibc.node`, 'node.napi.glibc.node'].find((name) => all.includes(name));

@@ -24,7 +24,7 @@ const root = dirname(here);
 const tree = join(root, '.build', 'sanitize');
 const binaries = join(tree, 'native-bindings', 'build');
 const reports = join(tree, 'reports');
-const OURS = 'robustmq-napi8.node';
+const OURS = `robustmq-napi8-${process.arch}.node`;
 const PROBE = 'leak-probe.node';
 /** Number, function, place, module. Without asking for the module, a frame that has debug information names its source alone. */
 const FRAME_FORMAT = '    #%n %f %S in %m';

@@ -15,6 +15,7 @@
 #include "arguments.h"
 #include "bus-error.h"
 #include "crc32c.h"
+#include "datagram.h"
 #include "flushed-file.h"
 #include "layout.h"
 #include "page-cache.h"
@@ -219,6 +220,7 @@ extern "C" __attribute__((visibility("default"))) napi_value napi_register_modul
   robust::defineFunction(env, exports, "releaseFreeMemory", robust::releaseFreeMemory);
   robust::defineFunction(env, exports, "releaseLargeBlocksAtOnce", robust::releaseLargeBlocksAtOnce);
   robust::defineFunction(env, exports, "aliasOf", robust::aliasOf);
+  robust::defineFunction(env, exports, "sendDatagram", robust::sendDatagram);
   return exports;
 }
 

@@ -172,6 +172,8 @@ export interface NativeBinding {
   releaseLargeBlocksAtOnce(): void;
   /** An ordinary buffer over the same memory, which the caller must keep alive. Undefined if the runtime does not allow it. */
   aliasOf(bytes: Uint8Array): ArrayBuffer | undefined;
+  /** Sends to a Unix socket without blocking. @param address a path, or `@` and an abstract name. @returns 0 or -errno. */
+  sendDatagram(address: Uint8Array, bytes: Uint8Array): number;
 }
 
 export interface NativeUnavailable {
@@ -179,7 +181,7 @@ export interface NativeUnavailable {
   readonly unavailable: string;
 }
 
-const BINARY = 'robustmq-napi8.node';
+const BINARY = `robustmq-napi8-${process.arch}.node`;
 const FUNCTIONS = [
   ...['Reactor', 'Acceptor', 'FlushedFile'],
   ...['crc32c', 'crc32cByTable', 'raiseDescriptorLimit', 'closeDescriptor', 'duplicateDescriptor'],
@@ -187,6 +189,7 @@ const FUNCTIONS = [
   'fragmentBytes',
   'releaseLargeBlocksAtOnce',
   'aliasOf',
+  'sendDatagram',
 ];
 
 /** The addon, or why there is none. Loading it again gives the same. */

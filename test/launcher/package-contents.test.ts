@@ -56,6 +56,7 @@ test('package: every part has the text of each of its licences', () => {
     'BSD-2-Clause': /Redistributions in binary form/,
     'BSD-3-Clause': /endorse or promote/,
     Zlib: /must not be misrepresented/,
+    'OLDAP-2.8': /The OpenLDAP Public License/,
     OpenSSL: /Eric Young/,
     'GPL-3.0-or-later WITH GCC-exception-3.1': /GCC RUNTIME LIBRARY EXCEPTION/,
   };
@@ -88,4 +89,12 @@ test('package: the version is the same everywhere, and both lists are shipped', 
   const versions = [manifest.version, lock.version, lock.packages[''].version, sbom.metadata.component.version];
   assert.deepEqual(new Set(versions), new Set([PRODUCT_VERSION]));
   assert.ok(manifest.files.includes('dist/bundle'));
+});
+
+test('package: the binaries that npm installs have the versions that the bundled code expects', () => {
+  const { packages } = JSON.parse(read(ROOT, 'package-lock.json'));
+  const expected = ['lmdb', 'msgpackr-extract']
+    .flatMap((name) => Object.entries(packages[`node_modules/${name}`].optionalDependencies))
+    .filter(([name]) => /-linux-(x64|arm64)$/.test(name));
+  assert.deepEqual(JSON.parse(read(ROOT, 'package.json')).optionalDependencies, Object.fromEntries(expected));
 });

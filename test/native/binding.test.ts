@@ -111,7 +111,7 @@ test('binding: memory that was freed between what is in use goes back to the sys
     native.releaseFreeMemory();
     console.log((before - process.memoryUsage.rss()) / 2 ** 20);`;
   binding();
-  const addon = Object.keys(createRequire(import.meta.url).cache).find((path) => path.endsWith('napi8.node')) ?? '';
+  const addon = Object.keys(createRequire(import.meta.url).cache).find((path) => path.endsWith(`napi8-${process.arch}.node`)) ?? '';
   const said = execFileSync(process.execPath, ['--expose-gc', '--single-threaded-gc', '-e', script, addon], { encoding: 'utf8' });
   assert.ok(Number.parseFloat(said) > 150, `${said.trim()} MiB of 217 that were freed`);
 });

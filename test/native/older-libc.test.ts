@@ -9,7 +9,7 @@ const MINOR_MAX = 28;
 
 test('addon: it asks for no version of glibc that is newer than 2.28', () => {
   loadNative();
-  const path = Object.keys(createRequire(import.meta.url).cache).find((name) => name.endsWith('robustmq-napi8.node'));
+  const path = Object.keys(createRequire(import.meta.url).cache).find((name) => name.endsWith(`robustmq-napi8-${process.arch}.node`));
   assert.ok(path !== undefined, 'the addon is loaded');
   // The versions that the loader checks are strings of their own in the table of dynamic symbols.
   const versions = [...readFileSync(path, 'latin1').matchAll(/(?<=\0)GLIBC_2\.(\d+)[.\d]*(?=\0)/g)];
