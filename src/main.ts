@@ -1,4 +1,5 @@
 import { runCommand } from './launcher/run.js';
+import { sendDatagram } from './runtime/main/datagram.js';
 import { startByRoles } from './runtime/main/start.js';
 
 /*
@@ -7,6 +8,7 @@ import { startByRoles } from './runtime/main/start.js';
 void runCommand({
   args: process.argv.slice(2),
   scriptPath: process.argv[1],
+  sendDatagram,
   startNode: startByRoles,
   checkWorld: async (settings, running) => (await import('./runtime/main/settings-check.js')).faultsOfWorld(settings, running), // `check` alone needs it.
   restoreFromStore: async (settings, request) =>

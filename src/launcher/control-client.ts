@@ -2,6 +2,8 @@ import { connect } from 'node:net';
 import { BrokerError, systemCodeOf } from '../base/errors.js';
 import { ANSWER_BYTES_MAX, CONTROL_ANSWER, type ControlRequest, controlPathOf, LineBuffer, parseLine } from './control-wire.js';
 
+const PERMISSION_CURE = 'Run the command with sudo, or as the user that runs the broker';
+
 /**
  * Asks the server of a data directory.
  * @returns the body of its answer inside an object, or null if no server listens there. Throws RMQ-1015 if it does not answer within
@@ -34,6 +36,7 @@ export function askControl(dataPath: string, request: ControlRequest, timeoutMs:
     socket.on('error', (error) => {
       const code = systemCodeOf(error);
       if (code === 'ENOENT' || code === 'ECONNREFUSED') resolve(null);
+      else if (code === 'EACCES') fail(new BrokerError('RMQ-1015', `at ${path}: permission denied`, { cure: PERMISSION_CURE }));
       else fail(new BrokerError('RMQ-1015', `at ${path}: ${code}`, { cause: error }));
     });
     socket.on('close', () => {

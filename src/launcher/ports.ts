@@ -62,6 +62,9 @@ export interface RunningNode {
   onFatal: (error: unknown) => void;
 }
 
+/** Sends to a Unix socket without blocking. @returns null, or the reason for the failure, such as `EAGAIN`. */
+export type SendDatagram = (address: string, text: string) => string | null;
+
 export type StartNode = (settings: Settings, log: Logger) => Promise<RunningNode>;
 
 /** Fills an empty data directory from the remote store. `runtime/restore/restore-from-store.ts` does it. It rejects with a BrokerError. */

@@ -10,7 +10,7 @@ import type { ControlRequest } from './control-wire.js';
 import { errorText } from './error-text.js';
 import { readinessFaults } from './health.js';
 import { otherSettings } from './other-settings.js';
-import type { CheckWorld, RestoreFromStore, StartNode } from './ports.js';
+import type { CheckWorld, RestoreFromStore, SendDatagram, StartNode } from './ports.js';
 import { ServerProcess } from './serve.js';
 import { changeText, RELOAD_REPORT, STATUS_REPORT, statusTable } from './status-page.js';
 
@@ -21,6 +21,7 @@ export interface Run {
   /** The script that was started; a server in the background is started from it again. */
   readonly scriptPath: string;
   readonly startNode: StartNode;
+  readonly sendDatagram: SendDatagram;
   readonly checkWorld: CheckWorld;
   readonly restoreFromStore: RestoreFromStore;
 }
@@ -50,7 +51,7 @@ async function runVerb(run: Run): Promise<number> {
   const input: SettingsInput = { configPath: parsed.configPath, assignments: parsed.assignments };
   switch (parsed.verb) {
     case 'start':
-      return parsed.isForeground ? serveHere(input, run.startNode) : startBehind(input, parsed, run.scriptPath);
+      return parsed.isForeground ? serveHere(input, run) : startBehind(input, parsed, run.scriptPath);
     case 'stop':
       return stop(input);
     case 'restart':
@@ -78,13 +79,14 @@ async function runVerb(run: Run): Promise<number> {
   }
 }
 
-async function serveHere(input: SettingsInput, startNode: StartNode): Promise<number> {
+async function serveHere(input: SettingsInput, { startNode, sendDatagram }: Run): Promise<number> {
   const isTerminal = process.stdout.isTTY === true;
   const hasStarter = process.send !== undefined;
   const exitCode = await ServerProcess.run({
     input,
     version: PRODUCT_VERSION,
     startNode,
+    sendDatagram,
     isTerminal,
     howToStop: hasStarter ? 'Stop it with `robust-server stop`' : 'Ctrl-C to stop',
     startedAtMs: performance.timeOrigin,

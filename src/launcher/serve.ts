@@ -3,7 +3,7 @@ import picocolors from 'picocolors';
 import { BrokerError, describeError } from '../base/errors.js';
 import type { Logger } from '../base/logger.js';
 import { changesBetween, type SettingChange, settingAt, threadsOf, withLiveChanges } from '../settings/changes.js';
-import { type LoadedSettings, loadSettings, type SettingsInput, settingsFileOf } from '../settings/parse.js';
+import { type LoadedSettings, loadSettings, notifySocket, type SettingsInput, settingsFileOf } from '../settings/parse.js';
 import type { Settings } from '../settings/schema.js';
 import { shownSetting } from '../settings/secrets.js';
 import { LogOutput, openLog } from '../telemetry/log.js';
@@ -12,8 +12,9 @@ import { EXIT } from './command-line.js';
 import { openControlServer } from './control-server.js';
 import type { OtherSettings } from './control-wire.js';
 import { type DataLock, lockDataDirectory } from './data-lock.js';
-import type { RunningNode, StartNode } from './ports.js';
+import type { RunningNode, SendDatagram, StartNode } from './ports.js';
 import type { ReloadReport, ShownChange, StatusReport } from './status-page.js';
+import { SystemdNotifier } from './systemd-notifier.js';
 
 /** A drain that takes longer is cut off: the supervisor above us would do the same, less politely. */
 const STOP_DEADLINE_MS = 30_000;
@@ -24,6 +25,7 @@ export interface ServeOptions {
   readonly input: SettingsInput;
   readonly version: string;
   readonly startNode: StartNode;
+  readonly sendDatagram: SendDatagram;
   readonly isTerminal: boolean;
   readonly howToStop: string;
   /** Called with the banner when all listeners are open. */
@@ -37,6 +39,7 @@ export class ServerProcess {
   readonly #log: Logger;
   readonly #logOutput: LogOutput;
   readonly #lock: DataLock;
+  readonly #systemd: SystemdNotifier;
   /** What `reload` reads. */
   #input: SettingsInput;
   #loaded: LoadedSettings;
@@ -60,6 +63,7 @@ export class ServerProcess {
       node: node.id,
     });
     this.#log = openLog(this.#logOutput);
+    this.#systemd = new SystemdNotifier(notifySocket(), options.sendDatagram, this.#log);
   }
 
   /** Runs the server until it is told to stop. @returns the exit code. Throws BrokerError if it does not start; nothing stays open then. */
@@ -90,6 +94,7 @@ export class ServerProcess {
     try {
       this.#log.info('server.starting', 'starting', { version: this.#options.version, pid: process.pid, nodeVersion: process.version });
       this.#warnOf(this.#loaded);
+      this.#systemd.starting();
       const node = await this.#options.startNode(this.#loaded.settings, this.#log);
       this.#node = node;
       node.onFatal = (error) => this.#fail(error);
@@ -99,6 +104,7 @@ export class ServerProcess {
       await this.#drain(node);
       return this.#exitCode;
     } finally {
+      this.#systemd.close();
       removeSignals();
       control.close();
     }
@@ -123,6 +129,7 @@ export class ServerProcess {
       this.#log.info('server.ready', 'ready', { ms: readyMs, shards: node.shardCount, transport: node.transportKind });
     }
     options.onReady(text);
+    this.#systemd.ready();
   }
 
   async #drain(node: RunningNode): Promise<void> {
@@ -145,6 +152,7 @@ export class ServerProcess {
     if (this.#node === null) setTimeout(() => this.#maybeAbandonStart(), START_GRACE_MS).unref();
     this.#state = 'stopping';
     this.#stopReason = reason;
+    this.#systemd.stopping();
     this.#wakeStop();
   }
 
@@ -217,6 +225,7 @@ export class ServerProcess {
   /** Reads the settings again, one reload after the other. All are checked before any is taken over; on an error the old ones stay. */
   #reload(by: string, other?: OtherSettings): Promise<ReloadReport> {
     const report = this.#reloading.then(async () => {
+      if (this.#state === 'ready') this.#systemd.reloading();
       try {
         const done = await this.#takeSettings(other);
         this.#node?.noteReload(by, done);
@@ -224,6 +233,8 @@ export class ServerProcess {
       } catch (error) {
         this.#node?.noteReload(by, { error: describeError(error) });
         throw error;
+      } finally {
+        if (this.#state === 'ready') this.#systemd.ready();
       }
     });
     this.#reloading = report.catch(() => {});

@@ -65,6 +65,11 @@ export function setForLibrary(name: string, value: string): void {
   process.env[name] ??= value;
 }
 
+/** The socket on which systemd expects notifications; empty if it expects none. */
+export function notifySocket(): string {
+  return process.env['NOTIFY_SOCKET'] ?? '';
+}
+
 /** The variables from which the engines of the remote store take credentials. */
 export function environmentOfStore(): Record<string, string> {
   const isForStore = (name: string): boolean => name.startsWith('AWS_') || name === 'HOME' || name === 'UV_THREADPOOL_SIZE';

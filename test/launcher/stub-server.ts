@@ -1,6 +1,7 @@
 import { BrokerError } from '../../src/base/errors.js';
 import type { RunningNode } from '../../src/launcher/ports.js';
 import { runCommand } from '../../src/launcher/run.js';
+import { sendDatagram } from '../../src/runtime/main/datagram.js';
 import { faultsOfWorld } from '../../src/runtime/main/settings-check.js';
 import type { Settings } from '../../src/settings/schema.js';
 
@@ -39,6 +40,7 @@ async function startStub(settings: Settings): Promise<RunningNode> {
 process.exitCode = await runCommand({
   args: process.argv.slice(2),
   scriptPath: process.argv[1],
+  sendDatagram,
   startNode: startStub,
   checkWorld: faultsOfWorld,
   restoreFromStore: () => Promise.reject(new Error('the stub restores nothing')),
