@@ -48,6 +48,7 @@ const SLOW = [
   'test/cluster/amqp-operators.test.ts',
   'test/cluster/bootstrap.test.ts',
   'test/cluster/demo.test.ts',
+  'test/cluster/discovery.test.ts',
   'test/cluster/faults/crashes.test.ts',
   'test/cluster/faults/direct.test.ts',
   'test/cluster/faults/membership.test.ts',

@@ -70,6 +70,8 @@ export interface AdminAccess {
   /** The node serves; false again as soon as it is told to stop. */
   readonly isServing: boolean;
   checks(): readonly HealthCheck[];
+  /** Why the cluster cannot spare this node now; null if it can. */
+  riskOfStopping(): string | null;
   shardMetrics(): readonly ShardMetrics[];
   /** QoS 0 that transports passed over, of all shards. */
   transportDrops(): number;

@@ -8,6 +8,8 @@ import { peersOf, VOTERS_MAX } from './peers.js';
 export interface MetadataSettings {
   /** `name=host:port` of each first voter, this node among them; none: a cluster of one. Only looked at while there is no cluster in data_path. */
   readonly peers: readonly string[];
+  /** The host:port of members whose cluster a node with an empty data_path joins at its start. */
+  readonly join: readonly string[];
   /** Shared by the nodes of a cluster, and by whoever may change it. */
   readonly token: string;
   readonly snapshot_bytes: number;
@@ -32,6 +34,7 @@ export interface GrpcSettings {
 
 const PEER_FORM = /^([A-Za-z0-9][A-Za-z0-9._-]{0,62})=(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(\d{1,5})$/;
 const ADDRESS_FORM = /^$|^(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(\d{1,5})$/;
+const JOIN_ADDRESSES_MAX = 64;
 const UNREACHABLE = 'must be an address that other nodes can connect to (not 0.0.0.0), with a port from 1 to 65535';
 
 /** The schema of a host:port that other nodes are told to connect to. It may be empty, which is its default. */
@@ -55,6 +58,11 @@ export const METADATA_SCHEMA: z.ZodType<MetadataSettings, Partial<Record<keyof M
     .max(VOTERS_MAX)
     .default([])
     .describe('Initial members of a new cluster as name=host:port, this node included; empty: the node starts alone'),
+  join: z
+    .array(z.string().regex(ADDRESS_FORM, { error: 'must be host:port', abort: true }).refine(isReachableAddress, UNREACHABLE))
+    .max(JOIN_ADDRESSES_MAX)
+    .default([])
+    .describe('Members (host:port) whose cluster a node with an empty data_path joins before it serves; it need not be in peers then'),
   token: z
     .string()
     .regex(/^$|^[\x21-\x7e]{16,256}$/, 'must be 16 to 256 printable characters without spaces')
@@ -88,8 +96,12 @@ export function faultsOfMetadata(
   const faults: (readonly [string, string])[] = [];
   const names = peersOf(metadata).map(({ name }) => name);
   if (new Set(names).size < names.length) faults.push(['metadata.peers', 'contains the same name twice']);
-  if (names.length > 0 && !names.includes(nodeName)) faults.push(['metadata.peers', `must include this node, node.id = "${nodeName}"`]);
-  if (names.length > 1 && !grpc.enabled) faults.push(['grpc.enabled', 'must be true on the nodes of a cluster']);
+  const joins = metadata.join.length > 0;
+  if (joins && metadata.token === '') faults.push(['metadata.join', 'needs metadata.token']);
+  if (joins && grpc.port === 0) faults.push(['metadata.join', 'needs a grpc.port other than 0']);
+  if (names.length > 0 && !joins && !names.includes(nodeName))
+    faults.push(['metadata.peers', `must include this node, node.id = "${nodeName}"`]);
+  if ((names.length > 1 || joins) && !grpc.enabled) faults.push(['grpc.enabled', 'must be true on the nodes of a cluster']);
   const { cert, key, ca } = grpc.tls;
   const given = [cert, key, ca].filter((path) => path !== '').length;
   if (given !== 0 && given !== 3) faults.push(['grpc.tls.cert', 'must be set together with key and ca']);

@@ -8,7 +8,7 @@ import type { AccessToken } from './access-token.js';
 import { type Caller, Callers, isLoopback } from './callers.js';
 import { addDashboard } from './dashboard-files.js';
 import { addEvents } from './events.js';
-import { group, type HealthAnswer, live, oneCheck, ready, started } from './health.js';
+import { group, type HealthAnswer, live, oneCheck, ready, StopCheck, started } from './health.js';
 import { metricsPage } from './metrics-page.js';
 import { openApi } from './openapi.js';
 import { PROBLEM_TYPE, problem, problemOf } from './problem.js';
@@ -178,6 +178,12 @@ function addHealth(app: FastifyInstance, access: AdminAccess): void {
   add('/health/node', (isVerbose) => group(access, NODE_CHECKS, isVerbose));
   add('/health/cluster', (isVerbose) => group(access, CLUSTER_CHECKS, isVerbose));
   add('/health/checks/:name', (isVerbose, name) => oneCheck(access, name, isVerbose));
+  const stopCheck = new StopCheck(access);
+  app.get<{ Querystring: { verbose?: string; wait?: string } }>('/health/safe-to-stop', TO_ANYBODY, async (request, reply) => {
+    const isVerbose = request.query.verbose !== undefined && request.caller?.tenant === null;
+    const { status, body } = await stopCheck.answer(request.query.wait ?? '0', isVerbose, () => request.socket.destroyed);
+    return reply.code(status).send(body);
+  });
 }
 
 function notAuthenticated(): BrokerError {

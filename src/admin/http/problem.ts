@@ -27,6 +27,7 @@ const STATUS_BY_CODE: Partial<Record<ErrorCode, number>> = {
   'RMQ-1031': 409,
   'RMQ-1032': 401,
   'RMQ-1033': 429,
+  'RMQ-1034': 409,
   'RMQ-1036': 400,
   'RMQ-1040': 403,
 };

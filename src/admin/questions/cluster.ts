@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { Question } from './question.js';
+import { DONE, type Done, type Question } from './question.js';
 
 /* The cluster, as the node that is asked sees it. */
 
@@ -62,4 +62,12 @@ export const CLUSTER_SHOW: Question<object, ClusterPage> = {
   asks: z.strictObject({}),
   answers: z.looseObject({ ...status, members }),
   http: { method: 'GET', path: '/cluster' },
+};
+
+export const CLUSTER_LEAVE: Question<{ readonly node: string }, Done> = {
+  name: 'cluster-leave',
+  summary: 'Begins to remove a node permanently; it is removed when its copies are on other nodes',
+  asks: z.strictObject({ node: z.string().min(1).max(255).describe('Id or name of the node') }),
+  answers: DONE,
+  http: { method: 'DELETE', path: '/cluster/members/{node}' },
 };

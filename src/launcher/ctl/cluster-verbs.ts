@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import { CLUSTER_MEMBERS, CLUSTER_SHOW, CLUSTER_STATUS } from '../../admin/questions/cluster.js';
+import { CLUSTER_LEAVE, CLUSTER_MEMBERS, CLUSTER_SHOW, CLUSTER_STATUS } from '../../admin/questions/cluster.js';
 import { CLUSTER_LANES } from '../../admin/questions/cluster-lanes.js';
 import { DONE } from '../../admin/questions/question.js';
 import { EXIT } from '../command-line.js';
@@ -96,6 +96,7 @@ export const CLUSTER: VerbGroup = {
         yes(),
       ],
       examples: ['cluster leave node-3', 'cluster leave 3 --yes --no-wait', 'cluster leave node-3 --cancel'],
+      covers: [CLUSTER_LEAVE],
       run: (call, [node], flags) => leave(call, node, flags),
     }),
     verb<YesFlag & ChangeFlags>({

@@ -66,7 +66,7 @@ export function recordOf<K extends AuditedKind>({ kind, key, record }: ChangeOf<
 }
 
 /** Names of questions that only look. */
-const LOOKS = /(?:^|-)(?:list|show|get|status|explain|test|read|overview|rates|verify)$/;
+const LOOKS = /(?:^|-)(?:list|show|get|status|explain|test|read|overview|rates|lanes|verify)$/;
 const OLDER_CHANGES: ReadonlySet<string> = new Set([
   'stream-create',
   'stream-change',

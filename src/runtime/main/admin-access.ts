@@ -42,7 +42,7 @@ export interface NodeFacts {
   readonly dealer: Dealer;
   readonly descriptors: DescriptorWatch;
   readonly metadata: MetadataLink;
-  readonly membership: Pick<Membership, 'checks'>;
+  readonly membership: Pick<Membership, 'checks' | 'riskOfStopping'>;
   readonly auth: AuthSupervisor;
   readonly storage: NodeStorage | null;
   readonly listeners: Listeners;
@@ -72,6 +72,7 @@ export function adminAccess(node: NodeFacts): AdminAccess {
       return node.isServing();
     },
     checks: () => checksOf(node),
+    riskOfStopping: () => node.membership.riskOfStopping(),
     shardMetrics: () => node.counters.metrics,
     transportDrops: () => sum(node, COUNTER.droppedQos0),
     nodeSamples: () => samplesOf(node),
@@ -113,7 +114,7 @@ export function checksOf(
     {
       name: 'journal',
       isWell: full.length === 0,
-      isNeeded: true,
+      isNeeded: false, // Consumers must still reach a node whose disk is full.
       sentence: full.length === 0 ? 'publishes are stored' : fullDiskText(dataPath, freeBytesOf(dataPath), journal.free_space_min),
     },
     {

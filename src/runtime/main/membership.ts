@@ -7,6 +7,7 @@ import { withJoinToken } from '../data-directory/join-token.js';
 import { ClusterCommands } from '../formation/cluster-commands.js';
 import { ClusterFormation } from '../formation/cluster-formation.js';
 import { Departures } from '../formation/departures.js';
+import { riskOfStopping } from '../formation/safe-to-stop.js';
 import { HubThread } from '../hub/hub-thread.js';
 import type { MetadataLink } from './metadata-link.js';
 
@@ -28,9 +29,11 @@ export class Membership {
   /** It does nothing until the shard set starts it. */
   readonly hub: HubThread;
   readonly #departures: Departures;
+  readonly #options: MembershipOptions;
 
   constructor(options: MembershipOptions) {
     const { settings, metadata, log } = options;
+    this.#options = options;
     this.hub = new HubThread({ settings: () => withJoinToken(settings()), log });
     this.formation = new ClusterFormation({ ...options, conversion: () => import('../cluster/found-lanes.js') });
     this.commands = new ClusterCommands({ ...options, formation: this.formation });
@@ -43,6 +46,10 @@ export class Membership {
     this.formation.tick();
     this.commands.tick();
     this.#departures.tick();
+  }
+
+  riskOfStopping(): string | null {
+    return riskOfStopping(this.#options.metadata.status, this.#options.cluster());
   }
 
   /** A node that is a broker by itself has no such check. */

@@ -6,6 +6,7 @@ import { httpTlsOf } from '../../settings/listeners.js';
 import type { Settings } from '../../settings/schema.js';
 import type { SettingOrigins } from '../../settings/setting-rows.js';
 import { changedBy } from '../audit/audited-changes.js';
+import { riskOfStopping } from '../formation/safe-to-stop.js';
 import { HttpPort, type Served } from '../listeners/http-port.js';
 import type { ClusterQuestion } from '../metadata/orders.js';
 import type { AboutNode } from '../operators/about-node.js';
@@ -166,6 +167,7 @@ export class MetadataOnlyNode {
         return isServing();
       },
       checks: () => [{ ...leaderCheck(this.#metadata.status), isNeeded: true }],
+      riskOfStopping: () => riskOfStopping(this.#metadata.status, null),
       shardMetrics: () => [],
       transportDrops: () => 0,
       nodeSamples: () => [

@@ -45,13 +45,13 @@ export class MetadataHost {
   #node: MetadataNode;
   #isStopping = false;
   /** The shape of the hand-over is then that of a journal which is set aside. */
-  #hasJoined = false;
+  #hasJoined: boolean;
 
   /** Opens files and port. Main hears `serving` when the catalogue is there. */
   static async open(handOver: MetadataHandOver, post: (notice: MetadataNotice) => void): Promise<MetadataHost> {
     try {
       const parts = await openMetadata(handOver, post);
-      const access = new NodeAccess(buildNode(parts, handOver, firstPeersOf(handOver.settings.metadata)));
+      const access = new NodeAccess(buildNode(parts, handOver, parts.joinedPeers ?? firstPeersOf(handOver.settings.metadata)));
       const calls = new OutsideCalls(post);
       const isAudited = handOver.settings.roles.some((role) => role !== 'meta'); // Others have no audit log. Whether it is written now main knows.
       const witnessed = new WitnessedAccess(
@@ -81,6 +81,7 @@ export class MetadataHost {
     this.#handOver = handOver;
     this.#post = post;
     this.#parts = parts;
+    this.#hasJoined = parts.joinedPeers !== null;
     this.#grpc = grpc;
     this.#calls = calls;
     this.#access = access;
@@ -315,7 +316,8 @@ export class MetadataHost {
     const self = { name: settings.node.id, address: this.#node.address, roles: settings.roles, version };
     const ownToken = settings.metadata.token;
     const ownClusterId = this.#node.identity.clusterId;
-    const joined = await askToJoin({ address, token, ownToken, self, ownClusterId, tls: this.#parts.tls, clock: this.#parts.clock });
+    const { tls, clock } = this.#parts;
+    const joined = await askToJoin({ address, token, ownToken, self, ownClusterId, uuid: randomUUID(), tls, clock });
     this.#hasJoined = true;
     if (ownToken === '' && settings.roles.some((role) => role !== 'meta')) keepJoinToken(settings.data_path, token);
     await this.#node.stop();

@@ -1,4 +1,4 @@
-import { randomFillSync, randomUUID } from 'node:crypto';
+import { randomFillSync } from 'node:crypto';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { ResourceKind } from '../../metadata/catalogue/resources.js';
@@ -41,6 +41,8 @@ export interface JoinRequest {
   readonly self: SelfDescription;
   /** The cluster that the node is in: it gives that up, and could not come back to it. */
   readonly ownClusterId: string;
+  /** A request with the UUID of an earlier one gets the same node id. */
+  readonly uuid: string;
   readonly tls: PeerTls | null;
   readonly clock: Clock;
 }
@@ -75,7 +77,7 @@ export function faultOfGoingOnAlone(node: MetadataNode, hasLostLanes: boolean): 
 }
 
 /** Asks any node of the cluster; its leader allocates the number. @throws BrokerError RMQ-1029, RMQ-1032, RMQ-1034. */
-export async function askToJoin({ address, token, ownToken, self, ownClusterId, tls, clock }: JoinRequest): Promise<Joined> {
+export async function askToJoin({ address, token, ownToken, self, ownClusterId, uuid, tls, clock }: JoinRequest): Promise<Joined> {
   const client = new MetadataClient({
     addresses: [address],
     token,
@@ -97,7 +99,6 @@ export async function askToJoin({ address, token, ownToken, self, ownClusterId, 
           cure: 'Set metadata.token to the token of the cluster, and restart this node',
         },
       );
-    const uuid = randomUUID();
     const call: JoinCall = {
       uuid,
       name: self.name,

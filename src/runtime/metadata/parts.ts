@@ -1,5 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { authorityOf } from '../../base/authority.js';
 import { SystemClock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import { SystemRandom } from '../../base/random.js';
@@ -15,7 +17,11 @@ import { StoreError } from '../../storage/ports.js';
 import { PortLogger } from '../threads/port-logger.js';
 import { ThreadCells } from '../threads/thread-cells.js';
 import { type PeerFiles, readPeerFiles } from '../tls/read-material.js';
+import { discoverCluster } from './discovery.js';
 import type { MetadataHandOver, MetadataNotice } from './orders.js';
+
+/** The log of an initial member begins with a snapshot at this index. */
+const FOUNDING_INDEX = 1;
 
 /** The parts of the metadata thread, opened and wired, and not yet serving. */
 export interface MetadataParts {
@@ -24,6 +30,8 @@ export interface MetadataParts {
   readonly clock: SystemClock;
   /** The current certificates: files are renewed. */
   tls: PeerTls | null;
+  /** The members of the cluster that the node joined at this start, by `metadata.join`; null if it did not. */
+  readonly joinedPeers: ReadonlyMap<NodeId, string> | null;
 }
 
 /** @throws BrokerError RMQ-1027, RMQ-1035, RMQ-1038. */
@@ -37,11 +45,45 @@ export async function openMetadata(handOver: MetadataHandOver, post: (notice: Me
     if (isFull) log.error('metadata.full', 'the metadata disk is full; this node commits nothing until there is space');
     else log.info('metadata.room', 'the metadata disk has space again');
   };
+  const parts = { store, log, clock: new SystemClock(), tls };
+  const mayJoin = settings.metadata.join.length > 0 && legacy === null && !handOver.hasJournal;
+  const joinedPeers = mayJoin && isBlank(store) ? await joinAtStart(parts, handOver) : null;
   if (store.identity === null) {
     if (legacy === null && handOver.hasJournal) throw new BrokerError('RMQ-1035', `(in ${settings.data_path})`);
     await store.found(foundingOf(settings.node.id, settings.metadata, legacy !== null));
   }
-  return { store, log, clock: new SystemClock(), tls };
+  return { ...parts, joinedPeers };
+}
+
+/** A node that no leader has written to has confirmed nothing, so it may still take another identity. @throws BrokerError RMQ-1027. */
+function isBlank(store: MetadataStore): boolean {
+  if (store.identity === null) return true;
+  try {
+    const { lastIndex, damagedUpTo } = store.openLog();
+    return lastIndex <= FOUNDING_INDEX && damagedUpTo === 0;
+  } catch (error) {
+    throw storeFailure(error);
+  }
+}
+
+async function joinAtStart(
+  { store, log, clock, tls }: Omit<MetadataParts, 'joinedPeers'>,
+  { settings: { node, roles, grpc, metadata }, version }: MetadataHandOver,
+): Promise<MetadataParts['joinedPeers']> {
+  const peers = peersOf(metadata);
+  const joined = await discoverCluster({
+    addresses: [...new Set([...metadata.join, ...peers.map(({ address }) => address)])],
+    token: metadata.token,
+    self: { name: node.id, address: grpc.advertised || authorityOf(grpc.host, grpc.port), roles, version },
+    uuid: store.identity?.uuid ?? randomUUID(),
+    asFounder: peers.some(({ name }) => name === node.id) ? foundingOf(node.id, metadata, false).identity : null,
+    tls,
+    clock,
+    log,
+  });
+  if (joined === null) return null;
+  if (!isDeepStrictEqual(joined.identity, store.identity)) await store.foundAnew({ kind: 'joins', identity: joined.identity });
+  return joined.peers;
 }
 
 /** @param firstPeers nodes that are known before the catalogue is there. @throws BrokerError RMQ-1027. */

@@ -126,6 +126,22 @@ test('http: health is one word for strangers, and sentences for the token', asyn
   assert.deepEqual(await look('/health/live'), [200, { status: 'ok' }]);
 });
 
+test('http: safe-to-stop waits until the node can be spared, for a limited time and a limited number of requests', async () => {
+  const access = new StubAccess();
+  const app = await open(access);
+  const statusOf = async (query: string): Promise<number> => (await app.inject({ url: `/health/safe-to-stop${query}` })).statusCode;
+  assert.equal(await statusOf('?wait=3600'), 200);
+  access.stopRisk = 'lane 1 has no leader';
+  const queries = ['', '?wait=1', '?wait=1s', '?wait=3601', '?wait=1&wait=2'];
+  assert.deepEqual(await Promise.all(queries.map(statusOf)), [503, 503, 400, 400, 400]);
+  assert.doesNotMatch((await app.inject({ url: '/health/safe-to-stop?verbose' })).body, /lane/);
+  assert.match((await app.inject({ url: '/health/safe-to-stop?verbose', headers: BEARER })).body, /lane 1 has no leader/);
+  const waiting = Array.from({ length: 17 }, () => statusOf('?wait=600'));
+  assert.equal(await Promise.race(waiting), 503);
+  access.stopRisk = null;
+  assert.equal((await Promise.all(waiting)).filter((status) => status === 200).length, 16);
+});
+
 test('http: metrics are for programs of this machine, or those with the token, as the settings say', async () => {
   const [loopback, anybody, nobody] = await Promise.all(
     (['loopback', 'anybody', 'nobody'] as const).map((who) => open(new StubAccess(), who)),

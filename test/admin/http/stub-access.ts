@@ -16,6 +16,7 @@ export class StubAccess implements AdminAccess {
   readonly version = '1.2.3';
   isServing = true;
   readonly shards: readonly ShardMetrics[] = [new ShardMetrics(), new ShardMetrics()];
+  stopRisk: string | null = null;
   readonly journal = { name: 'journal', isWell: true, sentence: 'publishes are stored', isNeeded: true };
   readonly metadata = { name: 'metadata', isWell: true, sentence: 'node 1 leads', isNeeded: false };
   readonly events = {
@@ -41,6 +42,10 @@ export class StubAccess implements AdminAccess {
   /** Who asked last. */
   by = '';
   answer: (question: string, ask: unknown) => Promise<object> = (question, ask) => Promise.resolve({ question, ask });
+
+  riskOfStopping(): string | null {
+    return this.stopRisk;
+  }
 
   checks(): readonly HealthCheck[] {
     return [this.journal, this.metadata];

@@ -188,3 +188,12 @@ test('http: a port in use is one clear error, and nothing is half started', asyn
   taken.close();
   await withNode(settings, async (node) => assert.equal((await fetch(urlOf(node, '/health/live'))).status, 200));
 });
+
+test('http port: a node whose disk is full stays ready for readers, and fails the check of its journal', async () => {
+  const settings = settingsWithAllPorts('native', 3);
+  await withNode({ ...settings, journal: { ...settings.journal, free_space_min: 2 ** 50 } }, async (node) => {
+    const statusOf = async (check: string): Promise<number> => (await fetch(urlOf(node, `/health/${check}`))).status;
+    await eventually('the disk counts as full', async () => (await statusOf('checks/journal')) === 503, 30_000);
+    assert.deepEqual(await Promise.all(['ready', 'safe-to-stop', 'node'].map(statusOf)), [200, 200, 503]);
+  });
+});

@@ -1,6 +1,6 @@
-import { CLUSTER_MEMBERS, CLUSTER_SHOW, CLUSTER_STATUS, type ClusterPage } from '../../../admin/questions/cluster.js';
+import { CLUSTER_LEAVE, CLUSTER_MEMBERS, CLUSTER_SHOW, CLUSTER_STATUS, type ClusterPage } from '../../../admin/questions/cluster.js';
 import { NODE_SHOW, SETTING_LIST, type SettingListAsk, type SettingRow } from '../../../admin/questions/node.js';
-import type { Page } from '../../../admin/questions/question.js';
+import { DONE, type Page } from '../../../admin/questions/question.js';
 import { matchesGlob } from '../../../base/glob.js';
 import { isSet, settingRows } from '../../../settings/setting-rows.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
@@ -22,5 +22,8 @@ async function listSettings({ about }: AskedNode, { match, isChanged, ...page }:
 export const ABOUT_ANSWERS: readonly Answerer[] = [
   answerer(NODE_SHOW, async ({ about }) => about().page()),
   answerer(CLUSTER_SHOW, showCluster),
+  answerer(CLUSTER_LEAVE, async ({ answer }, { node }) =>
+    DONE.parse(await answer({ verb: 'cluster-leave', node, discardsMessages: false })),
+  ),
   answerer(SETTING_LIST, listSettings),
 ];
