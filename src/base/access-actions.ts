@@ -84,3 +84,6 @@ interface RuleShape {
 export function isClosingRule({ order, permission, principal, actions }: RuleShape): boolean {
   return order === ORDER_CLOSING && permission === 'deny' && principal.kind === 'any' && thingOf(actions) !== 'topic';
 }
+
+/** An access rule for this user applies to the clients that have no user name. */
+export const ANONYMOUS_PRINCIPAL = '$anonymous';

@@ -5,6 +5,9 @@ import type { AuthSettings } from './auth-schema.js';
 /** Sources that need no settings. certificate: the name that a listener takes from a verified client certificate. psk: the identity of its key. */
 export const BUILT_IN_SOURCES: readonly string[] = ['certificate', 'psk', 'users'];
 
+/** A source that accepts any user name without a password. It needs no settings either, but exists only if a chain names it. */
+export const UNVERIFIED_SOURCE = 'unverified-name';
+
 export type SecurityProfile = 'local' | 'hardened' | 'open';
 
 /** Whether clients that say nothing of themselves are let in by a listener. */

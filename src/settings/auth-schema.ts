@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { MACHINE } from '../base/machine.js';
-import { BUILT_IN_SOURCES } from './auth-chain.js';
+import { BUILT_IN_SOURCES, UNVERIFIED_SOURCE } from './auth-chain.js';
 import { type AuthSourceSettings, authSourceSchema } from './auth-source-schema.js';
 import { count, DAY, duration, SECOND } from './forms.js';
 
@@ -87,12 +87,10 @@ export const AUTH_SCHEMA: z.ZodType<AuthSettings, Partial<Record<keyof AuthSetti
 export function faultsOfAuth(auth: AuthSettings, listeners: readonly string[]): readonly (readonly [path: string, what: string])[] {
   const faults: (readonly [string, string])[] = [];
   const names = auth.sources.map(({ name }) => name);
-  const known = [...BUILT_IN_SOURCES, ...names];
+  const builtIn = [...BUILT_IN_SOURCES, UNVERIFIED_SOURCE];
+  const known = [...builtIn, ...names];
   for (const name of new Set(known.filter((one, at) => known.indexOf(one) !== at)))
-    faults.push([
-      'auth.sources',
-      BUILT_IN_SOURCES.includes(name) ? `"${name}" is the name of a built-in source` : `"${name}" is defined twice`,
-    ]);
+    faults.push(['auth.sources', builtIn.includes(name) ? `"${name}" is the name of a built-in source` : `"${name}" is defined twice`]);
   const lookAt = (path: string, chainHere: readonly string[]): void => {
     for (const name of chainHere) if (!known.includes(name)) faults.push([path, `there is no source "${name}"`]);
     if (new Set(chainHere).size < chainHere.length) faults.push([path, 'names a source twice']);

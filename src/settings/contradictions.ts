@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { takesAnonymous } from './auth-chain.js';
+import { chainOf, takesAnonymous, UNVERIFIED_SOURCE } from './auth-chain.js';
 import { faultsOfAuth } from './auth-schema.js';
 import { faultsOfBootstrap } from './bootstrap-schema.js';
 import { faultsOfBridges } from './bridge-schema.js';
@@ -35,6 +35,7 @@ export function contradictionsIn(settings: Settings): (readonly [path: string, w
   faults.push(...faultsOfMetadata(node.id, metadata, grpc, isLoopback(grpc.host)));
   faults.push(...faultsOfAuth(settings.auth, listenerNamesOf(settings)));
   faults.push(...faultsOfBootstrap(settings.bootstrap));
+  faults.push(...faultsOfUnverifiedNames(settings));
   faults.push(...faultsOfBridges(mqtt.bridges));
   faults.push(...faultsOfFilters(settings));
   faults.push(...faultsOfStorage(settings.storage));
@@ -42,6 +43,17 @@ export function contradictionsIn(settings: Settings): (readonly [path: string, w
   const managementTls = settings.amqp.management.tls;
   if ((managementTls.cert === '') !== (managementTls.key === '')) report('amqp.management.tls.cert', 'and key must be set together');
   return faults;
+}
+
+/** A listener that accepts any name is open to all clients, so the checks for anonymous listeners must apply to it. */
+function faultsOfUnverifiedNames(settings: Settings): (readonly [path: string, what: string])[] {
+  const { auth, security } = settings;
+  const closed = listenerNamesOf(settings).find(
+    (name) => chainOf(auth, name).includes(UNVERIFIED_SOURCE) && !takesAnonymous(auth, security.profile, name),
+  );
+  if (closed === undefined) return [];
+  const path = chainOf(auth, closed) === auth.chain ? 'auth.chain' : 'auth.listeners';
+  return [[path, `"${UNVERIFIED_SOURCE}" accepts every client, but the listener "${closed}" does not allow anonymous clients`]];
 }
 
 /** What works, and not as its writer may think. */

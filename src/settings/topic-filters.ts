@@ -5,7 +5,7 @@ import type { Settings } from './schema.js';
 type Finding = readonly [path: string, what: string];
 
 /** MQTT 5.0 §4.7.1: a wildcard is a whole level, and `#` is the last level. */
-function isTopicFilter(filter: string): boolean {
+export function isTopicFilter(filter: string): boolean {
   const levels = filter.split('/');
   const isValid = (level: string, index: number): boolean =>
     level === '+' || (level === '#' && index === levels.length - 1) || !/[+#\p{Cc}]/u.test(level);

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import mqtt from 'mqtt';
-import { whyUnsupported } from '../../src/auth/passwords/stored-password.js';
+import { whyUnsupported } from '../../src/base/stored-password.js';
 import { read, run, said } from '../clients/run-ctl.js';
 import { DurableBroker } from '../durability/durable-broker.js';
 import { eventually } from '../resilience/deadline.js';

@@ -1,4 +1,4 @@
-import type { AccessThing } from '../../base/access-actions.js';
+import { type AccessThing, ANONYMOUS_PRINCIPAL } from '../../base/access-actions.js';
 import { containsAddress, type IpNetwork, parseAddress, parseNetwork } from '../../base/ip-network.js';
 import { AddressTable } from '../address-table.js';
 import type { AccessRule, Identity, RuleChanges } from '../ports.js';
@@ -93,7 +93,7 @@ export class RuleSet implements TenantRules {
 
   select({ user, clientId, address }: Identity, found: ParsedRule[]): void {
     take(this.#any, found);
-    take(this.#users.get(user), found);
+    take(this.#users.get(user || ANONYMOUS_PRINCIPAL), found);
     take(this.#clients.get(clientId), found);
     const parsed = address === '' ? null : parseAddress(address);
     if (parsed === null) return;
@@ -155,7 +155,7 @@ export function concerns({ kind, value }: AccessRule['principal'], { user, clien
     case 'any':
       return true;
     case 'user':
-      return value === user;
+      return value === (user || ANONYMOUS_PRINCIPAL);
     case 'client':
       return value === clientId;
     case 'address':

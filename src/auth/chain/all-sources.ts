@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
-import { BUILT_IN_SOURCES, chainOf } from '../../settings/auth-chain.js';
+import { BUILT_IN_SOURCES, chainOf, UNVERIFIED_SOURCE } from '../../settings/auth-chain.js';
 import type { AuthSettings } from '../../settings/auth-schema.js';
 import type { PasswordChecker } from '../passwords/password-checker.js';
 import { AccountSource } from '../sources/account-source.js';
@@ -8,6 +8,7 @@ import { checksTenant } from '../sources/checks-tenant.js';
 import { openSource } from '../sources/open-source.js';
 import { ShownIdentity } from '../sources/shown-identity.js';
 import type { Source } from '../sources/source.js';
+import { UnverifiedName } from '../sources/unverified-name.js';
 import { CatalogueUsers } from '../sources/users.js';
 import type { UserBook } from '../user-book.js';
 import { Chain } from './chain.js';
@@ -64,6 +65,10 @@ export class AllSources {
     const { clock, log } = this.#parts;
     const named = new Set([auth.chain, ...auth.listeners.map(({ chain }) => chain)].flat());
     const now = new Map([...this.byName].filter(([name]) => BUILT_IN_SOURCES.includes(name)));
+    if (named.has(UNVERIFIED_SOURCE)) {
+      const rules = { ...BUILT_IN, name: UNVERIFIED_SOURCE };
+      now.set(rules.name, this.byName.get(rules.name) ?? new GuardedSource(rules, new UnverifiedName(), clock, log, false));
+    }
     const opened: GuardedSource[] = [];
     try {
       for (const settings of auth.sources) {

@@ -1,5 +1,5 @@
+import type { StoredPassword } from '../../base/stored-password.js';
 import type { PasswordChecker } from '../passwords/password-checker.js';
-import type { StoredPassword } from '../passwords/stored-password.js';
 import type { ConnectFacts } from '../ports.js';
 import { type Grant, TooBusy } from '../sources/source.js';
 import type { Attempt } from './attempt.js';

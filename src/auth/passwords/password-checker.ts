@@ -1,8 +1,8 @@
 import { createHmac } from 'node:crypto';
+import type { StoredPassword } from '../../base/stored-password.js';
 import type { Asker } from '../chain/attempt.js';
 import { TooBusy } from '../sources/source.js';
 import { makeDecoy } from './credentials.js';
-import type { StoredPassword } from './stored-password.js';
 import { VERIFIED, type VerifiedHandOver, VerifiedMemory, verifiedCounts } from './verified-memory.js';
 import { isCostly, verifyPassword } from './verify.js';
 

@@ -2,8 +2,8 @@ import { isUtf8 } from 'node:buffer';
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
 import { verifySync } from '@node-rs/argon2';
 import { compareSync } from 'bcryptjs';
+import { areEqual, type StoredPassword } from '../../base/stored-password.js';
 import { saslprepOf } from '../scram/scram-password.js';
-import { areEqual, type StoredPassword } from './stored-password.js';
 
 type ScramPassword = Extract<StoredPassword, { kind: 'scram' }>;
 

@@ -1,6 +1,6 @@
 import { createHash, createHmac, randomBytes } from 'node:crypto';
 import { digestBytesOf, digestOf, type ScramKeys, type ScramMechanism } from '../../base/scram-keys.js';
-import { areEqual } from '../passwords/stored-password.js';
+import { areEqual } from '../../base/stored-password.js';
 import { type ClientFirst, parseClientFinal, parseClientFirst } from './messages.js';
 import { SCRAM_ITERATIONS, SCRAM_SALT_BYTES, saslprepOf } from './scram-password.js';
 

@@ -1,5 +1,5 @@
+import { parseDigest } from '../../base/stored-password.js';
 import type { HashSettings } from '../../settings/auth-source-schema.js';
-import { parseDigest } from '../passwords/stored-password.js';
 import type { AccessRule } from '../ports.js';
 import type { Account } from './account-source.js';
 import { SourceFault } from './source.js';

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { StoredPassword } from '../passwords/stored-password.js';
+import type { StoredPassword } from '../../base/stored-password.js';
 import type { AccessRule, ConnectFacts, Identity } from '../ports.js';
 import { type Grant, IGNORED, type Judgement, type Recheck, type Source } from './source.js';
 import { isKnownLater, type Placeholder, valuesAt } from './templates.js';

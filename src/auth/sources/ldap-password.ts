@@ -1,5 +1,5 @@
-import type { DigestName, StoredPassword } from '../passwords/stored-password.js';
-import { parseBcrypt, parseStoredPassword } from '../passwords/stored-password.js';
+import type { DigestName, StoredPassword } from '../../base/stored-password.js';
+import { parseBcrypt, parseStoredPassword } from '../../base/stored-password.js';
 
 const DIGESTS: Readonly<Record<string, readonly [digest: DigestName, bytes: number]>> = {
   SHA: ['sha1', 20],

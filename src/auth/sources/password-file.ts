@@ -2,7 +2,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { textOf } from '../../base/file-text.js';
 import type { Logger } from '../../base/logger.js';
 import { passwordLines } from '../../base/password-lines.js';
-import { parseStoredPassword, type StoredPassword, whyUnsupported } from '../passwords/stored-password.js';
+import { parseStoredPassword, type StoredPassword, whyUnsupported } from '../../base/stored-password.js';
 import type { ConnectFacts } from '../ports.js';
 import type { Account, AccountStore } from './account-source.js';
 import { SourceOutage } from './source.js';

@@ -1,4 +1,4 @@
-import type { StoredPassword } from '../passwords/stored-password.js';
+import type { StoredPassword } from '../../base/stored-password.js';
 import type { AccessRule, ConnectFacts, Identity } from '../ports.js';
 
 /*

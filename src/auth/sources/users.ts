@@ -1,4 +1,4 @@
-import { parseStoredPassword } from '../passwords/stored-password.js';
+import { parseStoredPassword } from '../../base/stored-password.js';
 import type { ConnectFacts } from '../ports.js';
 import type { UserBook } from '../user-book.js';
 import { type Account, type AccountStore, accountKey } from './account-source.js';

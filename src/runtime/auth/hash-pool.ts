@@ -3,9 +3,9 @@ import type { Piscina } from 'piscina';
 import type { Asker } from '../../auth/chain/attempt.js';
 import { Gate } from '../../auth/chain/gate.js';
 import type { HashPool } from '../../auth/passwords/password-checker.js';
-import type { StoredPassword } from '../../auth/passwords/stored-password.js';
 import { costMsOf } from '../../auth/passwords/verify.js';
 import { MACHINE } from '../../base/machine.js';
+import type { StoredPassword } from '../../base/stored-password.js';
 import type { HashTask } from './hash-thread.js';
 
 /** Below everything that serves clients: a storm of logins gets what they leave. */

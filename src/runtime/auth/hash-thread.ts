@@ -1,5 +1,5 @@
-import { areEqual, type StoredPassword } from '../../auth/passwords/stored-password.js';
 import { verifyPassword } from '../../auth/passwords/verify.js';
+import { areEqual, type StoredPassword } from '../../base/stored-password.js';
 import { loadNative, type NativeBinding } from '../../native/binding.js';
 
 /** One password that a thread of the pool verifies. */

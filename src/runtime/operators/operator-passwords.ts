@@ -2,11 +2,11 @@ import { randomBytes } from 'node:crypto';
 import { type BackOff, FailedLogins } from '../../auth/chain/failed-logins.js';
 import { makeDecoy } from '../../auth/passwords/credentials.js';
 import type { HashPool } from '../../auth/passwords/password-checker.js';
-import { parseStoredPassword } from '../../auth/passwords/stored-password.js';
 import { TooBusy } from '../../auth/sources/source.js';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
+import { parseStoredPassword } from '../../base/stored-password.js';
 import { HashThreads } from '../auth/hash-pool.js';
 
 /** Operators are few: more than that at once are guesses. */

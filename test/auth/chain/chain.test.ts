@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { Chain } from '../../../src/auth/chain/chain.js';
 import { makeCredentials } from '../../../src/auth/passwords/credentials.js';
 import { PasswordChecker } from '../../../src/auth/passwords/password-checker.js';
-import { parseStoredPassword } from '../../../src/auth/passwords/stored-password.js';
 import { makeVerified } from '../../../src/auth/passwords/verified-memory.js';
 import { IGNORED, type Judgement, TooBusy } from '../../../src/auth/sources/source.js';
+import { parseStoredPassword } from '../../../src/base/stored-password.js';
 import { factsOf } from '../sources/real-server.js';
 import { ALLOWED, CountingPool, DENIED, FAILS, GRANT, guard, HANGS, StubSource } from './stub-source.js';
 

@@ -3,10 +3,10 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { Attempt } from '../../../src/auth/chain/attempt.js';
 import { type HashPool, PasswordChecker } from '../../../src/auth/passwords/password-checker.js';
-import type { StoredPassword } from '../../../src/auth/passwords/stored-password.js';
 import { makeVerified, VERIFIED, VerifiedMemory, verifiedCounts } from '../../../src/auth/passwords/verified-memory.js';
 import { TooBusy } from '../../../src/auth/sources/source.js';
 import { ManualClock } from '../../../src/base/clock.js';
+import type { StoredPassword } from '../../../src/base/stored-password.js';
 
 const ASKER = { address: '10.0.0.1' };
 const HOUR = 3_600_000;

@@ -3,10 +3,10 @@ import { createHash, pbkdf2Sync } from 'node:crypto';
 import { test } from 'node:test';
 import { hashSync } from 'bcryptjs';
 import { makeCredentials, makeDecoy } from '../../../src/auth/passwords/credentials.js';
-import { type DigestForm, parseDigest, parseStoredPassword } from '../../../src/auth/passwords/stored-password.js';
 import { isCostly, verifyPassword } from '../../../src/auth/passwords/verify.js';
 import { parseLdapPassword } from '../../../src/auth/sources/ldap-password.js';
 import { parseScramKeys } from '../../../src/base/scram-keys.js';
+import { type DigestForm, parseDigest, parseStoredPassword } from '../../../src/base/stored-password.js';
 
 function isRight(stored: string, password: string): boolean {
   const parsed = parseStoredPassword(stored);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hashSync } from '@node-rs/argon2';
-import { parseStoredPassword } from '../../../src/auth/passwords/stored-password.js';
 import { SeededRandom } from '../../../src/base/random.js';
+import { parseStoredPassword } from '../../../src/base/stored-password.js';
 import { loadNative } from '../../../src/native/binding.js';
 import { Hasher } from '../../../src/runtime/auth/hash-thread.js';
 

@@ -56,7 +56,7 @@ export const ACL: VerbGroup = {
       args: ['<name>', '<allow|deny>', '<filter>'],
       options: [
         tenant(),
-        new Option('--user <name>', 'applies to this user only'),
+        new Option('--user <name>', 'applies to this user only; $anonymous: to clients without a user name'),
         new Option('--client <id>', 'applies to this client identifier only'),
         new Option('--address <address>', 'applies to this address or network only (10.0.0.0/8)'),
         new Option('--action <words>', 'actions, separated by commas').argParser(actions).default(['publish', 'subscribe']),

@@ -3,9 +3,9 @@ import { USER_DELETE, USER_LIST, USER_PUT, type UserPutAsk, type UserRow } from 
 import type { Done } from '../../../admin/questions/question.js';
 import type { Kept } from '../../../admin/questions/resources.js';
 import type { Credentials } from '../../../auth/passwords/credentials.js';
-import { parseStoredPassword, whyUnsupported } from '../../../auth/passwords/stored-password.js';
 import { BrokerError } from '../../../base/errors.js';
 import { secretKeyIn, secretKeyText, withoutSecretKey } from '../../../base/secret-keys.js';
+import { parseStoredPassword, whyUnsupported } from '../../../base/stored-password.js';
 import type { ResourceRecord } from '../../../metadata/catalogue/resources.js';
 import { reachesOtherTenants } from '../../../metadata/ports.js';
 import { takesAnonymous } from '../../../settings/auth-chain.js';

@@ -1,30 +1,33 @@
 import { timingSafeEqual } from 'node:crypto';
-import { parseRabbitHash } from '../../base/rabbitmq-hashes.js';
-import { digestOf, parseScramKeys } from '../../base/scram-keys.js';
+import { parseRabbitHash } from './rabbitmq-hashes.js';
+import { digestOf, parseScramKeys } from './scram-keys.js';
 
 /*
   Passwords as others keep them: never in clear. A text says by its beginning what it is:
 
     $argon2id$v=19$m=19456,t=2,p=1$salt$hash     PHC, also argon2i and argon2d               what we make ourselves
     $2y$10$...                                   bcrypt, also 2a and 2b: `htpasswd -B`       imported
-    $pbkdf2-sha256$29000$salt$hash               passlib; also sha512, also `i=29000`
+    $pbkdf2-sha256$29000$salt$hash               passlib; also sha1 to sha512, also `i=29000`
     $7$iterations$salt$hash                      mosquitto_passwd, PBKDF2 with SHA-512
     $6$salt$hash                                 mosquitto_passwd of 1.x: SHA-512 of password and salt
     $rabbitmq-sha256$base64                      RabbitMQ's password_hash; also sha512 and md5
+    $salted-sha256$prefix$suffix$hash            EMQX's salted digests, in base64; also sha512, sha1 and md5
     SCRAM-SHA-256$4096:salt$StoredKey:ServerKey  keys of SCRAM, where nothing else is known of the password: set by Kafka's admin clients
 
   A bare digest (`5e88...`) says nothing of itself: its source is told how it was made.
 */
 
-/** sha1: of directories alone. */
+/** SHA-1 is only for hashes from directories and imports. */
 export type DigestName = 'sha1' | 'sha256' | 'sha512';
+
+type Pbkdf2Digest = DigestName | 'sha224' | 'sha384';
 
 export type StoredPassword =
   | { readonly kind: 'argon2'; readonly phc: string }
   | { readonly kind: 'bcrypt'; readonly text: string }
   | {
       readonly kind: 'pbkdf2';
-      readonly digest: DigestName;
+      readonly digest: Pbkdf2Digest;
       readonly iterations: number;
       readonly salt: Uint8Array;
       readonly hash: Uint8Array;
@@ -67,24 +70,33 @@ const ARGON2 = /^\$argon2(?:id|i|d)(?:\$v=\d{1,3})?\$m=(\d{1,8}),t=(\d{1,4}),p=(
 /** Salt and hash have 16 and 23 bytes, so the last character of each has bits that are always 0. */
 const BCRYPT = /^\$2[aby]\$(\d\d)\$[A-Za-z0-9./]{21}[.Oeu][A-Za-z0-9./]{30}[.CGKOSWaeimquy26]$/;
 const BCRYPT_COST_MIN = 4;
-const PBKDF2 = /^\$pbkdf2-(sha256|sha512)\$(?:i=)?(\d{1,8})(?:,l=\d{1,4})?\$([A-Za-z0-9./+=]*)\$([A-Za-z0-9./+=]+)$/;
+const PBKDF2 = /^\$pbkdf2-(sha1|sha224|sha256|sha384|sha512)\$(?:i=)?(\d{1,8})(?:,l=\d{1,4})?\$([A-Za-z0-9./+=]*)\$([A-Za-z0-9./+=]+)$/;
 const MOSQUITTO_7 = /^\$7\$(\d{1,8})\$([A-Za-z0-9+/=]+)\$([A-Za-z0-9+/=]+)$/;
 const MOSQUITTO_6 = /^\$6\$([A-Za-z0-9+/=]+)\$([A-Za-z0-9+/=]+)$/;
+const SALTED = /^\$salted-(md5|sha1|sha256|sha512)\$([A-Za-z0-9+/=]*)\$([A-Za-z0-9+/=]*)\$([A-Za-z0-9+/=]+)$/;
 const SHA512_BYTES = 64;
-const DIGEST_BYTES: Readonly<Record<DigestName, number>> = { sha1: 20, sha256: 32, sha512: SHA512_BYTES };
+const DIGEST_BYTES: Readonly<Record<DigestName | 'md5', number>> = { md5: 16, sha1: 20, sha256: 32, sha512: SHA512_BYTES };
 const NOTHING = new Uint8Array(0);
 
 /** @returns null if it is none of the forms, or would cost more than any login may. */
 export function parseStoredPassword(text: string): StoredPassword | null {
   if (text.length > TEXT_LENGTH_MAX) return null;
-  return parseArgon2(text) ?? parseBcrypt(text) ?? parsePbkdf2(text) ?? parseMosquitto(text) ?? parseScram(text) ?? parseRabbit(text);
+  return (
+    parseArgon2(text) ??
+    parseBcrypt(text) ??
+    parsePbkdf2(text) ??
+    parseMosquitto(text) ??
+    parseScram(text) ??
+    parseRabbit(text) ??
+    parseSalted(text)
+  );
 }
 
 const UNSUPPORTED: readonly (readonly [RegExp, string])[] = [
   [/^\$(?:apr1|1)\$/, 'MD5 hashes, the default of htpasswd, are not supported; use bcrypt (htpasswd -B)'],
   [/^\{SHA\}/, 'unsalted SHA-1 hashes (htpasswd -s) are not supported; use bcrypt (htpasswd -B)'],
   [/^\$[56y]\$/, 'crypt(3) hashes are not supported; use bcrypt (htpasswd -B)'],
-  [/^(?:\$(?:argon2|2[aby]\$|pbkdf2|7\$|rabbitmq-)|SCRAM-)/, 'the hash is malformed, or its cost is above the limit'],
+  [/^(?:\$(?:argon2|2[aby]\$|pbkdf2|7\$|rabbitmq-|salted-)|SCRAM-)/, 'the hash is malformed, or its cost is above the limit'],
 ];
 
 /** Explains why `parseStoredPassword` refuses a text, without quoting it: it may be a password in clear. */
@@ -131,7 +143,7 @@ function parseArgon2(text: string): StoredPassword | null {
 function parsePbkdf2(text: string): StoredPassword | null {
   const match = PBKDF2.exec(text);
   if (match === null) return null;
-  const digest: DigestName = match[1] === 'sha256' ? 'sha256' : 'sha512';
+  const digest = match[1] as Pbkdf2Digest; // The expression matches no other name.
   // passlib writes a dot where base64 has a plus.
   const [salt, hash] = [match[3], match[4]].map((part) => Buffer.from(part.replaceAll('.', '+'), 'base64'));
   return pbkdf2Of(digest, Number(match[2]), salt, hash);
@@ -152,6 +164,14 @@ function parseRabbit(text: string): StoredPassword | null {
   return known === null ? null : { kind: 'salted', digest: known.digest, prefix: known.salt, suffix: NOTHING, hash: known.hash };
 }
 
+function parseSalted(text: string): StoredPassword | null {
+  const match = SALTED.exec(text);
+  if (match === null) return null;
+  const digest = match[1] as DigestName | 'md5'; // The expression matches no other name.
+  const [prefix, suffix, hash] = match.slice(2).map((part) => Buffer.from(part, 'base64'));
+  return hash.length === DIGEST_BYTES[digest] ? { kind: 'salted', digest, prefix, suffix, hash } : null;
+}
+
 function parseScram(text: string): StoredPassword | null {
   const keys = parseScramKeys(text);
   if (keys === null) return null;
@@ -159,7 +179,7 @@ function parseScram(text: string): StoredPassword | null {
   return { kind: 'scram', digest: digestOf(mechanism), iterations, salt, hash: storedKey };
 }
 
-function pbkdf2Of(digest: DigestName, iterations: number, salt: Uint8Array, hash: Uint8Array): StoredPassword | null {
+function pbkdf2Of(digest: Pbkdf2Digest, iterations: number, salt: Uint8Array, hash: Uint8Array): StoredPassword | null {
   if (iterations < 1 || iterations > ITERATIONS_MAX || hash.length < 16 || hash.length > SHA512_BYTES) return null;
   return { kind: 'pbkdf2', digest, iterations, salt, hash };
 }
