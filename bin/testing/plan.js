@@ -97,6 +97,8 @@ const SLOW = [
   'test/launcher/ctl-all-protocols.test.ts',
   'test/launcher/ctl-amqp.test.ts',
   'test/launcher/ctl-users.test.ts',
+  'test/launcher/ctl/import/into-broker.test.ts',
+  'test/launcher/ctl/import/real-mosquitto.test.ts',
   'test/protocols/amqp/access/login.test.ts',
   'test/protocols/amqp/access/management.test.ts',
   'test/protocols/amqp/access/permissions.test.ts',

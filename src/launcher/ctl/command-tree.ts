@@ -14,6 +14,7 @@ import { DASHBOARD_VERB } from './dashboard.js';
 import { DEMO_VERB } from './demo/demo.js';
 import { EVENTS_VERB } from './events.js';
 import { GROUPS } from './group-verbs.js';
+import { IMPORT } from './import/import-verbs.js';
 import { JOURNAL } from './journal-verbs.js';
 import { CLIENTS } from './mqtt/clients.js';
 import { DELAYED, SHARED, SUBSCRIPTIONS, TOPICS } from './mqtt/delivery.js';
@@ -84,6 +85,7 @@ export const COMMANDS: VerbGroup = {
     ACL,
     BAN_VERBS,
     TENANT_VERBS,
+    IMPORT,
     ALARMS,
     NODE,
     CLUSTER,
