@@ -5,8 +5,8 @@
 
   What V8 compiled is kept beside the file, as of the first run, and read by all later ones: compiling is the greater part of a start.
 
-    dist/bundle/shard-HASH.js-VERSION OF V8.cache        CRC-32 u32 | code
-    dist/bundle/shard-HASH.js-VERSION OF V8-TAG.cache    of starts with options, such as --max-old-space-size: V8 takes no code made without them
+    dist/bundle/shard-HASH.js-VERSION OF V8-CPU.cache        CRC-32 u32 | code
+    dist/bundle/shard-HASH.js-VERSION OF V8-CPU-TAG.cache    of starts with options, such as --max-old-space-size: V8 takes no code made without them
 
   Where that folder cannot be written to, each start compiles again, and nothing else is different.
 */
@@ -36,7 +36,8 @@ exports.run = function run(name) {
   nameSources(file);
   const source = fs.readFileSync(file, 'latin1'); // It is ASCII.
   const tag = hasOptions || process.uptime() > OWN_FLAGS_S ? `-${require('node:v8').cachedDataVersionTag().toString(16)}` : '';
-  const kept = new KeptCode(`${file}-${process.versions.v8}${isServing ? '-serving' : ''}${tag}.cache`);
+  // V8 accepts code that was compiled on another kind of processor, and then crashes.
+  const kept = new KeptCode(`${file}-${process.versions.v8}-${process.arch}${isServing ? '-serving' : ''}${tag}.cache`);
   const script = new vm.Script(`(function (exports, require, module, __urlOf, __addon) {${source}\n})`, {
     filename: file,
     cachedData: kept.read(),

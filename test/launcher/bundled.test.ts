@@ -29,6 +29,7 @@ test('bundled: what V8 compiled is kept by the first run, and one that is damage
   assert.equal(await run('bin/robust-ctl', '--version'), version);
   const [file, ...others] = kept();
   assert.deepEqual(others, []);
+  assert.ok(file.includes(`-${process.arch}`), 'another kind of processor does not find it');
   const path = join(folder, BUNDLES, file);
   const whole = readFileSync(path);
   assert.equal(await run('bin/robust-ctl', '--version'), version);
