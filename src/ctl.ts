@@ -8,6 +8,7 @@ import { QUESTIONS } from './runtime/operators/answers/all-answers.js';
 void runCtl({
   args: process.argv.slice(2),
   journal: { lanesOnDisk: (path) => lanesOnDisk(path), checkLane: (...lane) => checkLane(...lane) },
+  saveBackup: async (settings, request) => (await import('./runtime/backup/save-backup.js')).saveBackup(settings, request),
   questions: () => QUESTIONS.slice(),
 }).then((exitCode) => {
   process.exitCode = exitCode;

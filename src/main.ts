@@ -11,6 +11,7 @@ void runCommand({
   sendDatagram,
   startNode: startByRoles,
   checkWorld: async (settings, running) => (await import('./runtime/main/settings-check.js')).faultsOfWorld(settings, running), // `check` alone needs it.
+  restoreBackup: async (...request) => (await import('./runtime/restore/restore-backup.js')).restoreBackup(...request),
   restoreFromStore: async (settings, request) =>
     (await import('./runtime/restore/restore-from-store.js')).restoreFromStore(settings, request),
 }).then((exitCode) => {

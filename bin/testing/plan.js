@@ -40,6 +40,8 @@ const SLOW = [
   'test/protocols/amqp/crossing/rights.test.ts',
   'test/protocols/amqp/crossing/streams.test.ts',
   'test/protocols/amqp/crossing/topics.test.ts',
+  'test/durability/backup/commands.test.ts',
+  'test/durability/backup/under-load.test.ts',
   'test/clients/bridge.test.ts',
   'test/clients/events.test.ts',
   'test/clients/long-texts.test.ts',

@@ -244,6 +244,16 @@ export const ERROR_TABLE = {
       'The data directory is not empty, or the remote store fails or lacks a checkpoint or an object. A restore can safely be repeated.',
     cure: 'Correct what the message names, and run the restore again',
   },
+  'RMQ-1043': {
+    title: 'the backup failed',
+    cause: 'The destination cannot be written, another backup is running, or a lane lost its leader meanwhile. No backup was kept.',
+    cure: 'Correct what the message names, and run the backup again',
+  },
+  'RMQ-1044': {
+    title: 'the backup cannot be read',
+    cause: 'The backup is damaged or incomplete, or a newer version made it. The message names the place. Nothing was restored.',
+    cure: 'Use another copy of the backup, or an earlier one',
+  },
 } as const;
 
 export type ErrorCode = keyof typeof ERROR_TABLE;

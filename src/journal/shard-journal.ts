@@ -9,6 +9,7 @@ import { DeletedStreams } from './log/deleted-streams.js';
 import { EarlyClosing } from './log/early-closing.js';
 import type { Group } from './log/group.js';
 import { Lane } from './log/lane.js';
+import { lendEntries } from './log/loan.js';
 import type { Partition } from './log/partition.js';
 import type { PendingBytes } from './log/pending-batch.js';
 import { Retention } from './log/retention.js';
@@ -24,8 +25,6 @@ const OVERLAP_BYTES = 128 * 1024;
 const FLIGHTS_MAX = 4;
 /** So much is flushed without waiting for the interval. */
 const INTERVAL_BYTES_MAX = 1024 * 1024;
-/** Memory of the entries that one loan brings from the store: some milliseconds of the thread. */
-const LOAN_BYTES = 16 * 1024 * 1024;
 /** The memory for pages of remote objects. They go half a minute after their last use. */
 const REMOTE_CACHE_BYTES = 48 * 1024 * 1024;
 const FREE_SPACE_MS = 1000;
@@ -77,7 +76,9 @@ export class ShardJournal implements Journal {
   /** Why it failed. */
   fault: StoreError | null = null;
   #onIdle: () => void = () => {};
-  #isClosed = false;
+  isClosed = false;
+  /** No commit is sent while a backup takes the snapshots of all shards. */
+  isPaused = false;
 
   /** Opens what is there. @throws StoreError. */
   constructor(options: ShardJournalOptions) {
@@ -114,7 +115,7 @@ export class ShardJournal implements Journal {
         limits: () => this.#options.tiering ?? TIERING_LIMITS_DEFAULT,
         groupCount: shape.groups,
         checkpointTarget: options.checkpointTarget,
-        isClosed: () => this.#isClosed || this.state === 'failed',
+        isClosed: () => this.isClosed || this.state === 'failed',
       },
       options.remote ?? null,
     );
@@ -185,19 +186,7 @@ export class ShardJournal implements Journal {
   }
 
   lend(use: (loan: Loan) => void, mayWait = true): void {
-    const lanes = this.#lanes;
-    const loadedBytes = (): number => lanes.reduce((sum, { segments }) => sum + segments.loadedBytes, 0);
-    const spentAt = loadedBytes() + LOAN_BYTES;
-    for (const { segments } of lanes) segments.hold(mayWait);
-    try {
-      use({
-        get isSpent() {
-          return loadedBytes() >= spentAt;
-        },
-      });
-    } finally {
-      for (const { segments } of lanes) segments.letGo();
-    }
+    lendEntries(this.#lanes, use, mayWait);
   }
 
   whenReadable(done: () => void): void {
@@ -236,6 +225,12 @@ export class ShardJournal implements Journal {
     this.#send(this.#isStoreFull);
   }
 
+  /** Also sends what would wait for its interval or for other commits. */
+  flushAndPause(): void {
+    this.#send();
+    this.isPaused = true;
+  }
+
   /** Each flush takes the disk's time, however short it is: one more is worth it for much, and for half as much as those before it have. */
   #mayOverlap(): boolean {
     const waitingBytes = this.#pending.pendingBytes - this.#pending.sentBytes;
@@ -254,7 +249,7 @@ export class ShardJournal implements Journal {
     if (this.#pending.pendingBytes > 0)
       this.#intervalTimer ??= (this.#options.loop ?? SYSTEM_LOOP).after(this.#options.intervalFlushMs, () => {
         this.#intervalTimer = null;
-        if (!this.#isClosed && this.state === 'writable' && this.#commits.length < FLIGHTS_MAX) this.#send();
+        if (!this.isClosed && this.state === 'writable' && this.#commits.length < FLIGHTS_MAX) this.#send();
       });
     return true;
   }
@@ -264,7 +259,7 @@ export class ShardJournal implements Journal {
     const commit: Commit = { number: this.openCommit, lanes: 0, sentMs: 0 };
     let isDirty = false;
     for (const lane of this.#lanes) if (lane.isDirty) isDirty = true;
-    if (!isDirty) return;
+    if (!isDirty || this.isPaused) return;
     this.#sentSinceLook += this.#pending.pendingBytes - this.#pending.sentBytes;
     this.#commits.push(commit);
     this.openCommit += 1;
@@ -279,7 +274,7 @@ export class ShardJournal implements Journal {
   }
 
   onTick(nowMs: number): void {
-    if (this.state === 'failed' || this.#isClosed) return;
+    if (this.state === 'failed' || this.isClosed) return;
     if (nowMs >= this.#nextFreeSpaceMs || nowMs < this.#nextFreeSpaceMs - FREE_SPACE_MS) {
       this.#nextFreeSpaceMs = nowMs + FREE_SPACE_MS;
       this.#watchSpace();
@@ -296,14 +291,15 @@ export class ShardJournal implements Journal {
 
   /** What was appended is flushed before the stores close. */
   async close(): Promise<void> {
-    if (this.#isClosed) return;
-    while (this.state === 'writable' && (this.#commits.length > 0 || this.#lanes.some(({ isDirty }) => isDirty))) {
+    if (this.isClosed) return;
+    while (this.state === 'writable' && !this.isDurable) {
+      this.isPaused = false;
       this.#send();
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve;
       });
     }
-    this.#isClosed = true;
+    this.isClosed = true;
     this.#intervalTimer?.cancel();
     this.remoteReader.close();
     await this.#compaction.close();
@@ -343,7 +339,7 @@ export class ShardJournal implements Journal {
   }
 
   #onFault(error: StoreError): void {
-    if (error.fault === 'closed' && this.#isClosed) return;
+    if (error.fault === 'closed' && this.isClosed) return;
     if (error.fault === 'disk-full') {
       this.#isStoreFull = true;
       this.#isProbing = false;

@@ -1,4 +1,5 @@
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import type { BackupRestoreRequest } from '../admin/backup-report.js';
 import type { RestoreRequest } from '../admin/restore-report.js';
 import { hideEmptyDefaults, pointToHelp } from './help.js';
 
@@ -20,7 +21,7 @@ export interface CommandLine {
   /** `settings` only: what names or meanings contain; none: all. */
   readonly words?: readonly string[];
   /** `restore` only. */
-  readonly restore?: RestoreRequest;
+  readonly restore?: RestoreRequest | BackupRestoreRequest;
   /** `demo-cluster` only. */
   readonly demo?: { readonly folder: string; readonly takesAnyPorts: boolean };
 }
@@ -38,6 +39,7 @@ interface VerbOptions {
   readonly set?: readonly string[];
   readonly foreground?: boolean;
   readonly output?: 'table' | 'json';
+  readonly fromStore?: boolean;
   readonly dryRun?: boolean;
   readonly before?: number;
   readonly skipMissing?: boolean;
@@ -91,16 +93,6 @@ const PAGES: readonly VerbPage[] = [
       'Also checks the files and ports that the settings refer to. Nothing is started or changed. Exits with 1 if something is wrong',
     examples: ['check config/server.toml', 'check config/server.toml -o json', 'check --set mqtt.tcp.port=1884'],
   },
-  {
-    verb: 'restore',
-    summary: 'Build a new cluster in an empty data directory from the checkpoints in the remote store',
-    details: 'The new cluster takes the store over, so the old one can no longer write to it. The report says what may be missing',
-    examples: [
-      'restore --from-store config/server.toml --dry-run',
-      'restore --from-store config/server.toml',
-      'restore --from-store config/server.toml --before 2026-05-01T12:00:00Z',
-    ],
-  },
 ];
 
 /** @param args without the interpreter and the script. */
@@ -128,11 +120,10 @@ export function parseCommandLine(args: readonly string[], version: string): Comm
       .summary(summary)
       .description(details === undefined ? summary : `${summary}. ${details}`)
       .argument('[config]', 'settings file; default: $ROBUST_MQ_CONFIG, or /etc/robustmq/server.toml in a system installation')
-      .addOption(new Option('--set <section.key=value>', 'override a setting; may be repeated').argParser(appendTo))
+      .addOption(setOption())
       .addHelpText('after', examplesText(examples));
     if (verb === 'start') command.option('-f, --foreground', 'stay in the foreground and log to standard output', false);
-    if (verb === 'restore') addRestoreOptions(command);
-    if (verb === 'status' || verb === 'check' || verb === 'restore') command.addOption(outputOption());
+    if (verb === 'status' || verb === 'check') command.addOption(outputOption());
     command.action((config: string | undefined, options: VerbOptions) => {
       result = {
         verb,
@@ -140,10 +131,12 @@ export function parseCommandLine(args: readonly string[], version: string): Comm
         assignments: options.set ?? [],
         isForeground: options.foreground ?? false,
         output: options.output ?? 'table',
-        ...(verb === 'restore' ? { restore: restoreRequestOf(options) } : {}),
       };
     });
   }
+  addRestore(program, (line) => {
+    result = line;
+  });
   program
     .command('settings')
     .summary('Explain settings: type, default, and whether a change needs a restart')
@@ -181,12 +174,35 @@ export function isCommandLine(parsed: CommandLine | CommandLineEnd): parsed is C
   return 'verb' in parsed;
 }
 
-function addRestoreOptions(command: Command): void {
-  command
-    .requiredOption('--from-store', 'restore from the store that storage.remote.url names')
-    .option('--dry-run', 'only report what would come back')
-    .option('--before <time>', 'ignore checkpoints that were written after this time (2026-05-01T12:00:00Z, or now)', timeOf)
-    .option('--skip-missing', 'give up the records of missing objects and unreadable checkpoints');
+function addRestore(program: Command, take: (line: CommandLine) => void): void {
+  const summary = 'Fill an empty data directory from a backup, or from the checkpoints in the remote store';
+  const examples = [
+    'restore monday.backup config/server.toml',
+    'restore s3://backups/robustmq/monday config/server.toml --dry-run',
+    'restore --from-store config/server.toml --before 2026-05-01T12:00:00Z',
+  ];
+  program
+    .command('restore')
+    .summary(summary)
+    .description(`${summary}. With --from-store the new cluster takes the store over, so the old one can no longer write to it`)
+    .argument('[backup]', 'a file, a folder of an object store, or - for standard input; left out with --from-store')
+    .argument('[config]', 'settings file')
+    .addOption(setOption())
+    .option('--dry-run', 'only check and report what would come back')
+    .option('--from-store', 'restore from the store that storage.remote.url names')
+    .option('--before <time>', 'with --from-store: ignore checkpoints from after this time (2026-05-01T12:00:00Z, or now)', timeOf)
+    .option('--skip-missing', 'with --from-store: give up the records of missing objects and unreadable checkpoints')
+    .addOption(outputOption())
+    .addHelpText('after', examplesText(examples))
+    .action((first: string | undefined, second: string | undefined, options: VerbOptions, command: Command) => {
+      const { fromStore = false, dryRun = false, before, skipMissing, set = [], output = 'table' } = options;
+      const line = { verb: 'restore', assignments: set, isForeground: false, output } as const;
+      if (fromStore && second === undefined) return take({ ...line, configPath: first ?? null, restore: restoreRequestOf(options) });
+      if (fromStore || first === undefined || first.endsWith('.toml'))
+        command.error('error: name either a backup or --from-store, and then the settings file');
+      if (before !== undefined || skipMissing) command.error('error: --before and --skip-missing need --from-store');
+      take({ ...line, configPath: second ?? null, restore: { location: first, isDryRun: dryRun } });
+    });
 }
 
 function restoreRequestOf({ dryRun = false, before, skipMissing = false }: VerbOptions): RestoreRequest {
@@ -199,6 +215,10 @@ function timeOf(text: string): number {
   const timeMs = /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number.NaN;
   if (Number.isNaN(timeMs)) throw new InvalidArgumentError('Expected a time with its zone, such as 2026-05-01T12:00:00Z, or now.');
   return timeMs;
+}
+
+function setOption(): Option {
+  return new Option('--set <section.key=value>', 'override a setting; may be repeated').argParser(appendTo);
 }
 
 function outputOption(): Option {

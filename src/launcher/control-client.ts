@@ -24,10 +24,7 @@ export function askControl(dataPath: string, request: ControlRequest, timeoutMs:
       try {
         const line = buffer.push(String(chunk));
         if (line === null) return;
-        const answer = parseLine(line, CONTROL_ANSWER);
-        if (answer === null) throw new BrokerError('RMQ-1015', `at ${path}: the response has an unexpected format`);
-        if (!answer.ok) throw new RemoteError(answer.code, answer.error);
-        resolve({ body: answer.body });
+        resolve({ body: bodyOf(line, path) });
         socket.destroy();
       } catch (error) {
         fail(error);
@@ -44,6 +41,14 @@ export function askControl(dataPath: string, request: ControlRequest, timeoutMs:
       reject(new BrokerError('RMQ-1015', `at ${path}: closed without a response`)); // Without effect if it was settled before.
     });
   });
+}
+
+/** @throws BrokerError RMQ-1015, or a RemoteError if the answer is a refusal. */
+export function bodyOf(line: string, path: string): unknown {
+  const answer = parseLine(line, CONTROL_ANSWER);
+  if (answer === null) throw new BrokerError('RMQ-1015', `at ${path}: the response has an unexpected format`);
+  if (!answer.ok) throw new RemoteError(answer.code, answer.error);
+  return answer.body;
 }
 
 /** The server's own error line, code and cure included: shown as it is. */

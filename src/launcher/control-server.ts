@@ -1,8 +1,10 @@
 import { rmSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
+import { pipeline } from 'node:stream/promises';
 import { BrokerError, describeError, systemCodeOf } from '../base/errors.js';
 import { askControl } from './control-client.js';
 import {
+  BACKUP_SILENCE_MS_MAX,
   CONTROL_REQUEST,
   type ControlAnswer,
   type ControlQuestion,
@@ -22,6 +24,8 @@ export interface ControlVerbs {
   reload(request: ReloadRequest): unknown;
   /** Begins to stop. */
   stop(): void;
+  /** The bytes of a backup; undefined if this node cannot make one now. */
+  backup?(): AsyncIterable<Uint8Array> | undefined;
   ask(question: ControlQuestion): Promise<unknown>;
 }
 
@@ -86,6 +90,7 @@ function serve(socket: Socket, verbs: ControlVerbs): void {
         throw new BrokerError('RMQ-1015', '(the request has an unexpected format)', {
           cure: 'Use the robust-ctl that has the same version as the server',
         });
+      if (request.verb === 'backup') return streamBackup(socket, verbs.backup?.());
       Promise.resolve(bodyOf(request, verbs)).then(
         (body) => answer(socket, { ok: true, body: body ?? null }),
         (error) => refuse(socket, error),
@@ -96,7 +101,15 @@ function serve(socket: Socket, verbs: ControlVerbs): void {
   });
 }
 
-function bodyOf(request: ControlRequest, verbs: ControlVerbs): unknown {
+/** The socket's back-pressure sets the speed. When the client goes away, the source ends and logs that. */
+function streamBackup(socket: Socket, source: AsyncIterable<Uint8Array> | undefined): void {
+  if (source === undefined) throw new BrokerError('RMQ-1043', '(this node is still starting, or has only the role meta)');
+  socket.setTimeout(BACKUP_SILENCE_MS_MAX);
+  socket.write(`${JSON.stringify({ ok: true, body: null })}\n`);
+  pipeline(source, socket).catch(() => socket.destroy());
+}
+
+function bodyOf(request: Exclude<ControlRequest, { verb: 'backup' }>, verbs: ControlVerbs): unknown {
   switch (request.verb) {
     case 'status':
     case 'stop':

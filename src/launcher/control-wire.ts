@@ -6,7 +6,7 @@ import { STREAM_CHANGES_SCHEMA, STREAM_SCHEMA, type StreamChanges, type StreamSe
 /*
   The control channel: a socket in the data directory that only the owner of the directory may open. One request, one answer, each
   one line of JSON; then the client closes. A `stop` is answered when it has begun. What is long comes in pages: a request each, that says
-  where to go on.
+  where to go on. Only the answer to `backup` has more: the bytes of the backup follow its line.
 
     {"verb":"status"}                                            ->   {"ok":true,"body":{...}}
     {"verb":"reload"}                                            ->   {"ok":false,"code":"RMQ-1002","error":"RMQ-1002 settings are ..."}
@@ -17,6 +17,8 @@ import { STREAM_CHANGES_SCHEMA, STREAM_SCHEMA, type StreamChanges, type StreamSe
 export const REQUEST_BYTES_MAX = 1_048_576;
 /** A page is about 500 kB, but holds one record at least: as base64 that of the longest MQTT packet has 342 MiB. */
 export const ANSWER_BYTES_MAX: number = 384 * 2 ** 20;
+/** Each side gives a backup up after this time without progress. The largest object takes 17 minutes at the lowest speed limit. */
+export const BACKUP_SILENCE_MS_MAX: number = 20 * 60_000;
 /** Of one `stream-read`. */
 export const PLACES_MAX = 500;
 /** Of one `session-list`. */
@@ -25,7 +27,7 @@ export const SESSIONS_MAX = 1000;
 /** The kernel's limit for the path of a socket, with its final zero. */
 const SOCKET_PATH_BYTES_MAX = 107;
 
-export type ControlRequest = { readonly verb: 'status' | 'stop' } | ReloadRequest | ControlQuestion;
+export type ControlRequest = { readonly verb: 'status' | 'stop' } | { readonly verb: 'backup' } | ReloadRequest | ControlQuestion;
 
 /** Settings beside those that the server was started with. */
 export interface OtherSettings {
@@ -76,7 +78,16 @@ const tenant = z.string().optional();
 
 export const CONTROL_REQUEST: z.ZodType<ControlRequest, unknown> = z.discriminatedUnion('verb', [
   z.strictObject({
-    verb: z.enum(['status', 'stop', 'journal-status', 'cluster-status', 'cluster-members', 'cluster-health', 'cluster-begin-anew']),
+    verb: z.enum([
+      'status',
+      'stop',
+      'backup',
+      'journal-status',
+      'cluster-status',
+      'cluster-members',
+      'cluster-health',
+      'cluster-begin-anew',
+    ]),
   }),
   z.strictObject({
     verb: z.enum(['reload', 'compare']),

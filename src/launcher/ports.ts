@@ -1,3 +1,4 @@
+import type { BackupProgress, BackupReport, BackupRestoreRequest, SaveRequest } from '../admin/backup-report.js';
 import type { RestoreReport, RestoreRequest } from '../admin/restore-report.js';
 import type { BrokerError } from '../base/errors.js';
 import type { Logger } from '../base/logger.js';
@@ -45,6 +46,8 @@ export interface RunningNode {
   connections(): number;
   /** Plain data; see control-wire.ts. Rejects with BrokerError. */
   query(question: ControlQuestion): Promise<object>;
+  /** The bytes of a backup. A node that has only the role meta cannot make one. */
+  backup?(): AsyncIterable<Uint8Array>;
   /**
    * Takes over settings that differ from those in force in what a running node can take over alone.
    * @param threads that have to hear of them. @throws BrokerError if something cannot be had: then all stays as it was.
@@ -69,6 +72,12 @@ export type StartNode = (settings: Settings, log: Logger) => Promise<RunningNode
 
 /** Fills an empty data directory from the remote store. `runtime/restore/restore-from-store.ts` does it. It rejects with a BrokerError. */
 export type RestoreFromStore = (settings: Settings, request: RestoreRequest) => Promise<RestoreReport>;
+
+/** Fills an empty data directory from a backup. `runtime/restore/restore-backup.ts` does it. It rejects with a BrokerError. */
+export type RestoreBackup = (settings: Settings, request: BackupRestoreRequest, onProgress: BackupProgress) => Promise<BackupReport>;
+
+/** Stores and verifies a backup. `runtime/backup/save-backup.ts` does it. It needs the settings only for an object store. */
+export type SaveBackup = (settings: () => Settings, request: SaveRequest) => Promise<BackupReport>;
 
 /** What `robust-ctl journal verify` and `repair` do with the files of a stopped broker. `runtime/data-directory/journal-check.ts` does it. */
 export interface CheckJournal {

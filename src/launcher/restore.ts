@@ -1,25 +1,37 @@
+import type { BackupRestoreRequest } from '../admin/backup-report.js';
 import type { RestoredStream, RestoreReport, RestoreRequest } from '../admin/restore-report.js';
 import { DEFAULT_TENANT } from '../base/tenant-names.js';
 import { loadSettings, type SettingsInput } from '../settings/parse.js';
 import { EXIT } from './command-line.js';
+import { backupText, progressOn } from './ctl/backup-text.js';
 import { bytesText, columns, counted, facts, json, numberText, printable, secondText } from './ctl/columns.js';
+import { ProgressLine } from './ctl/progress-line.js';
 import { lockDataDirectory } from './data-lock.js';
-import type { RestoreFromStore } from './ports.js';
+import type { RestoreBackup, RestoreFromStore } from './ports.js';
 
 const NEVER_RESTORED =
   'Not restored: records that were uploaded after their checkpoint or not at all, records of streams that are not tiered, retained and\n' +
   'delayed messages, MQTT sessions, shared subscriptions, and the state of Kafka producers. Open transactions are aborted.\n';
 
-/** `robust-server restore --from-store`. @returns the exit code. @throws BrokerError. */
+/** `robust-server restore`. @returns the exit code. @throws BrokerError. */
 export async function runRestore(
   input: SettingsInput,
-  request: RestoreRequest,
+  request: RestoreRequest | BackupRestoreRequest,
   output: 'table' | 'json',
-  restoreFromStore: RestoreFromStore,
+  { restoreFromStore, restoreBackup }: { readonly restoreFromStore: RestoreFromStore; readonly restoreBackup: RestoreBackup },
 ): Promise<number> {
   const { settings } = loadSettings(input);
   const lock = request.isDryRun ? null : await lockDataDirectory(settings.data_path, 'Set data_path to an empty directory');
   try {
+    if ('location' in request) {
+      const line = new ProgressLine({ hasProgress: process.stderr.isTTY === true, err: (text) => void process.stderr.write(text) });
+      const report = await restoreBackup(settings, request, progressOn(line)).finally(() => line.clear());
+      const end = request.isDryRun
+        ? 'The backup is intact. Nothing was changed.'
+        : `Restored into ${settings.data_path}. Start it with \`robust-server start\`.`;
+      process.stdout.write(output === 'json' ? json(report) : backupText(report, end));
+      return EXIT.ok;
+    }
     const report = await restoreFromStore(settings, request);
     process.stdout.write(output === 'json' ? json(report) : restoreText(report));
     return EXIT.ok;

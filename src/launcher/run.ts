@@ -10,7 +10,7 @@ import type { ControlRequest } from './control-wire.js';
 import { errorText } from './error-text.js';
 import { readinessFaults } from './health.js';
 import { otherSettings } from './other-settings.js';
-import type { CheckWorld, RestoreFromStore, SendDatagram, StartNode } from './ports.js';
+import type { CheckWorld, RestoreBackup, RestoreFromStore, SendDatagram, StartNode } from './ports.js';
 import { ServerProcess } from './serve.js';
 import { changeText, RELOAD_REPORT, STATUS_REPORT, statusTable } from './status-page.js';
 
@@ -23,6 +23,7 @@ export interface Run {
   readonly startNode: StartNode;
   readonly sendDatagram: SendDatagram;
   readonly checkWorld: CheckWorld;
+  readonly restoreBackup: RestoreBackup;
   readonly restoreFromStore: RestoreFromStore;
 }
 
@@ -70,7 +71,7 @@ async function runVerb(run: Run): Promise<number> {
       return checkSettings(input, parsed.output, run.checkWorld);
     case 'restore':
       assert(parsed.restore !== undefined, 'the verb has its options');
-      return (await import('./restore.js')).runRestore(input, parsed.restore, parsed.output, run.restoreFromStore);
+      return (await import('./restore.js')).runRestore(input, parsed.restore, parsed.output, run);
     case 'settings':
       return (await import('./settings-list.js')).listSettings(parsed.words ?? [], parsed.output);
     case 'demo-cluster':

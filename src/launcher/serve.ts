@@ -85,6 +85,7 @@ export class ServerProcess {
       status: () => this.#report(),
       reload: ({ verb, other }) => (verb === 'compare' ? this.#compare(other) : this.#reload('control socket', other)),
       stop: () => this.#beginStop('control'),
+      backup: () => this.#node?.backup?.(),
       ask: (question) => {
         if (this.#node === null) throw new BrokerError('RMQ-1024', '(the server is still starting)');
         return this.#node.query(question);

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { ACL_RULES, USER_DELETE, USER_PUT } from '../../src/admin/questions/mqtt-access.js';
 import { runCtl } from '../../src/launcher/ctl/run.js';
 import type { Terminal } from '../../src/launcher/ctl/terminal.js';
+import { saveBackup } from '../../src/runtime/backup/save-backup.js';
 import { checkLane, lanesOnDisk } from '../../src/runtime/data-directory/journal-check.js';
 import { read, run, said } from '../clients/run-ctl.js';
 import { connectClient, urlOf } from '../clients/running-broker.js';
@@ -34,7 +35,7 @@ async function addInTerminal(broker: DurableBroker, answer: 'yes' | 'no' | 'inte
     },
     secret: async () => '',
   };
-  await runCtl({ args: [...ADD, '--data-path', broker.dataPath], journal: { lanesOnDisk, checkLane }, terminal });
+  await runCtl({ args: [...ADD, '--data-path', broker.dataPath], saveBackup, journal: { lanesOnDisk, checkLane }, terminal });
   return seen;
 }
 

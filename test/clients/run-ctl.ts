@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { runCtl } from '../../src/launcher/ctl/run.js';
 import type { Terminal } from '../../src/launcher/ctl/terminal.js';
+import { saveBackup } from '../../src/runtime/backup/save-backup.js';
 import { checkLane, lanesOnDisk } from '../../src/runtime/data-directory/journal-check.js';
 
 /* robust-ctl in this process: quicker, where only what it says counts. */
@@ -33,7 +34,7 @@ export async function run(broker: Node, ...args: string[]): Promise<Ended> {
       secret: async () => '',
     },
   };
-  const code = await runCtl({ args: [...args, '--data-path', broker.dataPath], journal: { lanesOnDisk, checkLane }, terminal });
+  const code = await runCtl({ args: [...args, '--data-path', broker.dataPath], saveBackup, journal: { lanesOnDisk, checkLane }, terminal });
   return { code, out, err };
 }
 

@@ -39,7 +39,7 @@ const ROWS: readonly (readonly string[])[] = [
     'docs/dashboard.md',
     'docs/access.md',
   ],
-  ['docs/running.md', 'docs/upgrades.md'],
+  ['docs/running.md', 'docs/backup.md'],
   ['docs/kafka.md', 'docs/kafka-clients.md'],
   ['docs/amqp.md', 'docs/amqp-management.md', 'docs/amqp-access.md'],
   ['docs/rocketmq.md'],

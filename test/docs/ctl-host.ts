@@ -1,5 +1,6 @@
 import { createServer, type Socket } from 'node:net';
 import { runCtl } from '../../src/launcher/ctl/run.js';
+import { saveBackup } from '../../src/runtime/backup/save-backup.js';
 import { checkLane, lanesOnDisk } from '../../src/runtime/data-directory/journal-check.js';
 
 /*
@@ -29,6 +30,7 @@ async function answer(socket: Socket, folder: string, args: readonly string[]): 
   process.chdir(folder);
   const code = await runCtl({
     args,
+    saveBackup,
     journal: { lanesOnDisk, checkLane },
     terminal: {
       out: async (part) => take(part),

@@ -19,8 +19,12 @@ async function runProgram(command: string, args: readonly string[], input = ''):
 }
 
 export function runRestore(settings: readonly string[], ...flags: readonly string[]): Promise<Ended> {
+  return runServer(settings, 'restore', '--from-store', ...flags);
+}
+
+export function runServer(settings: readonly string[], ...words: readonly string[]): Promise<Ended> {
   const assignments = settings.flatMap((setting) => ['--set', setting]);
-  return runProgram(process.execPath, [...NODE_FLAGS, MAIN, 'restore', '--from-store', ...flags, ...assignments]);
+  return runProgram(process.execPath, [...NODE_FLAGS, MAIN, ...words, ...assignments]);
 }
 
 /** @returns the lines that kcat prints. */

@@ -2,6 +2,7 @@ import type { z } from 'zod';
 import type { ControlQuestion } from '../../src/launcher/control-wire.js';
 import type { CtlLine } from '../../src/launcher/ctl/command-line.js';
 import { NodeClient } from '../../src/launcher/ctl/node-client.js';
+import { saveBackup } from '../../src/runtime/backup/save-backup.js';
 import { checkLane, lanesOnDisk } from '../../src/runtime/data-directory/journal-check.js';
 
 export interface StubRun {
@@ -39,7 +40,14 @@ export async function runWithStub({ run, form }: CtlLine, respond: (request: Con
     confirm: async () => false,
     secret: async () => '',
   };
-  const code = await run({ node: new StubNode(''), form, terminal, journal: { lanesOnDisk, checkLane } }).catch((error: unknown) => {
+  const code = await run({
+    node: new StubNode(''),
+    form,
+    terminal,
+    input: { configPath: null, assignments: [] },
+    saveBackup,
+    journal: { lanesOnDisk, checkLane },
+  }).catch((error: unknown) => {
     if (error === stop) return null;
     throw error;
   });

@@ -43,5 +43,6 @@ process.exitCode = await runCommand({
   sendDatagram,
   startNode: startStub,
   checkWorld: faultsOfWorld,
+  restoreBackup: () => Promise.reject(new Error('the stub restores nothing')),
   restoreFromStore: () => Promise.reject(new Error('the stub restores nothing')),
 });

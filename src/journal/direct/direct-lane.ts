@@ -19,6 +19,13 @@ const REMOVALS_MAX = 4;
 
 type Swept = Pick<Collected, 'expired' | 'bytes' | 'waiting'>;
 
+/** The objects in the folder whose epoch is in this range, with both ends. */
+export interface DirectObjects {
+  readonly folder: string;
+  readonly firstEpoch: number;
+  readonly lastEpoch: number;
+}
+
 /** The direct objects of one lane, from their upload to their deletion. See README.md. */
 export class DirectLane {
   readonly lane: Lane;
@@ -44,11 +51,17 @@ export class DirectLane {
     this.#epochBeganMs = tools.clock.monotonicMs();
   }
 
+  /** The objects that the lane's log may refer to. Null if it has never had a direct stream. */
+  get objects(): DirectObjects | null {
+    const { folder, floor, current } = this.#epochs;
+    return folder === null ? null : { folder, firstEpoch: floor, lastEpoch: current };
+  }
+
   /** Call it once a second. @param readFromParts moves the local start of a partition, so that readers use parts below the offset. */
   round(readFromParts: (partition: Partition, end: Offset) => void): void {
     const oldestSpanEpoch = this.#retireSpans(readFromParts);
     if (this.#epochs.folder === null) return;
-    this.#ripen();
+    if (!this.lane.pins.areObjectsPinned) this.#ripen();
     this.#advanceEpochs(oldestSpanEpoch);
     this.#maybeSweep();
   }

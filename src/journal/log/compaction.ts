@@ -84,6 +84,7 @@ export class Compaction {
   /** One look at every lane. */
   async round(): Promise<void> {
     for (const lane of this.#lanes) {
+      if (!lane.pins.allowsRewrite) continue;
       await this.#compact(lane);
       await this.#tighten(lane);
     }
@@ -167,7 +168,7 @@ export class Compaction {
 
   /** @returns false if it was not written again. */
   async #rewrite(lane: Lane, from: SegmentId, latest: LatestKeys): Promise<boolean> {
-    if (this.#isClosed || !lane.isSealed(from) || !lane.isCheckpointed(from)) return false;
+    if (this.#isClosed || !lane.pins.allowsRewrite || !lane.isSealed(from) || !lane.isCheckpointed(from)) return false;
     const partitionOf = new Map(
       lane.groups.flatMap((group) => [...group.partitions()].map((partition) => [partition.key, partition] as const)),
     );

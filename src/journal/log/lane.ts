@@ -16,6 +16,7 @@ import { ENTRY_HEAD_BYTES } from './entry.js';
 import { EntryBuilder, EntryMemory } from './entry-builder.js';
 import { Group, type GroupHost, type GroupJournal } from './group.js';
 import { InflatedBatches } from './inflated-batches.js';
+import { LanePins } from './lane-pins.js';
 import { type PendingBytes, Writers } from './pending-batch.js';
 import { recover } from './recovery.js';
 import { finishRewrite } from './rewrite.js';
@@ -94,6 +95,9 @@ export class Lane implements GroupHost {
   rewriting: SegmentId | null = null;
   /** By compaction, since the start. */
   segmentsRewritten = 0;
+  /** The commits that the store has refused since the start. */
+  commitsLost = 0;
+  readonly pins: LanePins = new LanePins();
   #options: LaneOptions;
   readonly #tail: Tail;
   readonly #builder: EntryBuilder;
@@ -188,7 +192,7 @@ export class Lane implements GroupHost {
   }
 
   onTick(nowMs: number): void {
-    for (const { tables } of this.groups) tables.onTick(nowMs);
+    if (!this.pins.isTablePinned) for (const { tables } of this.groups) tables.onTick(nowMs);
     this.segments.onTick(nowMs);
     this.inflated.onTick();
     const active = this.#active;
@@ -270,6 +274,7 @@ export class Lane implements GroupHost {
   /** What is under way behind it is lost too. When all of that is back, the next entries get the same indexes: a log has no gaps. */
   #takeBack(flight: Flight): void {
     this.#lost.push(flight);
+    this.commitsLost += 1;
     if (this.#flights.length > 0) return;
     for (const { groups } of this.#lost.splice(0)) for (const group of groups) group.nextIndex -= 1;
     this.#tail.takeBack();

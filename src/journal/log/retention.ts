@@ -92,7 +92,7 @@ export class Retention {
       for (const { id, isSealed, isQuarantined } of segments) {
         if (id === idLast) continue; // The next start counts from there.
         if (!isSealed || isQuarantined || !lane.isSealed(id) || lane.groups.some(({ records }) => records.isAlive(id))) continue;
-        if (id === lane.rewriting || lane.isNeeded(id) || !lane.isCheckpointed(id)) continue;
+        if (id === lane.rewriting || lane.pins.segments.has(id) || lane.isNeeded(id) || !lane.isCheckpointed(id)) continue;
         for (const { keepers } of lane.groups) for (const keeper of keepers) keeper.onRemoved(id);
         lane.segments.remove(id);
         lane.segmentsRemoved += 1;

@@ -1,3 +1,4 @@
+import type { ReadableSegment, StateTableStore } from '../../storage/ports.js';
 import { isBusy, type SegmentEntry, type SegmentId, StoreError, type TableChange } from '../../storage/ports.js';
 import type { FooterRow } from '../keeper.js';
 import { checkEntry } from '../log/entry.js';
@@ -6,7 +7,7 @@ import { encodeOperation, type Operation } from './operation.js';
 import type { FillAnswer, FillRequest } from './ports.js';
 
 /** What an item counts beside its bytes, so that a part of small ones is read in a short turn too. */
-const ITEM_BYTES = 256;
+export const ITEM_BYTES = 256;
 const EVERYTHING = new Uint8Array(0);
 
 export interface FillSource {
@@ -29,26 +30,15 @@ export function readPart(source: FillSource, request: Exclude<FillRequest, { kin
 }
 
 function readOperation({ copy, partBytes, onDamage }: FillSource, request: Exclude<FillRequest, { kind: 'manifest' }>): Operation {
-  let bytes = 0;
-  const hasRoomAfter = (length: number): boolean => {
-    bytes += length + ITEM_BYTES;
-    return bytes < partBytes;
-  };
-  if (request.kind === 'rows') {
-    const changes: TableChange[] = [];
-    const take = (key: Uint8Array, value: Uint8Array): boolean =>
-      changes.push({ key: new Uint8Array(key), value: new Uint8Array(value) }) > 0 && hasRoomAfter(value.length);
-    copy.store.table.scan(EVERYTHING, take, request.from);
-    return { kind: 'table', changes };
-  }
+  if (request.kind === 'rows') return { kind: 'table', changes: readRows(copy.store.table, request.from, partBytes) };
   const { segment } = request;
   if (request.kind === 'footers') {
-    const footers: FooterRow[] = [];
-    copy.reader(segment).scanFooters(EVERYTHING, (key, value) => footers.push([new Uint8Array(key), new Uint8Array(value)]) > 0);
+    const footers = readFooters(copy.reader(segment));
     copy.release(segment);
     return { kind: 'seal', segment, footers };
   }
   const entries: SegmentEntry[] = [];
+  const hasRoomAfter = roomOf(partBytes);
   const take = (group: number, index: number, entry: Uint8Array): boolean => {
     if (checkEntry(entry, group, index) === null) entries.push({ group, index, bytes: new Uint8Array(entry) });
     else if (!onDamage(segment)) throw new StoreError('busy', 'the lead moves to a copy that is not damaged');
@@ -56,4 +46,30 @@ function readOperation({ copy, partBytes, onDamage }: FillSource, request: Exclu
   };
   copy.reader(segment).scan(take, request.group, request.index);
   return { kind: 'append', segment, entries };
+}
+
+/** Copies the rows of one part, from the given key on. @throws StoreError. */
+export function readRows(table: StateTableStore, from: Uint8Array, partBytes: number): TableChange[] {
+  const changes: TableChange[] = [];
+  const hasRoomAfter = roomOf(partBytes);
+  const take = (key: Uint8Array, value: Uint8Array): boolean =>
+    changes.push({ key: new Uint8Array(key), value: new Uint8Array(value) }) > 0 && hasRoomAfter(value.length);
+  table.scan(EVERYTHING, take, from);
+  return changes;
+}
+
+/** Copies all footers of a sealed segment. @throws StoreError. */
+export function readFooters(segment: ReadableSegment): FooterRow[] {
+  const footers: FooterRow[] = [];
+  segment.scanFooters(EVERYTHING, (key, value) => footers.push([new Uint8Array(key), new Uint8Array(value)]) > 0);
+  return footers;
+}
+
+/** @returns a function that counts an item, and says whether the part has room for another. */
+function roomOf(partBytes: number): (length: number) => boolean {
+  let bytes = 0;
+  return (length) => {
+    bytes += length + ITEM_BYTES;
+    return bytes < partBytes;
+  };
 }

@@ -107,6 +107,11 @@ export class StateTables implements BlockKeeper {
     return this.#dirty.length > 0;
   }
 
+  /** Whether a portion of a checkpoint will reach the store even without another tick. */
+  get isWritingCheckpoint(): boolean {
+    return this.#checkpoint.isReady ? this.#wantsPortion : !this.#checkpoint.isIdle;
+  }
+
   /** Bytes of memory that values take. */
   get valueBytes(): number {
     return this.#rows.values.bytes;

@@ -76,7 +76,7 @@ export class Collector {
   async #collect(isDryRun: boolean, searches: boolean): Promise<Collected> {
     const { lanes, clock, isClosed } = this.#tools;
     const tally: Tally = { expired: 0, orphans: 0, bytes: 0, waiting: 0 };
-    for (const { groups, store } of lanes) {
+    for (const { groups, store, pins } of lanes) {
       // A segment that was set aside may have had rows of the manifest.
       const mayHaveLostRows = !isClosed() && store.list().some(({ isQuarantined }) => isQuarantined);
       for (const group of groups) {
@@ -84,7 +84,8 @@ export class Collector {
         if (isClosed()) return tally;
         if (!isDryRun) for (const orphan of orphans) group.manifest.expire(orphan, 0);
         else for (const { bytes } of orphans) count(tally, 'orphans', bytes);
-        await this.#deleteExpired(group, isDryRun, tally);
+        if (pins.areObjectsPinned) tally.waiting += group.table(MANIFEST_TABLE.expired).size;
+        else await this.#deleteExpired(group, isDryRun, tally);
       }
     }
     if (searches && !isDryRun) this.#searchedMs = clock.monotonicMs();

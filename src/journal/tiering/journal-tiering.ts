@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.js';
 import { ObjectError, type RemoteStorage, type StoredObject } from '../../storage/objects/ports.js';
 import type { SegmentId } from '../../storage/ports.js';
 import { GroupCheckpoints } from '../checkpoints/group-checkpoints.js';
+import type { DirectObjects } from '../direct/direct-lane.js';
 import { DirectLane } from '../direct/direct-lane.js';
 import type { DirectUploads } from '../direct/ports.js';
 import type { Group } from '../log/group.js';
@@ -50,6 +51,10 @@ export class JournalTiering implements Tiering {
     const direct = this.#direct.find(({ lane }) => lane.groups.includes(group));
     assert(direct !== undefined, 'only streams on the disk have a tier');
     return direct.uploads;
+  }
+
+  directObjects(): DirectObjects[] {
+    return this.#direct.flatMap(({ objects }) => objects ?? []);
   }
 
   onTick(): void {

@@ -7,6 +7,7 @@ import { USERS } from './access/users.js';
 import { AMQP } from './amqp/amqp-verbs.js';
 import { ASK_VERB } from './ask.js';
 import { AUDIT } from './audit-verbs.js';
+import { BACKUP_VERB } from './backup.js';
 import { CLIENT_VERBS, TOPIC_VERBS } from './client-verbs.js';
 import { CLUSTER } from './cluster-verbs.js';
 import { CONSUMER_VERBS, TRANSACTION_VERBS } from './consumer-verbs.js';
@@ -70,7 +71,7 @@ const MQTT: VerbGroup = {
 export const COMMANDS: VerbGroup = {
   topic: 'robust-ctl',
   summary: 'Manage a running RobustMQ broker. Only journal verify and journal repair need a stopped one',
-  verbs: [OVERVIEW_VERB, EXPLAIN_VERB, FOLLOW_VERB, EVENTS_VERB, DASHBOARD_VERB, DEMO_VERB, ASK_VERB],
+  verbs: [OVERVIEW_VERB, EXPLAIN_VERB, FOLLOW_VERB, EVENTS_VERB, DASHBOARD_VERB, BACKUP_VERB, DEMO_VERB, ASK_VERB],
   groups: [
     CLIENT_VERBS,
     TOPIC_VERBS,

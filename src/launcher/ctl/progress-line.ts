@@ -5,10 +5,10 @@ const LINE_MS = 5000;
 
 /** Shows the progress of a long command on standard error. */
 export class ProgressLine {
-  readonly #terminal: Terminal;
+  readonly #terminal: Pick<Terminal, 'hasProgress' | 'err'>;
   #shownAtMs = performance.now();
 
-  constructor(terminal: Terminal) {
+  constructor(terminal: Pick<Terminal, 'hasProgress' | 'err'>) {
     this.#terminal = terminal;
   }
 

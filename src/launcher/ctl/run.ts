@@ -5,7 +5,7 @@ import { dataPathOf } from '../../settings/parse.js';
 import { EXIT } from '../command-line.js';
 import { RemoteError } from '../control-client.js';
 import { errorText } from '../error-text.js';
-import type { CheckJournal } from '../ports.js';
+import type { CheckJournal, SaveBackup } from '../ports.js';
 import { isCtlLine, parseCtlLine } from './command-line.js';
 import { NodeClient } from './node-client.js';
 import { processTerminal, type Terminal } from './terminal.js';
@@ -15,6 +15,7 @@ export interface CtlRun {
   /** Arguments without the interpreter and the script. */
   readonly args: readonly string[];
   readonly journal: CheckJournal;
+  readonly saveBackup: SaveBackup;
   /** Loads the server's questions, so that those without a command of their own get a derived one. */
   readonly questions?: () => readonly AnyQuestion[];
   /** That of this process, unless somebody else reads. */
@@ -22,7 +23,7 @@ export interface CtlRun {
 }
 
 /** Does what the arguments say. Errors are written to standard error. @returns the exit code. */
-export async function runCtl({ args, journal, questions, terminal = processTerminal() }: CtlRun): Promise<number> {
+export async function runCtl({ args, journal, saveBackup, questions, terminal = processTerminal() }: CtlRun): Promise<number> {
   const parsed = parseCtlLine(args, PRODUCT_VERSION, questions);
   if (!isCtlLine(parsed)) {
     await terminal.out(parsed.out);
@@ -30,7 +31,8 @@ export async function runCtl({ args, journal, questions, terminal = processTermi
     return parsed.exitCode;
   }
   try {
-    return await parsed.run({ node: new NodeClient(dataPathOf(parsed.input)), form: parsed.form, terminal, journal });
+    const { run, input, form } = parsed;
+    return await run({ node: new NodeClient(dataPathOf(input)), input, form, terminal, journal, saveBackup });
   } catch (error) {
     terminal.err(errorText(error));
     const code = error instanceof BrokerError || error instanceof RemoteError ? error.code : '';

@@ -2,8 +2,9 @@ import { InvalidArgumentError, Option } from 'commander';
 import type { AnyQuestion } from '../../admin/questions/question.js';
 import { type AmountScale, readAmount } from '../../settings/bare-numbers.js';
 import { faultOfHost, plainHost } from '../../settings/hosts.js';
+import type { SettingsInput } from '../../settings/parse.js';
 import { ambiguityOfDuration, parseDuration } from '../../settings/units.js';
-import type { CheckJournal } from '../ports.js';
+import type { CheckJournal, SaveBackup } from '../ports.js';
 import type { NodeClient } from './node-client.js';
 import type { Terminal } from './terminal.js';
 
@@ -18,6 +19,9 @@ export interface RunCall {
   readonly form: 'table' | 'json';
   readonly terminal: Terminal;
   readonly journal: CheckJournal;
+  readonly saveBackup: SaveBackup;
+  /** Where the broker's settings come from. */
+  readonly input: SettingsInput;
 }
 
 /** F: its own flags, as commander names them. */

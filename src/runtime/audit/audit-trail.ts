@@ -73,6 +73,10 @@ export class AuditTrail {
     this.#record('settings.reloaded', { by, ...outcome });
   }
 
+  noteBackup(event: string, fields: object): void {
+    this.#record(event, { by: 'control socket', ...fields });
+  }
+
   /** Changes that came by gRPC, on this node. */
   onChanged(changes: readonly WitnessedChange[]): void {
     for (const { error, ...change } of changes)

@@ -30,6 +30,7 @@ const FORMAT_WITH_REMOTE = 11;
 const FORMAT_WITH_AMQP = 12;
 /** Format 12 that may have leases and held records. A directory gets it once its node may serve RocketMQ, and keeps it. */
 const FORMAT_WITH_ROCKETMQ = 13;
+export const FORMAT_NEWEST: number = FORMAT_WITH_ROCKETMQ;
 const FORMAT_WITH_LANE_GROUPS = 8;
 /** The first that said its number. */
 const FORMAT_SAID_FIRST = 7;
@@ -37,7 +38,7 @@ const FORMAT_SAID_FIRST = 7;
 const COUNT = z.int().min(1);
 const SHAPE = z
   .strictObject({
-    format: z.int().min(FORMAT_SAID_FIRST).max(FORMAT_WITH_ROCKETMQ).optional(),
+    format: z.int().min(FORMAT_SAID_FIRST).max(FORMAT_NEWEST).optional(),
     groups: COUNT,
     groupLanes: COUNT,
     lanes: COUNT,
@@ -128,7 +129,8 @@ function pathOf(dataPath: string): string {
   return join(dataPath, 'journal', FILE);
 }
 
-function writeShape(dataPath: string, format: number, shape: JournalShape & { readonly member?: MemberMark }): void {
+/** @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk. */
+export function writeShape(dataPath: string, format: number, shape: JournalShape & { readonly member?: MemberMark }): void {
   try {
     writeJsonFile(pathOf(dataPath), { format, ...shape });
   } catch (error) {

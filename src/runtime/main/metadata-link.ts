@@ -142,11 +142,11 @@ export class MetadataLink {
   }
 
   /** @throws BrokerError RMQ-1029. */
-  snapshot(): Promise<CatalogueSnapshot> {
+  snapshot(isLinearizable = false): Promise<CatalogueSnapshot> {
     return new Promise((resolve, reject) => {
       // Both threads run the same build, so the body has the type that belongs to the order.
       const ticket = this.#register({ onAnswer: () => {}, onBody: (body) => resolve(body as CatalogueSnapshot), onFault: reject });
-      this.#thread.post({ kind: 'snapshot', ticket });
+      this.#thread.post({ kind: 'snapshot', ticket, isLinearizable });
     });
   }
 

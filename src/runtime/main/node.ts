@@ -1,3 +1,4 @@
+import { SystemClock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import type { ShardId } from '../../broker/model.js';
 import type { SettingsThread } from '../../settings/live-settings.js';
@@ -8,6 +9,7 @@ import { readLegacyStreams, setLegacyStreamsAside } from '../data-directory/lega
 import { dashboardLink, dashboardUrl } from '../listeners/dashboard-link.js';
 import { withConnectionsThatFit } from '../listeners/descriptor-share.js';
 import { Listeners, type OpenListener } from '../listeners/listeners.js';
+import { BrokerShards } from '../operators/broker-shards.js';
 import type { NodeQuestion } from '../operators/questions.js';
 import { memoryMaxBytes } from '../shard/memory-budgets.js';
 import type { ShardFailure } from '../shard/orders.js';
@@ -115,6 +117,24 @@ export class RunningNode {
   query(question: NodeQuestion, by = 'control socket'): Promise<object> {
     const { audit, answers } = this.#parts;
     return audit.witness(question, by, answers.answer(question));
+  }
+
+  /** The bytes of a backup of the whole broker. */
+  async *backup(): AsyncGenerator<Uint8Array> {
+    const { cells, shards, enquiries, metadata, storage, audit, log } = this.#parts;
+    const { sendBackup } = await import('../backup/send-backup.js');
+    yield* sendBackup({
+      shards: new BrokerShards(cells.shardCount, () => shards.shape, shards.cluster),
+      enquiries,
+      catalogue: () => metadata.snapshot(true),
+      reader: metadata.catalogue.reader,
+      remote: storage?.remote ?? null,
+      clock: new SystemClock(),
+      note: (event, fields) => {
+        log[event === 'failed' ? 'warn' : 'info'](`backup.${event}`, `backup ${event}`, fields);
+        audit.noteBackup(`backup.${event}`, fields);
+      },
+    });
   }
 
   /** Settings that differ from those in force in what a running node takes over. @throws BrokerError: then all is as it was. */

@@ -11,7 +11,7 @@ import type { MetadataNode } from '../../metadata/metadata-node.js';
 import { hashOfToken, NodeAccess } from '../../metadata/node-access.js';
 import { keepJoinToken } from '../data-directory/join-token.js';
 import { faultOf } from '../threads/fault.js';
-import { snapshotOf } from './catalogue-snapshot.js';
+import { catchUp, snapshotOf } from './catalogue-snapshot.js';
 import { answerCluster } from './cluster-answers.js';
 import { firstCommands } from './first-commands.js';
 import { addressOf, type GrpcPort, openGrpcPort } from './grpc-port.js';
@@ -96,10 +96,10 @@ export class MetadataHost {
         this.#propose(order.ticket, order.commands, order.deadlineMs);
         return;
       case 'ask':
-        void this.#answer(order.ticket, order.question);
+        void this.#answer(order.ticket, this.#answerTo(order.question));
         return;
       case 'snapshot':
-        void snapshotOf(this.#node.catalogue).then((body) => this.#post({ kind: 'answer', ticket: order.ticket, body }));
+        void this.#answer(order.ticket, this.#snapshot(order.isLinearizable));
         return;
       case 'mqtt-word':
         this.#calls.onWord(order.ticket, order.word);
@@ -275,13 +275,18 @@ export class MetadataHost {
     });
   }
 
-  async #answer(ticket: number, question: ClusterQuestion): Promise<void> {
+  async #answer(ticket: number, body: Promise<object>): Promise<void> {
     try {
-      this.#post({ kind: 'answer', ticket, body: await this.#answerTo(question) });
+      this.#post({ kind: 'answer', ticket, body: await body });
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       this.#post({ kind: 'refusal', ticket, fault: faultOf(error, 'RMQ-1034') });
     }
+  }
+
+  async #snapshot(isLinearizable: boolean): Promise<object> {
+    if (isLinearizable) await catchUp(this.#access);
+    return await snapshotOf(this.#node.catalogue);
   }
 
   async #answerTo(question: ClusterQuestion): Promise<object> {

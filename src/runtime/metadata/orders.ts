@@ -67,8 +67,8 @@ export interface CatalogueSnapshot {
 export type MetadataOrder =
   | { readonly kind: 'propose'; readonly ticket: number; readonly commands: readonly Command[]; readonly deadlineMs: number }
   | { readonly kind: 'ask'; readonly ticket: number; readonly question: ClusterQuestion }
-  /** The `answer` is a CatalogueSnapshot. */
-  | { readonly kind: 'snapshot'; readonly ticket: number }
+  /** The `answer` is a CatalogueSnapshot. A linearizable one has everything that the cluster has committed, and needs a leader. */
+  | { readonly kind: 'snapshot'; readonly ticket: number; readonly isLinearizable: boolean }
   /** To `mqtt-call`. */
   | { readonly kind: 'mqtt-word'; readonly ticket: number; readonly word: MqttWord }
   /** Certificates of the gRPC port, for connections that begin from now on. */

@@ -62,11 +62,11 @@ export class BrokerShards {
   }
 
   groupOf(stream: StreamId, partition: number): GroupId {
-    return groupOf(stream, partition, this.#shapeNow());
+    return groupOf(stream, partition, this.shape);
   }
 
   ownerOf(group: GroupId): ShardId {
-    return shardOf(group, this.#shapeNow(), this.plan?.lanes.length ?? this.threads.length);
+    return shardOf(group, this.shape, this.plan?.lanes.length ?? this.threads.length);
   }
 
   /** Whether the shard is a front of a node whose link is down. Asking it takes no time, and its clients have gone elsewhere. */
@@ -104,7 +104,7 @@ export class BrokerShards {
     return `${this.text(silent)} ${new Set(this.namesOf(silent)).size === 1 ? 'does' : 'do'} not answer`;
   }
 
-  #shapeNow(): JournalShape {
+  get shape(): JournalShape {
     const { plan } = this;
     return plan === null ? this.#shapeAlone() : { groups: plan.groups, groupLanes: plan.lanes.length, lanes: plan.lanes.length };
   }

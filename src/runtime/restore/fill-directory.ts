@@ -15,7 +15,7 @@ import { markAlone } from '../data-directory/journal-shape.js';
 import { commit, openLaneStore } from '../data-directory/lane-migration.js';
 import { refusal } from './find-checkpoints.js';
 import type { RestorePlan } from './plan-restore.js';
-import { RESTORED_NODE_ID } from './restored-catalogue.js';
+import { RESTORED_NODE_ID, type RestoredCatalogue } from './restored-catalogue.js';
 
 /*
   The directory is built in data_path/restoring. Then its journal moves up, and last its metadata. A server refuses a journal without
@@ -27,6 +27,13 @@ const IGNORED: readonly string[] = ['server.pid', 'lost+found', STAGE];
 const MEMORY_BYTES = 4 * 2 ** 20;
 /** Parts and rows in one commit. */
 const COMMIT_ITEMS = 20_000;
+
+/** @throws BrokerError RMQ-1042. */
+export function expectSingleNode(settings: Settings): void {
+  const cure = 'Restore one node with all roles and without metadata.peers, and let the others join it with `robust-ctl cluster join`';
+  if (settings.metadata.peers.length > 1) throw refusal('metadata.peers names other nodes', cure);
+  if (!settings.roles.includes('journal')) throw refusal('this node does not have the role journal', cure);
+}
 
 /** Removes what an interrupted restore has left. @throws BrokerError RMQ-1042 if the directory has anything else. */
 export function expectEmpty(dataPath: string): void {
@@ -51,16 +58,26 @@ export async function fillDirectory(settings: Settings, plan: RestorePlan, histo
   const shape = { groups, groupLanes: Math.min(groups, runtime.shards), lanes: runtime.shards };
   markAlone({ ...settings, data_path: stage }, shape);
   for (let lane = 0; lane < shape.lanes; lane += 1) await fillLane(settings, shape, lane, plan, histories);
-  const store = MetadataStore.open(join(stage, 'metadata'), journal.flush_deadline);
+  await foundMetadata(settings, plan.cluster.id, plan.catalogue);
+  moveIntoPlace(dataPath);
+}
+
+/** Writes the catalogue into the stage, as that of a cluster with one node. */
+export async function foundMetadata({ data_path, journal }: Settings, clusterId: string, catalogue: RestoredCatalogue): Promise<void> {
+  const store = MetadataStore.open(join(data_path, STAGE, 'metadata'), journal.flush_deadline);
   try {
     await store.found({
       kind: 'goes-on-alone',
-      identity: { clusterId: plan.cluster.id, nodeId: RESTORED_NODE_ID, uuid: randomUUID() },
-      state: { index: plan.catalogue.head.index, term: 1, chunks: plan.catalogue.encode() },
+      identity: { clusterId, nodeId: RESTORED_NODE_ID, uuid: randomUUID() },
+      state: { index: catalogue.head.index, term: 1, chunks: catalogue.encode() },
     });
   } finally {
     await store.close();
   }
+}
+
+export function moveIntoPlace(dataPath: string): void {
+  const stage = join(dataPath, STAGE);
   for (const name of ['journal', 'metadata']) renameDurably(join(stage, name), join(dataPath, name));
   rmSync(stage, { recursive: true });
   flushPath(dataPath);

@@ -13,7 +13,7 @@ import { storageConfigOf } from '../storage/config.js';
 import { GuardedStorage } from '../storage/guarded-storage.js';
 import { claimIdentity, readIdentity } from '../storage/identity.js';
 import type { StorageConfig } from '../storage/orders.js';
-import { expectEmpty, fillDirectory, STAGE } from './fill-directory.js';
+import { expectEmpty, expectSingleNode, fillDirectory, STAGE } from './fill-directory.js';
 import { refusal } from './find-checkpoints.js';
 import { planRestore } from './plan-restore.js';
 import { writeFirstCheckpoints } from './write-checkpoints.js';
@@ -28,9 +28,7 @@ const IDENTITY_REQUESTS = 3;
 export async function restoreFromStore(settings: Settings, request: RestoreRequest): Promise<RestoreReport> {
   const config = storageConfigOf(settings);
   if (config === null) throw refusal('storage.remote.url is not set', 'Give the settings of the store that the lost cluster used');
-  const cure = 'Restore one node with all roles and without metadata.peers, and let the others join it with `robust-ctl cluster join`';
-  if (settings.metadata.peers.length > 1) throw refusal('metadata.peers names other nodes', cure);
-  if (!settings.roles.includes('journal')) throw refusal('this node does not have the role journal', cure);
+  expectSingleNode(settings);
   let store: ObjectStore | null = null;
   try {
     if (!request.isDryRun) expectEmpty(settings.data_path);

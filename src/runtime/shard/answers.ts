@@ -7,6 +7,7 @@ import { lanesOf } from '../../journal/placement.js';
 import type { StreamId } from '../../journal/ports.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
 import type { RequestName } from '../../protocols/amqp/operator/ports.js';
+import { takeBackupStep } from './backup-steps.js';
 import { openTransactions } from './open-transactions.js';
 import type {
   JournalReport,
@@ -68,6 +69,8 @@ export async function answerOf(asked: AskedShard, question: ShardQuestion): Prom
       });
     case 'journal':
       return reportOf(asked);
+    case 'backup':
+      return await takeBackupStep(asked, question.id, question.step);
     case 'record-times':
       return recordTimes(journal, question.places);
     case 'transactions':

@@ -5,6 +5,7 @@ import type { GroupId, JournalState, Offset, StreamId } from '../../journal/port
 import type { TieringStatus } from '../../journal/tiering/ports.js';
 import type { OperatorReply, RequestName } from '../../protocols/amqp/operator/ports.js';
 import type { StoredObject } from '../../storage/objects/ports.js';
+import type { BackupAnswer, BackupStep } from './backup-steps.js';
 import type { CollectionOutcome } from './remote-collection.js';
 
 /*
@@ -36,6 +37,7 @@ export type ShardQuestion =
   | { readonly kind: 'backlogs'; readonly positions: readonly SessionPosition[]; readonly countMax: number }
   | { readonly kind: 'end-session'; readonly clientId: string }
   | { readonly kind: 'journal' }
+  | { readonly kind: 'backup'; readonly id: string; readonly step: BackupStep }
   /** `places` has three numbers for each record: stream, partition and offset. */
   | { readonly kind: 'record-times'; readonly places: Float64Array }
   | { readonly kind: 'transactions' }
@@ -86,6 +88,7 @@ export interface ShardAnswers {
   /** False: the session is not there any more. */
   readonly 'end-session': boolean;
   readonly journal: JournalReport;
+  readonly backup: BackupAnswer;
   /** Milliseconds since the epoch, for each place; NaN if the record is not on this shard. */
   readonly 'record-times': Float64Array;
   readonly transactions: ShardTransactions;

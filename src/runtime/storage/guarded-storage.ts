@@ -117,23 +117,7 @@ export class GuardedStorage implements Omit<RemoteStorage, 'settleMs'> {
 
   read(name: string): Promise<Uint8Array | null> {
     return this.#run(this.#wholeReads, 'read', (call) =>
-      this.#requests.retrying(call, async (store, signal) => {
-        const pieces: Uint8Array[] = [];
-        let length = 0;
-        const take = (piece: Uint8Array): void => {
-          length += piece.length;
-          if (length <= READ_BYTES_MAX) pieces.push(piece);
-        };
-        if (!(await getIfThere(store, name, take, signal))) return null;
-        if (length > READ_BYTES_MAX) throw new ObjectError('damaged', `the object ${name} is too long to be read whole`);
-        const bytes = new Uint8Array(length);
-        let filled = 0;
-        for (const piece of pieces) {
-          bytes.set(piece, filled);
-          filled += piece.length;
-        }
-        return bytes;
-      }),
+      this.#requests.retrying(call, (store, signal) => readWholeObject(store, name, signal)),
     );
   }
 
@@ -185,4 +169,23 @@ async function getIfThere(store: ObjectStore, name: string, take: (piece: Uint8A
     if (error instanceof ObjectError && error.fault === 'missing') return false;
     throw error;
   }
+}
+
+/** @returns null if the object does not exist. */
+export async function readWholeObject(store: ObjectStore, name: string, signal: AbortSignal): Promise<Uint8Array | null> {
+  const pieces: Uint8Array[] = [];
+  let length = 0;
+  const take = (piece: Uint8Array): void => {
+    length += piece.length;
+    if (length <= READ_BYTES_MAX) pieces.push(piece);
+  };
+  if (!(await getIfThere(store, name, take, signal))) return null;
+  if (length > READ_BYTES_MAX) throw new ObjectError('damaged', `the object ${name} is too long to be read whole`);
+  const bytes = new Uint8Array(length);
+  let filled = 0;
+  for (const piece of pieces) {
+    bytes.set(piece, filled);
+    filled += piece.length;
+  }
+  return bytes;
 }

@@ -107,10 +107,10 @@ export class StoreRequests {
   }
 
   /** Repeats an attempt that failed for a passing reason, with full jitter. */
-  async retrying<Result>(call: Call, attempt: Attempt<Result>): Promise<Result> {
+  async retrying<Result>(call: Call, attempt: Attempt<Result>, bodyBytes = 0): Promise<Result> {
     for (let attempts = 1; ; attempts += 1) {
       try {
-        return await this.once(call, attempt);
+        return await this.once(call, attempt, bodyBytes);
       } catch (error) {
         const pauseMs = this.#options.random.nextFraction() * BACKOFF_MS * 2 ** attempts;
         const mayPass = error instanceof ObjectError && (error.fault === 'unavailable' || error.fault === 'timeout');

@@ -68,8 +68,9 @@ export class BrokerCluster {
   }
 
   /** Starts a node with an empty disk. It joins the members, if there are any. */
-  async add(): Promise<BrokerNode> {
+  async add(prepare?: (node: BrokerNode) => Promise<void>): Promise<BrokerNode> {
     const node = await this.#newNode();
+    await prepare?.(node);
     await node.start();
     if (this.members.length > 0) await node.ctl('cluster', 'join', this.members[0].grpcAddress, '--token', TOKEN);
     this.members.push(node);

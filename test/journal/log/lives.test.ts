@@ -8,6 +8,7 @@ import { recodeBatch } from '../../../src/journal/batch/recode.js';
 import { sealBatch } from '../../../src/journal/batch/seal.js';
 import type { GroupLog } from '../../../src/journal/ports.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
+import { copyByBackup } from './backup-copy.js';
 import { type FoundRecord, PartitionModel, type Transaction } from './log-model.js';
 import { MortalStore } from './mortal-store.js';
 import { JournalRig } from './rig.js';
@@ -37,7 +38,7 @@ function stepOf(group: GroupLog): number {
 
 class History {
   readonly #random: Random;
-  readonly #disk = new MemoryDisk();
+  #disk = new MemoryDisk();
   /** Transactions and commits that fail are for the broker to bring together, so a history has one or the other. */
   readonly #isFullAtTimes: boolean;
   readonly #partitions = [
@@ -64,14 +65,28 @@ class History {
 
   async live(): Promise<void> {
     for (let steps = this.#random.below(STEPS_MAX); steps > 0; steps -= 1) await this.#next();
+    const backupStep = this.#random.below(4) === 0 ? await this.#backUp() : null;
     const [lane] = this.#rig.journal.lanes;
     this.removed += lane.segmentsRemoved;
     this.rewritten += lane.segmentsRewritten;
     if (this.#random.below(5) > 0) await this.#store.kill();
     else await this.#close();
     [this.#store, this.#rig] = this.#start();
+    if (backupStep !== null && !this.#isFullAtTimes) assert.equal(stepOf(this.#rig.journal.groups[0]), backupStep);
     this.#rewind();
     this.#check();
+  }
+
+  /** The next life begins on a restored backup of this one. @returns the last step before its snapshot, or null if it failed. */
+  async #backUp(): Promise<number | null> {
+    const disk = new MemoryDisk();
+    let step = 0;
+    const onSnapshot = (): void => {
+      step = stepOf(this.#rig.journal.groups[0]);
+    };
+    if (!(await copyByBackup({ journal: this.#rig.journal, work: () => this.#next(), onSnapshot }, disk))) return null;
+    this.#disk = disk;
+    return step;
   }
 
   #start(): [MortalStore, JournalRig] {

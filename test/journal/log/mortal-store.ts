@@ -47,7 +47,7 @@ export class MortalStore implements SegmentStore {
     const { table } = this.#inner;
     this.table = {
       get: (key) => table.get(key),
-      scan: (prefix, visit) => table.scan(prefix, visit),
+      scan: (prefix, visit, from) => table.scan(prefix, visit, from),
       apply: (changes, done) => this.#lines[1].push({ start: (answer) => table.apply(changes, answer), done }),
     };
   }

@@ -1,0 +1,101 @@
+import { type SegmentEntry, type SegmentId, type SegmentListing, StoreError } from '../../storage/ports.js';
+import { checkEntry } from '../log/entry.js';
+import type { Lane } from '../log/lane.js';
+import type { GroupId } from '../ports.js';
+import { ITEM_BYTES, readFooters, readRows } from '../replication/fill-source.js';
+import type { Operation } from '../replication/operation.js';
+
+/** The shard serves no client while it reads one part. */
+const PART_BYTES = 128 * 1024;
+const FIRST_KEY = new Uint8Array(1);
+/** The table has no such row, so deleting it changes nothing. */
+const BARRIER_KEY = Buffer.from('snapshot');
+
+/** A lane as a crash would leave it if the commits that are under way completed, and no later one did. Its table must be pinned and idle. */
+export class LaneSnapshot {
+  readonly segments: readonly SegmentListing[];
+  /** The number of damaged segments that the lane had set aside. */
+  readonly quarantined: number;
+  readonly #lane: Lane;
+  readonly #lastIndexes: ReadonlyMap<GroupId, number>;
+  readonly #commitsLost: number;
+
+  constructor(lane: Lane) {
+    const listed = lane.store.list();
+    this.segments = listed
+      .filter(({ isQuarantined }) => !isQuarantined)
+      .map((listing) => ({ ...listing, isSealed: listing.isSealed && lane.isSealed(listing.id) }));
+    this.quarantined = listed.length - this.segments.length;
+    this.#lane = lane;
+    this.#lastIndexes = new Map(lane.groups.map(({ id, nextIndex }) => [id, nextIndex - 1]));
+    this.#commitsLost = lane.commitsLost;
+    for (const { id } of this.segments) lane.pins.segments.add(id);
+  }
+
+  /**
+   * The operations that build the lane in an empty store. Each pin is released as soon as its data is read.
+   * Call it when the commits of the snapshot have ended. @throws StoreError.
+   * @param ensureOpen throws if the snapshot was given up while it waited.
+   */
+  async *operations(ensureOpen: () => void): AsyncGenerator<Operation> {
+    const { store, pins, segments, commitsLost } = this.#lane;
+    // Later entries take the indexes of a commit that was refused.
+    if (commitsLost !== this.#commitsLost) throw new StoreError('disk-full', 'the disk refused a commit');
+    if (store.isReplicated === true) await this.#waitForOwnCopy();
+    ensureOpen();
+    for (let from: Uint8Array = FIRST_KEY; ; ) {
+      const changes = readRows(store.table, from, PART_BYTES);
+      if (changes.length === 0) break;
+      from = Uint8Array.of(...changes[changes.length - 1].key, 0);
+      yield { kind: 'table', changes };
+    }
+    pins.isTablePinned = false;
+    for (const { id, isSealed } of this.segments) {
+      yield { kind: 'create', segment: id };
+      yield* this.#entriesOf(id, ensureOpen);
+      if (isSealed) yield { kind: 'seal', segment: id, footers: readFooters(segments.reader(id)) };
+      pins.segments.delete(id);
+    }
+  }
+
+  /** A change of the table is answered when this node's copy has all earlier entries. It also proves that the node still led the lane. */
+  #waitForOwnCopy(): Promise<void> {
+    return new Promise((resolve, reject) =>
+      this.#lane.store.table.apply([{ key: BARRIER_KEY, value: null }], (error) => (error === null ? resolve() : reject(error))),
+    );
+  }
+
+  async *#entriesOf(segment: SegmentId, ensureOpen: () => void): AsyncGenerator<Operation> {
+    for (const [group, lastIndex] of this.#lastIndexes) {
+      for (let entries = this.#read(segment, group, 0, lastIndex); entries.length > 0; ) {
+        yield { kind: 'append', segment, entries };
+        const next = entries[entries.length - 1].index + 1;
+        // The next part probably has as many entries. Another thread waits for the disk instead of the shard.
+        const places = entries.map((_, at) => ({ segment, group, index: next + at }));
+        await this.#lane.segments.prefetch(() => places);
+        ensureOpen();
+        entries = this.#read(segment, group, next, lastIndex);
+      }
+    }
+  }
+
+  #read(segment: SegmentId, group: GroupId, fromIndex: number, lastIndex: number): SegmentEntry[] {
+    const { segments } = this.#lane;
+    const entries: SegmentEntry[] = [];
+    let partBytes = 0;
+    const take = (entryGroup: GroupId, index: number, bytes: Uint8Array): boolean => {
+      if (entryGroup !== group || index > lastIndex) return false;
+      entries.push({ group, index, bytes: Buffer.from(bytes) });
+      partBytes += bytes.length + ITEM_BYTES;
+      return partBytes < PART_BYTES;
+    };
+    segments.reader(segment).scan(take, group, fromIndex);
+    for (const { index, bytes } of entries) {
+      const problem = checkEntry(bytes, group, index);
+      if (problem === null) continue;
+      segments.report(segment, group, index, problem);
+      throw new StoreError('corrupt', `entry ${index} of log group ${group} in segment ${segment} is damaged: ${problem}`);
+    }
+    return entries;
+  }
+}

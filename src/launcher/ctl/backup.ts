@@ -1,0 +1,80 @@
+import { InvalidArgumentError, Option } from 'commander';
+import type { BackupProgress } from '../../admin/backup-report.js';
+import { BrokerError } from '../../base/errors.js';
+import { loadSettings } from '../../settings/parse.js';
+import { EXIT } from '../command-line.js';
+import { backupText, progressOn } from './backup-text.js';
+import { json, printable } from './columns.js';
+import { ProgressLine } from './progress-line.js';
+import { receiveBackup } from './receive-backup.js';
+import { pause } from './terminal.js';
+import { amountLike, type RunCall, type Verb, verb } from './verb.js';
+
+const RATE_DEFAULT = 32 * 2 ** 20;
+const RATE_MIN = 64 * 1024;
+/** After a stall the backup catches up by at most this much, so that it does not run at full speed for long. */
+const CATCH_UP_MS_MAX = 20;
+
+interface BackupFlags {
+  readonly rate: number;
+  readonly overwrite?: boolean;
+}
+
+export const BACKUP_VERB: Verb = verb<BackupFlags>({
+  verb: 'backup',
+  summary: 'Back up the running broker, or its whole cluster',
+  description:
+    'Back up the running broker, or its whole cluster, to a file, to a folder of an object store, or with - to standard output. ' +
+    'A store is reached with the settings of storage.remote. `robust-server restore` restores the backup',
+  args: ['<file>'],
+  options: [
+    new Option('--rate <size>', 'speed limit, in bytes per second; 0 for none').argParser(rateOf).default(RATE_DEFAULT, '32MiB'),
+    new Option('--overwrite', 'replace an existing file once the new backup is verified'),
+  ],
+  examples: [
+    'backup monday.backup',
+    'backup s3://backups/robustmq/monday --config server.toml',
+    'backup latest.backup --overwrite --rate 200MiB',
+  ],
+  run: (call, [location], flags) => backUp(call, location, flags),
+});
+
+function rateOf(text: string): number {
+  const { amount } = amountLike('50MiB', { kind: 'size', usual: 0, min: 0, max: 2 ** 50 })(text.replace(/\/s$/i, ''));
+  if (amount > 0 && amount < RATE_MIN) throw new InvalidArgumentError('Must be at least 64KiB, or 0 for no limit.');
+  return amount;
+}
+
+async function backUp({ node, form, terminal, input, saveBackup }: RunCall, location: string, flags: BackupFlags): Promise<number> {
+  const { signal } = terminal;
+  const line = new ProgressLine(terminal);
+  const [show, limit] = [progressOn(line), speedLimit(flags.rate, signal)];
+  const onProgress: BackupProgress = async (...progress) => {
+    await show(...progress);
+    await limit(...progress);
+    signal.throwIfAborted();
+  };
+  const request = { location, overwrites: flags.overwrite === true, source: receiveBackup(node.dataPath, signal), onProgress };
+  const report = await saveBackup(() => loadSettings(input).settings, request)
+    .catch((error: unknown) => {
+      throw signal.aborted ? new BrokerError('RMQ-1043', '(it was interrupted)', { cure: 'Run it again' }) : error;
+    })
+    .finally(() => line.clear());
+  const end =
+    location === '-' ? 'Check the stored copy with `robust-server restore FILE --dry-run`.' : `Saved and verified ${printable(location)}.`;
+  const text = form === 'json' ? json(report) : backupText(report, end);
+  if (location === '-') terminal.err(text);
+  else await terminal.out(text);
+  return EXIT.ok;
+}
+
+function speedLimit(bytesPerSecond: number, signal: AbortSignal): BackupProgress {
+  let [lastBytes, dueMs] = [0, 0];
+  return async (_phase, bytes) => {
+    if (bytesPerSecond === 0) return;
+    const nowMs = performance.now();
+    dueMs = Math.max(dueMs, nowMs - CATCH_UP_MS_MAX) + (Math.max(0, bytes - lastBytes) / bytesPerSecond) * 1000;
+    lastBytes = bytes;
+    if (dueMs > nowMs) await pause(dueMs - nowMs, signal);
+  };
+}

@@ -1,0 +1,30 @@
+import { connect } from 'node:net';
+import { BrokerError, systemCodeOf } from '../../base/errors.js';
+import { notRunning } from '../background.js';
+import { bodyOf, RemoteError } from '../control-client.js';
+import { BACKUP_SILENCE_MS_MAX, controlPathOf, LineBuffer, REQUEST_BYTES_MAX } from '../control-wire.js';
+
+/** Asks the server for a backup, and yields its bytes. @throws BrokerError RMQ-1009 or RMQ-1015, or a RemoteError. */
+export async function* receiveBackup(dataPath: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  const path = controlPathOf(dataPath);
+  const socket = connect({ path, signal }, () => socket.write(`${JSON.stringify({ verb: 'backup' })}\n`));
+  socket.setTimeout(BACKUP_SILENCE_MS_MAX, () => socket.destroy(new BrokerError('RMQ-1015', `at ${path}: the backup has stalled`)));
+  const buffer = new LineBuffer(REQUEST_BYTES_MAX);
+  let line: string | null = null;
+  try {
+    for await (const chunk of socket as AsyncIterable<Buffer>) {
+      if (line !== null) yield chunk;
+      else {
+        line = buffer.push(chunk.toString());
+        if (line === null) continue;
+        bodyOf(line, path);
+        yield chunk.subarray(chunk.indexOf('\n') + 1);
+      }
+    }
+  } catch (error) {
+    if (error instanceof BrokerError || error instanceof RemoteError) throw error;
+    const code = systemCodeOf(error);
+    if (code === 'ENOENT' || code === 'ECONNREFUSED') throw notRunning(dataPath);
+    throw new BrokerError('RMQ-1015', `at ${path}: ${code}`, { cause: error });
+  }
+}

@@ -1,0 +1,103 @@
+import { lanesOf } from '../../journal/placement.js';
+import type { ShardJournal } from '../../journal/shard-journal.js';
+import { JournalSnapshot, type SnapshotExtent, type SnapshotItem } from '../../journal/snapshot/journal-snapshot.js';
+import { StoreError } from '../../storage/ports.js';
+
+/** Commits go on after this time, even if the node that makes the backup has died. */
+const PAUSE_MS_MAX = 500;
+/** A backup that has not been heard of for this long is given up. */
+const LEASE_MS = 30_000;
+
+/** The result of each step. `pin` and `committed` are repeated until they are true. */
+export interface BackupSteps {
+  readonly pin: boolean;
+  readonly pause: SnapshotExtent;
+  /** False if the pause had ended before, so that the snapshots of the shards may not agree. */
+  readonly resume: boolean;
+  readonly committed: boolean;
+  readonly read: SnapshotItem | null;
+  readonly renew: null;
+  readonly release: null;
+}
+
+export type BackupStep = keyof BackupSteps;
+export type BackupAnswer = { readonly result: BackupSteps[BackupStep] } | { readonly refusal: string };
+
+interface BackedUpShard {
+  readonly shard: number;
+  readonly shardCount: number;
+  readonly journal: ShardJournal;
+  readonly inTurn: (run: () => void) => void;
+}
+
+const running = new WeakMap<ShardJournal, ShardBackup>();
+
+/** Takes one step of the backup with this id. A shard serves one backup at a time. */
+export async function takeBackupStep(shard: BackedUpShard, id: string, step: BackupStep): Promise<BackupAnswer> {
+  if (step === 'pin' && !running.has(shard.journal)) running.set(shard.journal, new ShardBackup(shard, id));
+  const backup = running.get(shard.journal);
+  if (backup?.id !== id)
+    return { refusal: step === 'pin' ? 'another backup is running' : 'it was restarted or got another leader during the backup' };
+  try {
+    return { result: await backup.take(step) };
+  } catch (error) {
+    if (!(error instanceof StoreError)) throw error;
+    backup.release();
+    return { refusal: error.message };
+  }
+}
+
+/** A snapshot with the deadlines that protect the shard from a backup that hangs. */
+class ShardBackup {
+  readonly id: string;
+  readonly #shard: BackedUpShard;
+  readonly #snapshot: JournalSnapshot;
+  readonly #lease = setTimeout(() => this.release(), LEASE_MS).unref();
+  #pauseEnd: NodeJS.Timeout | undefined;
+
+  constructor(shard: BackedUpShard, id: string) {
+    this.id = id;
+    this.#shard = shard;
+    this.#snapshot = new JournalSnapshot(shard.journal, lanesOf(shard.shard, shard.journal.shape, shard.shardCount));
+  }
+
+  /** @throws StoreError. */
+  async take(step: BackupStep): Promise<BackupSteps[BackupStep]> {
+    const snapshot = this.#snapshot;
+    this.#lease.refresh();
+    snapshot.ensureOpen();
+    switch (step) {
+      case 'pin':
+        return snapshot.isPinned;
+      case 'pause':
+        this.#pauseEnd = setTimeout(() => this.#resume(), PAUSE_MS_MAX);
+        return snapshot.pause();
+      case 'resume':
+        return this.#resume();
+      case 'committed':
+        return snapshot.isCommitted;
+      case 'read':
+        return await snapshot.next();
+      case 'renew':
+        return null;
+      case 'release':
+        this.release();
+        return null;
+    }
+  }
+
+  release(): void {
+    if (running.get(this.#shard.journal) !== this) return;
+    running.delete(this.#shard.journal);
+    clearTimeout(this.#lease);
+    this.#snapshot.release();
+    this.#resume();
+  }
+
+  #resume(): boolean {
+    clearTimeout(this.#pauseEnd);
+    const wasUnbroken = this.#snapshot.resume();
+    this.#shard.inTurn(() => {}); // Every turn ends with a flush.
+    return wasUnbroken;
+  }
+}
