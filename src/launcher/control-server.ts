@@ -1,6 +1,5 @@
 import { rmSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
-import { pipeline } from 'node:stream/promises';
 import { BrokerError, describeError, systemCodeOf } from '../base/errors.js';
 import { askControl } from './control-client.js';
 import {
@@ -106,7 +105,16 @@ function streamBackup(socket: Socket, source: AsyncIterable<Uint8Array> | undefi
   if (source === undefined) throw new BrokerError('RMQ-1043', '(this node is still starting, or has only the role meta)');
   socket.setTimeout(BACKUP_SILENCE_MS_MAX);
   socket.write(`${JSON.stringify({ ok: true, body: null })}\n`);
-  pipeline(source, socket).catch(() => socket.destroy());
+  writeAll(socket, source).then(
+    () => socket.end(),
+    () => socket.destroy(),
+  );
+}
+
+/** Node's `pipeline` waits without end if the client closes between two writes, and would never end the source. */
+async function writeAll(socket: Socket, source: AsyncIterable<Uint8Array>): Promise<void> {
+  for await (const piece of source)
+    await new Promise<void>((resolve, reject) => socket.write(piece, (error) => (error ? reject(error) : resolve())));
 }
 
 function bodyOf(request: Exclude<ControlRequest, { verb: 'backup' }>, verbs: ControlVerbs): unknown {

@@ -9,6 +9,8 @@ import { BrokerError } from '../../src/base/errors.js';
 import { askControl, RemoteError } from '../../src/launcher/control-client.js';
 import { openControlServer } from '../../src/launcher/control-server.js';
 import { type ControlQuestion, controlPathOf } from '../../src/launcher/control-wire.js';
+import { receiveBackup } from '../../src/launcher/ctl/receive-backup.js';
+import { eventually } from '../resilience/deadline.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'robustmq-control-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -95,4 +97,19 @@ test('control: nobody there is null; somebody who does not answer is an error', 
 
 test('control: a path too long for a socket is refused with its length', () => {
   assert.throws(() => controlPathOf(join(directory, 'x'.repeat(120))), /RMQ-1015 .*longer than 107 bytes/);
+});
+
+test('control: a backup ends when its client closes between two pieces', async (context) => {
+  let hasEnded = false;
+  async function* backup(): AsyncGenerator<Uint8Array> {
+    try {
+      for (;;) yield await new Promise<Uint8Array>((resolve) => setTimeout(resolve, 30, Uint8Array.of(1)));
+    } finally {
+      hasEnded = true;
+    }
+  }
+  const server = await openControlServer(directory, { ...verbs, backup });
+  context.after(() => server.close());
+  for await (const _ of receiveBackup(directory, new AbortController().signal)) break;
+  await eventually('the source has ended', () => hasEnded);
 });

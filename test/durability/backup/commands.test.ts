@@ -67,7 +67,7 @@ test('backup: a file keeps offsets and unflushed records, obeys its speed limit,
   assert.match((await run(broker, 'backup', file)).err, /RMQ-1043 .* exists.*--overwrite/s);
   assert.match((await run(broker, 'backup', folder)).err, /is not a regular file/);
   assert.match((await run(broker, 'backup', join(folder, 'no', 'backup'))).err, /RMQ-1043 .*no such file or directory/);
-  assert.match(await said(broker, 'audit', 'tail'), /backup\.sent/);
+  assert.match(await said(broker, 'audit', 'tail'), /control socket +backup .* sent$/m);
   // Two shards: the restored node has another number than the original.
   await withRestored(file, { settings: [...ALL_PROTOCOLS, 'runtime.shards=2'] }, async (restored) => {
     assert.deepEqual(await fetchAll(restored), numbersBelow(COUNT + 1));
