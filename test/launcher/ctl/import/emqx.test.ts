@@ -88,6 +88,7 @@ test('import emqx: no_match follows the precedence of the files and the default 
 
 test('import emqx: a rule that cannot be expressed is lost if it allows, and wider access if it denies', (context) => {
   const rest = [
+    'all, publish, ["$delayed/#"]',
     '{zone, "a"}, all, ["a"]',
     '{clientid, {re, "^a"}}, all, ["a"]',
     'all, all, ["${cert_common_name}"]',

@@ -10,7 +10,7 @@ import { planUsers } from './users.js';
 
 /** Settings that confine clients or bind their names to a credential, unless they have one of the values below. */
 const CONFINING =
-  /\.(?:mountpoint|namespace_as_mountpoint|use_username_as_clientid|peer_cert_as_\w+|clientid_override|fail_if_no_peer_cert|access_rules)$/;
+  /\.(?:\w*mountpoint|authentication|use_username_as_clientid|peer_cert_as_\w+|clientid_override|fail_if_no_peer_cert|access_rules)$/;
 const NOT_CONFINING = ['', 'false', 'disabled', 'allow all'];
 
 /** Translates an archive of `emqx ctl data export`. @throws BrokerError RMQ-1036. */

@@ -48,7 +48,7 @@ export function enabledAt(root: Hocon, path: string): readonly Hocon[] | undefin
   if (value === undefined) return undefined;
   if (value instanceof Map && [...value.keys()].some((key) => /^\d+$/.test(key)))
     throw inputError(path, 'the list is set by index', FLATTEN);
-  return [value].flat().filter((entry) => textAt(entry, 'enable') !== 'false');
+  return [value].flat().filter((entry) => !['false', 'off'].includes(textAt(entry, 'enable') ?? ''));
 }
 
 function readObject(scanner: Scanner, end: RegExp, depth: number): HoconObject {

@@ -106,6 +106,10 @@ function targetOf(context: Context, topic: Term, action: Action): (Action & { re
     drop(context, `the placeholder in "${text}" has no equivalent`);
     return null;
   }
+  if (/^\$(?:delayed|share|queue|exclusive)\//.test(filter)) {
+    drop(context, `rules apply to the topic behind the prefix of "${filter}"`);
+    return null;
+  }
   if (!isLiteral || !/[+#]/.test(filter)) return { ...action, filter };
   // EMQX compares such a filter with the text of a subscription, while rules here decide about the topics that it matches.
   if (!action.actions.includes('subscribe')) return null;
