@@ -7,6 +7,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { examineSettings } from '../../src/settings/parse.js';
 import { eventually } from '../resilience/deadline.js';
 import { blocksOf, type CodeBlock, userPages } from './code-blocks.js';
+import { writeFilesOfOldBrokers } from './old-brokers.js';
 import { Shell } from './shell.js';
 
 /*
@@ -22,6 +23,9 @@ import { Shell } from './shell.js';
 /** Commands that are not run here, and why. */
 const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ['npm pack\nnpm install --global ./robustmq-*.tgz', '.ci/installed does it, into a folder of its own'],
+  ['connect-mirror-maker.sh mirror.properties', 'needs Apache Kafka; docs/moving.md says with which version it was tried'],
+  ['kafka-consumer-groups.sh --bootstrap-server new.example:9092 --describe --all-groups', 'needs the groups that MirrorMaker copied'],
+  ['rabbitmqctl export_definitions definitions.json', 'needs RabbitMQ; old-brokers.ts provides such a file'],
   ['robust-server demo-cluster', 'test/cluster/demo.test.ts runs it, on free ports'],
   ['npm ci', 'would replace the dependencies of this very run; .ci/run does it in a fresh clone'],
 ]);
@@ -43,6 +47,7 @@ const ROWS: readonly (readonly string[])[] = [
   ['docs/kafka.md', 'docs/kafka-clients.md'],
   ['docs/amqp.md', 'docs/amqp-management.md', 'docs/amqp-access.md'],
   ['docs/rocketmq.md'],
+  ['docs/moving.md'],
   ['docs/cluster.md'],
   ['docs/storage.md'],
 ];
@@ -72,6 +77,7 @@ describe('docs', { concurrency: true }, () => {
 async function follow(pages: readonly string[], context: TestContext): Promise<void> {
   const shell = await Shell.open(!pages.includes('docs/clients.md'));
   context.after(() => shell.close());
+  if (pages.includes('docs/moving.md')) writeFilesOfOldBrokers(shell.folder);
   for (const page of pages) {
     const waiting: { readonly block: CodeBlock; readonly said: () => string }[] = [];
     for (const block of blocksOf(page)) {

@@ -15,11 +15,15 @@ export const EMQX_EXPORT: string = join(ROOT, 'test/launcher/ctl/import/emqx-exp
 export function folderWith(context: TestContext, files: Files): string {
   const folder = mkdtempSync(join(tmpdir(), 'robustmq-import-'));
   context.after(() => rmSync(folder, { recursive: true, force: true }));
+  writeFiles(folder, files);
+  return folder;
+}
+
+export function writeFiles(folder: string, files: Files): void {
   for (const [name, content] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, name)), { recursive: true });
     writeFileSync(join(folder, name), content);
   }
-  return folder;
 }
 
 export function lines(...texts: readonly string[]): string {
