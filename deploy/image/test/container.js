@@ -66,8 +66,8 @@ async function writeBundle(bundle, project, name, { root, config }) {
 export class Container {
   /** The latest `runc run`. @type {Program | undefined} */
   program;
-  bundle = fs.mkdtempSync(`${WORK}/robustmq-`);
-  #id = path.basename(this.bundle);
+  #bundle = fs.mkdtempSync(`${WORK}/robustmq-`);
+  #id = path.basename(this.#bundle);
   #service;
   #config;
 
@@ -79,7 +79,7 @@ export class Container {
     const container = new Container();
     container.#service = service;
     container.#config = image.config;
-    await writeBundle(container.bundle, project, name, image);
+    await writeBundle(container.#bundle, project, name, image);
     const proxies = await Promise.all((service.ports ?? []).map((port) => publish(name, port)));
     context.after(async () => {
       for (const proxy of proxies) proxy.close();
@@ -91,7 +91,7 @@ export class Container {
 
   /** Resolves when the program has written something. */
   async start() {
-    const program = new Program([...RUNC, 'run', '--bundle', this.bundle, this.#id]);
+    const program = new Program([...RUNC, 'run', '--bundle', this.#bundle, this.#id]);
     this.program = program;
     await program.until('it runs', () => program.out + program.err !== '');
   }
@@ -114,6 +114,26 @@ export class Container {
   /** @param {string[]} command that must succeed. @returns {Promise<string>} its output. */
   exec(...command) {
     return run(...RUNC, 'exec', this.#id, ...command);
+  }
+
+  /** As `docker exec ... > file`. @param {string} file @param {string[]} command */
+  async execInto(file, ...command) {
+    await run('bash', '-o', 'pipefail', '-c', '"$@" | cat > "$0"', file, ...RUNC, 'exec', this.#id, ...command);
+  }
+
+  /** As `docker run --rm -i ... < file` with this container's volume. @param {string} file @param {string[]} args of the entry point. */
+  async runFrom(file, ...args) {
+    const spec = JSON.parse(fs.readFileSync(`${this.#bundle}/config.json`, 'utf8'));
+    Object.assign(spec.process, { args: [...this.#config.Entrypoint, ...args], env: this.#config.Env });
+    const bundle = fs.mkdtempSync(`${this.#bundle}/once-`);
+    fs.writeFileSync(`${bundle}/config.json`, JSON.stringify(spec));
+    await run('sh', '-c', '"$@" < "$0"', file, ...RUNC, 'run', '--bundle', bundle, this.#id);
+  }
+
+  /** Replaces the volume of a stopped container by an empty one. */
+  emptyVolume() {
+    const volume = `${this.#bundle}/${this.#service.volumes[0].source}`;
+    for (const name of fs.readdirSync(volume)) fs.rmSync(`${volume}/${name}`, { recursive: true });
   }
 
   /** The program must end with 0 within the grace period. @returns {Promise<number>} the milliseconds that it took. */

@@ -72,6 +72,8 @@ test('docker run: only the first user gets in, and SIGTERM under load loses noth
   assert.match(await broker.exec('robust-ctl', 'dashboard'), /https:\/\/(127\.0\.0\.1|localhost):58080\//);
   assert.equal(await broker.exec('robust-server', 'reload'), 'nothing changed\n');
   assert.match(await broker.exec('robust-bench', '--help'), /Usage/);
+  const loadAll = 'for (const name of process.argv.slice(1)) require("node:module").createRequire("/usr/lib/robustmq/")(name)';
+  await broker.exec('node', '-e', loadAll, 'pg', 'mysql2', 'ioredis', 'ldapts', 'mongodb', '@napi-rs/nice');
   assert.ok(Number(await broker.exec('node', '-p', 'tls.rootCertificates.length')) > 50);
   for (const stream of STREAMS) await broker.exec('robust-ctl', 'stream', 'create', stream, '--partitions', '4');
 
@@ -81,7 +83,7 @@ test('docker run: only the first user gets in, and SIGTERM under load loses noth
   await expectMessages(context, acknowledged, PASSWORD);
 });
 
-test('compose.yaml: the user, the operator and the token come from files', OPTIONS, async (context) => {
+test('compose.yaml: accounts come from files, and a backup goes out and in through pipes', OPTIONS, async (context) => {
   await run(`${COMPOSE}/make-secrets`);
   assert.equal(secret('admin-password'), PASSWORD, 'a second run keeps the secrets');
   assert.equal(fs.statSync(`${COMPOSE}/secrets`).mode & 0o777, 0o700);
@@ -108,8 +110,23 @@ test('compose.yaml: the user, the operator and the token come from files', OPTIO
   }
   const body = JSON.stringify({ name: 'admin', password: secret('operator-password') });
   assert.equal(await statusOf('/api/v1/session', { method: 'POST', headers: { origin, 'content-type': 'application/json' }, body }), 200);
-  await broker.stop();
+  await broker.exec('robust-ctl', 'mqtt', 'publish', 'kept', 'from the backup', '--retain');
+  await broker.execInto(`${WORK}/monday.backup`, 'robust-ctl', 'backup', '-');
+
+  // A subscriber that no longer reads must not hold up the stop.
+  const connect = () => mqtt.connectAsync('mqtt://127.0.0.1:1883', { username: 'admin', password: PASSWORD, reconnectPeriod: 0 });
+  const [stalled, publisher] = await Promise.all([connect(), connect()]);
+  for (const client of [stalled, publisher]) context.after(() => client.end(true));
+  await stalled.subscribeAsync('large', { qos: 1 });
+  stalled.stream.unpipe().pause();
+  for (let count = 0; count < 30; count += 1) await publisher.publishAsync('large', Buffer.alloc(1e6), { qos: 1 });
+  context.diagnostic(`stopped in ${await broker.stop()} ms with a stalled subscriber`);
   for (const name of ['admin-password', 'operator-password', 'api-token']) assert.ok(!broker.program.out.includes(secret(name)), name);
+
+  broker.emptyVolume();
+  await broker.runFrom(`${WORK}/monday.backup`, 'restore', '-');
+  await broker.up();
+  assert.match(await broker.exec('robust-ctl', 'mqtt', 'retained', 'show', 'kept'), /from the backup/);
 });
 
 test('cluster.yaml: three nodes use the store, and stopping all under load loses nothing', OPTIONS, async (context) => {

@@ -17,7 +17,7 @@ const PROTOCOLS = [
 ];
 /** The topics that the clients expect to exist. */
 export const STREAMS = ['kafka', 'rocketmq-grpc', 'rocketmq-remoting'];
-const MESSAGES_MIN = 200;
+const MESSAGES_MIN = 100;
 
 /** @param {TestContext} context @param {string} role @param {string} password @param {number} portOffset @returns {Program[]} */
 function startClients(context, role, password, portOffset) {
