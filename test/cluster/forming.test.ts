@@ -5,8 +5,10 @@ import { test } from 'node:test';
 import { CatalogueService } from '../../src/metadata/grpc/generated/robustmq/v1/catalogue.js';
 import { ClusterService } from '../../src/metadata/grpc/generated/robustmq/v1/cluster.js';
 import { NODE_ROLE } from '../../src/metadata/grpc/wire-words.js';
+import { OFFSET_COMMIT } from '../../src/protocols/kafka/messages/offsets.js';
 import { NO_ID, openClient } from '../metadata/grpc/public-client.js';
 import { answerOf, failureOf } from '../metadata/grpc/raw-calls.js';
+import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { eventually } from '../resilience/deadline.js';
 import { ctlAt, DEADLINE_MS, LocalNode, TOKEN } from './local-node.js';
 
@@ -20,6 +22,14 @@ async function subscribeAndLeave(node: LocalNode): Promise<void> {
   const client = await node.connect(KEEPER);
   await client.subscribeAsync('kept/#', { qos: 1 });
   await client.endAsync();
+}
+
+async function commitOffset(node: LocalNode, groupId: string, committedOffset: number): Promise<void> {
+  const url = (await node.status()).listeners.find(({ name }) => name === 'kafka.tcp')?.url ?? '';
+  const client = await KafkaClient.connect(Number(new URL(url).port));
+  const topics = [{ name: 'mqtt', topicId: '', partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: '' }] }];
+  const answer = await client.ask(OFFSET_COMMIT, 8, { groupId, memberId: '', topics }).finally(() => client.close());
+  assert.equal(answer.topics[0].partitions[0].errorCode, 0);
 }
 
 async function publish(node: LocalNode, payload: string, retain = false): Promise<void> {
@@ -120,6 +130,7 @@ test('forming: the survivor of two nodes begins anew with its copies, and a new 
   const [first, second] = [await LocalNode.start(context, 'n1'), await LocalNode.start(context, 'n2')];
   await subscribeAndLeave(first);
   await publish(first, 'before');
+  await commitOffset(first, 'billing', 4711);
   await second.join(first);
   await eventually('both vote', async () => /Voters +2/.test(await second.ctl('cluster', 'status')), DEADLINE_MS);
   await assert.rejects(second.ctl('cluster', 'begin-anew', '--yes'), /the cluster has a leader/);
@@ -133,6 +144,7 @@ test('forming: the survivor of two nodes begins anew with its copies, and a new 
   const third = await LocalNode.start(context, 'n3');
   await third.join(second);
   await expectQueue(third, ['before', 'after']);
+  assert.match(await third.ctl('group', 'show', 'billing', '-o', 'json'), /\b4711\b/, 'topic ids have survived the new cluster id');
 });
 
 test('forming: brokers stay separate while a node has an old version, and until an operator unites them', OPTIONS, async (context) => {

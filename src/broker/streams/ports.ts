@@ -81,7 +81,8 @@ export interface TopicAllowance {
 
 /** What the streams of a shard need of the cluster's catalogue. */
 export interface StreamRegistry {
-  clusterId(): string;
+  /** The text from which the ids of all topics derive. */
+  topicIdSeed(): string;
   /** Null if no stream has the id. */
   nameOf(stream: StreamId): string | null;
   allowanceOf(tenant: string): TopicAllowance;

@@ -119,7 +119,7 @@ export class ShardStreams implements Streams {
   #topicOf(stream: StreamDefinition): StreamTopic {
     const known = this.#topics.get(stream);
     if (known !== undefined) return known;
-    this.#clusterHash ||= clusterHashOf(this.#registry.clusterId());
+    this.#clusterHash ||= clusterHashOf(this.#registry.topicIdSeed());
     const topic = new DefinedTopic(stream, topicIdOf(this.#clusterHash, stream.id));
     this.#topics.set(stream, topic);
     return topic;

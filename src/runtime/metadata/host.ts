@@ -9,6 +9,7 @@ import { type ResourceKind, TENANT_DEFAULT } from '../../metadata/catalogue/reso
 import { faultOfVersion } from '../../metadata/feature-level.js';
 import type { MetadataNode } from '../../metadata/metadata-node.js';
 import { hashOfToken, NodeAccess } from '../../metadata/node-access.js';
+import { seedSetting, topicIdSeedOf } from '../../metadata/topic-id-seed.js';
 import { keepJoinToken } from '../data-directory/join-token.js';
 import { faultOf } from '../threads/fault.js';
 import { catchUp, snapshotOf } from './catalogue-snapshot.js';
@@ -146,7 +147,7 @@ export class MetadataHost {
       const cluster = node.reader.get('cluster', {});
       if (node.hasCommittedOwnTerm && !isFounding && cluster?.id !== node.identity.clusterId) {
         isFounding = true;
-        this.#found(cluster === null ? this.#firstCommands() : [this.#beginningAnew()], () => {
+        this.#found(cluster === null ? this.#firstCommands() : this.#beginningAnew(), () => {
           isFounding = false;
         });
       }
@@ -195,9 +196,13 @@ export class MetadataHost {
   }
 
   /** What it knows is of a cluster that it has left behind. */
-  #beginningAnew(): Command {
+  #beginningAnew(): Command[] {
     const { clusterId: id, nodeId: node } = this.#node.identity;
-    return { kind: 'begin-anew', id, node };
+    const value = seedSetting(topicIdSeedOf(this.#node.reader));
+    return [
+      { kind: 'put-setting', value, expected: null },
+      { kind: 'begin-anew', id, node },
+    ];
   }
 
   #firstCommands(): readonly Command[] {

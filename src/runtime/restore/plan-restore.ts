@@ -8,6 +8,7 @@ import type { GroupId, PartitionKey, StreamId } from '../../journal/ports.js';
 import { RemoteObject } from '../../journal/remote/remote-object.js';
 import type { ClusterValue } from '../../metadata/catalogue/resources.js';
 import { wasEverTiered } from '../../metadata/catalogue/stream-tier.js';
+import { topicIdSeedOf } from '../../metadata/topic-id-seed.js';
 import { clusterOfHistory } from '../storage/checkpoint-folders.js';
 import { checkObjects } from './check-objects.js';
 import { type Found, type FoundCheckpoints, findCheckpoints, latestOf, type Search } from './find-checkpoints.js';
@@ -93,7 +94,7 @@ function moveOffsets(
   groups: Groups,
   { tables }: RestoredCatalogue,
   spans: Spans,
-  { id, createdAtMs }: ClusterValue,
+  { createdAtMs }: ClusterValue,
 ): Pick<RestoreReport, 'offsets' | 'movedOffsets'> {
   const counts = { offsets: 0, movedOffsets: 0 };
   const clamp = (stream: StreamId, partition: number, offset: number): number => {
@@ -104,7 +105,7 @@ function moveOffsets(
     if (moved !== offset) counts.movedOffsets += 1;
     return moved;
   };
-  const hash = clusterHashOf(id);
+  const hash = clusterHashOf(topicIdSeedOf(tables));
   const moveRow = ({ table, key, value }: TableRow): TableRow[] => {
     if (table !== OFFSET_TABLE) return [];
     const moved = movedOffsetRow(key, value, createdAtMs, (topicId, partition, offset) => {

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BackupProgress, BackupReport, BackupRestoreRequest } from '../../admin/backup-report.js';
@@ -68,13 +69,16 @@ class Stage {
         return await this.#store?.putAndCompare(content.name, content.bytes);
       case 'end':
         for (const lane of this.#lanes) await lane.flush();
-        // The cluster keeps its id, because Kafka's topic ids derive from it, and committed offsets are stored under those.
-        return await foundMetadata(
-          this.#settings,
-          header.cluster.id,
-          new RestoredCatalogue(this.#catalogue, { ...header.cluster, tokenHash: '' }),
-        );
+        return await this.#foundCluster(header);
     }
+  }
+
+  /** The cluster gets a new id, so that the nodes and the remote store of the original do not take it for their own. */
+  #foundCluster({ cluster }: BackupHeader): Promise<void> {
+    const id = randomUUID();
+    const catalogue = new RestoredCatalogue(this.#catalogue, { ...cluster, id, tokenHash: '' });
+    catalogue.keepTopicIds(cluster.id);
+    return foundMetadata(this.#settings, id, catalogue);
   }
 
   async close(): Promise<void> {
@@ -82,7 +86,7 @@ class Stage {
     await Promise.all(this.#lanes.map((lane) => lane.close()));
   }
 
-  /** In the original's store, the restored broker would take every object from after the backup for an orphan, and delete it. */
+  /** The original's store is never taken over: the restored broker would delete every object from after the backup as an orphan. */
   async #openStore({ usesStore }: BackupHeader): Promise<void> {
     const { remote } = this.#settings.storage;
     if (remote.url === '') {

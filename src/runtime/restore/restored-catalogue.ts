@@ -5,6 +5,7 @@ import { ResourceTables } from '../../metadata/catalogue/resource-tables.js';
 import type { ClusterValue, ResourceKind, ResourceRecord } from '../../metadata/catalogue/resources.js';
 import { wasEverTiered, withTier } from '../../metadata/catalogue/stream-tier.js';
 import { isReservedSetting } from '../../metadata/cluster-records.js';
+import { SEED_KEY, seedSetting } from '../../metadata/topic-id-seed.js';
 import { refusal } from './find-checkpoints.js';
 
 /** The restored node is the first of its cluster, and registers itself when it starts. */
@@ -33,6 +34,12 @@ export class RestoredCatalogue {
     for (const setting of tables.capture('setting'))
       if (setting.scope !== 0 || isReservedSetting(setting)) tables.delete('setting', setting);
     tables.put('cluster', { ...cluster, revision: this.#head.revision });
+  }
+
+  /** For a journal that is restored as it was. */
+  keepTopicIds(oldClusterId: string): void {
+    if (this.tables.get('setting', SEED_KEY) === null)
+      this.tables.put('setting', { ...seedSetting(oldClusterId), revision: this.#head.revision });
   }
 
   get head(): StateHead {

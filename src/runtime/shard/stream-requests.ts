@@ -1,4 +1,5 @@
 import type { StreamRegistry, TopicChanges, TopicFault } from '../../broker/streams/ports.js';
+import { topicIdSeedOf } from '../../metadata/topic-id-seed.js';
 import type { StreamLimits } from '../../settings/journal-schema.js';
 import { StreamAllowance } from '../threads/stream-allowance.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
@@ -15,7 +16,7 @@ export type StreamRequests = MainRequests<StreamChange, StreamFault>;
 /** A shard reads its own copy of the catalogue, and asks the main thread to change it. */
 export function streamRegistry(requests: StreamRequests, catalogue: ThreadCatalogue, limits: () => StreamLimits): StreamRegistry {
   return {
-    clusterId: () => catalogue.reader.get('cluster', {})?.id ?? '',
+    topicIdSeed: () => topicIdSeedOf(catalogue.reader),
     nameOf: (stream) => catalogue.reader.streamOfId(stream)?.name ?? null,
     allowanceOf(tenant) {
       const allowance = new StreamAllowance(catalogue, limits());
