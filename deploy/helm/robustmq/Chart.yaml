@@ -1,0 +1,7 @@
+apiVersion: v2
+name: robustmq
+description: A message broker for MQTT, Kafka, AMQP and RocketMQ clients, as one node or as a cluster
+type: application
+version: 0.7.0
+appVersion: 0.7.0
+kubeVersion: ">=1.30.0-0"
