@@ -1,0 +1,11 @@
+apiVersion: robustmq.io/v1alpha1
+kind: RobustCluster
+metadata:
+  name: mq
+spec:
+  image:
+    repository: robustmq
+    tag: 0.7.0
+  replicas: 3
+  storage:
+    size: 50Gi
