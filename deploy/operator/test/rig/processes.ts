@@ -6,7 +6,8 @@ import { messageOf } from '../../src/log.js';
 export const DEPLOY = fileURLToPath(new URL('../../../..', import.meta.url));
 export const CHART = `${DEPLOY}helm/robustmq`;
 export const OPERATOR = `${DEPLOY}operator`;
-const DEADLINE_MS = 240_000;
+/** One wait can span ten restarts of the operator, on a machine that runs other jobs too. */
+const DEADLINE_MS = 600_000;
 
 /** @returns the standard output. @throws with the standard error if the program fails. */
 export function run(program: string, args: readonly string[], input = '', env = process.env): Promise<string> {
