@@ -53,6 +53,8 @@ interface VerbPage {
   readonly examples: readonly string[];
 }
 
+const CONFIG_HELP = 'settings file; default: $ROBUST_MQ_CONFIG, or /etc/robustmq/server.toml in a system installation';
+
 const PAGES: readonly VerbPage[] = [
   {
     verb: 'start',
@@ -119,7 +121,7 @@ export function parseCommandLine(args: readonly string[], version: string): Comm
       .command(verb)
       .summary(summary)
       .description(details === undefined ? summary : `${summary}. ${details}`)
-      .argument('[config]', 'settings file; default: $ROBUST_MQ_CONFIG, or /etc/robustmq/server.toml in a system installation')
+      .argument('[config]', CONFIG_HELP)
       .addOption(setOption())
       .addHelpText('after', examplesText(examples));
     if (verb === 'start') command.option('-f, --foreground', 'stay in the foreground and log to standard output', false);
@@ -186,7 +188,7 @@ function addRestore(program: Command, take: (line: CommandLine) => void): void {
     .summary(summary)
     .description(`${summary}. With --from-store the new cluster takes the store over, so the old one can no longer write to it`)
     .argument('[backup]', 'a file, a folder of an object store, or - for standard input; left out with --from-store')
-    .argument('[config]', 'settings file')
+    .argument('[config]', CONFIG_HELP)
     .addOption(setOption())
     .option('--dry-run', 'only check and report what would come back')
     .option('--from-store', 'restore from the store that storage.remote.url names')

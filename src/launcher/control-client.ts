@@ -31,16 +31,23 @@ export function askControl(dataPath: string, request: ControlRequest, timeoutMs:
       }
     });
     socket.on('error', (error) => {
-      const code = systemCodeOf(error);
-      if (code === 'ENOENT' || code === 'ECONNREFUSED') resolve(null);
-      else if (code === 'EACCES') fail(new BrokerError('RMQ-1015', `at ${path}: permission denied`, { cure: PERMISSION_CURE }));
-      else fail(new BrokerError('RMQ-1015', `at ${path}: ${code}`, { cause: error }));
+      const failure = socketFailure(error, path);
+      if (failure === null) resolve(null);
+      else fail(failure);
     });
     socket.on('close', () => {
       clearTimeout(timer);
       reject(new BrokerError('RMQ-1015', `at ${path}: closed without a response`)); // Without effect if it was settled before.
     });
   });
+}
+
+/** Explains an error of the control socket. @returns null if no server listens there. */
+export function socketFailure(error: unknown, path: string): BrokerError | null {
+  const code = systemCodeOf(error);
+  if (code === 'ENOENT' || code === 'ECONNREFUSED') return null;
+  if (code === 'EACCES') return new BrokerError('RMQ-1015', `at ${path}: permission denied`, { cure: PERMISSION_CURE });
+  return new BrokerError('RMQ-1015', `at ${path}: ${code}`, { cause: error });
 }
 
 /** @throws BrokerError RMQ-1015, or a RemoteError if the answer is a refusal. */

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
-import { BrokerError, systemCodeOf } from '../../base/errors.js';
+import { BrokerError } from '../../base/errors.js';
 import { notRunning } from '../background.js';
-import { bodyOf, RemoteError } from '../control-client.js';
+import { bodyOf, RemoteError, socketFailure } from '../control-client.js';
 import { BACKUP_SILENCE_MS_MAX, controlPathOf, LineBuffer, REQUEST_BYTES_MAX } from '../control-wire.js';
 
 /** Asks the server for a backup, and yields its bytes. @throws BrokerError RMQ-1009 or RMQ-1015, or a RemoteError. */
@@ -23,8 +23,6 @@ export async function* receiveBackup(dataPath: string, signal: AbortSignal): Asy
     }
   } catch (error) {
     if (error instanceof BrokerError || error instanceof RemoteError) throw error;
-    const code = systemCodeOf(error);
-    if (code === 'ENOENT' || code === 'ECONNREFUSED') throw notRunning(dataPath);
-    throw new BrokerError('RMQ-1015', `at ${path}: ${code}`, { cause: error });
+    throw socketFailure(error, path) ?? notRunning(dataPath);
   }
 }
