@@ -6,6 +6,7 @@ import { decodeOperation, isIntactOperation, type Operation } from '../../journa
 import { isObjectName } from '../../storage/objects/object-names.js';
 import { WireViolation } from '../../wire/violation.js';
 import { FORMAT_NEWEST } from '../data-directory/journal-shape.js';
+import { BufferGarbage } from '../threads/buffer-garbage.js';
 import { damaged, type Frame, readFrames, SIGNATURE } from './frames.js';
 
 export interface BackupHeader {
@@ -57,6 +58,7 @@ export async function readArchive(
   visit: (item: ArchiveItem) => Promise<void> | void,
 ): Promise<BackupReport> {
   let header: BackupHeader | null = null;
+  const garbage = new BufferGarbage(3);
   let [bytes, objects] = [SIGNATURE.length, 0];
   for await (const frame of readFrames(source)) {
     if (frame.kind === 'failure') throw new BrokerError('RMQ-1043', `(${frame.body})`);
@@ -64,6 +66,7 @@ export async function readArchive(
     header ??= decoded(frame, headerOf);
     const { lanes } = header.shape;
     bytes += frame.head.length + frame.body.length;
+    garbage.onReceived(frame.body.length);
     if (frame.kind === 'object') objects += 1;
     await visit({ header, frame, bytes, content: decoded(frame, () => contentOf(frame, lanes)) });
   }

@@ -9,6 +9,7 @@ import type { CatalogueReader } from '../../metadata/ports.js';
 import { checksum } from '../../storage/checksum.js';
 import { ObjectError, type ObjectPage, type RemoteStorage } from '../../storage/objects/ports.js';
 import { FORMAT_NEWEST } from '../data-directory/journal-shape.js';
+import { BufferGarbage } from '../threads/buffer-garbage.js';
 import type { BackupHeader } from './archive.js';
 import { BackupFailure, BrokerSnapshot, type SnapshotSources } from './broker-snapshot.js';
 import { FrameWriter, SIGNATURE } from './frames.js';
@@ -30,7 +31,11 @@ export async function* sendBackup(node: BackedUpNode): AsyncGenerator<Uint8Array
   node.note('started', { id });
   try {
     yield SIGNATURE;
-    yield* contentFrames(node, snapshot, frames);
+    const garbage = new BufferGarbage(2);
+    for await (const piece of contentFrames(node, snapshot, frames)) {
+      yield piece;
+      garbage.onReceived(piece.length);
+    }
     why = null;
   } catch (error) {
     const isExpected = error instanceof BackupFailure || error instanceof BrokerError || error instanceof ObjectError;

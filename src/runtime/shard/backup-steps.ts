@@ -2,6 +2,7 @@ import { lanesOf } from '../../journal/placement.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
 import { JournalSnapshot, type SnapshotExtent, type SnapshotItem } from '../../journal/snapshot/journal-snapshot.js';
 import { StoreError } from '../../storage/ports.js';
+import { BufferGarbage } from '../threads/buffer-garbage.js';
 
 /** Commits go on after this time, even if the node that makes the backup has died. */
 const PAUSE_MS_MAX = 500;
@@ -53,6 +54,7 @@ class ShardBackup {
   readonly #shard: BackedUpShard;
   readonly #snapshot: JournalSnapshot;
   readonly #lease = setTimeout(() => this.release(), LEASE_MS).unref();
+  readonly #garbage = new BufferGarbage(4);
   #pauseEnd: NodeJS.Timeout | undefined;
 
   constructor(shard: BackedUpShard, id: string) {
@@ -77,7 +79,7 @@ class ShardBackup {
       case 'committed':
         return snapshot.isCommitted;
       case 'read':
-        return await snapshot.next();
+        return await this.#read();
       case 'renew':
         return null;
       case 'release':
@@ -92,6 +94,12 @@ class ShardBackup {
     clearTimeout(this.#lease);
     this.#snapshot.release();
     this.#resume();
+  }
+
+  async #read(): Promise<SnapshotItem | null> {
+    const item = await this.#snapshot.next();
+    if (item?.kind === 'part') this.#garbage.onReceived(item.part.length);
+    return item;
   }
 
   #resume(): boolean {

@@ -2,8 +2,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Clock } from '../../base/clock.js';
 import type { Random } from '../../base/random.js';
 import { ObjectError, type ObjectStore } from '../../storage/objects/ports.js';
+import { BufferGarbage } from '../threads/buffer-garbage.js';
 import { countedStore } from './counted-store.js';
-import { DownloadGarbage } from './download-garbage.js';
 import { type StoreCounts, zeroCounts } from './status.js';
 import type { Activity, StoreHealth } from './store-health.js';
 
@@ -43,7 +43,7 @@ export interface StoreRequestsOptions {
 export class StoreRequests {
   readonly counts: StoreCounts = zeroCounts();
   readonly #options: StoreRequestsOptions;
-  readonly #garbage = new DownloadGarbage();
+  readonly #garbage = new BufferGarbage(2);
   #retries = RETRIES_MAX;
 
   constructor(options: StoreRequestsOptions) {
