@@ -1,14 +1,12 @@
-import { randomFillSync } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
-import { MetadataClient } from '../../metadata/client/metadata-client.js';
 import { ClusterService } from '../../metadata/grpc/generated/robustmq/v1/cluster.js';
 import type { PeerTls } from '../../metadata/peers/peer-transport.js';
 import type { SelfDescription } from '../../metadata/registration.js';
 import type { NodeIdentity } from '../../metadata/store/identity.js';
-import { askToJoin, type Joined } from './joining.js';
+import { askToJoin, clientOfMember, type Joined } from './joining.js';
 
 /* `metadata.join`: a node without metadata looks for its cluster before it serves, so that it never acknowledges a message by itself. */
 
@@ -65,13 +63,7 @@ export async function discoverCluster(discovery: Discovery): Promise<Joined | nu
 
 /** @returns the reason, as text, if there is no cluster at the address. */
 async function findCluster(address: string, { token, tls, clock }: Discovery): Promise<FoundCluster | string> {
-  const client = new MetadataClient({
-    addresses: [address],
-    token,
-    tls: tls === null ? null : { ca: tls.ca, own: { cert: tls.cert, key: tls.key } },
-    clock,
-    fillRandom: (bytes) => void randomFillSync(bytes),
-  });
+  const client = clientOfMember({ address, token, tls, clock });
   try {
     const { clusterId } = await client.call(ClusterService.status, {}, ANSWER_MS_MAX);
     const { members } = await client.call(ClusterService.members, {}, ANSWER_MS_MAX);

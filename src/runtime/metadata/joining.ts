@@ -78,13 +78,7 @@ export function faultOfGoingOnAlone(node: MetadataNode, hasLostLanes: boolean): 
 
 /** Asks any node of the cluster; its leader allocates the number. @throws BrokerError RMQ-1029, RMQ-1032, RMQ-1034. */
 export async function askToJoin({ address, token, ownToken, self, ownClusterId, uuid, tls, clock }: JoinRequest): Promise<Joined> {
-  const client = new MetadataClient({
-    addresses: [address],
-    token,
-    tls: tls === null ? null : { ca: tls.ca, own: { cert: tls.cert, key: tls.key } },
-    clock,
-    fillRandom: (bytes) => void randomFillSync(bytes),
-  });
+  const client = clientOfMember({ address, token, tls, clock });
   try {
     const there = await client.call(ClusterService.status, {});
     if (there.clusterId === ownClusterId)
@@ -111,4 +105,14 @@ export async function askToJoin({ address, token, ownToken, self, ownClusterId, 
   } finally {
     client.close();
   }
+}
+
+export function clientOfMember({ address, token, tls, clock }: Pick<JoinRequest, 'address' | 'token' | 'tls' | 'clock'>): MetadataClient {
+  return new MetadataClient({
+    addresses: [address],
+    token,
+    tls: tls === null ? null : { ca: tls.ca, own: { cert: tls.cert, key: tls.key } },
+    clock,
+    fillRandom: (bytes) => void randomFillSync(bytes),
+  });
 }
