@@ -26,9 +26,9 @@ const NAMED_PORTS = {
 /** Of the second and third node of a cluster. */
 const FURTHER_PORTS = [1229, 1230, 1885, 1886, 9192, 9292] as const;
 
-/** What takes the place of robust-ctl: it asks ctl-host.ts, but for a command that goes on until somebody ends it. */
+/** What takes the place of robust-ctl: it asks ctl-host.ts, but for a command that goes on until somebody ends it, or writes binary data. */
 const CTL = `#!/usr/bin/env bash
-if [[ " $* " == *" subscribe "* ]]; then exec '${join(ROOT, 'bin/robust-ctl')}' "$@"; fi
+if [[ " $* " == *" subscribe "* || $1 == backup ]]; then exec '${join(ROOT, 'bin/robust-ctl')}' "$@"; fi
 exec 3<>"/dev/tcp/127.0.0.1/$CTL_HOST_PORT"
 printf '%s\\0' $# "$PWD" "$@" >&3
 IFS= read -r code <&3
