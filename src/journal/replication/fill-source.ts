@@ -7,7 +7,7 @@ import { encodeOperation, type Operation } from './operation.js';
 import type { FillAnswer, FillRequest } from './ports.js';
 
 /** What an item counts beside its bytes, so that a part of small ones is read in a short turn too. */
-export const ITEM_BYTES = 256;
+const ITEM_BYTES = 256;
 const EVERYTHING = new Uint8Array(0);
 
 export interface FillSource {
@@ -66,7 +66,7 @@ export function readFooters(segment: ReadableSegment): FooterRow[] {
 }
 
 /** @returns a function that counts an item, and says whether the part has room for another. */
-function roomOf(partBytes: number): (length: number) => boolean {
+export function roomOf(partBytes: number): (length: number) => boolean {
   let bytes = 0;
   return (length) => {
     bytes += length + ITEM_BYTES;

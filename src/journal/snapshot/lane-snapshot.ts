@@ -2,7 +2,7 @@ import { type SegmentEntry, type SegmentId, type SegmentListing, StoreError } fr
 import { checkEntry } from '../log/entry.js';
 import type { Lane } from '../log/lane.js';
 import type { GroupId } from '../ports.js';
-import { ITEM_BYTES, readFooters, readRows } from '../replication/fill-source.js';
+import { readFooters, readRows, roomOf } from '../replication/fill-source.js';
 import type { Operation } from '../replication/operation.js';
 
 /** The shard serves no client while it reads one part. */
@@ -82,12 +82,11 @@ export class LaneSnapshot {
   #read(segment: SegmentId, group: GroupId, fromIndex: number, lastIndex: number): SegmentEntry[] {
     const { segments } = this.#lane;
     const entries: SegmentEntry[] = [];
-    let partBytes = 0;
+    const hasRoomAfter = roomOf(PART_BYTES);
     const take = (entryGroup: GroupId, index: number, bytes: Uint8Array): boolean => {
       if (entryGroup !== group || index > lastIndex) return false;
       entries.push({ group, index, bytes: Buffer.from(bytes) });
-      partBytes += bytes.length + ITEM_BYTES;
-      return partBytes < PART_BYTES;
+      return hasRoomAfter(bytes.length);
     };
     segments.reader(segment).scan(take, group, fromIndex);
     for (const { index, bytes } of entries) {

@@ -1,4 +1,6 @@
+import { lengthOf } from '../../base/byte-pieces.js';
 import { BrokerError } from '../../base/errors.js';
+import { checksumOf } from '../../journal/checkpoints/checkpoint-object.js';
 import { checksum } from '../../storage/checksum.js';
 
 /*
@@ -49,14 +51,12 @@ export class FrameWriter {
 
   /** @returns the head of the frame, and the pieces of its body. */
   encode(kind: FrameKind, body: readonly Uint8Array[], lane = 0, segment = 0): Uint8Array[] {
-    const length = body.reduce((sum, piece) => sum + piece.length, 0);
-    const bodySum = body.reduce((sum, piece) => checksum(piece, 0, piece.length, sum), 0);
     const head = Buffer.alloc(HEAD_BYTES);
     head[0] = KINDS.indexOf(kind);
     head.writeUInt16BE(lane, 1);
     head.writeUIntBE(segment, 3, 6);
-    head.writeUInt32BE(length, 9);
-    head.writeUInt32BE(bodySum, 13);
+    head.writeUInt32BE(lengthOf(body), 9);
+    head.writeUInt32BE(checksumOf(body), 13);
     this.#chain = checksum(head, 0, CHAIN_AT, this.#chain);
     head.writeUInt32BE(this.#chain, CHAIN_AT);
     return [head, ...body];

@@ -1,3 +1,4 @@
+import { lengthOf } from '../../base/byte-pieces.js';
 import { BrokerError } from '../../base/errors.js';
 import { damaged } from './frames.js';
 import type { BackupDraft, BackupLocation } from './ports.js';
@@ -48,7 +49,7 @@ class StoreDraft implements BackupDraft {
 
   async write(pieces: readonly Uint8Array[]): Promise<void> {
     this.#waiting.push(...pieces);
-    for (const { length } of pieces) this.#waitingBytes += length;
+    this.#waitingBytes += lengthOf(pieces);
     if (this.#waitingBytes < OBJECT_BYTES) return;
     let rest = Buffer.concat(this.#waiting);
     for (; rest.length >= OBJECT_BYTES; rest = rest.subarray(OBJECT_BYTES)) await this.#add(rest.subarray(0, OBJECT_BYTES));

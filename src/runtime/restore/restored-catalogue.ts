@@ -36,7 +36,7 @@ export class RestoredCatalogue {
     tables.put('cluster', { ...cluster, revision: this.#head.revision });
   }
 
-  /** For a journal that is restored as it was. */
+  /** Keeps the old cluster's topic ids, because the journal of a backup stores offsets under them. */
   keepTopicIds(oldClusterId: string): void {
     if (this.tables.get('setting', SEED_KEY) === null)
       this.tables.put('setting', { ...seedSetting(oldClusterId), revision: this.#head.revision });

@@ -81,7 +81,7 @@ export function readConfig(files: ConfigFiles, plan: ImportPlan): MosquittoConfi
   const bridges: Section[] = [];
   const isPerListener = (): boolean => global.flag('per_listener_settings') === true;
   const read = (path: string, isMain: boolean): void => {
-    // As in Mosquitto 2.0, a listener or bridge ends with its file.
+    // Mosquitto 2.0 ends the section of a listener or bridge at the end of each file.
     let listener = defaultListener;
     let bridge: Section | undefined;
     for (const written of files.linesOf(path)) {
