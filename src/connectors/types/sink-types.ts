@@ -1,0 +1,4 @@
+import type { SinkType } from '../ports.js';
+
+/** The sinks that write to other systems. Each loads its client library when it is first opened. */
+export const SINK_TYPES: readonly SinkType[] = [];
