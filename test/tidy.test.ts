@@ -37,8 +37,8 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   broker: ['base', 'wire', 'journal', 'telemetry', '*ports'],
   auth: ['base', 'wire', 'telemetry', 'settings', '*ports'],
   protocols: ['base', 'wire', 'telemetry', 'broker', '*ports'],
-  // storage: the object stores; clients, journal and protocols/kafka: Kafka's requests and record batches.
-  connectors: ['base', 'wire', 'telemetry', 'rules', 'storage', 'journal', 'clients', 'protocols/kafka', '*ports'],
+  // settings: units; storage: the object stores; clients, journal and protocols/kafka: Kafka's requests and record batches.
+  connectors: ['base', 'wire', 'telemetry', 'settings', 'rules', 'storage', 'journal', 'clients', 'protocols/kafka', '*ports'],
   schemas: ['base', 'wire', 'telemetry', '*ports'],
   clients: ['base', 'wire', 'journal', 'protocols/kafka', 'protocols/rocketmq'], // journal: record batches; the protocols: their codecs.
   rules: ['base', 'wire', 'telemetry', '*ports'],
