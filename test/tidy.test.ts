@@ -70,6 +70,7 @@ const OF_THE_WHOLE = [
   'bench',
   'clients',
   'cluster',
+  'connectors/suite',
   'durability',
   'protocols/line',
   'protocols/mqtt/conformance',

@@ -1,0 +1,3 @@
+import type { RigType } from './rig.js';
+
+export const RIG_TYPES: readonly RigType[] = [];
