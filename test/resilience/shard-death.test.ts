@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { SILENT_LOGGER } from '../../src/base/logger.js';
-import { partitionOfKey } from '../../src/broker/streams/murmur2.js';
+import { partitionOfKey } from '../../src/base/murmur2.js';
 import { groupOf, shardOf } from '../../src/journal/placement.js';
 import { type RunningNode, startNode } from '../../src/runtime/main/node.js';
 import { PARTITIONS_DEFAULT } from '../../src/settings/journal-schema.js';

@@ -1,6 +1,6 @@
+import { murmur2 } from '../../base/murmur2.js';
 import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
 import type { Call } from '../peers/ports.js';
-import { murmur2 } from '../streams/murmur2.js';
 
 /**
  * What one feature keeps in memory for one log group while this shard leads the group. It is built from the group's committed tables

@@ -1,10 +1,10 @@
 import type { Identity } from '../../auth/ports.js';
+import { partitionOfKey } from '../../base/murmur2.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { Route } from '../ports.js';
 import { APPENDED } from '../publish/appended.js';
 import { routeOf } from '../publish/spread.js';
-import { partitionOfKey } from '../streams/murmur2.js';
 import type { Streams } from '../streams/ports.js';
 import type { StreamResolver } from '../streams/stream-resolver.js';
 import { isStreamName } from '../streams/topic-name.js';

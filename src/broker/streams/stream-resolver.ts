@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import { partitionOfKey } from '../../base/murmur2.js';
 import { DEFAULT_TENANT, plainName, tenantOf } from '../../base/tenant-names.js';
 import type { GroupId, StreamId } from '../../journal/ports.js';
 import type { LogTarget } from '../model.js';
@@ -6,7 +7,6 @@ import { TopicTrie } from '../routes/topic-trie.js';
 import { CATCH_ALL, RETAINED, type StreamDefinition } from './definition.js';
 import { edgeNodeOf } from './edge-node.js';
 import { keyOf, WHOLE_TOPIC } from './key-template.js';
-import { partitionOfKey } from './murmur2.js';
 import { dottedName } from './topic-name.js';
 
 /** Where partitions are; the same on every shard. */

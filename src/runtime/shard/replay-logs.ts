@@ -1,9 +1,9 @@
+import { partitionOfKey } from '../../base/murmur2.js';
 import { routingName } from '../../base/tenant-names.js';
 import { isOfCopies } from '../../broker/publish/copies.js';
 import type { ReplayLog, ReplayLogs } from '../../broker/replay/ports.js';
 import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../broker/streams/definition.js';
 import { ownTopicOf } from '../../broker/streams/held-topics.js';
-import { partitionOfKey } from '../../broker/streams/murmur2.js';
 import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
 import { partitionKeyOf, partitionOf, streamOf } from '../../journal/partition-key.js';
 import type { PartitionLog } from '../../journal/ports.js';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { murmur2, partitionOfKey } from '../../../src/base/murmur2.js';
 import { routingName } from '../../../src/base/tenant-names.js';
 import type { LogTarget } from '../../../src/broker/model.js';
 import type { StreamDefinition } from '../../../src/broker/streams/definition.js';
 import { faultOfTemplate, keyOf } from '../../../src/broker/streams/key-template.js';
-import { murmur2, partitionOfKey } from '../../../src/broker/streams/murmur2.js';
 import { StreamResolver } from '../../../src/broker/streams/stream-resolver.js';
 import { dottedName, isStreamName } from '../../../src/broker/streams/topic-name.js';
 

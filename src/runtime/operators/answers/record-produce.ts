@@ -1,10 +1,10 @@
 import { type ProduceAsk, type Produced, STREAM_PRODUCE } from '../../../admin/questions/stream-records.js';
 import { BrokerError } from '../../../base/errors.js';
+import { partitionOfKey } from '../../../base/murmur2.js';
 import { APPENDED } from '../../../broker/publish/appended.js';
 import { checkBatch } from '../../../broker/publish/checked-batch.js';
 import type { StoredBatch } from '../../../broker/publish/ports.js';
 import { DefinedTopic } from '../../../broker/streams/defined-topic.js';
-import { partitionOfKey } from '../../../broker/streams/murmur2.js';
 import { batchOfRecords, type SingleRecord } from '../../../broker/streams/record-batch.js';
 import { rulesOf } from '../../../protocols/kafka/answers/topic-rules.js';
 import { NO_TOPIC_ID } from '../../../protocols/kafka/ports.js';

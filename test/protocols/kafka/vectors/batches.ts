@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { murmur2 } from '../../../../src/broker/streams/murmur2.js';
+import { murmur2 } from '../../../../src/base/murmur2.js';
 import { BatchError } from '../../../../src/journal/batch/batch-error.js';
 import { BatchView } from '../../../../src/journal/batch/batch-view.js';
 import { validateBatch } from '../../../../src/journal/batch/validate.js';
