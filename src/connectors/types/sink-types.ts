@@ -1,4 +1,5 @@
+import { HTTP_SINK } from '../http/webhook-type.js';
 import type { SinkType } from '../ports.js';
 
 /** The sinks that write to other systems. Each loads its client library when it is first opened. */
-export const SINK_TYPES: readonly SinkType[] = [];
+export const SINK_TYPES: readonly SinkType[] = [HTTP_SINK];

@@ -21,9 +21,15 @@ export class FolderStore implements ObjectStore {
   readonly settleMs = 0;
   readonly #root: string;
   readonly #callsMax: number;
+  readonly #temporaryNameOf: (name: string) => string;
 
-  constructor(root: string, { UV_THREADPOOL_SIZE }: ObjectStoreOptions['environment'] = {}) {
+  constructor(
+    root: string,
+    { UV_THREADPOOL_SIZE }: ObjectStoreOptions['environment'] = {},
+    nameTemporary: (name: string) => string = temporaryNameOf,
+  ) {
     this.#root = root;
+    this.#temporaryNameOf = nameTemporary;
     this.#callsMax = Math.max(1, Math.floor((Number(UV_THREADPOOL_SIZE) || POOL_THREADS_DEFAULT) / 2));
   }
 
@@ -95,7 +101,7 @@ export class FolderStore implements ObjectStore {
     assertObjectName(name);
     return this.#attempt(`write ${name}`, signal, async () => {
       const path = join(this.#root, name);
-      const temporary = join(this.#root, temporaryNameOf(name));
+      const temporary = join(this.#root, this.#temporaryNameOf(name));
       await this.#requireRoot();
       await this.#makeFoldersOf(name);
       let isPublished: boolean;

@@ -1,10 +1,11 @@
 import http, { type ClientRequest, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import https from 'node:https';
+import type { Socket } from 'node:net';
 import { describeError, systemCodeOf } from '../../base/errors.js';
-import { ObjectError } from './ports.js';
+import { type Dial, ObjectError } from './ports.js';
 
 /*
-  HTTP for the engines. It uses node:http, which costs a fifth of the CPU time of fetch for large bodies, and which accepts the
+  HTTP for the engines and sinks. It uses node:http, which costs a fifth of the CPU time of fetch for large bodies, and which accepts the
   `100 Continue` that an HDFS data node sends without being asked. The caller limits how many requests are in flight.
 */
 
@@ -21,12 +22,14 @@ export interface HttpResponse extends HttpHead {
 export type Sink = (piece: Uint8Array) => void;
 
 export interface HttpRequest {
-  readonly method: 'GET' | 'HEAD' | 'PUT' | 'DELETE';
+  readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: readonly Uint8Array[] | undefined;
   /** Chooses where the body goes; null collects it as text. It and the sink may throw an ObjectError to end the request. */
   readonly sinkFor?: ((head: HttpHead) => Sink | null) | undefined;
+  /** Text beyond this size is not read, and the response counts as complete. Without it, a text that is too long is an error. */
+  readonly cutAtBytes?: number;
 }
 
 /** A page of 1,000 objects with the longest names takes less than half of this. */
@@ -45,10 +48,13 @@ export class HttpClient {
   readonly #secure: https.Agent;
 
   /** @param authorities PEM text, or the empty text for Node's own authorities. */
-  constructor(authorities: string) {
+  constructor(authorities: string, dial?: Dial) {
     const options = { keepAlive: true, timeout: IDLE_MS_MAX, maxFreeSockets: IDLE_CONNECTIONS_MAX };
     this.#plain = new http.Agent(options);
     this.#secure = new https.Agent(authorities === '' ? options : { ...options, ca: authorities });
+    if (dial === undefined) return;
+    connectBy(dial, this.#plain, false);
+    connectBy(dial, this.#secure, true);
   }
 
   /** Resolves with any complete response, and rejects with an ObjectError. It settles only when the body is no longer being sent. */
@@ -60,7 +66,7 @@ export class HttpClient {
       const expects = bytes >= EXPECT_BYTES_MIN;
       const headers = {
         ...request.headers,
-        ...(method === 'PUT' && { 'content-length': bytes }),
+        ...((method === 'PUT' || body !== undefined) && { 'content-length': bytes }),
         ...(expects && { expect: '100-continue' }),
       };
       const outgoing =
@@ -80,6 +86,13 @@ export class HttpClient {
     this.#plain.destroy();
     this.#secure.destroy();
   }
+}
+
+function connectBy(dial: Dial, agent: http.Agent, isSecure: boolean): void {
+  const createConnection = (to: { host: string; port: number | string }, done: (error: unknown, socket?: Socket) => void): void => {
+    dial(to.host, Number(to.port), isSecure).then((socket) => done(null, socket), done);
+  };
+  Object.assign(agent, { createConnection });
 }
 
 function complete(outgoing: ClientRequest, request: HttpRequest, expects: boolean, signal: AbortSignal): Promise<HttpResponse> {
@@ -137,8 +150,11 @@ function receive(incoming: IncomingMessage, request: HttpRequest): Promise<HttpR
     let textBytes = 0;
     const collect = (piece: Buffer): void => {
       textBytes += piece.length;
-      if (textBytes > TEXT_BYTES_MAX) throw new Error(`the answer is longer than ${TEXT_BYTES_MAX} bytes`);
       pieces.push(piece);
+      if (textBytes <= (request.cutAtBytes ?? TEXT_BYTES_MAX)) return;
+      if (request.cutAtBytes === undefined) throw new Error(`the answer is longer than ${TEXT_BYTES_MAX} bytes`);
+      resolve({ ...head, text: Buffer.concat(pieces, request.cutAtBytes).toString() });
+      incoming.destroy();
     };
     const take = sink ?? collect;
     incoming.on('data', (piece: Buffer) => {

@@ -1,3 +1,5 @@
+import type { Socket } from 'node:net';
+
 /*
   Objects in a store that is not the local disk. There are two ports:
 
@@ -78,6 +80,9 @@ export interface ObjectStore {
   close(): void;
 }
 
+/** Starts a connection, with TLS if `isSecure`. Its error becomes the cause of an ObjectError. */
+export type Dial = (host: string, port: number, isSecure: boolean) => Promise<Socket>;
+
 /** Where a store is, and who we are there. An empty text means that nothing was set. */
 export interface ObjectStoreOptions {
   /** `s3://bucket/prefix`, `webhdfs://host:port/path`, `swebhdfs://host:port/path` or `file:///path`. */
@@ -96,6 +101,8 @@ export interface ObjectStoreOptions {
   readonly authorities: string;
   /** The process's environment variables whose names begin with `AWS_`, `HOME` and `UV_THREADPOOL_SIZE`. */
   readonly environment: Readonly<Record<string, string>>;
+  /** Opens every connection to S3. `authorities` is then not used. */
+  readonly dial?: Dial;
 }
 
 export interface StoredObject {
