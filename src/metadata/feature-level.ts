@@ -14,6 +14,7 @@ import type { CatalogueReader } from './ports.js';
     2   streams may be tiered: lanes have manifests, and records that are only in the remote store
     3   AMQP: lanes have queues and exchanges, and shards ask each other about them; the catalogue has permissions, tags and vhosts
     4   RocketMQ: lanes have leases, held records and its consumer groups, and shards ask each other about them
+    5   connectors: lanes have the positions of sinks and sources; the catalogue has secrets and the schema registry
 */
 
 /** The first version of each level from 1 on, as major and minor number. */
@@ -22,12 +23,14 @@ const FIRST_VERSIONS: readonly (readonly [major: number, minor: number])[] = [
   [0, 5],
   [0, 6],
   [0, 7],
+  [0, 9],
 ];
 
 export const LEVEL_ONE_BROKER = 1;
 export const LEVEL_TIERING = 2;
 export const LEVEL_AMQP = 3;
 export const LEVEL_ROCKETMQ = 4;
+export const LEVEL_CONNECTORS = 5;
 /** The highest level that this build can do. */
 export const LEVEL_MAX: number = FIRST_VERSIONS.length;
 
@@ -69,6 +72,7 @@ export function faultOfVersion(reader: CatalogueReader, version: string): string
     levelOf(reader),
     lacksTiering ? LEVEL_TIERING : 0,
     lacksAmqp ? LEVEL_AMQP : 0,
+    reader.count('secret') > 0 ? LEVEL_CONNECTORS : 0,
     levelAlone >= LEVEL_AMQP ? levelAlone : 0,
   );
   if (known >= needed) return null;
@@ -77,9 +81,20 @@ export function faultOfVersion(reader: CatalogueReader, version: string): string
 
 /** Why a command cannot be proposed yet. Null if every node can apply it. If the level is not recorded yet, the versions decide. */
 export function faultOfCommandLevel(reader: CatalogueReader, command: Command): string | null {
-  if (!isAmqpCommand(command) || levelOf(reader) >= LEVEL_AMQP) return null;
+  const level = levelOfCommand(command);
+  return level === 0 ? null : faultOfLevel(reader, level);
+}
+
+function levelOfCommand(command: Command): number {
+  if (command.kind === 'put-secret' || command.kind === 'delete-secret') return LEVEL_CONNECTORS;
+  return isAmqpCommand(command) ? LEVEL_AMQP : 0;
+}
+
+/** Names the nodes that are too old for a change of this level. Null if there are none. */
+export function faultOfLevel(reader: CatalogueReader, level: number): string | null {
+  if (levelOf(reader) >= level) return null;
   const nodes = liveNodes(reader);
-  const old = nodes.filter(({ version }) => levelOfVersion(version) < LEVEL_AMQP).map(({ name }) => name);
+  const old = nodes.filter(({ version }) => levelOfVersion(version) < level).map(({ name }) => name);
   if (nodes.length < 2 || old.length === 0) return null;
-  return `this change needs feature level ${LEVEL_AMQP}; upgrade these nodes first: ${old.join(', ')}`;
+  return `this change needs feature level ${level}; upgrade these nodes first: ${old.join(', ')}`;
 }

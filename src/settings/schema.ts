@@ -7,6 +7,7 @@ import { AUTH_SCHEMA, type AuthSettings } from './auth-schema.js';
 import { BOOTSTRAP_SCHEMA, type BootstrapSettings } from './bootstrap-schema.js';
 import { BRIDGES_SCHEMA, type BridgeSettings } from './bridge-schema.js';
 import { CLUSTER_SCHEMA, type ClusterSettings } from './cluster-schema.js';
+import { CONNECTORS_SCHEMA, type ConnectorsSection } from './connectors-schema.js';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
 import { host } from './hosts.js';
 import { HTTP_SCHEMA, type HttpSettings } from './http-schema.js';
@@ -94,6 +95,7 @@ export interface Settings {
   readonly kafka: KafkaSettings;
   readonly amqp: AmqpSection;
   readonly rocketmq: RocketMqSection;
+  readonly connectors: ConnectorsSection;
   readonly alarms: AlarmSettings;
 }
 
@@ -216,5 +218,6 @@ export const SETTINGS_SCHEMA: z.ZodType<Settings> = z.strictObject({
   kafka: KAFKA_SCHEMA.prefault({}),
   amqp: AMQP_SCHEMA.prefault({}),
   rocketmq: ROCKETMQ_SCHEMA.prefault({}),
+  connectors: CONNECTORS_SCHEMA.prefault({}),
   alarms: ALARMS_SCHEMA,
 });

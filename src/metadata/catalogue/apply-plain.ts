@@ -9,6 +9,7 @@ import {
   PASSWORD_HASH_LENGTH_MAX,
   PATTERN_LENGTH_MAX,
   SCRAM_KEYS_MAX,
+  SECRET_LENGTH_MAX,
   SQL_LENGTH_MAX,
 } from './limits.js';
 import type { AclRuleValue, KeyByKind, Principal, ValueByKind } from './resources.js';
@@ -59,6 +60,12 @@ const CHECKS: { readonly [K in PlainKind]: Check<K> } = {
     faultOfName('name', value.name) ??
     faultOfLength('sql', value.sql, SQL_LENGTH_MAX) ??
     faultOfJson('actions', value.actions),
+  secret: (edit, value) =>
+    edit.faultOfTenant(value.tenant) ??
+    faultOfName('name', value.name) ??
+    (value.value === '' ? refuse('invalid', 'value is empty') : faultOfLength('value', value.value, SECRET_LENGTH_MAX)) ??
+    faultOfLength('endpoint', value.endpoint, PATTERN_LENGTH_MAX) ??
+    faultOfLength('owner', value.owner, NAME_LENGTH_MAX),
   'client-quota': (edit, value) =>
     edit.faultOfTenant(value.tenant) ??
     faultOfQuotaPart('user', value.user) ??

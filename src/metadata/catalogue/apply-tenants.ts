@@ -73,12 +73,12 @@ function systemStreamsOf({ tables }: Edit, tenant: string): readonly ResourceRec
   return [...tables.between('stream', keyRange(tenant))].filter(({ origin }) => origin === 'system');
 }
 
-/** Subjects without schemas only remember a number, and go with the tenant. So do its settings as a vhost. */
+/** Subjects without schemas only remember a number, and go with the tenant. So do its secrets and its settings as a vhost. */
 function contentOf(edit: Edit, tenant: string): string {
   const without = { 'schema-subject': edit.tables.countIn('schema-subject', tenant), stream: systemStreamsOf(edit, tenant).length };
   const goWithIt: ReadonlyMap<string, number> = new Map([
     ...Object.entries(without),
-    ...AMQP_KINDS.map((kind) => [kind, edit.tables.countIn(kind, tenant)] as const),
+    ...[...AMQP_KINDS, 'secret' as const].map((kind) => [kind, edit.tables.countIn(kind, tenant)] as const),
   ]);
   const ofKinds = TENANT_KINDS.map((kind) => ({ kind, count: edit.tables.countIn(kind, tenant) - (goWithIt.get(kind) ?? 0) }));
   const parts = [...ofKinds, ...OPERATOR_KINDS.map((kind) => ({ kind, count: operatorsOf(edit, kind, tenant).length }))]

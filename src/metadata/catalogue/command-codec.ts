@@ -138,6 +138,8 @@ const COMMANDS: { readonly [K in CommandKind]: CommandForm<K> } = {
   'delete-amqp-user': { number: 59, form: record({ kind: constant('delete-amqp-user'), key: KEYS['amqp-user'], expected }) },
   'put-permission': { number: 60, form: record({ kind: constant('put-permission'), value: VALUES.permission, expected }) },
   'delete-permission': { number: 61, form: record({ kind: constant('delete-permission'), key: KEYS.permission, expected }) },
+  'put-secret': { number: 62, form: record({ kind: constant('put-secret'), value: VALUES.secret, expected }) },
+  'delete-secret': { number: 63, form: record({ kind: constant('delete-secret'), key: KEYS.secret, expected }) },
 };
 
 export const COMMAND_KINDS: readonly CommandKind[] = keysOf(COMMANDS);

@@ -29,6 +29,7 @@ export type PlainKind =
   | 'topic-rewrite'
   | 'connector'
   | 'rule'
+  | 'secret'
   | 'setting'
   | 'client-quota'
   | 'operator'

@@ -50,6 +50,7 @@ const KEY_RULES: { readonly [K in ResourceKind]: KeyRule<K> } = {
   'topic-rewrite': NAMED,
   connector: NAMED,
   rule: NAMED,
+  secret: NAMED,
   'schema-subject': NAMED,
   schema: {
     isInTenant: true,

@@ -18,6 +18,7 @@ export const KEY_TEMPLATE_LENGTH_MAX = 1024;
 export const JSON_LENGTH_MAX = 65_536;
 export const SCHEMA_LENGTH_MAX = 65_536;
 export const SQL_LENGTH_MAX = 65_536;
+export const SECRET_LENGTH_MAX = 65_536;
 export const OFFSET_METADATA_LENGTH_MAX = 4096;
 
 export const STREAM_FILTERS_MAX = 10_000;
@@ -54,6 +55,7 @@ export const RECORDS_MAX: Readonly<Record<ResourceKind, number>> = {
   'topic-rewrite': MANY,
   connector: MANY,
   rule: MANY,
+  secret: MANY,
   'schema-subject': MANY,
   schema: MANY,
   setting: MANY,

@@ -52,6 +52,7 @@ export const RESOURCE_NUMBERS: Readonly<Record<ResourceKind, number>> = {
   vhost: 24,
   'amqp-user': 25,
   permission: 26,
+  secret: 27,
 };
 
 export const RESOURCE_KINDS: readonly ResourceKind[] = keysOf(RESOURCE_NUMBERS);
@@ -196,6 +197,7 @@ export const VALUE_FORMS: { readonly [K in ResourceKind]: Form<ValueByKind[K]> }
   }),
   connector: record({ tenant: text, name: text, type: text, settings: text, isEnabled: flag }),
   rule: record({ tenant: text, name: text, sql: text, actions: text, isEnabled: flag }),
+  secret: record({ tenant: text, name: text, value: text, endpoint: text, owner: text, isFromSettings: flag }),
   'schema-subject': record({ tenant: text, name: text, versionLast: whole }),
   schema: record({ tenant: text, name: text, type: schemaType, text, version: whole }),
   setting: record({ scope: whole, key: text, value: text }),
@@ -242,6 +244,7 @@ export const KEY_FORMS: { readonly [K in ResourceKind]: Form<KeyByKind[K]> } = {
   'topic-rewrite': named,
   connector: named,
   rule: named,
+  secret: named,
   'schema-subject': named,
   schema: record({ tenant: text, name: text, version: whole }),
   setting: record({ scope: whole, key: text }),

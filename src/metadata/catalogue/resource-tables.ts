@@ -118,6 +118,7 @@ function emptyTables(): Tables {
     'topic-rewrite': new ResourceTable(),
     connector: new ResourceTable(),
     rule: new ResourceTable(),
+    secret: new ResourceTable(),
     'schema-subject': new ResourceTable(),
     schema: new ResourceTable(),
     setting: new ResourceTable(),

@@ -1,5 +1,6 @@
 import type { AccessAction } from '../../base/access-actions.js';
 import type { AmqpKeyByKind, AmqpValueByKind } from './amqp-resources.js';
+import type { SecretValue } from './secret-resource.js';
 
 /*
   What the catalogue holds. A value is what somebody wrote; a record is a value with the revision that it has had since. Both are plain data,
@@ -343,6 +344,7 @@ export interface ValueByKind extends AmqpValueByKind {
   readonly 'topic-rewrite': TopicRewriteValue;
   readonly connector: ConnectorValue;
   readonly rule: RuleValue;
+  readonly secret: SecretValue;
   readonly 'schema-subject': SchemaSubjectValue;
   readonly schema: SchemaValue;
   readonly setting: SettingValue;
@@ -372,6 +374,7 @@ export interface KeyByKind extends AmqpKeyByKind {
   readonly 'topic-rewrite': Pick<TopicRewriteValue, 'tenant' | 'name'>;
   readonly connector: Pick<ConnectorValue, 'tenant' | 'name'>;
   readonly rule: Pick<RuleValue, 'tenant' | 'name'>;
+  readonly secret: Pick<SecretValue, 'tenant' | 'name'>;
   readonly 'schema-subject': Pick<SchemaSubjectValue, 'tenant' | 'name'>;
   readonly schema: Pick<SchemaValue, 'tenant' | 'name' | 'version'>;
   readonly setting: Pick<SettingValue, 'scope' | 'key'>;

@@ -56,6 +56,7 @@ const CONVERSIONS: KeyConversions = {
   'topic-rewrite': NAMED,
   connector: NAMED,
   rule: NAMED,
+  secret: NAMED,
   'schema-subject': NAMED,
   schema: {
     toWire: ({ tenant, name, version }) => ({ tenant, name, version }),

@@ -59,6 +59,7 @@ export interface Cases {
   readonly 'topic-rewrite': 'topicRewrite';
   readonly connector: 'connector';
   readonly rule: 'rule';
+  readonly secret: 'secret';
   readonly 'schema-subject': 'schemaSubject';
   readonly schema: 'schema';
   readonly setting: 'setting';
@@ -113,6 +114,7 @@ export const CASES: Cases = {
   'topic-rewrite': 'topicRewrite',
   connector: 'connector',
   rule: 'rule',
+  secret: 'secret',
   'schema-subject': 'schemaSubject',
   schema: 'schema',
   setting: 'setting',
@@ -197,6 +199,10 @@ const CONVERSIONS: Conversions = {
   schema: {
     toWire: (schema) => ({ ...schema, type: SCHEMA_TYPE.toWire(schema.type) }),
     fromWire: (schema) => ({ ...schema, tenant: tenantOf(schema.tenant), type: SCHEMA_TYPE.fromWire(schema.type) }),
+  },
+  secret: {
+    toWire: ({ tenant, name, endpoint, owner, isFromSettings }) => ({ tenant, name, endpoint, owner, isFromSettings }),
+    fromWire: (secret) => ({ ...secret, tenant: tenantOf(secret.tenant), value: '' }),
   },
   setting: plain(),
   'client-quota': plainInTenant(),

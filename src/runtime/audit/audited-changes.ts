@@ -27,6 +27,7 @@ export type AuditedKind =
   | 'topic-rewrite'
   | 'connector'
   | 'rule'
+  | 'secret'
   | 'setting'
   | 'client-quota'
   | 'operator'
@@ -37,7 +38,7 @@ export type AuditedKind =
 
 export const AUDITED_KINDS: readonly AuditedKind[] = [
   ...(['tenant', 'user', 'acl-rule', 'ban', 'stream', 'retained-settings', 'auto-subscription', 'topic-rewrite'] as const),
-  ...(['connector', 'rule', 'setting', 'client-quota', 'operator', 'api-token', 'vhost', 'amqp-user', 'permission'] as const),
+  ...(['connector', 'rule', 'secret', 'setting', 'client-quota', 'operator', 'api-token', 'vhost', 'amqp-user', 'permission'] as const),
 ];
 
 /** Fields that may hold a secret, and messages of clients: that they are there is all that is said. */
@@ -54,6 +55,7 @@ const SECRET_FIELDS: ReadonlySet<string> = new Set([
   'hash:api-token',
   'settings',
   'value:setting',
+  'value:secret',
   'actions:rule',
   'text:schema',
 ]);

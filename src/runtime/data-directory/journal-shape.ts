@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { JournalShape } from '../../journal/placement.js';
-import { LEVEL_ROCKETMQ } from '../../metadata/feature-level.js';
+import { LEVEL_CONNECTORS, LEVEL_ROCKETMQ } from '../../metadata/feature-level.js';
 import type { Settings } from '../../settings/schema.js';
 import { readJsonFile, writeJsonFile } from './json-file.js';
 
@@ -30,7 +30,9 @@ const FORMAT_WITH_REMOTE = 11;
 const FORMAT_WITH_AMQP = 12;
 /** Format 12 that may have leases and held records. A directory gets it once its node may serve RocketMQ, and keeps it. */
 const FORMAT_WITH_ROCKETMQ = 13;
-export const FORMAT_NEWEST: number = FORMAT_WITH_ROCKETMQ;
+/** Format 13 that may have the positions of connectors, secrets and registered schemas. It is noted in the same way. */
+const FORMAT_WITH_CONNECTORS = 14;
+export const FORMAT_NEWEST: number = FORMAT_WITH_CONNECTORS;
 const FORMAT_WITH_LANE_GROUPS = 8;
 /** The first that said its number. */
 const FORMAT_SAID_FIRST = 7;
@@ -77,7 +79,7 @@ export function markAlone(settings: Settings, shape: JournalShape): void {
  * @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk.
  */
 export function markLevel(dataPath: string, level: number): void {
-  const format = level >= LEVEL_ROCKETMQ ? FORMAT_WITH_ROCKETMQ : FORMAT_WITH_AMQP;
+  const format = level >= LEVEL_CONNECTORS ? FORMAT_WITH_CONNECTORS : level >= LEVEL_ROCKETMQ ? FORMAT_WITH_ROCKETMQ : FORMAT_WITH_AMQP;
   const stored = readJsonFile(pathOf(dataPath), SHAPE);
   if (stored === null || (stored.format ?? 0) >= format) return;
   const { groups, groupLanes, lanes, member } = stored;

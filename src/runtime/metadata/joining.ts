@@ -24,6 +24,7 @@ const OWN_KINDS: readonly ResourceKind[] = [
   'topic-rewrite',
   'connector',
   'rule',
+  'secret',
   'schema',
   'client-quota',
   'operator',

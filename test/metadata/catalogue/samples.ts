@@ -137,6 +137,11 @@ export const SAMPLES: { readonly [K in CommandKind]: Command<K> } = {
     value: { name: 'ann', passwordHash: '$argon2id$v=19$m=65536', role: 'admin', tenant: '', comment: 'Zürich' },
     expected: 0,
   },
+  'put-secret': {
+    kind: 'put-secret',
+    value: { tenant: T, name: 'db', value: 'pw', endpoint: 'redis://a', owner: '', isFromSettings: true },
+    expected: null,
+  },
   'put-api-token': {
     kind: 'put-api-token',
     value: { name: 'ci', hash: 'ab'.repeat(32), role: 'viewer', tenant: 'acme', endsAtMs: AT_MS + 1000, comment: '' },
@@ -169,6 +174,7 @@ export const SAMPLES: { readonly [K in CommandKind]: Command<K> } = {
   'delete-permission': { kind: 'delete-permission', key: { tenant: T, user: 'jürg', vhostTenant: 'acme' }, expected: null },
   'delete-amqp-user': { kind: 'delete-amqp-user', key: { tenant: T, name: 'jürg' }, expected: null },
   'delete-vhost': { kind: 'delete-vhost', key: { tenant: 'acme' }, expected: null },
+  'delete-secret': { kind: 'delete-secret', key: { tenant: T, name: 'db' }, expected: null },
   'delete-api-token': { kind: 'delete-api-token', key: { name: 'ci' }, expected: null },
   'delete-operator': { kind: 'delete-operator', key: { name: 'ann' }, expected: null },
   'delete-client-quota': { kind: 'delete-client-quota', key: { tenant: T, user: '=ann', client: '*' }, expected: null },

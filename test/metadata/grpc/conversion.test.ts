@@ -46,6 +46,7 @@ const VALUES: ValueByKind = {
   'topic-rewrite': SAMPLES['put-topic-rewrite'].value,
   connector: SAMPLES['put-connector'].value,
   rule: SAMPLES['put-rule'].value,
+  secret: { ...SAMPLES['put-secret'].value, value: '' }, // The message has no field for the value.
   'schema-subject': { tenant: T, name: 'temperature', versionLast: 4 },
   schema: { tenant: T, name: 'temperature', type: 'avro', text: '{}', version: 4 },
   'client-quota': SAMPLES['put-client-quota'].value,

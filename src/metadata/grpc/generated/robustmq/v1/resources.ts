@@ -43,6 +43,7 @@ export const Kind = {
   VHOST: 24,
   AMQP_USER: 25,
   PERMISSION: 26,
+  SECRET: 27,
 } as const;
 
 export type Kind = typeof Kind[keyof typeof Kind];
@@ -75,6 +76,7 @@ export namespace Kind {
   export type VHOST = typeof Kind.VHOST;
   export type AMQP_USER = typeof Kind.AMQP_USER;
   export type PERMISSION = typeof Kind.PERMISSION;
+  export type SECRET = typeof Kind.SECRET;
 }
 
 export const AclPermission = { UNSPECIFIED: 0, ALLOW: 1, DENY: 2 } as const;
@@ -264,6 +266,7 @@ export interface Resource {
     | { readonly $case: "vhost"; readonly value: Vhost }
     | { readonly $case: "amqpUser"; readonly value: AmqpUser }
     | { readonly $case: "vhostPermission"; readonly value: VhostPermission }
+    | { readonly $case: "secret"; readonly value: Secret }
     | undefined;
 }
 
@@ -296,6 +299,7 @@ export interface Key {
     | { readonly $case: "vhost"; readonly value: TenantKey }
     | { readonly $case: "amqpUser"; readonly value: NameKey }
     | { readonly $case: "vhostPermission"; readonly value: VhostPermissionKey }
+    | { readonly $case: "secret"; readonly value: NameKey }
     | undefined;
 }
 
@@ -640,6 +644,17 @@ export interface VhostPermissionKey {
   readonly vhostTenant: string;
 }
 
+/** A secret of connectors, without its value. The questions secret-set and secret-delete change it. */
+export interface Secret {
+  readonly tenant: string;
+  readonly name: string;
+  /** The only server that may get it. It is empty until the secret is first used. */
+  readonly endpoint: string;
+  /** The connector with which it is deleted. It is empty if there is none. */
+  readonly owner: string;
+  readonly isFromSettings: boolean;
+}
+
 function createBaseRecord(): Record {
   return { resource: undefined, revision: 0 };
 }
@@ -781,6 +796,9 @@ export const Resource: MessageFns<Resource> = {
         break;
       case "vhostPermission":
         VhostPermission.encode(message.resource.value, writer.uint32(210).fork()).join();
+        break;
+      case "secret":
+        Secret.encode(message.resource.value, writer.uint32(218).fork()).join();
         break;
     }
     return writer;
@@ -1007,6 +1025,14 @@ export const Resource: MessageFns<Resource> = {
             message.resource = { $case: "vhostPermission", value: VhostPermission.decode(reader, reader.uint32()) };
             continue;
           }
+          case 27: {
+            if (tag !== 218) {
+              break;
+            }
+
+            message.resource = { $case: "secret", value: Secret.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1104,6 +1130,9 @@ export const Key: MessageFns<Key> = {
         break;
       case "vhostPermission":
         VhostPermissionKey.encode(message.key.value, writer.uint32(210).fork()).join();
+        break;
+      case "secret":
+        NameKey.encode(message.key.value, writer.uint32(218).fork()).join();
         break;
     }
     return writer;
@@ -1328,6 +1357,14 @@ export const Key: MessageFns<Key> = {
             }
 
             message.key = { $case: "vhostPermission", value: VhostPermissionKey.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 27: {
+            if (tag !== 218) {
+              break;
+            }
+
+            message.key = { $case: "secret", value: NameKey.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -4603,6 +4640,96 @@ export const VhostPermissionKey: MessageFns<VhostPermissionKey> = {
             }
 
             message.vhostTenant = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSecret(): Secret {
+  return { tenant: "", name: "", endpoint: "", owner: "", isFromSettings: false };
+}
+
+export const Secret: MessageFns<Secret> = {
+  encode(message: Secret, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tenant !== "") {
+      writer.uint32(10).string(message.tenant);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.endpoint !== "") {
+      writer.uint32(26).string(message.endpoint);
+    }
+    if (message.owner !== "") {
+      writer.uint32(34).string(message.owner);
+    }
+    if (message.isFromSettings !== false) {
+      writer.uint32(40).bool(message.isFromSettings);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Secret {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSecret() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.endpoint = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.owner = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isFromSettings = reader.bool();
             continue;
           }
         }
