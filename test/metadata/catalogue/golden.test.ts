@@ -130,17 +130,18 @@ const STATE: readonly string[] = [
 ];
 
 const CHANGED_CHUNKS: ReadonlyMap<string, readonly string[]> = new Map([
-  ['000101061a0380d095ffbc3102038080808004', ['000101061d0380d095ffbc3102038080808004']],
-  ['000208020280d095ffbc311a', ['000208020280d095ffbc311d']],
-  ['00041919', ['00041c1c']],
+  ['000101061a0380d095ffbc3102038080808004', ['000101061e0380d095ffbc3102038080808004']],
+  ['000208020280d095ffbc311a', ['000208020280d095ffbc311e']],
+  ['00041919', ['00041d1d']],
 ]);
 const AMQP_CHUNKS: readonly string[] = [
   '000218050461636d650101026575010019',
   '000219050764656661756c74056ac3bc7267010a6d6f6e69746f72696e67000b1a',
   '00021a080764656661756c74056ac3bc72670461636d650100025e61022e2a010309616d712e746f706963025e62025e631b',
 ];
+const CONNECTOR_CHUNKS: readonly string[] = ['00021b060764656661756c740264620270770972656469733a2f2f6100011c'];
 const CURRENT_STATE = STATE.flatMap((chunk) =>
-  chunk.startsWith('000217') ? [chunk, ...AMQP_CHUNKS] : (CHANGED_CHUNKS.get(chunk) ?? [chunk]),
+  chunk.startsWith('000217') ? [chunk, ...AMQP_CHUNKS, ...CONNECTOR_CHUNKS] : (CHANGED_CHUNKS.get(chunk) ?? [chunk]),
 );
 
 test('golden: every kind of command is written as in this version, and read', () => {

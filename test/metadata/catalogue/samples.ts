@@ -137,11 +137,6 @@ export const SAMPLES: { readonly [K in CommandKind]: Command<K> } = {
     value: { name: 'ann', passwordHash: '$argon2id$v=19$m=65536', role: 'admin', tenant: '', comment: 'Zürich' },
     expected: 0,
   },
-  'put-secret': {
-    kind: 'put-secret',
-    value: { tenant: T, name: 'db', value: 'pw', endpoint: 'redis://a', owner: '', isFromSettings: true },
-    expected: null,
-  },
   'put-api-token': {
     kind: 'put-api-token',
     value: { name: 'ci', hash: 'ab'.repeat(32), role: 'viewer', tenant: 'acme', endsAtMs: AT_MS + 1000, comment: '' },
@@ -169,6 +164,11 @@ export const SAMPLES: { readonly [K in CommandKind]: Command<K> } = {
       read: '.*',
       topics: [{ exchange: 'amq.topic', write: '^b', read: '^c' }],
     },
+    expected: null,
+  },
+  'put-secret': {
+    kind: 'put-secret',
+    value: { tenant: T, name: 'db', value: 'pw', endpoint: 'redis://a', owner: '', isFromSettings: true },
     expected: null,
   },
   'delete-permission': { kind: 'delete-permission', key: { tenant: T, user: 'jürg', vhostTenant: 'acme' }, expected: null },

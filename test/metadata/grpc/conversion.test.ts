@@ -112,7 +112,8 @@ test('conversion: a word that nobody knows, or none, is refused with what is mis
   assert.throws(() => resourceFromWire({ resource: { $case: 'ban', value: ban } }), /the kind of a ban is missing or unknown/);
   assert.throws(() => resourceFromWire(undefined), CallFailure);
   assert.throws(() => keyFromWire({ key: undefined }), CallFailure);
-  for (const number of [0, 27, -1, 1e9]) assert.throws(() => kindFromWire(number as Kind), CallFailure, String(number)); // As a decoder gives it.
+  for (const number of [0, RESOURCE_KINDS.length + 1, -1, 1e9])
+    assert.throws(() => kindFromWire(number as Kind), CallFailure, String(number)); // As a decoder gives it.
 });
 
 test('conversion: each kind that can be put and deleted becomes its command, and no other does', () => {
