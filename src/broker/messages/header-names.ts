@@ -10,6 +10,8 @@
     mq:order        when it came, in microseconds from the record's timestamp on, decimal. Always the first; there where a session may wait for it
     mq:deliver-at   of a delayed message: when it is due, milliseconds since the epoch; mq:publisher and
                     mq:tenant: the client that sent it, and its tenant (not said: default)
+    mq:origin       who published the message (origin.ts)
+    mq:event        marks a client event, and mq:diverted a message that a schema has diverted. Both are empty, and the first header
     any other name  a user property, in order. One whose name is taken or reserved is written behind `mq:user:`
 */
 export const HEADER = {
@@ -28,4 +30,7 @@ export const HEADER = {
   deliverAt: 'mq:deliver-at',
   publisher: 'mq:publisher',
   tenant: 'mq:tenant',
+  origin: 'mq:origin',
+  event: 'mq:event',
+  diverted: 'mq:diverted',
 } as const;

@@ -1,6 +1,7 @@
 import type { Identity } from '../../auth/ports.js';
 import type { NamedAction } from '../../base/access-actions.js';
 import type { Offset } from '../../journal/ports.js';
+import type { RecordOrigin } from '../../rules/ports.js';
 
 /*
   Streams and MQTT topics, for protocols that handle single messages instead of whole batches. Everything works from any shard of any node.
@@ -48,8 +49,13 @@ export interface ReadRecord extends SharedFields {
   readonly topic: string | null;
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
-  /** Empty unless the record came through this port, so a Kafka producer cannot forge them. */
+  /** The reserved headers without a field here. Empty unless the broker wrote the batch, so a Kafka producer cannot forge them. */
   readonly ownHeaders: readonly Header[];
+  readonly isRetained: boolean;
+  /** Null unless the broker has stored who published the record. */
+  readonly origin: RecordOrigin | null;
+  /** The broker wrote the record about a client. No other record has a topic below `$events/`. */
+  readonly isEvent: boolean;
 }
 
 /** `last` is the beginning of the last batch. An offset or a time outside the log means its nearer end. */

@@ -1,8 +1,8 @@
 import { PROPERTY } from '../../wire/frame/constants.js';
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import { forEachUserProperty } from '../messages/record-headers.js';
+import { HEADERS_MAX } from '../records/header-scan.js';
 import type { Header } from '../records/ports.js';
-import { HEADERS_MAX } from '../records/record-fields.js';
 import type { TopicMessage } from './ports.js';
 
 /*
