@@ -1,5 +1,5 @@
 import { connect, type Socket } from 'node:net';
-import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../protocols/kafka/messages/connection.js';
+import { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../protocols/kafka/messages/connection.js';
 import type { Api, ApiDefinition } from '../../protocols/kafka/wire/api.js';
 import type { Draft, Message } from '../../protocols/kafka/wire/fields.js';
 import { readResponseHeader, writeRequestHeader } from '../../protocols/kafka/wire/headers.js';
@@ -8,6 +8,9 @@ import { KafkaWriter } from '../../protocols/kafka/wire/kafka-writer.js';
 
 const LENGTH_BYTES = 4;
 const ANSWER_MS_MAX = 20_000;
+const ANSWER_BYTES_MAX = 64 * 2 ** 20;
+/** Limits the list elements of an answer, each of which takes far more memory than its bytes. */
+const ANSWER_COST_MAX = 2 ** 20;
 /** Of the programs that come with the broker. */
 const CLIENT_ID = 'robustmq';
 
@@ -21,6 +24,9 @@ export class KafkaCallFailure extends Error {
     this.kind = kind;
   }
 }
+
+/** The connection ended or fell silent, so the outcome of a request is unknown. */
+export class ConnectionLost extends KafkaCallFailure {}
 
 /** A whole request, as it goes out. */
 export function requestOf<D extends ApiDefinition>(
@@ -42,7 +48,12 @@ export function requestOf<D extends ApiDefinition>(
 export class KafkaCalls {
   readonly #socket: Socket;
   readonly #writer = new KafkaWriter();
-  #received: Buffer = Buffer.alloc(0);
+  readonly #name: string;
+  /** The versions that the broker speaks, by API key. */
+  #versions: ReadonlyMap<number, { readonly minVersion: number; readonly maxVersion: number }> = new Map();
+  #chunks: Buffer[] = [];
+  #receivedBytes = 0;
+  #failure: KafkaCallFailure | null = null;
   #onFrame: (frame: Buffer) => void = () => {};
   #onFailed: (error: KafkaCallFailure) => void = () => {};
 
@@ -56,26 +67,52 @@ export class KafkaCalls {
     return new KafkaCalls(socket, `${host}:${port}`);
   }
 
-  private constructor(socket: Socket, name: string) {
+  /** @param socket is connected, with or without TLS. */
+  constructor(socket: Socket, name: string) {
     this.#socket = socket;
-    const fail = (reason: string): void => {
-      socket.destroy();
-      this.#onFailed(new KafkaCallFailure('refused', `${name} ${reason}`));
-    };
+    this.#name = name;
+    const fail = (reason: string): void => this.#fail(new ConnectionLost('refused', `${name} ${reason}`));
+    socket.setTimeout(ANSWER_MS_MAX);
     socket.on('data', (bytes) => this.#take(bytes));
     socket.on('timeout', () => fail('does not answer'));
     socket.on('error', ({ message }) => fail(message));
     socket.on('close', () => fail('closed the connection: it may require a login or another protocol version'));
   }
 
+  get isOpen(): boolean {
+    return this.#failure === null;
+  }
+
+  /** Learns the broker's versions for `call`. */
+  async negotiate(): Promise<void> {
+    const { apiKeys } = await this.ask(API_VERSIONS, 0, { clientSoftwareName: '', clientSoftwareVersion: '' });
+    this.#versions = new Map(apiKeys.map((api) => [api.apiKey, api]));
+  }
+
+  /** Asks in the newest version that both sides speak. @throws KafkaCallFailure. */
+  async call<D extends ApiDefinition>(
+    api: Api<D>,
+    request: Draft<D['request']>,
+    versionMax: number = api.definition.versions[1],
+  ): Promise<Message<D['response']>> {
+    const { key, name, versions } = api.definition;
+    const { minVersion = 0, maxVersion = -1 } = this.#versions.get(key) ?? {};
+    const version = Math.min(versionMax, maxVersion);
+    if (version < Math.max(minVersion, versions[0]))
+      throw new KafkaCallFailure('refused', `${this.#name} supports none of the versions ${versions[0]} to ${versionMax} of ${name}`);
+    return await this.ask(api, version, request);
+  }
+
   /** @throws KafkaCallFailure. */
   async ask<D extends ApiDefinition>(api: Api<D>, version: number, request: Draft<D['request']>): Promise<Message<D['response']>> {
+    if (this.#failure !== null) throw this.#failure;
     const frame = await new Promise<Buffer>((resolve, reject) => {
       this.#onFrame = resolve;
       this.#onFailed = reject;
       this.#socket.write(requestOf(this.#writer, api, version, 0, request));
     });
     const reader = new KafkaReader(frame, 0, frame.length);
+    reader.beginBudget(ANSWER_COST_MAX);
     readResponseHeader(reader, api.isFlexible(version));
     return api.readResponse(reader, version);
   }
@@ -92,12 +129,29 @@ export class KafkaCalls {
     this.#socket.destroy();
   }
 
+  /** Closes the connection, and rejects the call that is pending. */
+  abort(): void {
+    this.#fail(new ConnectionLost('refused', `the connection to ${this.#name} was closed`));
+  }
+
+  #fail(failure: KafkaCallFailure): void {
+    this.#failure ??= failure;
+    this.#socket.destroy();
+    this.#onFailed(this.#failure);
+  }
+
   #take(bytes: Buffer): void {
-    this.#received = Buffer.concat([this.#received, bytes]);
-    const end = this.#received.length < LENGTH_BYTES ? Number.POSITIVE_INFINITY : LENGTH_BYTES + this.#received.readUInt32BE();
-    if (this.#received.length < end) return;
-    const frame = this.#received.subarray(LENGTH_BYTES, end);
-    this.#received = this.#received.subarray(end);
-    this.#onFrame(frame);
+    this.#chunks.push(bytes);
+    this.#receivedBytes += bytes.length;
+    if (this.#receivedBytes < LENGTH_BYTES) return;
+    const end = LENGTH_BYTES + Buffer.concat(this.#chunks.slice(0, LENGTH_BYTES), LENGTH_BYTES).readUInt32BE();
+    if (end > ANSWER_BYTES_MAX || this.#receivedBytes > end) {
+      this.#fail(new KafkaCallFailure('refused', `${this.#name} sent no Kafka answer of at most 64 MiB: it may require TLS`));
+    } else if (this.#receivedBytes === end) {
+      const frame = Buffer.concat(this.#chunks).subarray(LENGTH_BYTES);
+      this.#chunks = [];
+      this.#receivedBytes = 0;
+      this.#onFrame(frame);
+    }
   }
 }
