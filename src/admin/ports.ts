@@ -65,6 +65,15 @@ export interface NodeEvents {
   listen(ask: EventsAsk): Promise<Listening>;
 }
 
+/** A source to which clients push messages. */
+export interface HttpSource {
+  readonly id: string;
+  readonly token: string;
+  readonly isPaused: boolean;
+  /** Resolves after the flush. @returns why none was stored, if one is invalid. @throws BrokerError. */
+  push(values: readonly Uint8Array[], key: string | null, contentType: string | null): Promise<string | null>;
+}
+
 export interface AdminAccess {
   readonly version: string;
   /** The node serves; false again as soon as it is told to stop. */
@@ -84,6 +93,8 @@ export interface AdminAccess {
   /** Whether somebody may sign in with this key, of a link that the node made. Only once. */
   takeKey(key: string): boolean;
   readonly events: NodeEvents;
+  /** Absent on a node without a broker. @param tenant null is the default tenant. */
+  httpSource?(tenant: string | null, name: string): Promise<HttpSource | null>;
   /** Those that there are: the API has a route for each. */
   questions(): Promise<readonly AnyQuestion[]>;
   /** One of them. Plain data. @param by who asks, for the audit log: `http 10.0.0.7`. @throws BrokerError. */

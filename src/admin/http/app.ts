@@ -9,6 +9,7 @@ import { type Caller, Callers, isLoopback } from './callers.js';
 import { addDashboard } from './dashboard-files.js';
 import { addEvents } from './events.js';
 import { group, type HealthAnswer, live, oneCheck, ready, StopCheck, started } from './health.js';
+import { addIngestRoute } from './ingest-route.js';
 import { metricsPage } from './metrics-page.js';
 import { openApi } from './openapi.js';
 import { PROBLEM_TYPE, problem, problemOf } from './problem.js';
@@ -26,6 +27,7 @@ import type { Sessions } from './sessions.js';
     /health/...       for everybody, in one word; with the token and ?verbose in sentences
     /dashboard/...    for everybody: the page, without any data
     /api/v1/session   for everybody: to sign in
+    /ingest/NAME      for those who have the token of that HTTP source
     all else          for those whom callers.ts knows, as far as roles.ts lets them; also what is not there
 
   A route says itself whom it answers without the token: the path of a request can be written in many ways, and the router knows them all.
@@ -136,6 +138,7 @@ export async function openAdminApp({
   });
   addHealth(app, access);
   addDashboard(app);
+  addIngestRoute(app, access);
   addSessionRoutes(app, { access, token, callers, sessions });
   const isOpenTo = (request: FastifyRequest): boolean => metrics === 'anybody' || (metrics === 'loopback' && isLoopback(request.ip));
   app.get('/metrics', { config: { isOpenTo, needs: TO_SCRAPERS } }, async (_request, reply) =>

@@ -78,7 +78,9 @@ export class KafkaCluster {
   }
 
   async coordinatorOf(group: string): Promise<KafkaCalls> {
-    const found = await this.#askAny((calls) => calls.call(FIND_COORDINATOR, { key: group, coordinatorKeys: [] }, FIND_COORDINATOR_VERSION));
+    const found = await this.#askAny((calls) =>
+      calls.call(FIND_COORDINATOR, { key: group, coordinatorKeys: [] }, FIND_COORDINATOR_VERSION),
+    );
     if (found.errorCode !== 0) throw new KafkaError(found.errorCode, `the group ${group}`);
     this.#brokers.set(found.nodeId, found);
     return await this.broker(found.nodeId);

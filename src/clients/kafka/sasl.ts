@@ -20,7 +20,8 @@ export interface SaslLogin {
 export async function logIn(calls: KafkaCalls, login: SaslLogin): Promise<void> {
   const { mechanism, user, password } = login;
   const { errorCode, mechanisms } = await calls.call(SASL_HANDSHAKE, { mechanism });
-  if (errorCode !== 0) throw new KafkaError(errorCode, `the login by ${mechanism}`, `the broker offers ${mechanisms.join(', ') || 'no SASL'}`);
+  if (errorCode !== 0)
+    throw new KafkaError(errorCode, `the login by ${mechanism}`, `the broker offers ${mechanisms.join(', ') || 'no SASL'}`);
   if (mechanism === 'PLAIN') await exchange(calls, `\0${user}\0${password}`);
   else await logInByScram(calls, mechanism, login);
 }

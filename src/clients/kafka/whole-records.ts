@@ -71,7 +71,8 @@ export function* committedRecords(bytes: Uint8Array, from: number, aborted: read
     if (end > bytes.length) return;
     view.reset(bytes, start, end);
     if (!view.isIntact) throw new BatchError('bad-checksum', `the batch at offset ${view.baseOffset} has a wrong checksum`);
-    for (; passed < ahead.length && ahead[passed].firstOffset <= view.lastOffset; passed += 1) abortingProducers.add(ahead[passed].producerId);
+    for (; passed < ahead.length && ahead[passed].firstOffset <= view.lastOffset; passed += 1)
+      abortingProducers.add(ahead[passed].producerId);
     if (view.isControl) abortingProducers.delete(view.producerId);
     const isSkipped = view.isControl || (view.isTransactional && abortingProducers.has(view.producerId));
     while (!isSkipped && view.next()) if (view.offset >= from) yield { next: view.offset + 1, record: recordOf(view) };

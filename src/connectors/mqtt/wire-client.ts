@@ -60,6 +60,7 @@ export class WireClient {
   #carrier: Carrier | null = null;
   #offer: PeerOffer = OFFERS_ALL;
   #refusal = 0;
+  #disconnectCode = 0;
   /** Publishes that are not acknowledged yet. */
   readonly #sent: Map<number, OnAnswer> = new Map();
   /** Publishes that nobody acknowledges: a PINGRESP shows that the broker has read what was sent before its PINGREQ. By PINGREQ under way. */
@@ -86,6 +87,11 @@ export class WireClient {
   /** Of CONNACK; 0: it has let us in, or has not answered. */
   get refusal(): number {
     return this.#refusal;
+  }
+
+  /** The reason code of the broker's DISCONNECT, or 0. */
+  get disconnectCode(): number {
+    return this.#disconnectCode;
   }
 
   get offer(): PeerOffer {
@@ -228,6 +234,7 @@ export class WireClient {
         return;
       case 'disconnect': {
         const code = packet.reasonCode ?? 0;
+        this.#disconnectCode = code;
         this.end(`disconnected with code ${code}${wordsOf(packet)}`, !OF_OTHER_CAUSE.has(code));
         return;
       }
