@@ -111,6 +111,36 @@ groups:
           summary: "Tenant {{ $labels.tenant }} uses {{ $value | humanizePercentage }} of its quota of {{ $labels.resource }}"
           description: "At the quota, its clients are refused. Raise it with robust-ctl tenant set."
 
+  # RobustMQAlarm already warns of connectors that are unavailable or misconfigured, and of dead letters. These rules name the connector.
+  # They leave out the instance, because a connector can move to another node.
+  - name: robustmq-connectors
+    rules:
+      - alert: RobustMQConnectorDownTooLong
+        expr: max by (job, tenant, kind, connector) (robustmq_connector_state{state=~"starting|unavailable|misconfigured"}) == 1
+        for: 30m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The {{ $labels.kind }} {{ $labels.connector }} of tenant {{ $labels.tenant }} has not worked for 30 minutes"
+          description: "Its backlog grows. robust-ctl {{ $labels.kind }} show has the last error."
+
+      - alert: RobustMQSinkLagging
+        expr: max by (job, tenant, connector) (robustmq_connector_lag_seconds and ignoring (state) robustmq_connector_state{state="running"} == 1) > 300
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The sink {{ $labels.connector }} of tenant {{ $labels.tenant }} is {{ $value | humanizeDuration }} behind"
+          description: "Unless it is filling in history, its target is too slow. Check the load of the target, or try larger batches."
+
+      - alert: RobustMQConnectorMissedRecords
+        expr: max by (job, tenant, kind, connector) (increase(robustmq_connector_missed_total[15m])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "The {{ $labels.kind }} {{ $labels.connector }} of tenant {{ $labels.tenant }} has missed records"
+          description: "They were deleted before it read them. robust-ctl {{ $labels.kind }} show names the gap."
+
   # A broker that is a single node does not export these metrics. With several clusters in one Prometheus, give each its own job.
   - name: robustmq-cluster
     rules:

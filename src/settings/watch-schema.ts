@@ -20,6 +20,8 @@ export interface AlarmSettings {
   readonly connections_high: number;
   /** Milliseconds. */
   readonly certificate_expires_within: number;
+  /** Milliseconds. */
+  readonly connector_unavailable_for: number;
   /** Milliseconds that a state must last before its alarm is raised or cleared. */
   readonly hold: number;
   /** Milliseconds that the alarm of an event stays. */
@@ -42,6 +44,7 @@ export const ALARMS_SCHEMA: z.ZodType<AlarmSettings, Record<string, unknown> | u
     ),
     connections_high: percent(90, 'Open connections that raise an alarm, as a share of mqtt.connections_max'),
     certificate_expires_within: duration(30 * DAY, 0, 3650 * DAY, 'Remaining validity of a certificate below which an alarm is raised'),
+    connector_unavailable_for: duration(MINUTE, 0, DAY, 'Time that a sink or source must be unavailable to raise an alarm'),
     hold: duration(10 * SECOND, 0, DAY, 'Time that a condition must last before its alarm is raised or cleared'),
     event_stays: duration(10 * MINUTE, SECOND, 30 * DAY, 'Time that the alarm of an event, such as the restart of a shard, stays active'),
     history_max: count(1000, 0, 100_000, 'Resolved alarms that are kept in the history'),

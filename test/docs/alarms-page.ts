@@ -9,7 +9,7 @@ const HEAD = `# Alarms
 <!-- Made from src/runtime/watch/alarm-kinds.ts by \`npm run docs\`: change it there. -->
 
 The broker raises an alarm when a problem has lasted for 10 seconds (\`alarms.hold\`), and resolves it when the problem has been gone for as
-long. \`memory-short\` and \`shard-restarted\` are raised at once and stay for 10 minutes (\`alarms.event_stays\`).
+long. \`memory-short\`, \`shard-restarted\` and \`connector-gap\` are raised at once and stay for 10 minutes (\`alarms.event_stays\`).
 
 In a cluster, each node raises the alarms about lanes and nodes by what it sees, and never before 8 seconds have passed, so that an election
 raises none. The list of alarms on any node has those of all nodes.
@@ -28,6 +28,7 @@ const THRESHOLDS: Readonly<Partial<Record<AlarmName, string>>> = {
   'high-memory': 'alarms.memory_high',
   'high-cpu': 'alarms.cpu_high',
   'connections-high': 'alarms.connections_high',
+  'connector-unavailable': 'alarms.connector_unavailable_for',
   'certificate-expiring': 'alarms.certificate_expires_within',
 };
 

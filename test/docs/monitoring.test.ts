@@ -10,6 +10,7 @@ import { diskOf } from '../../src/runtime/data-directory/free-space.js';
 import type { RunningNode } from '../../src/runtime/main/node.js';
 import { firstStatus } from '../../src/runtime/storage/status.js';
 import { ClusterSamples } from '../../src/runtime/watch/cluster-samples.js';
+import { connectorSamples } from '../../src/runtime/watch/connector-samples.js';
 import { storeSamples, tieringSamples } from '../../src/runtime/watch/store-samples.js';
 import { WITH_AMQP } from '../protocols/amqp/connections.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
@@ -19,6 +20,7 @@ import { listenerOf } from '../runtime/listener-rig.js';
 import { askOf, beginTransaction, commitOffsets, produceAged } from '../runtime/operators/answers/consumer-rig.js';
 import { sharedNode } from '../runtime/shared-node.js';
 import { tieredSummary } from '../runtime/storage/tiered-summary.js';
+import { connectorReport } from '../runtime/watch/connector-report.js';
 import { ROOT } from './pages.js';
 
 /* The example files in config/monitoring and the table of metrics in the manual, against what a broker serves. */
@@ -55,11 +57,11 @@ before(async () => {
     samples = await scrape();
     return awaited.every((name) => samplesOf(name).length > 0) && valueFor('robustmq_alarms_active', { alarm: 'disk-low' }) === 1;
   });
-  // Only a member of a cluster, or a node with a remote store, serves these.
+  // Only a member of a cluster, or a node with a remote store or connectors, serves these.
   const ofMember = new ClusterSamples(new FakeClusterViews().viewOf(1)).samples();
   const ofStore = storeSamples(firstStatus('s3://bucket'));
   const ofTiering = tieringSamples([tieredSummary({})], () => ({ tenant: 'default', name: 'payments' }));
-  for (const { name, samples: series } of [...ofMember, ...ofStore, ...ofTiering])
+  for (const { name, samples: series } of [...ofMember, ...ofStore, ...ofTiering, ...connectorSamples([connectorReport()])])
     samples.push(...series.map(([labels, value]) => ({ name, labels: { ...labels }, value })));
 });
 after(() => client.close());

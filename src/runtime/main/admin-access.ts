@@ -18,6 +18,7 @@ import type { ThreadCells } from '../threads/thread-cells.js';
 import { certificateSamples } from '../tls/certificate-samples.js';
 import { authSamples } from '../watch/auth-samples.js';
 import { bridgeSamples } from '../watch/bridge-samples.js';
+import { connectorSamples } from '../watch/connector-samples.js';
 import { listenerSamples } from '../watch/listener-samples.js';
 import type { NodeWatch } from '../watch/node-watch.js';
 import { buildInfo, leaderCheck, NONE, one, processSamples, raftSamples } from '../watch/process-samples.js';
@@ -143,6 +144,7 @@ function samplesOf(node: NodeFacts): NodeSample[] {
     buildInfo(node.transportKind),
     ...listenerSamples(node.counters.metrics, node.listeners.definitions),
     ...bridgeSamples(shards.flatMap((shard) => node.supervisor.statusOf(shard)?.bridges ?? [])),
+    ...connectorSamples(node.watch.connectorReports()),
     { name: 'robustmq_socket_writes_total', kind: 'counter', help: 'Writes to sockets', samples: transport(COUNTER.writes) },
     one(
       'robustmq_accept_errors_total',

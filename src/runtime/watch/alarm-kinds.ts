@@ -20,6 +20,10 @@ export type AlarmName =
   | 'object-unreadable'
   | 'upload-lagging'
   | 'checkpoint-failing'
+  | 'connector-unavailable'
+  | 'connector-misconfigured'
+  | 'connector-dead-letters'
+  | 'connector-gap'
   | 'lane-no-leader'
   | 'lane-under-replicated'
   | 'node-unreachable';
@@ -119,6 +123,26 @@ export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
   'checkpoint-failing': {
     summary: 'A checkpoint cannot be written to the remote store. A restore would lack what has changed since the last one.',
     advice: 'Run `robust-ctl storage status` for the reason. Expired objects stay in the store until checkpoints are written again.',
+  },
+  'connector-unavailable': {
+    summary: 'The server of a sink or source is down or busy. Records wait, and the connector keeps trying.',
+    advice:
+      'Run `robust-ctl sink show` or `robust-ctl source show` for the last error, and check that server and the network path to it. ' +
+      'Work resumes by itself, but the backlog of a sink takes disk space meanwhile.',
+  },
+  'connector-misconfigured': {
+    summary: 'A sink or source cannot work with its setup, for example because of a wrong password or a missing table. Records wait.',
+    advice:
+      'Run `robust-ctl sink show` or `robust-ctl source show` for the last error. ' +
+      'Correct the connector, its secret or its server; work then resumes by itself.',
+  },
+  'connector-dead-letters': {
+    summary: 'Records of a sink or source were refused, and wait as dead letters.',
+    advice: 'Read the reasons with `robust-ctl sink dead-letters`. Remove the cause and retry the dead letters, or discard them.',
+  },
+  'connector-gap': {
+    summary: 'Records were deleted before a sink or source read them. It went on with the oldest record that was left.',
+    advice: 'Run `robust-ctl sink show` or `robust-ctl source show` to see what is missing. Lengthen the retention of what it reads.',
   },
   'lane-no-leader': {
     summary: 'A lane of the cluster has no leader that this node can reach. Its data is unavailable, and the node refuses clients.',

@@ -5,6 +5,7 @@ import type { Logger } from '../../base/logger.js';
 import { PRODUCT_VERSION } from '../../base/version.js';
 import type { ShardId } from '../../broker/model.js';
 import { namesNoNode } from '../../broker/observe/system-topics.js';
+import type { ConnectorReport } from '../../connectors/control/ports.js';
 import type { TracePart, TraceSpec } from '../../protocols/mqtt/trace/trace.js';
 import type { Settings } from '../../settings/schema.js';
 import type { AlarmSettings } from '../../settings/watch-schema.js';
@@ -22,6 +23,7 @@ import type { ThreadCells } from '../threads/thread-cells.js';
 import type { CertificateTerm } from '../tls/certificate-terms.js';
 import { AlarmWatch, processFacts, type WatchedNode } from './alarm-watch.js';
 import { type Alarm, type AlarmRules, Alarms, type PastAlarm } from './alarms.js';
+import { ConnectorAlarms } from './connector-alarms.js';
 import { DiskForecast, type DiskOutlook } from './disk-forecast.js';
 import { Events } from './events.js';
 import type { MemberWatch } from './member-watch.js';
@@ -59,6 +61,8 @@ export interface WatchHost {
   sources(): Readonly<Record<string, { readonly isDown: boolean }>>;
   /** That listeners show. */
   certificates(): readonly CertificateTerm[];
+  /** The sinks and sources that run on this node. */
+  connectorReports?(): readonly ConnectorReport[];
   /** Absent or null without `storage.remote.url`. */
   readonly storage?: Pick<NodeStorage, 'status' | 'checkpoints'> | null;
 }
@@ -80,6 +84,7 @@ export class NodeWatch {
   readonly #tree: SystemTree;
   readonly #alarmWatch: AlarmWatch;
   readonly #storeAlarms: StoreAlarms;
+  readonly #connectorAlarms: ConnectorAlarms;
   readonly #startedMs: number;
   readonly #counts = new Float64Array(COUNTS_COUNT);
   readonly #transport = new Float64Array(COUNTERS_COUNT);
@@ -100,6 +105,7 @@ export class NodeWatch {
     const facts = processFacts(settings.data_path, () => this.disk);
     this.#alarmWatch = new AlarmWatch(this.alarms, alarmSettings, facts, () => this.#watched());
     this.#storeAlarms = new StoreAlarms(this.alarms);
+    this.#connectorAlarms = new ConnectorAlarms(this.alarms);
     this.#measureDisk(this.#startedMs);
   }
 
@@ -120,6 +126,8 @@ export class NodeWatch {
     if (monotonicMs - this.#diskMeasuredMs >= DISK_INTERVAL_MS) {
       this.#measureDisk(monotonicMs);
       this.#lookAtStore();
+      const { alarms } = this.#host.settings();
+      if (alarms.enabled) this.#connectorAlarms.look(this.connectorReports(), alarms, clock.nowMs());
     }
     this.#tree.tick(monotonicMs);
     this.#alarmWatch.tick(clock.nowMs(), monotonicMs);
@@ -147,6 +155,10 @@ export class NodeWatch {
   /** Returns the metrics of lanes and links; none outside a cluster. */
   clusterSamples(): NodeSample[] {
     return this.#member?.metrics.samples() ?? [];
+  }
+
+  connectorReports(): readonly ConnectorReport[] {
+    return this.#host.connectorReports?.() ?? [];
   }
 
   /** What the shards have last said about tiering. */
