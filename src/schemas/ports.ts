@@ -23,3 +23,28 @@ export interface PayloadCheckers {
    */
   checkerOf(tenant: string, subject: string, messageName: string | null): PayloadChecker;
 }
+
+export const SCHEMA_TYPES = ['json', 'avro', 'protobuf'] as const;
+export type SchemaType = (typeof SCHEMA_TYPES)[number];
+
+export const COMPATIBILITY_LEVELS = [
+  'none',
+  'backward',
+  'backward_transitive',
+  'forward',
+  'forward_transitive',
+  'full',
+  'full_transitive',
+] as const;
+export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number];
+
+/** In the mode `import`, a registration chooses its id and version, and compatibility is not checked. */
+export const REGISTRY_MODES = ['readwrite', 'readonly', 'import'] as const;
+export type RegistryMode = (typeof REGISTRY_MODES)[number];
+
+export interface SchemaReference {
+  /** How the schema names it: a Protobuf import, an Avro type or a `$ref`. */
+  readonly name: string;
+  readonly subject: string;
+  readonly version: number;
+}
