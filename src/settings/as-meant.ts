@@ -1,6 +1,6 @@
 import { z } from 'zod';
+import { nearest } from '../base/nearest.js';
 import { type AmountScale, bareNumberIn, judgeBareNumber } from './bare-numbers.js';
-import { nearest } from './nearest.js';
 import { findPlace, type PlaceKind, type Places } from './places.js';
 
 /*

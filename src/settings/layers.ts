@@ -1,6 +1,6 @@
 import { z } from 'zod';
+import { nearest } from '../base/nearest.js';
 import { asMeant, type Remark, type SchemaNode } from './as-meant.js';
-import { nearest } from './nearest.js';
 import { nodeWideNameOf } from './node-wide-names.js';
 import type { Places } from './places.js';
 import { SETTINGS_SCHEMA } from './schema.js';

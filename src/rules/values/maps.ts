@@ -1,0 +1,31 @@
+import { JSON_DEPTH_MAX } from '../../base/exact-json.js';
+import { BadValue, type Fields, isFields, ownField, type Value } from '../../base/values.js';
+import { type Budget, COST } from './budget.js';
+
+/** A plain assignment to `__proto__` would change the prototype. */
+export function setField(fields: Record<string, Value>, name: string, value: Value): void {
+  if (name === '__proto__') Object.defineProperty(fields, name, { value, enumerable: true, writable: true, configurable: true });
+  else fields[name] = value;
+}
+
+export function namesOf(fields: Fields, budget: Budget): string[] {
+  const names = Object.keys(fields);
+  budget.spend(names.length * COST.field);
+  return names;
+}
+
+export function copyFields(from: Fields, to: Record<string, Value>, budget: Budget): void {
+  for (const name of namesOf(from, budget)) setField(to, name, from[name]);
+}
+
+/** A copy of `target` with the value at the path. Whatever is not a map along the path is replaced by one. */
+export function withValueAt(target: Value, path: readonly string[], value: Value, budget: Budget): Value {
+  if (path.length === 0) return value;
+  if (path.length > JSON_DEPTH_MAX) throw new BadValue(`a path has more than ${JSON_DEPTH_MAX} names`);
+  const [name, ...rest] = path;
+  const copy: Record<string, Value> = {};
+  budget.spend(COST.field + name.length + path.length);
+  if (isFields(target)) copyFields(target, copy, budget);
+  setField(copy, name, withValueAt(ownField(copy, name), rest, value, budget));
+  return copy;
+}
