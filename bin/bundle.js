@@ -29,6 +29,7 @@ const ENTRIES = [
   'workers/hash.ts',
   'workers/hub.ts',
   'workers/storage.ts',
+  'workers/connector.ts',
   'bench/robust-bench/main.ts',
   'bench/robust-bench/load-worker.ts',
 ];

@@ -254,6 +254,16 @@ export const ERROR_TABLE = {
     cause: 'The backup is damaged or incomplete, or a newer version made it. The message names the place. Nothing was restored.',
     cure: 'Use another copy of the backup, or an earlier one',
   },
+  'RMQ-1045': {
+    title: 'a connector thread failed',
+    cause: 'A bug crashed a thread that runs sinks and sources. It is restarted within 2 s, and they go on from their stored positions.',
+    cure: 'Please report this as a bug, with the preceding log lines',
+  },
+  'RMQ-1046': {
+    title: 'connectors are not available at the moment',
+    cause: 'Their thread or a shard is restarting or busy, or a stream cannot be read or written. The message has the reason.',
+    cure: 'Try again in a few seconds',
+  },
 } as const;
 
 export type ErrorCode = keyof typeof ERROR_TABLE;

@@ -35,6 +35,8 @@ export interface StoredRecord {
   readonly isEvent: boolean;
   /** How often sinks have republished it. */
   readonly hops: number;
+  /** The names of the sinks that have republished it. */
+  readonly republishers?: readonly string[];
 }
 
 /** Small texts that a decoder must remember, such as Sparkplug's births. A sink stores them with its position. */

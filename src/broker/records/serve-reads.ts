@@ -54,7 +54,7 @@ export class ReadServer {
     this.#context = context;
     this.#streams = streams;
     context.peers.serve(LOCATE, (request, call) => {
-      const log = this.#logOf(request);
+      const log = ledPartition(this.#streams, request);
       if (log === null) call.answer({ offset: 0, count: 0 });
       else {
         const count = log.highWatermark - log.logStart;
@@ -71,7 +71,7 @@ export class ReadServer {
 
   #read(request: Read, call: Call<Page>, mayWait: boolean): void {
     if (!call.isOpen) return;
-    const log = this.#logOf(request);
+    const log = ledPartition(this.#streams, request);
     // An offset beyond the end means that a stream in memory has begun again.
     const from = log === null ? request.from : request.from > log.highWatermark ? log.logStart : Math.max(request.from, log.logStart);
     const hasMore = log !== null && from < log.stableEnd;
@@ -112,27 +112,9 @@ export class ReadServer {
   }
 
   #pageOf(log: PartitionReader, from: Offset): Page {
-    const end = log.stableEnd;
-    const batches: Uint8Array[] = [];
-    let next = from;
-    let hasReachedEnd = false;
-    try {
-      const status = log.read(from, PAGE_BYTES, (batch) => {
-        hasReachedEnd = batch.baseOffset >= end;
-        if (hasReachedEnd) return false;
-        if (!batch.isControl && !log.transactions.isAborted(batch)) batches.push(Buffer.from(batch.stored));
-        next = batch.lastOffset + 1;
-        return true;
-      });
-      if (status === 'corrupt' && next === from) {
-        this.#context.log.warn('stream.unreadable', 'a damaged record of a stream was skipped', { offset: from });
-        next = from + 1;
-      }
-    } catch (error) {
-      if (!isBusy(error) || next === from) throw error;
-    }
-    if (next === from || hasReachedEnd) next = Math.max(next, end); // Compaction has removed the rest.
-    return { batches, next, hasMore: next < end };
+    const { batches, next, isDamaged } = committedBatches(log, from, PAGE_BYTES);
+    if (isDamaged) this.#context.log.warn('stream.unreadable', 'a damaged record of a stream was skipped', { offset: from });
+    return { batches, next, hasMore: next < log.stableEnd };
   }
 
   /** Repeats `answer` until the records that it needs have come from the remote store. */
@@ -145,17 +127,43 @@ export class ReadServer {
       this.#streams.readLater(() => this.#persist(call, answer));
     }
   }
-
-  /** Null if the stream is deleted, or so new that this shard has not heard of it. */
-  #logOf({ tenant, stream, streamId, partition }: PartitionName): PartitionReader | null {
-    const target: LogTarget | null = this.#streams.logOf(tenant, { name: stream }, partition);
-    if (target?.stream !== streamId) return null;
-    const partitions = this.#streams.partitionsOf(target);
-    return partitions === 'not-leader' ? null : partitions.open(target);
-  }
 }
 
-function locate(log: PartitionReader, start: ReadStart): Offset {
+/** Null if the stream is deleted, or so new that this shard has not heard of it. */
+export function ledPartition(streams: Streams, { tenant, stream, streamId, partition }: PartitionName): PartitionReader | null {
+  const target: LogTarget | null = streams.logOf(tenant, { name: stream }, partition);
+  if (target?.stream !== streamId) return null;
+  const partitions = streams.partitionsOf(target);
+  return partitions === 'not-leader' ? null : partitions.open(target);
+}
+
+/** Copies the batches from an offset on. `isDamaged`: the record at that offset cannot be read. @throws StoreError busy. */
+export function committedBatches(
+  log: PartitionReader,
+  from: Offset,
+  bytesMax: number,
+): Omit<Page, 'hasMore'> & { readonly isDamaged: boolean } {
+  const end = log.stableEnd;
+  const batches: Uint8Array[] = [];
+  let next = from;
+  let hasReachedEnd = false;
+  try {
+    const status = log.read(from, bytesMax, (batch) => {
+      hasReachedEnd = batch.baseOffset >= end;
+      if (hasReachedEnd) return false;
+      if (!batch.isControl && !log.transactions.isAborted(batch)) batches.push(Buffer.from(batch.stored));
+      next = batch.lastOffset + 1;
+      return true;
+    });
+    if (status === 'corrupt' && next === from) return { batches, next: from + 1, isDamaged: true };
+  } catch (error) {
+    if (!isBusy(error) || next === from) throw error;
+  }
+  if (next === from || hasReachedEnd) next = Math.max(next, end); // Compaction has removed the rest.
+  return { batches, next, isDamaged: false };
+}
+
+export function locate(log: PartitionReader, start: ReadStart): Offset {
   const { logStart, stableEnd } = log;
   const within = (offset: Offset): Offset => Math.max(logStart, Math.min(offset, stableEnd));
   if (start === 'first') return logStart;

@@ -1,12 +1,14 @@
 import { describeError } from '../../base/errors.js';
 import { durableSiblingOf } from '../../journal/placement.js';
 import type { GroupId, GroupLog } from '../../journal/ports.js';
+import { CONNECTOR_HEADER } from '../connectors/ports.js';
 import { type GroupRole, homeOf } from '../leadership/ports.js';
 import { appendMadeBatch } from '../publish/publish-batch.js';
 import type { QueueMessage, QueueName } from '../queues/ports.js';
 import type { ShardQueues } from '../queues/shard-queues.js';
 import { readLater } from '../read-later.js';
 import { OpenBatches } from '../records/open-batches.js';
+import type { NewRecord } from '../records/ports.js';
 import { setAside } from '../sessions/set-aside.js';
 import { GroupLines, type Progress } from './group-lines.js';
 import { type OpenParcel, type Parcel, type ParcelParts, Parcels, RELAYED } from './parcels.js';
@@ -53,7 +55,7 @@ export class GroupRelay extends Parcels implements GroupRole {
   /** Takes a topic message whose record is in the open entry. */
   takeFrame(tenant: string, topic: string, frame: Uint8Array, version: 4 | 5): void {
     const { context, router } = this.#parts;
-    if (router.isReady && !this.lines.hasBacklog && this.#hasRoom) {
+    if (router.isReady && !this.lines.hasBacklog && this.hasRoom) {
       router.onTopicMessage(topicMessageOf(tenant, topic, frame, version, context.nowMs), this);
       return;
     }
@@ -72,7 +74,8 @@ export class GroupRelay extends Parcels implements GroupRole {
       for (const [at, [tenant, destination, record]] of records.entries()) {
         const place = places[at];
         if (place === null || durableSiblingOf(place.target.group) !== this.#log.id) this.toRecords(tenant, destination, record);
-        else if (context.tenantOf(tenant).isStorageFull) drop('the storage quota of its tenant is used up', { tenant });
+        else if (context.tenantOf(tenant).isStorageFull && !isOfConnector(record))
+          drop('the storage quota of its tenant is used up', { tenant });
         else batches.add(place, record, context.nowMs, null);
       }
       batches.flush();
@@ -109,7 +112,7 @@ export class GroupRelay extends Parcels implements GroupRole {
     });
   }
 
-  get #hasRoom(): boolean {
+  get hasRoom(): boolean {
     return this.bytes < OUTBOX_BYTES_MAX && this.#parts.context.outbox.hasRoom(this.#log);
   }
 
@@ -120,11 +123,11 @@ export class GroupRelay extends Parcels implements GroupRole {
     if (this.#hasEnded || lines.isEmpty || !router.isReady || context.journal.state !== 'writable') return;
     const repeat = (work: (mayGoOn: () => boolean) => Progress): void => {
       const endMs = context.clock.monotonicMs() + STEP_MS_MAX / 2;
-      const mayGoOn = (): boolean => this.#hasRoom && context.clock.monotonicMs() < endMs;
-      if (!this.#hasRoom) return;
+      const mayGoOn = (): boolean => this.hasRoom && context.clock.monotonicMs() < endMs;
+      if (!this.hasRoom) return;
       let progress = work(mayGoOn);
       while (progress === 'more' && mayGoOn()) progress = work(mayGoOn);
-      if (progress !== 'done' && this.#hasRoom) this.#arrangeStep(progress);
+      if (progress !== 'done' && this.hasRoom) this.#arrangeStep(progress);
     };
     repeat((mayGoOn) => lines.turn((bytes) => this.#guarded(() => router.onDue(bytes, this)), mayGoOn));
     repeat((mayGoOn) =>
@@ -155,4 +158,9 @@ export class GroupRelay extends Parcels implements GroupRole {
     if (why === 'busy') readLater(this.#parts.context, step);
     else this.#parts.context.later(step);
   }
+}
+
+/** A connector checks the quota before its commit, and counts on the record afterwards. */
+function isOfConnector({ ownHeaders }: NewRecord): boolean {
+  return ownHeaders.some(([name]) => name === CONNECTOR_HEADER);
 }

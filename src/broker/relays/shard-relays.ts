@@ -132,13 +132,22 @@ export class ShardRelays implements Relays, TopicFeed {
     return this.#relayOf(groupOfQueue(this.#context.journal, queue));
   }
 
+  /** What it is given commits with the open entry of the group, which is on the disk. */
+  forwarderIn(log: GroupLog): Forwarder {
+    return this.#relayOf(log.id);
+  }
+
+  hasRoomIn(log: GroupLog): boolean {
+    return this.#relayOf(log.id).hasRoom;
+  }
+
   drop(why: string, fields: Readonly<Record<string, string>>): void {
     const { counts, clock, log } = this.#context;
     const nowMs = clock.monotonicMs();
     counts[DROP.notRelayed] += 1;
     if (nowMs < (this.#loggedAtMs.get(why) ?? Number.NEGATIVE_INFINITY) + LOG_PAUSE_MS) return;
     this.#loggedAtMs.set(why, nowMs);
-    log.warn('relay.dropped', `a message was dropped on its way to an AMQP destination: ${why}`, fields);
+    log.warn('relay.dropped', `a message was dropped on its way to a queue or stream: ${why}`, fields);
   }
 
   wants(tenant: string, topic: string | null): boolean {

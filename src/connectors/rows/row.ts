@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { jsonOf } from '../../base/exact-json.js';
+import type { Fields } from '../../base/values.js';
 import { BadValue, ownField, type Value } from '../../base/values.js';
 import type { StoredRecord } from '../../rules/ports.js';
 import { type Refusal, Refused, type Row } from '../ports.js';
@@ -7,6 +8,9 @@ import { type Refusal, Refused, type Row } from '../ports.js';
 /* How every sink reads a row. */
 
 type RecordField = (record: StoredRecord) => Value;
+
+/** The fields of a row whose writer takes raw payloads. */
+export const UNPARSED: Fields = {};
 
 const EMPTY = new Uint8Array(0);
 

@@ -1,7 +1,7 @@
-import { jsonOf } from '../../base/exact-json.js';
+import { jsonOf, parseJson } from '../../base/exact-json.js';
 import { BadValue, isFields, ownField, type Value } from '../../base/values.js';
 import type { Row } from '../ports.js';
-import { fieldReader } from './row.js';
+import { fieldReader, UNPARSED } from './row.js';
 
 const PLACEHOLDER = /\$\{([^{}]*)\}/;
 
@@ -15,10 +15,16 @@ export function compileTemplate(template: string): (row: Row) => string {
   };
 }
 
-/** Reads a path with dots, such as `site.name`. */
+/** Reads a path with dots, such as `site.name`. A raw payload is parsed only if the record itself has no such field. */
 export function pathReader(path: string): (row: Row) => Value {
   const [name, ...steps] = path.split('.');
-  const read = fieldReader(name);
+  const readField = fieldReader(name);
+  const read = (row: Row): Value => {
+    const value = readField(row);
+    if (value !== undefined || row.fields !== UNPARSED || row.record.value === null) return value;
+    const fields = parseJson(row.record.value);
+    return isFields(fields) ? readField({ ...row, fields }) : undefined;
+  };
   return (row) => steps.reduce((value, step) => (isFields(value) ? ownField(value, step) : undefined), read(row));
 }
 

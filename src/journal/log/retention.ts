@@ -1,10 +1,12 @@
 import type { Logger } from '../../base/logger.js';
 import { isBusy } from '../../storage/ports.js';
-import type { Offset } from '../ports.js';
+import type { Offset, PartitionKey, StateTable } from '../ports.js';
 import type { BatchRows, SealedPart } from './batch-rows.js';
 import { readU48, writeU48 } from './entry.js';
 import type { Lane } from './lane.js';
 import type { Partition } from './partition.js';
+import type { PartitionHold } from './retention-holds.js';
+import { HOLDS_TABLE, heldStart, holdsIn } from './retention-holds.js';
 
 /** Between two rounds over all partitions. */
 const ROUND_MS = 1000;
@@ -25,6 +27,8 @@ export class Retention {
   #queue: Partition[] = [];
   /** Those whose new starts may not be on the disk yet: until then all that they have stays there. */
   readonly #started = new Set<Partition>();
+  /** Decoded once in a tick. */
+  readonly #holds = new Map<StateTable, ReadonlyMap<PartitionKey, PartitionHold>>();
   #nextRoundMs = 0;
   #nextOpenRoundMs = 0;
   /** This round is one of those. */
@@ -43,6 +47,7 @@ export class Retention {
   }
 
   onTick(nowMs: number): void {
+    this.#holds.clear();
     for (const partition of this.#started) {
       if (!partition.group.isSaved(STARTS_TABLE, String(partition.key))) continue;
       this.#started.delete(partition);
@@ -63,7 +68,7 @@ export class Retention {
       const partition = this.#queue.pop();
       if (partition === undefined) return;
       const start = startOf(partition, nowMs, this.#seesOpen);
-      if (start > partition.logStart) this.truncate(partition, start);
+      if (start > partition.logStart) this.truncate(partition, this.#withinHold(partition, start));
     }
   }
 
@@ -75,6 +80,21 @@ export class Retention {
     const value = new Uint8Array(6);
     writeU48(value, 0, offset);
     partition.group.table(STARTS_TABLE).put(String(partition.key), value);
+  }
+
+  /** A sink keeps expired records that it has not read, up to a limit. */
+  #withinHold({ key, group, remote, sealed, unsealed, uploadedEnd }: Partition, start: Offset): Offset {
+    const table = group.table(HOLDS_TABLE);
+    if (table.size === 0) return start;
+    const holds = this.#holds.get(table) ?? holdsIn(table);
+    this.#holds.set(table, holds);
+    const hold = holds.get(key);
+    if (hold === undefined || hold.offset >= start) return start;
+    const local = [...sealed, ...unsealed].filter(({ end }) => remote === null || end > uploadedEnd);
+    return heldStart(
+      [...(remote?.parts ?? []), ...local].filter(({ end }) => end <= start),
+      hold,
+    );
   }
 
   #maybeRemoveSegments(): void {

@@ -177,6 +177,10 @@ export class RunningNode {
     return this.#parts.storage;
   }
 
+  get connectors(): NodeParts['connectors'] {
+    return this.#parts.connectors;
+  }
+
   /** Whether a shard serves. For tests. */
   isServing(shard: ShardId): boolean {
     return this.#parts.supervisor.isServing(shard);
@@ -191,6 +195,7 @@ export class RunningNode {
   async #stop(): Promise<void> {
     const { shards, listeners, auth, accounts, metadata, audit, bans, watch, storage } = this.#parts;
     listeners.close();
+    await this.connectors.stop();
     await shards.stop();
     await storage?.stop();
     await listeners.http?.close(); // Until now it says that the node is not ready.
@@ -232,6 +237,7 @@ export class RunningNode {
     membership.tick();
     auth.tick();
     this.#parts.storage?.tick();
+    this.connectors.tick();
     watch.tick();
   }
 

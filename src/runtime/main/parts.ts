@@ -9,6 +9,7 @@ import { HTTP_TAG, MANAGEMENT_TAG } from '../../settings/listeners.js';
 import type { Settings } from '../../settings/schema.js';
 import { AuditTrail } from '../audit/audit-trail.js';
 import { spawnAuth } from '../auth/spawn.js';
+import { ConnectorThreads } from '../connectors/connector-threads.js';
 import { markLevel } from '../data-directory/journal-shape.js';
 import { holdingsOfShards } from '../formation/holdings.js';
 import { dashboardLink } from '../listeners/dashboard-link.js';
@@ -68,6 +69,7 @@ export interface NodeParts extends OpenedParts {
   readonly auth: AuthSupervisor;
   /** Null without `storage.remote.url`. */
   readonly storage: StorageSupervisor | null;
+  readonly connectors: ConnectorThreads;
   readonly audit: AuditTrail;
   readonly bans: FlappingBans;
   readonly catalogue: StreamCatalogue;
@@ -125,6 +127,16 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     postToShard: (shard, order, ports) => supervisor.post(shard, order, ports),
   });
   const storage = startStorage(opened, supervisor, membership, clock);
+  const connectors = new ConnectorThreads({
+    settings: inForce,
+    cells,
+    catalogue: metadata.catalogue,
+    wantFull: () => metadata.wantFull(),
+    isServing: (shard) => supervisor.isServing(shard),
+    connectShard: (shard, port) => supervisor.post(shard, { kind: 'connectors', port }, [port]),
+    clock,
+    log,
+  });
   const descriptors = new DescriptorWatch(log, shardCount);
   const watch = new NodeWatch({
     settings: inForce,
@@ -136,6 +148,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     cluster,
     descriptors,
     storage,
+    connectorReports: () => connectors.reports,
     certificates: () => listeners.certificates.expiries,
     sources: () => auth.status?.sources ?? {},
   });
@@ -149,6 +162,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
   const enquiries: Enquiries = new Enquiries(supervisor, ANSWER_MS_MAX, cluster);
   const links = new SignInLinks(clock);
   const answers = new NodeAnswers({
+    connectors,
     storage,
     watch,
     dashboardLink: () => dashboardLink(listeners.http, links),
@@ -180,6 +194,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     supervisor,
     auth,
     storage,
+    connectors,
     audit,
     bans: new FlappingBans({ settings: inForce, catalogue: metadata.catalogue, propose, clock, log }),
     catalogue,
@@ -220,7 +235,7 @@ function startStorage(opened: OpenedParts, supervisor: Supervisor, membership: M
 }
 
 /** What the metadata thread and the files of certificates say goes to the other threads. */
-function wireThreads({ metadata, membership, listeners, supervisor, auth, audit, shards, dealer }: NodeParts): void {
+function wireThreads({ metadata, membership, listeners, supervisor, auth, audit, shards, dealer, connectors }: NodeParts): void {
   listeners.passTo((tag, descriptors, count) => dealer.deal(tag, descriptors, count));
   listeners.certificates.onChanged = (tag, material) => {
     if (tag === HTTP_TAG || tag === MANAGEMENT_TAG) listeners.secureHttp();
@@ -234,10 +249,12 @@ function wireThreads({ metadata, membership, listeners, supervisor, auth, audit,
   metadata.onFull = (chunks) => {
     shards.onFull(chunks);
     auth.onFull(chunks);
+    connectors.onFull(chunks);
   };
   metadata.onDelta = (delta) => {
     shards.onDelta(delta);
     auth.onDelta(delta);
+    connectors.onDelta(delta);
   };
   if (metadata.hasFull) metadata.wantFull(); // It came before these were there to hear it.
 }
@@ -256,6 +273,7 @@ function wireShards(parts: NodeParts): void {
   supervisor.onShardServing = (shard) => {
     auth.onShardServing(shard);
     parts.storage?.onShardServing(shard);
+    parts.connectors.onShardServing(shard);
     watch.onShardServing(shard);
     if (descriptors.isShort) supervisor.post(shard, { kind: 'pause-accepting' }); // It came after the others were told.
   };

@@ -49,6 +49,7 @@ export interface AnsweringNode {
   /** Absent on a node that has only the role meta. */
   readonly cluster?: ClusterView;
   readonly storage?: AskedNode['storage'];
+  readonly connectors?: AskedNode['connectors'];
   readonly reader: CatalogueReader;
   readonly clock: Clock;
   readonly watch: AskedNode['watch'];
@@ -77,6 +78,7 @@ export class NodeAnswers {
       cluster,
       others: new OtherNodes(cluster, shards),
       storage: node.storage ?? null,
+      connectors: node.connectors ?? null,
       clock: node.clock,
       catalogue: node.reader,
       shardOfGroup: (group) => shards.ownerOf(group),

@@ -5,12 +5,13 @@ import type { ShardContext } from '../../broker/context.js';
 import type { DeadLetterRouter } from '../../broker/queues/ports.js';
 import { ShardQueues } from '../../broker/queues/shard-queues.js';
 import type { ShardRecords } from '../../broker/records/shard-records.js';
+import { ShardRelays } from '../../broker/relays/shard-relays.js';
 import type { Streams } from '../../broker/streams/ports.js';
 import { allowsLevel, LEVEL_AMQP } from '../../metadata/feature-level.js';
 import type { AmqpLogin } from '../../protocols/amqp/access/ports.js';
 import type { ShardAccess } from '../../protocols/amqp/access/shard-access.js';
 import { openClassic } from '../../protocols/amqp/classic/connection.js';
-import type { ShardCrossing } from '../../protocols/amqp/crossing/shard-crossing.js';
+import { ShardCrossing } from '../../protocols/amqp/crossing/shard-crossing.js';
 import { ShardModel } from '../../protocols/amqp/model/shard-model.js';
 import type { ShardOperator } from '../../protocols/amqp/operator/shard-operator.js';
 import type { AmqpSettings, WireParts } from '../../protocols/amqp/ports.js';
@@ -20,7 +21,6 @@ import type { Settings } from '../../settings/schema.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import type { AccessBooks } from './access-books.js';
 import { countQueueStorage, openAmqpAccess } from './amqp-access.js';
-import { openAmqpCrossing } from './amqp-crossing.js';
 import { openAmqpTopology } from './amqp-topology.js';
 
 /** What AMQP is built on. */
@@ -37,6 +37,7 @@ export interface AmqpGround {
 export class AmqpParts implements WireParts {
   readonly access: ShardAccess;
   readonly queues: ShardQueues;
+  readonly relays: ShardRelays;
   readonly topology: ShardTopology;
   readonly model: ShardModel;
   readonly wires: WireParts['wires'] = {
@@ -65,7 +66,9 @@ export class AmqpParts implements WireParts {
     const { queues, topology } = this;
     const { vhosts } = this.access;
     countQueueStorage(context, queues, topology, vhosts);
-    this.#crossing = openAmqpCrossing(ground, queues, { topology, vhosts });
+    const { streams, records } = ground;
+    this.relays = new ShardRelays(context, records, queues);
+    this.#crossing = new ShardCrossing({ topology, vhosts, streams, records, relays: this.relays, clock: context.clock, log: context.log });
     this.model = new ShardModel({
       queues,
       topology,

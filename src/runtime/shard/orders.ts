@@ -110,6 +110,8 @@ export type ShardOrder =
   | { readonly kind: 'auth'; readonly port: MessagePort | null }
   /** The port to the storage thread; null if that thread has died and is started again. */
   | { readonly kind: 'storage'; readonly port: MessagePort | null }
+  /** The port of a connector thread whose requests this shard carries. */
+  | { readonly kind: 'connectors'; readonly port: MessagePort }
   /** What the server itself says under `$SYS`. `areCurrent`: the numbers as they are now, kept for later subscribers. */
   | {
       readonly kind: 'server-messages';

@@ -5,6 +5,8 @@ import type { ArrivalClock } from '../../base/arrival-clock.js';
 import type { Clock } from '../../base/clock.js';
 import { FRAME_BYTES_ROOM } from '../../base/packet-room.js';
 import type { Session } from '../../broker/clients/session.js';
+import type { ConnectorPort } from '../../broker/connectors/ports.js';
+import { openConnectors } from '../../broker/connectors/shard-connectors.js';
 import { DelayedMessages } from '../../broker/delayed/delayed-messages.js';
 import { BrokerEngine } from '../../broker/engine.js';
 import { ShardRecords } from '../../broker/records/shard-records.js';
@@ -33,6 +35,7 @@ import { AccessBooks } from './access-books.js';
 import { AmqpParts } from './amqp-parts.js';
 import { AuthLink } from './auth-link.js';
 import { Connections } from './connections.js';
+import { deletedConnectors } from './deleted-connectors.js';
 import { type Engines, openEngines } from './engines.js';
 import { applySettings, openJournal, openLaneJournal, storageUse } from './journal-parts.js';
 import { type CatalogueRequests, ShardCatalogue } from './kafka-catalogue.js';
@@ -71,6 +74,7 @@ export interface ShardParts {
   readonly engine: BrokerEngine;
   readonly engines: Engines;
   readonly amqp: AmqpParts;
+  readonly connectors: ConnectorPort;
   readonly kafkaNode: AdvertisedNode;
   readonly rocketMqListeners: RocketMqListeners;
   readonly auth: AuthLink;
@@ -85,7 +89,7 @@ export interface ShardParts {
 }
 
 /** What the broker and the protocols stand on. */
-type BaseParts = Omit<ShardParts, 'broker' | 'engine' | 'engines' | 'amqp' | 'connections'>;
+type BaseParts = Omit<ShardParts, 'broker' | 'engine' | 'engines' | 'amqp' | 'connectors' | 'connections'>;
 
 /** The place of a shard in a cluster. */
 export interface ClusterSite {
@@ -100,6 +104,7 @@ export type OpenProtocol = (
   broker: BrokerEngine,
   take: (connection: ConnectionId) => void,
   queues: Pick<AmqpParts, 'queues' | 'routeDeadLetter' | 'topology' | 'access' | 'model'>,
+  connectors: ConnectorPort,
 ) => ProtocolEngine;
 
 /** Opens and wires everything of one shard. What follows from the catalogue is told afterwards: catalogue-changes.ts. */
@@ -187,11 +192,13 @@ export function buildShard(
     kafkaNode: base.kafkaNode,
     kafkaCatalogue: new ShardCatalogue(catalogue.reader, base.catalogueRequests),
   });
+  const isDeleted = deletedConnectors(catalogue.reader);
+  const connectors = openConnectors({ context: engine.context, streams, records, relays: amqp.relays, isDeleted });
   const others: ProtocolEngine[] = protocols.map((open, i) =>
-    open(engine, (connection) => connections.open(connection, others[i], 0), amqp),
+    open(engine, (connection) => connections.open(connection, others[i], 0), amqp, connectors),
   );
   const connections: Connections = new Connections([...Object.values(engines), ...others]);
-  const parts: ShardParts = { ...base, broker, engine, engines, amqp, connections };
+  const parts: ShardParts = { ...base, broker, engine, engines, amqp, connectors, connections };
   wire(parts, post);
   return parts;
 }

@@ -10,6 +10,7 @@ import { ThreadCells } from '../threads/thread-cells.js';
 import { answerAsShard } from './asked-shard.js';
 import { ShardBridges } from './bridges.js';
 import { followCatalogue } from './catalogue-changes.js';
+import { serveConnectorThread } from './connector-gateway.js';
 import { setGauges } from './gauges.js';
 import { ShardListeners } from './listeners.js';
 import { Member } from './member.js';
@@ -270,6 +271,9 @@ export class Shard {
         return;
       case 'storage':
         this.#parts.platform.connectRemote(order.port);
+        return;
+      case 'connectors':
+        serveConnectorThread(this.#parts, this.#turns, order.port);
         return;
       case 'traces':
         this.#tellTraced();

@@ -10,6 +10,8 @@ export const HUB_THREAD: ThreadKind = { entry: new URL('../../../workers/hub.js'
 
 export const STORAGE_THREAD: ThreadKind = { entry: new URL('../../../workers/storage.js', import.meta.url), name: 'storage' };
 
+export const CONNECTOR_THREAD: ThreadKind = { entry: new URL('../../../workers/connector.js', import.meta.url), name: 'connectors' };
+
 /**
  * Three semi-spaces of 4 MiB: a shard makes little garbage, and with V8's own 16 MiB a storm of connections leaves memory behind that counts as
  * a kilobyte for each of 10,000 of them. This bounds no heap, so it cannot end a thread.

@@ -3,6 +3,7 @@ import type { AnyQuestion, Question } from '../../../admin/questions/question.js
 import type { Clock } from '../../../base/clock.js';
 import type { ShardId } from '../../../broker/model.js';
 import type { OperatorAnswer, OperatorAsk, OperatorQuestionName } from '../../../broker/operator/questions.js';
+import type { NodeConnectors } from '../../../connectors/control/ports.js';
 import type { GroupId, StreamId } from '../../../journal/ports.js';
 import type { Command, CommandOutcome } from '../../../metadata/catalogue/commands.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
@@ -24,6 +25,8 @@ export interface AskedNode {
   readonly others: OtherNodes;
   /** This node's remote store; null without `storage.remote.url`. */
   readonly storage: NodeStorage | null;
+  /** Null on a node that has only the role meta. */
+  readonly connectors: NodeConnectors | null;
   readonly clock: Clock;
   readonly catalogue: CatalogueReader;
   /** The shard that leads a log group, and the one that has a partition. */

@@ -1,0 +1,120 @@
+import { z } from 'zod';
+import { BrokerError } from '../../base/errors.js';
+import { ownerOfPlan } from '../delivery/connector-run.js';
+import { answersOfAll, deadLetterCursor } from '../delivery/cursors.js';
+import { DEAD_LETTERS_PREFIX, openDeadLetter } from '../delivery/dead-letters.js';
+import { deliveryForm } from '../delivery/delivery-options.js';
+import { redactorOf, textOfFault, withConnection, within } from '../delivery/faults.js';
+import { placeOfCursor } from '../delivery/log-reader.js';
+import { faultOfMessage, headersOfConnector, outgoingOf, storeRecords } from '../delivery/outgoing.js';
+import type { ConnectorSite } from '../delivery/ports.js';
+import { parseState } from '../delivery/progress.js';
+import { REPUBLISH } from '../delivery/republish.js';
+import { Selection } from '../delivery/selection.js';
+import { type KnownType, type Opener, sinkOf, sourceOf, typeNameOf } from '../delivery/targets.js';
+import type { Connection, NewMessage } from '../ports.js';
+import { SINK_TYPES } from '../types/sink-types.js';
+import { SOURCE_TYPES } from '../types/source-types.js';
+import { dryRun, recordsAt, shownRecord } from './dry-run.js';
+import { findingsOfInput, findingsOfMistake } from './findings.js';
+import { loopThrough } from './loops.js';
+import type {
+  ConnectorCalls,
+  ConnectorKind,
+  ConnectorName,
+  ConnectorPlan,
+  DeadLetterPage,
+  InputFindings,
+  Inspection,
+  TypeDescription,
+} from './ports.js';
+
+const TEST_MS = 10_000;
+const LIST_MS = 5000;
+
+/** What operators ask of a connector thread. @param plans those of all connectors, wherever they run. */
+export function connectorCalls(site: ConnectorSite, plans: () => readonly ConnectorPlan[]): ConnectorCalls {
+  const planOf = ({ tenant, name }: ConnectorName): ConnectorPlan => {
+    const plan = plans().find((one) => one.tenant === tenant && one.name === name);
+    if (plan === undefined) throw new BrokerError('RMQ-1023', `(connector "${name}")`);
+    return plan;
+  };
+  return {
+    types: async () => [
+      ...[...SINK_TYPES, REPUBLISH].map((type) => describe('sink', type, [type.options, deliveryForm(type.batch)])),
+      ...SOURCE_TYPES.map((type) => describe('source', type, [type.options])),
+    ],
+    inspect: (plan, shouldConnect) => inspect(site, plan, plans(), shouldConnect),
+    dryRun: (request) => dryRun(site, request),
+    deadLetters: async (connector, from, countMax) => await deadLetters(site, planOf(connector), from, countMax),
+    push: async (source, messages) => await push(site, planOf(source), messages),
+  };
+}
+
+function describe(kind: ConnectorKind, type: KnownType, forms: readonly z.ZodType[]): TypeDescription {
+  const options = forms.flatMap((form) => {
+    const { properties = {}, required = [] } = z.toJSONSchema(form, { io: 'input', unrepresentable: 'any' });
+    return Object.entries(properties).map(([name, field]) => {
+      const { description = '', default: fallback } = typeof field === 'object' ? field : {};
+      return { name, description: fallback ? `${description} (default: ${fallback})` : description, isRequired: required.includes(name) };
+    });
+  });
+  const { name, schemes, exampleUrl, guarantee, secretOptions } = type;
+  return { kind, name, schemes, exampleUrl, guarantee, secretOptions, options };
+}
+
+async function inspect(
+  site: ConnectorSite,
+  plan: ConnectorPlan,
+  others: readonly ConnectorPlan[],
+  shouldConnect: boolean,
+): Promise<Inspection> {
+  const redact = redactorOf(plan);
+  const isSink = plan.kind === 'sink';
+  let opener: Opener<Connection>;
+  let findings: InputFindings;
+  try {
+    opener = isSink ? sinkOf(site, plan, () => {}) : sourceOf(site, plan);
+    findings = findingsOfInput(site, plan.tenant, isSink ? new Selection(plan.definition) : null);
+    const loop = isSink ? loopThrough(plan, others, site.streamsOf(plan.tenant)) : null;
+    if (loop !== null) throw new Error(`the sink would read its own output, in a loop: ${loop.join(' -> ')}`);
+  } catch (error) {
+    return { ...findingsOfMistake(error, redact), type: typeNameOf(plan), guarantee: '', connectionFault: null };
+  }
+  const inspection = { ...findings, type: opener.type.name, guarantee: opener.type.guarantee, connectionFault: null };
+  if (!shouldConnect) return inspection;
+  try {
+    const notes = await withConnection(opener.open(), TEST_MS, undefined, (connection) => within(connection.check(), TEST_MS));
+    return { ...inspection, notes: [...findings.notes, ...notes.map(redact)] };
+  } catch (error) {
+    return { ...inspection, connectionFault: redact(textOfFault(error)) };
+  }
+}
+
+async function deadLetters(site: ConnectorSite, plan: ConnectorPlan, from: number, countMax: number): Promise<DeadLetterPage> {
+  const { tenant } = plan;
+  const stream = DEAD_LETTERS_PREFIX + plan.name;
+  const waiting = deadLetterCursor(site, plan, parseState((await site.ask('peek', ownerOfPlan(site, plan))).text));
+  if (waiting === null) return { stream, letters: [], next: null, end: 0 };
+  const [{ end }] = await answersOfAll(() => site.ask('measure', { tenant, places: [placeOfCursor(waiting)] }));
+  const cursor = { ...waiting, next: Math.max(from, waiting.next), stop: end };
+  const letters: DeadLetterPage['letters'][number][] = [];
+  for await (const stored of recordsAt(site, tenant, countMax > 0 ? [cursor] : [], performance.now() + LIST_MS)) {
+    const letter = openDeadLetter(stored);
+    if (letter !== null)
+      letters.push({ ...shownRecord(letter.record), number: stored.offset, reason: letter.reason, refusedAtMs: stored.timestampMs });
+    if (letters.length >= countMax) break;
+  }
+  return { stream, letters, next: cursor.next < end ? cursor.next : null, end };
+}
+
+async function push(site: ConnectorSite, plan: ConnectorPlan, messages: readonly NewMessage[]): Promise<string | null> {
+  for (const [index, message] of messages.entries()) {
+    const fault = faultOfMessage(site, message);
+    if (fault !== null) return `message ${index + 1}: ${fault}`;
+  }
+  const headers = headersOfConnector(plan.name);
+  const records = messages.map((message) => outgoingOf(message, headers));
+  await storeRecords(site, plan, records, () => site.ask('push', { owner: ownerOfPlan(site, plan), records }));
+  return null;
+}

@@ -1,0 +1,69 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { OutgoingRecord, SaveOutcome } from '../../broker/connectors/ports.js';
+import { CONNECTOR_HEADER } from '../../broker/connectors/ports.js';
+import type { Header } from '../../broker/records/ports.js';
+import type { ConnectorName } from '../control/ports.js';
+import { type NewMessage, Unavailable } from '../ports.js';
+import type { ConnectorSite } from './ports.js';
+
+/* The records that connectors store in this broker: republished rows, the messages of sources, and dead letters. */
+
+/** The names of the sinks that have republished a record, separated by spaces. */
+const REPUBLISHERS_HEADER = 'mq:republishers';
+const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
+const NOBODY: readonly string[] = [];
+const RETRY_MS = 20;
+const PATIENCE_MS = 10_000;
+
+const REFUSALS: Readonly<Record<Exclude<SaveOutcome, 'saved'>, string>> = {
+  fenced: 'another node has started the connector',
+  busy: 'the destination streams do not take messages at the moment',
+  'disk-full': 'the disk of the broker is full',
+  'over-quota': 'the storage quota of the tenant is used up',
+  'no-stream': 'a destination stream does not exist',
+  unknown: 'the leader changed, so the messages may or may not have been stored',
+};
+
+export function headersOfConnector(connector: string, republishers: readonly string[] = NOBODY): Header[] {
+  const headers: Header[] = [[CONNECTOR_HEADER, Buffer.from(connector)]];
+  if (republishers.length > 0) headers.push([REPUBLISHERS_HEADER, Buffer.from(republishers.join(' '))]);
+  return headers;
+}
+
+export function republishersIn(ownHeaders: readonly Header[]): readonly string[] {
+  for (const [name, value] of ownHeaders) if (name === REPUBLISHERS_HEADER) return Buffer.from(value).toString().split(' ');
+  return NOBODY;
+}
+
+export function faultOfMessage(site: ConnectorSite, { destination, value }: NewMessage): string | null {
+  return value.length > MESSAGE_BYTES_MAX ? 'the message is larger than 16 MiB' : site.faultOfDestination(destination);
+}
+
+export function outgoingOf(
+  { destination, key, value, contentType, userHeaders }: NewMessage,
+  ownHeaders: readonly Header[],
+): OutgoingRecord {
+  return [
+    destination,
+    { key, value, contentType, userHeaders, ownHeaders, qos: 1, expiresAtMs: 0, responseTopic: null, correlationData: null },
+  ];
+}
+
+/** Creates the streams that the records need, and repeats `store` while the broker is only busy. */
+export async function storeRecords(
+  site: ConnectorSite,
+  { tenant, name: connector }: ConnectorName,
+  records: readonly OutgoingRecord[],
+  store: () => Promise<SaveOutcome>,
+): Promise<void> {
+  for (const name of new Set(records.flatMap(([destination]) => (destination.kind === 'topic' ? [] : [destination.name])))) {
+    if (site.streamsOf(tenant).some((stream) => stream.name === name)) continue;
+    const { fault } = await site.ask('createStream', { tenant, name, partitions: 1, by: `connector ${connector}` });
+    if (fault !== null) throw new Error(`the stream "${name}" cannot be created: ${fault}`);
+  }
+  const endMs = performance.now() + PATIENCE_MS;
+  for (let outcome = await store(), pauseMs = RETRY_MS; outcome !== 'saved'; outcome = await store(), pauseMs += RETRY_MS) {
+    if ((outcome !== 'busy' && outcome !== 'no-stream') || performance.now() > endMs) throw new Unavailable(REFUSALS[outcome]);
+    await sleep(pauseMs);
+  }
+}

@@ -1,0 +1,26 @@
+import type { MessagePort } from 'node:worker_threads';
+import { Packr } from 'msgpackr';
+import type { ConnectorRequests } from '../../broker/connectors/ports.js';
+
+/*
+  The port between a connector thread and a shard. Messages are packed, because a structured clone of a record would copy the whole buffer
+  that the record is a part of.
+*/
+
+export interface GatewayRequests extends ConnectorRequests {
+  /** Whether this node runs each of the connectors. Null: its home has no leader, and nothing should change. */
+  hosts(ids: readonly string[]): readonly (boolean | null)[];
+}
+
+export type GatewayMessage = readonly [ticket: number, kind: keyof GatewayRequests, body: unknown];
+
+const PACKR = new Packr({ useRecords: false });
+
+export function postPacked(port: MessagePort, message: GatewayMessage): void {
+  const bytes = new Uint8Array(PACKR.pack(message));
+  port.postMessage(bytes, [bytes.buffer]);
+}
+
+export function onPacked(port: MessagePort, take: (message: GatewayMessage) => void): void {
+  port.on('message', (bytes: Uint8Array) => take(PACKR.unpack(Buffer.from(bytes.buffer))));
+}
