@@ -264,6 +264,21 @@ export const ERROR_TABLE = {
     cause: 'Their thread or a shard is restarting or busy, or a stream cannot be read or written. The message has the reason.',
     cure: 'Try again in a few seconds',
   },
+  'RMQ-1047': {
+    title: 'invalid connector or rule',
+    cause: 'The URL, an option, a secret or the SQL of a sink, source or rule is wrong. It was not saved.',
+    cure: 'Correct it and try again; `robust-ctl sink types TYPE` and `source types TYPE` list the options',
+  },
+  'RMQ-1048': {
+    title: 'the connection test failed',
+    cause: 'The other system is unreachable or not allowed, refuses the login, or lacks the table. The connector was not saved.',
+    cure: 'Remove the cause, or pass --no-test (shouldTest: false) to save a connector that waits for it',
+  },
+  'RMQ-1049': {
+    title: 'the file has no usable text',
+    cause: 'A file with SQL, an option or a secret is empty, or its encoding is unknown. Nothing was changed.',
+    cure: 'Check the content of the file',
+  },
 } as const;
 
 export type ErrorCode = keyof typeof ERROR_TABLE;

@@ -3,6 +3,7 @@ import { chainOf, takesAnonymous, UNVERIFIED_SOURCE } from './auth-chain.js';
 import { faultsOfAuth } from './auth-schema.js';
 import { faultsOfBootstrap } from './bootstrap-schema.js';
 import { faultsOfBridges } from './bridge-schema.js';
+import { faultsOfConnectors } from './connectors-schema.js';
 import { faultsOfStream } from './journal-schema.js';
 import { faultsOfListeners } from './listener-schema.js';
 import { listenerNamesOf, listenersOf } from './listeners.js';
@@ -37,6 +38,7 @@ export function contradictionsIn(settings: Settings): (readonly [path: string, w
   faults.push(...faultsOfBootstrap(settings.bootstrap));
   faults.push(...faultsOfUnverifiedNames(settings));
   faults.push(...faultsOfBridges(mqtt.bridges));
+  faults.push(...faultsOfConnectors(settings.connectors));
   faults.push(...faultsOfFilters(settings));
   faults.push(...faultsOfStorage(settings.storage));
   if ((http.tls.cert === '') !== (http.tls.key === '')) report('http.tls.cert', 'and key must be set together');

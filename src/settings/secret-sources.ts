@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
+import { isOwnUrl } from '../base/connector-url.js';
 import { systemCodeOf } from '../base/errors.js';
 import { isReadable, textOf } from '../base/file-text.js';
 import { formFor, nodeOf, type Remark, type SchemaNode } from './as-meant.js';
@@ -89,6 +90,7 @@ function secretOf(written: unknown, file: unknown, at: string, isUrl: boolean, r
   if (isGiven(file)) return secretInFile(file, at + FILE_SUFFIX, reading);
   if (!isGiven(written)) return written;
   const text = written.trim();
+  if (isUrl && isOwnUrl(text)) return written; // The placeholders of a topic template are fields, not variables.
   if (/^\$\{[A-Za-z_]\w*\}$/.test(text)) return withVariables(text, at, String, reading);
   if (/^\$\{[^}]*\}$|^\{\{.*\}\}$/.test(text))
     return refuse(at, `is a placeholder that is not supported: write "\${NAME}" for an environment variable, or set ${at}_file`, reading);
@@ -120,6 +122,7 @@ function secretInFile(path: string, at: string, reading: Reading): string {
   if (!isReadable(text) || text.includes('\0')) return refused('the file is not UTF-8 text: save it as UTF-8');
   const lines = text.split(/\r\n|\r|\n/).filter((line) => line.trim() !== '');
   if (lines.length === 0) return refused('the file is empty');
+  if (at.startsWith('connectors.secrets.') && lines[0].startsWith('-----BEGIN ')) return lines.join('\n');
   if (lines.length > 1) return refused(`the file has ${lines.length} lines; it must contain only the secret`);
   const [secret] = lines;
   if (secret !== secret.trim()) warn(at, `= "${path}": the secret begins or ends with a space, which is kept`, reading);

@@ -1,3 +1,5 @@
+import { shownPartOfUrl } from '../base/connector-url.js';
+
 /* What of the settings nobody is shown: those of SECRET_PATHS, and parts of tables. */
 
 /** Settings that nobody is shown. */
@@ -20,11 +22,14 @@ const SECRET_KEYS: ReadonlySet<string> = new Set(['password', 'bind_password', '
 /** Tables of texts each of which may be one. */
 const SECRET_TABLES: ReadonlySet<string> = new Set(['headers']);
 const PASSWORD_IN_URL = /^([a-z+]+:\/\/[^/@:]*:)[^@]*@/i;
+const DEFINITION_PATHS: readonly string[] = ['connectors.sinks', 'connectors.sources', 'connectors.secrets'];
+const PLAIN_DEFINITION_KEYS = /^(?:name|tenant|filters|streams|sql|rule|from|until|\w+_file)$/;
 
 /** The value of a setting as it may be shown. */
 export function shownSetting(path: string, value: unknown): unknown {
   if (SECRET_PATHS.includes(path)) return value === '' ? '' : HIDDEN;
   if (PLAIN_URL_PATHS.includes(path) && mayHaveSecret(String(value))) return HIDDEN;
+  if (DEFINITION_PATHS.includes(path)) return shownDefinition(value);
   return typeof value === 'object' ? shown(value) : value;
 }
 
@@ -47,4 +52,17 @@ function shown(value: unknown): unknown {
 
 function hideAll(table: unknown): unknown {
   return typeof table === 'object' && table !== null ? Object.fromEntries(Object.keys(table).map((key) => [key, HIDDEN])) : table;
+}
+
+/** Only a connector's type knows which of its options are secrets, so none is shown. */
+function shownDefinition(table: unknown): unknown {
+  if (typeof table !== 'object' || table === null) return HIDDEN;
+  if (Array.isArray(table)) return table.map(shownDefinition);
+  return Object.fromEntries(
+    Object.entries(table).map(([key, value]: [string, unknown]) => {
+      if (value === '' || PLAIN_DEFINITION_KEYS.test(key)) return [key, value];
+      if (key === 'url' || key === 'server') return [key, shownPartOfUrl(value) ?? HIDDEN];
+      return [key, typeof value === 'object' ? hideAll(value) : HIDDEN];
+    }),
+  );
 }

@@ -43,10 +43,12 @@ interface FoundFilter {
   readonly isListed: boolean;
 }
 
-function filtersIn({ streams, mqtt }: Settings): FoundFilter[] {
+function filtersIn({ streams, mqtt, connectors }: Settings): FoundFilter[] {
   const found: FoundFilter[] = [];
   for (const [index, { filters }] of streams.entries())
     for (const filter of filters) found.push({ path: `streams.${index}.filters`, filter, isListed: true });
+  for (const [index, { filters }] of connectors.sinks.entries())
+    for (const filter of filters) found.push({ path: `connectors.sinks.${index}.filters`, filter, isListed: true });
   for (const [index, { filter }] of mqtt.shared_groups.entries())
     found.push({ path: `mqtt.shared_groups.${index}.filter`, filter, isListed: false });
   for (const [bridge, { topics }] of mqtt.bridges.entries())

@@ -30,6 +30,8 @@ const STATUS_BY_CODE: Partial<Record<ErrorCode, number>> = {
   'RMQ-1034': 409,
   'RMQ-1036': 400,
   'RMQ-1040': 403,
+  'RMQ-1047': 400,
+  'RMQ-1048': 422,
 };
 
 export function problemOf(error: unknown): Problem {

@@ -40,12 +40,15 @@ const ACTIONS: ReadonlySet<string> = new Set([
   'amqp-take',
   'amqp-queue-purge',
   'amqp-connection-close',
+  ...['sink-pause', 'sink-resume', 'sink-retry', 'source-pause', 'source-resume', 'rule-test'],
 ]);
 /** Whom it is about is nobody's business but an admin's. */
-const LOOKS_OF_ADMINS: ReadonlySet<string> = new Set(['operator-list', 'token-list']);
+const LOOKS_OF_ADMINS: ReadonlySet<string> = new Set(['operator-list', 'token-list', 'secret-list']);
+/** Their answers must know that the caller is restricted to one tenant. */
+const CONFINED = /^(?:mqtt-user-put|secret-set|(?:sink|source)-(?:create|update|test))$/;
 
 /** Without a field `tenant`, and without anything of a single client, topic or tenant. */
-const TELLS_NO_ROWS: ReadonlySet<string> = new Set(['overview', 'rates']);
+const TELLS_NO_ROWS: ReadonlySet<string> = new Set(['overview', 'rates', 'sink-type-list', 'source-type-list']);
 /** Their field `tenant` is part of what they write, or does not keep others out. */
 const OF_ALL_TENANTS: ReadonlySet<string> = new Set([
   'operator-add',
@@ -97,6 +100,6 @@ export function askOfCaller(question: string, ask: object, need: Need, caller: C
     throw new BrokerError('RMQ-1040', `(${name} is restricted to tenant "${tenant}", and the request names another tenant)`, {
       cure: 'Omit the tenant, or sign in as an operator without a tenant restriction',
     });
-  const confined = question === 'mqtt-user-put' ? { isConfined: true } : {};
+  const confined = CONFINED.test(question) ? { isConfined: true } : {};
   return { ...ask, ...confined, tenant: need.isTenantPattern ? patternOfTenant(tenant) : tenant };
 }

@@ -80,12 +80,19 @@ const ROW = z.looseObject({
   ...{ lag: z.number(), lagMs: z.number(), deadLettersWaiting: z.number(), lastError: SENTENCE, lastGap: SENTENCE },
 });
 
+const PARTITIONS = z.array(z.looseObject({ stream: z.string(), partition: z.int(), first: z.number(), next: z.number(), end: z.number() }));
+
+export const CONNECTOR_REPORT: z.ZodType<ConnectorReport> = ROW.omit({ url: true, origin: true }).extend({
+  epoch: z.number(),
+  partitions: PARTITIONS,
+});
+
 export const CONNECTOR_ROW: z.ZodType<ConnectorRow> = ROW;
 
 export const CONNECTOR_DETAILS: z.ZodType<ConnectorDetails> = ROW.extend({
   ...{ options: z.record(z.string(), z.string()), secrets: z.record(z.string(), z.string()), isRestricted: z.boolean() },
   ...{ filters: TEXTS, streams: TEXTS, sql: z.string(), rule: z.string(), fromMs: z.number(), untilMs: z.number().nullable() },
-  partitions: z.array(z.looseObject({ stream: z.string(), partition: z.int(), first: z.number(), next: z.number(), end: z.number() })),
+  partitions: PARTITIONS,
 });
 
 export const FINDINGS: Shape<InputFindings & Pick<ConnectorTest, 'advice'>> = {

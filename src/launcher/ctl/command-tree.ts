@@ -10,6 +10,9 @@ import { AUDIT } from './audit-verbs.js';
 import { BACKUP_VERB } from './backup.js';
 import { CLIENT_VERBS, TOPIC_VERBS } from './client-verbs.js';
 import { CLUSTER } from './cluster-verbs.js';
+import { SINK_VERBS, SOURCE_VERBS } from './connectors/connector-verbs.js';
+import { RULE_VERBS } from './connectors/rule-verbs.js';
+import { SECRET_VERBS } from './connectors/secret-verbs.js';
 import { CONSUMER_VERBS, TRANSACTION_VERBS } from './consumer-verbs.js';
 import { DASHBOARD_VERB } from './dashboard.js';
 import { DEMO_VERB } from './demo/demo.js';
@@ -82,6 +85,10 @@ export const COMMANDS: VerbGroup = {
     SESSIONS,
     MQTT,
     AMQP,
+    SINK_VERBS,
+    SOURCE_VERBS,
+    RULE_VERBS,
+    SECRET_VERBS,
     USERS,
     ACL,
     BAN_VERBS,

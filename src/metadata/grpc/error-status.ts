@@ -98,6 +98,8 @@ const STATUS_OF_CODE: Partial<Record<ErrorCode, status>> = {
   'RMQ-1031': status.FAILED_PRECONDITION,
   'RMQ-1033': status.RESOURCE_EXHAUSTED,
   'RMQ-1036': status.INVALID_ARGUMENT,
+  'RMQ-1047': status.INVALID_ARGUMENT,
+  'RMQ-1048': status.FAILED_PRECONDITION,
 };
 
 /** What main says to a call of robustmq.v1.Mqtt. */

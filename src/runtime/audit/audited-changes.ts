@@ -1,6 +1,7 @@
 import type { Command } from '../../metadata/catalogue/commands.js';
 import type { ChangeOf } from '../../metadata/catalogue/resource-tables.js';
 import type { ResourceRecord } from '../../metadata/catalogue/resources.js';
+import { isAboutConnectors, shownConnectorAsk } from './connector-asks.js';
 
 /* What the audit log says of changes, and what it does not: no password, no key, no token is in it. */
 
@@ -69,6 +70,8 @@ export function recordOf<K extends AuditedKind>({ kind, key, record }: ChangeOf<
 
 /** Names of questions that only look. */
 const LOOKS = /(?:^|-)(?:list|show|get|status|explain|test|read|overview|rates|lanes|verify)$/;
+/** These tests make the broker connect to a server that the caller names. */
+const CONNECTS: ReadonlySet<string> = new Set(['sink-test', 'source-test']);
 const OLDER_CHANGES: ReadonlySet<string> = new Set([
   'stream-create',
   'stream-change',
@@ -94,7 +97,7 @@ export interface AuditedQuestion {
 /** What a question changes; null: it only looks. */
 export function changedBy(question: AuditedQuestion): object | null {
   if (question.question !== undefined) {
-    if (LOOKS.test(question.question)) return null;
+    if (LOOKS.test(question.question) && !CONNECTS.has(question.question)) return null;
     return {
       question: question.question,
       ask: typeof question.ask === 'object' && question.ask !== null ? withoutSecrets(question.question, question.ask) : {},
@@ -116,6 +119,7 @@ export function changedByCommand(command: Command): { readonly question: string;
 }
 
 function withoutSecrets(kind: string, fields: object | ResourceRecord<AuditedKind>): object {
+  if (isAboutConnectors(kind)) return shownConnectorAsk(fields, SECRET);
   return Object.fromEntries(
     Object.entries(fields).map(([name, value]) => [name, SECRET_FIELDS.has(name) || SECRET_FIELDS.has(`${name}:${kind}`) ? SECRET : value]),
   );

@@ -1,12 +1,7 @@
+import { serverOf } from '../../base/connector-url.js';
+
 /** Options and query parameters that name a server beside the host of the URL. */
 const SERVER_OPTIONS: readonly string[] = ['endpoint', 'host', 'hosts', 'port', 'brokers', 'servers'];
-
-/** The scheme, host and port of a URL. Null if the text is not a URL. */
-export function serverOf(text: string): string | null {
-  if (!URL.canParse(text)) return null;
-  const { protocol, host } = new URL(text);
-  return `${protocol}//${host.toLowerCase()}`;
-}
 
 /** Names everything that decides which server gets a connector's secrets. A secret is bound to this text. */
 export function endpointOf(url: string, options: Readonly<Record<string, string>>): string {

@@ -1,12 +1,12 @@
 import { z } from 'zod';
+import { serverOf } from '../../base/connector-url.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import type { ConnectorDefinition, ConnectorKind, ConnectorPlan } from '../../connectors/control/ports.js';
 import { RECORDS_MAX } from '../../metadata/catalogue/limits.js';
 import type { ConnectorValue } from '../../metadata/catalogue/resources.js';
-import type { SecretValue } from '../../metadata/catalogue/secret-resource.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
 import { CONNECTOR_NAME } from '../../settings/connector-names.js';
-import { endpointOf, serverOf } from './endpoint.js';
+import { endpointOf } from './endpoint.js';
 
 /* Turns the catalogue's records into plans. A record may hold any JSON, because gRPC stores it unchecked. */
 
@@ -49,13 +49,7 @@ export function definitionOf({ name, settings }: ConnectorValue): ConnectorDefin
   return data ?? `its definition has no valid "${String(error?.issues[0].path[0] ?? 'id')}"; delete it and create it again`;
 }
 
-/** @param unsaved secrets that are about to be stored with the connector. */
-export function planOf(
-  reader: CatalogueReader,
-  kind: ConnectorKind,
-  record: ConnectorValue,
-  unsaved: readonly SecretValue[] = [],
-): ConnectorPlan {
+export function planOf(reader: CatalogueReader, kind: ConnectorKind, record: ConnectorValue): ConnectorPlan {
   const { tenant, name, isEnabled } = record;
   const stored = definitionOf(record);
   if (typeof stored === 'string') return { tenant, name, kind, isEnabled, definition: EMPTY_DEFINITION, secretValues: {}, fault: stored };
@@ -68,7 +62,7 @@ export function planOf(
   const endpoint = endpointOf(stored.url, stored.options);
   const values: [string, string][] = [];
   for (const [key, secretName] of Object.entries(stored.secrets)) {
-    const secret = unsaved.find((one) => one.name === secretName) ?? reader.get('secret', { tenant, name: secretName });
+    const secret = reader.get('secret', { tenant, name: secretName });
     if (secret === null) return broken(`the secret "${secretName}" does not exist`);
     if (secret.endpoint !== endpoint) return broken(`the secret "${secretName}" was not given for ${endpoint}; give it again`);
     if (key === 'url' && (serverOf(secret.value) === null || endpointOf(secret.value, stored.options) !== endpoint))

@@ -177,11 +177,11 @@ export class MetadataLink {
     switch (notice.kind) {
       case 'full':
         this.hasFull = true;
-        this.catalogue.load(notice.chunks);
+        this.catalogue.load(notice.withSecrets ?? notice.chunks);
         this.onFull(notice.chunks);
         return;
       case 'delta':
-        this.catalogue.apply(notice.bytes);
+        this.catalogue.apply(notice.withSecrets ?? notice.bytes);
         this.onDelta(notice.bytes);
         return;
       case 'serving':

@@ -19,6 +19,7 @@ import { ThreadCells } from '../threads/thread-cells.js';
 import type { TlsFiles } from '../tls/tls-files.js';
 import { adminAccess, type NodeFacts } from './admin-access.js';
 import { createBootstrapAccounts } from './bootstrap-accounts.js';
+import { ConnectorsOfSettings } from './connectors-of-settings.js';
 import { endInHaste } from './haste.js';
 import { MemoryKeeper } from './memory-keeper.js';
 import { MetadataLink } from './metadata-link.js';
@@ -41,6 +42,7 @@ export class RunningNode {
   readonly #timer: NodeJS.Timeout;
   readonly #onProcessExit = (): void => endInHaste(this.#parts.cells, this.#parts.supervisor, this.shardCount);
   readonly #memory = new MemoryKeeper();
+  readonly #connectorsOfSettings: ConnectorsOfSettings;
   #ticks = 0;
   #stopped: Promise<void> | null = null;
 
@@ -50,6 +52,8 @@ export class RunningNode {
     const { data_path: dataPath } = settings.inForce;
     try {
       await node.#startThreads();
+      await node.#connectorsOfSettings.check(given.connectors);
+      await node.#connectorsOfSettings.apply();
       setLegacyStreamsAside(dataPath);
       setImmediate(() => listeners.certificates.provideDevelopment(Date.now())); // Behind the start: clients that come before it is there wait.
       listeners.http?.serve({ access: adminAccess(node.#facts), dataPath, log });
@@ -65,6 +69,7 @@ export class RunningNode {
     this.#parts = parts;
     this.transportKind = parts.transportKind;
     this.shardCount = parts.cells.shardCount;
+    this.#connectorsOfSettings = new ConnectorsOfSettings(parts.answers.asked, () => parts.settings.inForce.connectors, parts.log);
     parts.metadata.onMqttCall = async (call) => {
       const { answerCall } = await import('../operators/grpc/verbs.js');
       return await answerCall(call, (question, ask) => this.query({ verb: 'ask', question, ask }, call.by));
@@ -138,8 +143,10 @@ export class RunningNode {
   }
 
   /** Settings that differ from those in force in what a running node takes over. @throws BrokerError: then all is as it was. */
-  takeSettings(given: Settings, threads: ReadonlySet<SettingsThread>): Promise<void> {
-    return this.#parts.settings.take(given, threads, this.#parts, adminAccess(this.#facts));
+  async takeSettings(given: Settings, threads: ReadonlySet<SettingsThread>): Promise<void> {
+    await this.#connectorsOfSettings.check(given.connectors);
+    await this.#parts.settings.take(given, threads, this.#parts, adminAccess(this.#facts));
+    await this.#connectorsOfSettings.apply();
   }
 
   /** The launcher has read the settings, and knows where from. */
@@ -193,6 +200,7 @@ export class RunningNode {
   }
 
   async #stop(): Promise<void> {
+    this.#connectorsOfSettings.close();
     const { shards, listeners, auth, accounts, metadata, audit, bans, watch, storage } = this.#parts;
     listeners.close();
     await this.connectors.stop();

@@ -23,7 +23,8 @@ import { buildNode, firstPeersOf, type MetadataParts, openMetadata, peerTlsOf } 
 import { WitnessedAccess } from './witnessed-access.js';
 
 /** Positions of consumers change all the time: they are asked for when they are needed. */
-const KINDS_OF_THREADS: ReadonlySet<ResourceKind> = new Set(RESOURCE_KINDS.filter((kind) => kind !== 'offset' && kind !== 'group'));
+const KINDS_OF_MAIN: ReadonlySet<ResourceKind> = new Set(RESOURCE_KINDS.filter((kind) => kind !== 'offset' && kind !== 'group'));
+const KINDS_OF_THREADS: ReadonlySet<ResourceKind> = new Set([...KINDS_OF_MAIN].filter((kind) => kind !== 'secret'));
 const STATUS_MS = 1000;
 const LOOK_MS = 10;
 const FIRST_COMMANDS_MS_MAX = 10_000;
@@ -263,14 +264,19 @@ export class MetadataHost {
   }
 
   #postFull(): void {
-    this.#post({ kind: 'full', chunks: [...this.#node.catalogue.encodeFull(KINDS_OF_THREADS)] });
+    const { catalogue } = this.#node;
+    const withSecrets = catalogue.reader.count('secret') > 0 ? [...catalogue.encodeFull(KINDS_OF_MAIN)] : null;
+    this.#post({ kind: 'full', chunks: [...catalogue.encodeFull(KINDS_OF_THREADS)], withSecrets });
   }
 
   #onDelta(delta: Delta): void {
     if (this.#refusesLevel()) return;
     this.#access.onDelta(delta);
     if (delta.type === 'reset') this.#postFull();
-    else this.#post({ kind: 'delta', bytes: encodeDelta(delta, KINDS_OF_THREADS) });
+    else {
+      const withSecrets = delta.changes.some(({ kind }) => kind === 'secret') ? encodeDelta(delta, KINDS_OF_MAIN) : null;
+      this.#post({ kind: 'delta', bytes: encodeDelta(delta, KINDS_OF_THREADS), withSecrets });
+    }
   }
 
   #propose(ticket: number, commands: readonly Command[], deadlineMs: number): void {

@@ -11,6 +11,7 @@ import type { PeerTls } from '../../metadata/peers/peer-transport.js';
 import type { SelfDescription } from '../../metadata/registration.js';
 import type { NodeIdentity } from '../../metadata/store/identity.js';
 import type { NodeId } from '../../raft/messages.js';
+import { countFromSettings } from '../connectors/settings-origin.js';
 import { countUnchangedAccounts } from './bootstrap-marks.js';
 
 /** What an operator made, and would lose. */
@@ -64,7 +65,7 @@ export function faultOfJoining(node: MetadataNode, hasMessages: boolean): string
   if (stream !== undefined)
     return `this node has the stream "${stream.name}", whose records would be mistaken for those of another stream; start it with an empty data_path`;
   if (reader.count('tenant') > 1) return 'this node has its own tenants; start it with an empty data_path';
-  const kind = OWN_KINDS.find((it) => reader.count(it) > countUnchangedAccounts(reader, it));
+  const kind = OWN_KINDS.find((it) => reader.count(it) > countUnchangedAccounts(reader, it) + countFromSettings(reader, it));
   return kind === undefined ? null : `this node has its own objects of the kind ${kind}; start it with an empty data_path`;
 }
 

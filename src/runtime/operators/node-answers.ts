@@ -119,6 +119,11 @@ export class NodeAnswers {
     });
   }
 
+  /** For changes that do not come as a question. */
+  get asked(): AskedNode {
+    return this.#asked;
+  }
+
   /** Checks the credentials of a request to RabbitMQ's management API. @throws BrokerError RMQ-1024. */
   logIn(ask: LogInAsk): Promise<Identity | null> {
     return this.#asked.askAny('log-in', ask);

@@ -72,7 +72,8 @@ export function entriesOfLines(lines: readonly string[]): readonly (AuditEntry &
 /** Whether it is the question that made this change. */
 function isOf({ done, about, time }: Read, change: Read): boolean {
   const noun = change.changed?.split('-').at(-1) ?? '';
-  return done?.includes(noun) === true && about === change.about && Math.abs(Date.parse(time) - Date.parse(change.time)) <= APART_MS_MAX;
+  const subject = done?.replace(/^(?:sink|source)-/, 'connector-');
+  return subject?.includes(noun) === true && about === change.about && Math.abs(Date.parse(time) - Date.parse(change.time)) <= APART_MS_MAX;
 }
 
 function entryOf(line: string): Read {

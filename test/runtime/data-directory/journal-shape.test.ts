@@ -68,4 +68,6 @@ test('shape: a directory that may have queues keeps format 12, alone, as a membe
   for (const level of [4, 3]) markLevel(local.data_path, level);
   openShape(local, null);
   assert.deepEqual([format(), readShape(local.data_path)?.member], [13, MEMBER]);
+  markLevel(local.data_path, 5);
+  assert.equal(format(), 14);
 });

@@ -2,6 +2,10 @@ import type { AnyQuestion } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
 import { isRoutingName, isSessionKey } from '../../../base/tenant-names.js';
 import { parseShared } from '../../../broker/topics/topic-syntax.js';
+import { CONNECTOR_DEFINITION_ANSWERS } from '../connectors/definition-answers.js';
+import { SQL_RULE_ANSWERS } from '../connectors/rule-answers.js';
+import { SECRET_ANSWERS } from '../connectors/secret-answers.js';
+import { CONNECTOR_STATE_ANSWERS } from '../connectors/state-answers.js';
 import { ABOUT_ANSWERS } from './about-answers.js';
 import { ACCESS_ANSWERS } from './access-answer.js';
 import { AMQP_ACCOUNT_ANSWERS } from './amqp-account-answers.js';
@@ -49,6 +53,10 @@ const ANSWERS: readonly Answerer[] = [
   ...LANE_ANSWERS,
   ...BRIDGE_ANSWERS,
   ...CONNECTOR_ANSWERS,
+  ...CONNECTOR_DEFINITION_ANSWERS,
+  ...CONNECTOR_STATE_ANSWERS,
+  ...SQL_RULE_ANSWERS,
+  ...SECRET_ANSWERS,
   ...AUDIT_ANSWERS,
   ...CLIENT_LIST_ANSWERS,
   CLIENT_DETAILS_ANSWER,

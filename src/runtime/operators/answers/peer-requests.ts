@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { BrokerError, ERROR_TABLE } from '../../../base/errors.js';
 import type { ShardId } from '../../../broker/model.js';
 import { WATCH_REQUEST } from '../../watch/watch-wire.js';
+import { OWN_REPORTS_ANSWER } from '../connectors/reports.js';
 import { OWN_ALARM_ANSWERS } from './alarm-answers.js';
 import type { Answerer, AskedNode } from './answerer.js';
 import { OWN_BRIDGE_ANSWERS } from './bridge-answers.js';
@@ -39,6 +40,7 @@ const OWN_ANSWERS: readonly Answerer[] = [
   ...OWN_TRACE_ANSWERS,
   OWN_REMOTE_STATUS_ANSWER,
   OWN_PROBE_ANSWER,
+  OWN_REPORTS_ANSWER,
 ];
 
 type ThreadsDone = () => Promise<readonly ShardId[]>;
