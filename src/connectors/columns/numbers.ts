@@ -78,6 +78,8 @@ export function toDecimal(value: Value, precision: number = 2 * DIGITS_MAX, scal
 /** A number fits if the nearest float has all the digits that were given: 21.1 fits 32 bits, and 16777217 does not. */
 export function toFloat(value: Value, bits: 32 | 64): number {
   if (typeof value === 'number' && Number.isFinite(value) && (bits === 64 || Math.fround(value) === value)) return value;
+  // Six digits always fit, and most readings have no more.
+  if (typeof value === 'number' && Math.abs(value) < 1e4 && Math.round(value * 100) / 100 === value) return value;
   const { digits } = decimalOf(value);
   if (digits === '') return 0;
   const double = Number(numeralOf(value));

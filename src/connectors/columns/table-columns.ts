@@ -70,3 +70,9 @@ function withoutColumn({ fields }: Row): BadValue {
   if (names.length === 0) return new BadValue('the message has no fields, and the table has no column "payload"');
   return new BadValue(`the table has no column for any of the fields ${names.map((name) => JSON.stringify(name.slice(0, 64))).join(', ')}`);
 }
+
+/** Tells the user of a connection test what is written. */
+export function noteOfColumns(columns: readonly Column<unknown>[]): string {
+  const names = columns.map(({ name, isRequired, isTime }) => (isRequired && !isTime ? `${name} (required)` : name));
+  return `Fields are written to the columns ${names.join(', ')}. Other fields are left out.`;
+}

@@ -1,5 +1,6 @@
-import { type ZodType, z } from 'zod';
+import type { ZodType } from 'zod';
 import type { Value } from '../../base/values.js';
+import { choiceOption } from '../options/forms.js';
 import type { Row } from '../ports.js';
 import { misfit } from './misfit.js';
 import { decimalOf, isNumeral } from './numbers.js';
@@ -9,10 +10,11 @@ import { decimalOf, isNumeral } from './numbers.js';
 export type TimeUnit = 's' | 'ms' | 'us' | 'ns';
 
 /** The form of the option `time_unit`. */
-export const TIME_UNIT_OPTION: ZodType<TimeUnit> = z
-  .enum(['s', 'ms', 'us', 'ns'])
-  .default('ms')
-  .describe('The unit of numbers that are written to columns of time: s, ms (default), us or ns.');
+export const TIME_UNIT_OPTION: ZodType<TimeUnit> = choiceOption(
+  ['s', 'ms', 'us', 'ns'],
+  'ms',
+  'Unit of numbers that are written as times: s, ms, us or ns',
+);
 
 /** A time in the years 1 to 9999. */
 export interface Instant {
@@ -56,6 +58,14 @@ export function toDate(value: Value, row: Row, unit: TimeUnit): string {
   const isMidnight = nanos === 0 && seconds % DAY_SECONDS === 0;
   if (!isMidnight && value !== row.record.timestampMs) throw misfit(value, 'has a time of day in UTC, which a date cannot hold');
   return new Date(seconds * 1000).toISOString().slice(0, 10);
+}
+
+/** Checks a time of day or a duration, whose syntax is the server's. Servers round the fraction of its seconds silently. */
+export function toClockText(value: Value, places: number): string {
+  if (typeof value !== 'string' || !/^-?\d+:\d\d/.test(value)) throw misfit(value, 'is not a time such as 12:30:00');
+  const fraction = /\.(\d+)/.exec(value)?.[1] ?? '';
+  if (/[1-9]/.test(fraction.slice(places))) throw misfit(value, `would be rounded to ${places} decimal places of a second`);
+  return value;
 }
 
 /** The result writes `2026-01-31 12:00:00.250` in UTC. It remembers the last second, because formatting a Date is slow. */

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chownSync, mkdtempSync } from 'node:fs';
@@ -30,7 +31,7 @@ export class ServerProcess {
     const child = this.#spawn();
     await once(child, 'spawn');
     this.#child = child;
-    process.once('exit', this.#signal);
+    process.once('exit', this.#onExit);
     let output = '';
     for (const stream of [child.stdout, child.stderr]) {
       stream?.on('data', (chunk: Buffer) => {
@@ -49,10 +50,14 @@ export class ServerProcess {
     }
   }
 
-  async kill(): Promise<void> {
-    process.off('exit', this.#signal);
+  get pid(): number {
+    return this.#child?.pid ?? assert.fail('the server was not started');
+  }
+
+  async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    process.off('exit', this.#onExit);
     if (this.#child === null || !this.#isRunning) return;
-    this.#signal();
+    process.kill(-this.pid, signal);
     await once(this.#child, 'exit');
   }
 
@@ -60,7 +65,7 @@ export class ServerProcess {
     return this.#child?.exitCode === null && this.#child.signalCode === null;
   }
 
-  readonly #signal = (): void => {
-    if (this.#isRunning && this.#child?.pid !== undefined) process.kill(-this.#child.pid, 'SIGKILL');
+  readonly #onExit = (): void => {
+    if (this.#isRunning) process.kill(-this.pid, 'SIGKILL');
   };
 }

@@ -1,0 +1,122 @@
+import { noteOfColumns } from '../columns/table-columns.js';
+import { databaseOf } from '../databases/database-url.js';
+import type { SqlOptions } from '../databases/sql-options.js';
+import type { RowGroup, SqlTable } from '../databases/sql-table.js';
+import { notesOfMode } from '../databases/ssl-mode.js';
+import { type Batch, type Refusal, Refused, type SinkWriter, type Target, type TargetPosition } from '../ports.js';
+import { lockTable, type Relation, relationOf } from './catalog.js';
+import { identifier } from './literals.js';
+import { Positions } from './positions.js';
+import { numberOf, Session } from './session.js';
+
+/** SQLSTATEs of bad data, of constraints, and of a trigger's SIGNAL. */
+const ROW_STATE = /^(22|23|45)/;
+
+/** Errors and warnings that blame a row without such a state. */
+const ROW_ERRORS = new Set([
+  1264, // A value is out of range.
+  1265, // A value was cut.
+  1292, // A value is malformed.
+  1366, // The column's character set cannot hold a text.
+  1526, // No partition takes the row.
+  3819, // MySQL: a CHECK failed.
+  3988, // MySQL: a text cannot be converted to the column's collation.
+]);
+
+/** Room in a packet for its header and the command. */
+const PACKET_SPARE_BYTES = 64;
+
+/** Writes each batch and the sink's position in one transaction. */
+export class MysqlWriter implements SinkWriter {
+  readonly #session: Session;
+  readonly #options: SqlOptions;
+  readonly #relation: Relation;
+  readonly #positions: Positions;
+  readonly #packetBytesMax: number;
+
+  static async open(target: Target<SqlOptions>): Promise<SinkWriter> {
+    const session = await Session.open(target);
+    try {
+      const [{ bytes }] = await session.select<{ bytes: number }>('SELECT @@max_allowed_packet AS bytes');
+      return new MysqlWriter(session, target, bytes);
+    } catch (error) {
+      session.close();
+      throw error;
+    }
+  }
+
+  private constructor(session: Session, { url, options, positionKey }: Target<SqlOptions>, packetBytesMax: number) {
+    this.#session = session;
+    this.#options = options;
+    this.#relation = relationOf(options.table, databaseOf(url));
+    this.#positions = new Positions(session, relationOf(options.positions_table, this.#relation.schema), positionKey);
+    this.#packetBytesMax = packetBytesMax;
+  }
+
+  async check(): Promise<readonly string[]> {
+    const table = await lockTable(this.#session, this.#relation, this.#options);
+    const places = [...table.columns.keys()];
+    await this.#session.select(`EXPLAIN ${this.#statement(table, places, [`(${places.map(() => 'NULL')})`])}`);
+    const notes = [noteOfColumns(table.columns), ...notesOfMode(this.#session.sslMode)];
+    if (await this.#positions.prepare()) notes.push(`The table ${this.#options.positions_table} was created for the sink's position.`);
+    return notes;
+  }
+
+  readPosition(): Promise<TargetPosition | null> {
+    return this.#positions.read();
+  }
+
+  async write(batch: Batch): Promise<readonly Refusal[]> {
+    await this.#session.begin();
+    await this.#positions.advance(batch);
+    const table = await lockTable(this.#session, this.#relation, this.#options);
+    try {
+      for (const group of table.groupsOf(batch.rows)) await this.#send(table, group);
+    } catch (error) {
+      if (error instanceof Refused) await this.#session.end('ROLLBACK');
+      throw error;
+    }
+    await this.#session.end('COMMIT');
+    return [];
+  }
+
+  async close(): Promise<void> {
+    this.#session.close();
+  }
+
+  /** Divides the rows among statements, because the server closes the connection at a packet that is too long. Literals are ASCII. */
+  async #send(table: SqlTable, { places, cells }: RowGroup): Promise<void> {
+    const room = this.#packetBytesMax - PACKET_SPARE_BYTES - Buffer.byteLength(this.#statement(table, places, []));
+    const tuples: string[] = [];
+    let bytes = 0;
+    for (const row of cells) {
+      const tuple = `(${places.map((place) => row[place] ?? 'NULL')})`;
+      if (tuple.length > room) throw new Refused(`the row needs ${tuple.length} bytes, and max_allowed_packet is ${this.#packetBytesMax}`);
+      if (bytes + tuple.length > room) {
+        await this.#insert(this.#statement(table, places, tuples.splice(0)));
+        bytes = 0;
+      }
+      tuples.push(tuple);
+      bytes += tuple.length + 1;
+    }
+    await this.#insert(this.#statement(table, places, tuples));
+  }
+
+  async #insert(statement: string): Promise<void> {
+    const { warningStatus } = await this.#session.run(statement).catch((error: Error) => {
+      const blamesRow = ROW_ERRORS.has(numberOf(error)) || ('sqlState' in error && ROW_STATE.test(String(error.sqlState)));
+      throw blamesRow ? new Refused(error.message) : error;
+    });
+    if (warningStatus === 0) return;
+    // Even the strict mode only warns of some losses, such as spaces that are cut from the end of a text.
+    const warnings = await this.#session.select<{ Code: number; Message: string }>('SHOW WARNINGS');
+    const loss = warnings.find(({ Code }) => ROW_ERRORS.has(Code));
+    if (loss !== undefined) throw new Refused(loss.Message);
+  }
+
+  #statement(table: SqlTable, places: readonly number[], tuples: readonly string[]): string {
+    const names = places.map((place) => identifier(table.columns[place].name));
+    const upsert = table.isUpsert ? ` ON DUPLICATE KEY UPDATE ${names.map((name) => `${name} = VALUES(${name})`)}` : '';
+    return `INSERT INTO ${this.#relation.quoted} (${names}) VALUES ${tuples}${upsert}`;
+  }
+}

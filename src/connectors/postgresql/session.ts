@@ -1,0 +1,111 @@
+import { Socket } from 'node:net';
+import { Client, type ClientConfig, DatabaseError, type QueryResult, type QueryResultRow } from 'pg';
+import { from as copyFrom } from 'pg-copy-streams';
+import { CONNECT_TIMEOUT_MS, databaseOf, endpointOf, KEEP_ALIVE_MS, parametersOf } from '../databases/database-url.js';
+import { type Certificates, type SslMode, sslModeOf, tlsOfMode } from '../databases/ssl-mode.js';
+import { type Target, Unavailable } from '../ports.js';
+
+const PARAMETERS = ['sslmode', 'ssl', 'sslrootcert', 'channel_binding', 'application_name', 'options'];
+
+/** SQLSTATEs of connections, conflicts, resources, shutdowns, I/O, locks, a standby, and an idle transaction that was ended. */
+const PASSING_STATE = /^(08|40|53|57|58|55P03|55006|25006|25P03)/;
+
+/** The driver has no codes for these. */
+const LOST_CONNECTION = /^Connection terminated|^timeout expired|is not queryable$/;
+const NO_TLS = 'The server does not support SSL connections';
+
+/** One connection to PostgreSQL. Its calls throw Unavailable for what passes by itself. */
+export class Session {
+  readonly sslMode: SslMode;
+  readonly #socket = new Socket();
+  readonly #client: Client;
+
+  static async open({ url, user, password, options, reach }: Target<Certificates>): Promise<Session> {
+    const { host, port } = endpointOf(url, 5432);
+    const parameters = parametersOf(url, PARAMETERS);
+    const mode = sslModeOf(sslWordOf(parameters), options);
+    if (user === '') throw new Error('The URL must name a user, as in postgresql://user@host/database.');
+    const connect = async (sslMode: SslMode): Promise<Session> =>
+      new Session(sslMode, {
+        host: await reach.resolve(host, port),
+        port,
+        user,
+        // A function keeps the driver from looking into PGPASSWORD and .pgpass.
+        password: () => (password === '' ? Promise.reject(new Error('The server asks for a password, but the sink has none.')) : password),
+        database: databaseOf(url) || user,
+        ssl: sslMode !== 'disable' && tlsOfMode(sslMode, host, options),
+        application_name: parameters.get('application_name') || 'robustmq',
+        options: parameters.get('options'),
+      }).#connect();
+    try {
+      return await connect(mode);
+    } catch (error) {
+      if (mode === 'prefer' && error instanceof Error && error.message === NO_TLS) return connect('disable');
+      throw error;
+    }
+  }
+
+  private constructor(sslMode: SslMode, config: ClientConfig) {
+    const fixed = {
+      stream: () => this.#socket,
+      client_encoding: 'utf8',
+      sslnegotiation: 'postgres',
+      enableChannelBinding: true,
+      connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
+      keepAlive: true,
+      keepAliveInitialDelayMillis: KEEP_ALIVE_MS,
+    } as const;
+    this.sslMode = sslMode;
+    this.#client = new Client({ ...config, ...fixed });
+    // The driver fills empty settings from PGOPTIONS and PGREPLICATION, and connection pools refuse settings that are not empty.
+    Object.assign(Reflect.get(this.#client, 'connectionParameters'), { options: config.options, replication: undefined });
+    this.#client.on('error', () => {}); // The pending or next call fails too.
+  }
+
+  query<R extends QueryResultRow>(text: string, values: unknown[] = []): Promise<QueryResult<R>> {
+    return this.#client.query<R>(text, values).catch(rethrow);
+  }
+
+  /** Runs several statements in one round trip. @returns the rows of the last. */
+  async script<R extends QueryResultRow>(statements: readonly string[]): Promise<R[]> {
+    const results = [await this.query<R>(statements.join(';'))].flat();
+    return results[results.length - 1].rows;
+  }
+
+  copy(statement: string, lines: string): Promise<void> {
+    return new Promise<void>((resolve, reject) => {
+      // The lines are one chunk, because the library fails outside any promise if it has chunks left after the server's error.
+      this.#client.query(copyFrom(statement)).on('error', reject).on('finish', resolve).end(lines);
+    }).catch(rethrow);
+  }
+
+  close(): void {
+    this.#client.end().catch(() => {}); // It sends Terminate if it is idle. The answer is not awaited.
+    this.#socket.destroy();
+  }
+
+  async #connect(): Promise<Session> {
+    try {
+      await this.#client.connect();
+      return this;
+    } catch (error) {
+      this.#socket.destroy();
+      return rethrow(error);
+    }
+  }
+}
+
+function sslWordOf(parameters: ReadonlyMap<string, string>): string | undefined {
+  const roots = parameters.get('sslrootcert');
+  if (roots !== undefined && roots !== 'system')
+    throw new Error('A sink reads no files. Give the content of sslrootcert in the option tls_ca.');
+  // The driver cannot insist on channel binding. A verified certificate protects against the same attack.
+  if (roots === 'system' || parameters.get('channel_binding') === 'require') return 'verify-full';
+  return parameters.get('sslmode') ?? parameters.get('ssl');
+}
+
+function rethrow(error: unknown): never {
+  if (!(error instanceof Error)) throw error;
+  const isPassing = error instanceof DatabaseError ? PASSING_STATE.test(error.code ?? '') : LOST_CONNECTION.test(error.message);
+  throw isPassing ? new Unavailable(error.message, { cause: error }) : error;
+}
