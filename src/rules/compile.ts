@@ -3,19 +3,21 @@ import { Evaluation, PENDING } from './evaluation.js';
 import { ExpressionCompiler } from './expressions.js';
 import { EVENT_PREFIX, inputOf, isBirth, isInInput, withBirths } from './input.js';
 import type { CompiledRule } from './ports.js';
-import { addRecordFields } from './record-fields.js';
+import { addRecordFields, ORIGIN_NAMES } from './record-fields.js';
 import { parseRule } from './syntax/parser.js';
 import { mistakeAt } from './syntax/tokens.js';
 import type { Selection, Statement } from './syntax/tree.js';
 import { COST } from './values/budget.js';
 import { isAbsent, mismatch } from './values/conversions.js';
-import { copyFields, setField, withValueAt } from './values/maps.js';
+import { detachedFields, namesOf, setField, withValueAt } from './values/maps.js';
 
 const ROWS_MAX = 10_000;
 /** Limits of the rows of one record, as JSON. */
 const OUTPUT_BYTES_MIN = 4 * 2 ** 20;
 const OUTPUT_BYTES_PER_BYTE = 16;
 const OUTPUT_BYTES_MAX = 32 * 2 ** 20;
+/** Rows that are this much smaller than the work behind them may be slices of large intermediate values. */
+const DETACH_FACTOR = 16;
 const NO_ROWS: readonly Fields[] = [];
 
 type MakeRows = (evaluation: Evaluation) => readonly Fields[];
@@ -32,7 +34,7 @@ export function compileRule(sql: string): CompiledRule {
   const eventFilters = selected.filters.filter((filter) => filter.startsWith(EVENT_PREFIX)).length;
   return {
     input: needsBirths ? withBirths(selected) : selected,
-    usesOrigin: compiler.usesOrigin && eventFilters < selected.filters.length + selected.streams.length,
+    usesOrigin: (compiler.usesOrigin || statement.fields.includes('*')) && eventFilters < selected.filters.length + selected.streams.length,
     run(record, environment) {
       const { topic, value } = record;
       const imitatesEvent = eventFilters > 0 && !record.isEvent && topic?.startsWith(EVENT_PREFIX);
@@ -43,7 +45,7 @@ export function compileRule(sql: string): CompiledRule {
       }
       const evaluation = new Evaluation(record, environment, patterns, slotCount);
       try {
-        return checkSize(makeRows(evaluation), evaluation);
+        return withinLimits(makeRows(evaluation), evaluation);
       } catch (error) {
         const { site } = evaluation;
         if (!(error instanceof BadValue) || site === null) throw error;
@@ -53,12 +55,12 @@ export function compileRule(sql: string): CompiledRule {
   };
 }
 
-function checkSize(rows: readonly Fields[], evaluation: Evaluation): readonly Fields[] {
+function withinLimits(rows: readonly Fields[], evaluation: Evaluation): readonly Fields[] {
   const bytesMax = Math.min(OUTPUT_BYTES_MIN + OUTPUT_BYTES_PER_BYTE * (evaluation.record.value?.length ?? 0), OUTPUT_BYTES_MAX);
   let bytes = 0;
   for (const row of rows) bytes += evaluation.weigh(row);
   if (bytes > bytesMax) throw new BadValue(`the rows of this message exceed its limit of ${bytesMax} bytes`);
-  return rows;
+  return evaluation.spent > DETACH_FACTOR * bytes + COST.setup ? rows.map(detachedFields) : rows;
 }
 
 function compileSelect({ fields, where }: Statement, compiler: ExpressionCompiler): MakeRows {
@@ -83,7 +85,7 @@ function compileForeach({ each, fields, incase, where }: Statement, compiler: Ex
     for (const add of [addRecordFields, ...leading, addItem]) add(row, evaluation);
   };
   const adders = fields.map((field) => (field === '*' ? addEverything : compileField(field, compiler)));
-  if (adders.length === 0) adders.push(addItemFields, addEverything);
+  if (adders.length === 0) adders.push(addRecordFields, replacePayloadByItem, addItem);
   const isKept = compiler.condition(incase);
   const itemCost = (compiler.nodeCount - outerNodes + 1) * COST.item;
 
@@ -104,9 +106,11 @@ function compileForeach({ each, fields, incase, where }: Statement, compiler: Ex
   };
 }
 
-/** The record's fields are added afterwards, so an item cannot supply `clientid`. */
-function addItemFields(row: Record<string, Value>, evaluation: Evaluation): void {
-  if (isFields(evaluation.item)) copyFields(evaluation.item, row, evaluation);
+/** An item is part of the payload, so it must not supply `clientid`. */
+function replacePayloadByItem(row: Record<string, Value>, evaluation: Evaluation): void {
+  const { item } = evaluation;
+  delete row.payload;
+  if (isFields(item)) for (const name of namesOf(item, evaluation)) if (!ORIGIN_NAMES.includes(name)) setField(row, name, item[name]);
 }
 
 function rowOf(adders: readonly AddFields[], evaluation: Evaluation): Fields {

@@ -133,7 +133,7 @@ export class ExpressionCompiler {
     // EMQX's rules pass unknown names to functions such as is_null(). Elsewhere one would silently fill a column with nulls.
     if (this.#openCalls > 0) return recordField(name);
     const shown = name.slice(0, 64);
-    const similar = nearest(shown.toLowerCase(), FIELD_NAMES);
+    const similar = name.length > 2 ? nearest(shown, FIELD_NAMES) : null;
     throw mistakeAt(
       this.#sql,
       at,

@@ -45,7 +45,7 @@ function hash(algorithm: string): Signature {
   });
 }
 
-/** zlib returns a slice of a larger buffer, which a row would keep alive. So its results are copied. */
+/** Results are copied, because zlib returns a slice of a larger buffer that a row would keep alive. */
 function compression(compress: typeof gzipSync): Signature {
   return takes([BYTES], ([bytes], budget) => {
     budget.spend(2 * COST.setup + bytes.length * COMPRESSION_COST);

@@ -29,6 +29,10 @@ export const FUNCTIONS: ReadonlyMap<string, readonly Signature[]> = new Map(
 
 const LEFT_OUT = new Map([
   ['jq', 'use paths, FOREACH and the functions for maps and arrays'],
+  ['avro_decode', 'use schema_decode() with a subject of the built-in registry'],
+  ['avro_encode', 'use schema_encode() with a subject of the built-in registry'],
+  ['schema_decode_tagged', "a path such as payload.x decodes a message with Confluent's prefix"],
+  ['schema_encode_and_tag', 'use schema_encode() with a subject of the built-in registry'],
   ['getenv', 'a rule cannot read the environment of the server'],
 ]);
 

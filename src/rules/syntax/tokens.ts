@@ -23,7 +23,7 @@ const FORMS: readonly (readonly [Token['kind'], RegExp])[] = [
 const HINTS: readonly (readonly [RegExp, string])[] = [
   [/['"]/, 'this quote is never closed'],
   [/\//, 'this comment is never closed'],
-  [/#/, 'a topic filter needs quotes, as in "sensors/#"'],
+  [/#/, 'a topic filter needs quotes, as in "sensors/#", and a comment begins with --'],
   [/[‘’“”`]/, `only the straight quotes ' and " are allowed`],
   [/[&|!]/, 'write AND, OR and NOT for conditions, and + to join strings'],
   [/%/, 'write mod for a remainder'],

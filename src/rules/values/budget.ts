@@ -23,10 +23,16 @@ const ESCAPED = /[^ !#-[\]-\x7f]/;
 
 /** Limits the work for one record. It counts steps and not time, so a record passes or fails alike in every run. */
 export class Budget {
+  readonly #units: number;
   #left: number;
 
   constructor(units: number) {
+    this.#units = units;
     this.#left = units;
+  }
+
+  get spent(): number {
+    return this.#units - this.#left;
   }
 
   get left(): number {
@@ -68,8 +74,6 @@ export class Budget {
 
   #weighText(text: string): number {
     this.spend(COST.item + text.length);
-    // An escape has six bytes. Looking for escapes is not worth the time in a short text.
-    if (text.length <= 24) return 6 * text.length + 2;
     if (!ESCAPED.test(text)) return text.length + 2;
     const bytes = Buffer.byteLength(JSON.stringify(text));
     this.spend(bytes);

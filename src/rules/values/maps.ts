@@ -29,3 +29,16 @@ export function withValueAt(target: Value, path: readonly string[], value: Value
   setField(copy, name, withValueAt(ownField(copy, name), rest, value, budget));
   return copy;
 }
+
+/** A deep copy. V8 keeps a whole string or buffer alive for the sake of a small slice of it, and the copy has no such slices. */
+export function detachedFields(fields: Fields): Fields {
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, detached(value)]));
+}
+
+function detached(value: Value): Value {
+  // Slicing the joined string makes V8 copy both parts into a new one.
+  if (typeof value === 'string') return ` ${value}`.slice(1);
+  if (value instanceof Uint8Array) return Buffer.from(value);
+  if (Array.isArray(value)) return value.map(detached);
+  return isFields(value) ? detachedFields(value) : value;
+}

@@ -47,6 +47,11 @@ export function wrapped(integer: bigint, type: Value): bigint {
   return type <= INT64 ? BigInt.asIntN(bits, integer) : BigInt.asUintN(bits, integer);
 }
 
+/** The two's complement of a signed integer in the width of its own type, which is the form that all readers accept. */
+export function withoutSign(integer: bigint, type: Value): bigint {
+  return typeof type === 'number' && type >= INT8 && type <= INT64 ? wrapped(integer, type + INT64) : integer;
+}
+
 /** Publishers write an Int8 of -12 either as 244 or as 4294967284. @throws BadValue for an integer that the type cannot hold. */
 export function restoreSign(message: Message, type: Value): void {
   const [name, wireBits] = message.int_value === undefined ? ['long_value', 64] : ['int_value', 32];
@@ -54,7 +59,7 @@ export function restoreSign(message: Message, type: Value): void {
   if ((typeof sent !== 'number' && typeof sent !== 'bigint') || typeof type !== 'number' || type < INT8 || type > INT64) return;
   const unsigned = BigInt(sent);
   const signed = wrapped(unsigned, type);
-  if (unsigned !== BigInt.asUintN(wireBits, signed) && unsigned !== wrapped(unsigned, type + INT64)) {
+  if (unsigned !== BigInt.asUintN(wireBits, signed) && unsigned !== withoutSign(signed, type)) {
     throw new BadValue(`${sent} does not fit Sparkplug's data type ${type}`);
   }
   message[name] = integerOf(signed);

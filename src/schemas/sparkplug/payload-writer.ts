@@ -1,6 +1,6 @@
 import type { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { BadValue, type Fields, isFields, type Value } from '../../base/values.js';
-import { shortFloat, wrapped } from './data-types.js';
+import { shortFloat, withoutSign, wrapped } from './data-types.js';
 import { DEPTH_MAX, isMessage, MESSAGES, type MessageName, type Scalar, VALUE_FIELDS, wireTypeOf } from './messages.js';
 
 /** @param columnType the data types of a data set's row, or that of one of its elements. @throws BadValue. */
@@ -66,7 +66,7 @@ function writeScalar(writer: BinaryWriter, type: Scalar, value: Value, isTyped: 
       if (typeof value !== 'bigint' && !(typeof value === 'number' && Number.isSafeInteger(value))) return null;
       const integer = BigInt(value);
       const bits = type === 'uint32' ? 32 : 64;
-      const unsigned = BigInt.asUintN(bits, integer);
+      const unsigned = BigInt.asUintN(bits, isTyped ? withoutSign(integer, dataType) : integer);
       const withoutType = integer < 0n && isTyped ? BigInt.asIntN(bits, unsigned) : unsigned;
       const readBack = isTyped && isPresent(dataType) ? wrapped(unsigned, dataType) : withoutType;
       if (readBack !== integer) return null;
