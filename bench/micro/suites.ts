@@ -5,6 +5,7 @@ import { suite as frameCutter } from './frame-cutter.js';
 import { suite as loadGenerator } from './load-generator.js';
 import { suite as publishHotPath } from './publish-hot-path.js';
 import { suite as ring } from './ring.js';
+import { suite as sqlRules } from './sql-rules.js';
 import type { MicroSuite } from './suite.js';
 import { suite as topicTrie } from './topic-trie.js';
 
@@ -16,5 +17,6 @@ export const SUITES: readonly MicroSuite[] = [
   topicTrie,
   catalogueCommands,
   accessRules,
+  sqlRules,
   loadGenerator,
 ];

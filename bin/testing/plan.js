@@ -42,6 +42,7 @@ const SLOW = [
   'test/protocols/amqp/crossing/topics.test.ts',
   'test/durability/backup/commands.test.ts',
   'test/durability/backup/under-load.test.ts',
+  'test/rules/fuzz.test.ts',
   'test/clients/bridge.test.ts',
   'test/clients/events.test.ts',
   'test/clients/long-texts.test.ts',

@@ -31,6 +31,9 @@ const LOWER_CASE = 0x20;
 const BYTE_ORDER_MARK = 0xfeff;
 
 const DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+/** Written out in full, this lets V8 skip through the text. With `{16}` it looks at every character. */
+const LONG_NUMBER = new RegExp('[\\d.]'.repeat(SAFE_DIGITS + 1));
+const EXPONENT = /\d[eE]/;
 const INTEGER = /^-?\d+$/;
 
 /** Parses JSON without rounding any number. @param subject names the text in messages. @throws BadValue. */
@@ -38,6 +41,8 @@ export function parseJson(json: string | Uint8Array, subject = 'the payload'): V
   try {
     const whole = typeof json === 'string' ? json : DECODER.decode(json);
     const text = whole.charCodeAt(0) === BYTE_ORDER_MARK ? whole.slice(1) : whole;
+    // A text this short cannot exceed a limit.
+    if (text.length <= 2 * JSON_DEPTH_MAX && !LONG_NUMBER.test(text) && !EXPONENT.test(text)) return JSON.parse(text);
     const quoted = quoteWideNumbers(text, subject);
     const rounded: Value = JSON.parse(text);
     return quoted === null ? rounded : restoreNumbers(rounded, JSON.parse(quoted));

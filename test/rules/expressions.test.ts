@@ -44,6 +44,7 @@ const EXAMPLES: Readonly<Record<string, string>> = {
     sprintf('~-3s|~4.16.0B|~.2f|~p~~', 'a', 255, 0.5, [1]), join_to_string('+', payload.list) => "a  |00FF|0.50|[1]~","10+20+30"
     regex_replace('a1b2', '([a-z])\d', '\1\&&'), regex_replace('ab', '', '-') => "a&a1b&b2","-a-b-"
     regex_extract(topic, '(\d)/(.)'), regex_match(topic, '(?i)OVEN$') => ["7","o"],true
+    regex_extract('éa', '^(\pL)'), regex_match('1é', '^\pL'), regex_match('É', '(?i)^é|^\pN') => ["é"],false,true
     unescape('\q') => !not a valid escape`,
   'maps and arrays': `
     map_to_entries(map_put('k', 1, map_new())), map_get('x', payload.none, 4), map_size(payload) => [{"key":"k","value":1}],4,5

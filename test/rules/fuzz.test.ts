@@ -63,6 +63,7 @@ test(`rules: fuzzed rules and payloads give the same rows or refusal twice (FUZZ
 
 test('rules: what would take too much time, memory or stack is refused', () => {
   const repeated = (first: string, next: string, count = 60): string => `SELECT ${first} AS a${`, ${next} AS a`.repeat(count)} FROM t`;
+  const optionalLetters = Array.from({ length: 480 }, (_, place) => `${String.fromCharCode(0x4e00 + 2 * place)}?`);
   const work = /more work or memory/;
   const cases: readonly (readonly [sql: string, refusal: RegExp, payload?: string | Uint8Array])[] = [
     [repeated("'x'", 'a + a'), work],
@@ -86,6 +87,7 @@ test('rules: what would take too much time, memory or stack is refused', () => {
     ["SELECT replace(payload, 'x', payload) FROM t", work, 'x'.repeat(100_000)],
     ["SELECT regex_replace(payload, 'x*y|x', '') FROM t", work, 'x'.repeat(20_000)],
     ['SELECT regex_match(topic, payload) FROM t', /too complex/, `(${'x'.repeat(900)}){1000}`],
+    ["FOREACH [1..99] DO regex_match(topic, payload + item + '$') FROM t", /too complex/, `^${optionalLetters.join('')}`],
     ['SELECT gunzip(payload) FROM t', /inflates to more/, Buffer.concat(Array(500).fill(gzipSync(Buffer.alloc(2 ** 20))))],
   ];
   for (const [sql, refusal, payload = '{}'] of cases) assert.match(outcomeOf(sql, payload).slice(0, 300), refusal, sql.slice(0, 80));

@@ -1,9 +1,17 @@
 import { JSON_DEPTH_MAX } from '../../base/exact-json.js';
-import { BadValue, type Fields, isFields, ownField, type Value } from '../../base/values.js';
+import { BadValue, ExactNumber, type Fields, isFields, ownField, type Value } from '../../base/values.js';
 import { type Budget, COST } from './budget.js';
+
+const DIGIT_NINE = 0x39;
+const SPARSE_INDEX = 2 ** 30;
 
 /** A plain assignment to `__proto__` would change the prototype. */
 export function setField(fields: Record<string, Value>, name: string, value: Value): void {
+  if (name.charCodeAt(0) <= DIGIT_NINE && !(SPARSE_INDEX in fields)) {
+    // For the name "1000", V8 would allocate room for 1,500 items. After one huge index it keeps a hash table instead.
+    fields[SPARSE_INDEX] = null;
+    delete fields[SPARSE_INDEX];
+  }
   if (name === '__proto__') Object.defineProperty(fields, name, { value, enumerable: true, writable: true, configurable: true });
   else fields[name] = value;
 }
@@ -32,12 +40,15 @@ export function withValueAt(target: Value, path: readonly string[], value: Value
 
 /** A deep copy. V8 keeps a whole string or buffer alive for the sake of a small slice of it, and the copy has no such slices. */
 export function detachedFields(fields: Fields): Fields {
-  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, detached(value)]));
+  const copy: Record<string, Value> = {};
+  for (const name of Object.keys(fields)) setField(copy, name, detached(fields[name]));
+  return copy;
 }
 
 function detached(value: Value): Value {
   // Slicing the joined string makes V8 copy both parts into a new one.
   if (typeof value === 'string') return ` ${value}`.slice(1);
+  if (value instanceof ExactNumber) return new ExactNumber(` ${value.text}`.slice(1));
   if (value instanceof Uint8Array) return Buffer.from(value);
   if (Array.isArray(value)) return value.map(detached);
   return isFields(value) ? detachedFields(value) : value;

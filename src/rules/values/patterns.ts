@@ -7,9 +7,12 @@ const KEPT_MAX = 64;
 const INSTRUCTIONS_MAX = 5000;
 /** RE2 refuses more repetitions than this, also as a product of nested counts. */
 const REPEATS_MAX = 1000;
+/** No higher code point has an upper and a lower case. */
+const CASED_MAX = 0x1ffff;
 const INSTRUCTION_COST = 100;
 const UNICODE_CLASS_COST = 200_000;
-const FOLDED_RANGE_COST = 3_000_000;
+const FOLDED_LETTER_COST = 20;
+const ONE_PASS_COST_MAX = 30_000;
 
 /** The compiled regular expressions of one rule. */
 export class Patterns {
@@ -29,7 +32,7 @@ export class Patterns {
     const cost = compilationCost(source);
     if (cost > budget.left) throw new BadValue('the regular expressions are too many or too complex');
     budget.spend(cost);
-    const pattern = this.#compiled.get(source) ?? compile(source);
+    const pattern = this.#compiled.get(source) ?? compile(cost > ONE_PASS_COST_MAX ? withoutLeadingAnchor(source) : source);
     if (this.#compiled.size === KEPT_MAX) this.#compiled.clear();
     this.#compiled.set(source, pattern);
     return pattern;
@@ -45,10 +48,19 @@ function compilationCost(source: string): number {
   const single = counts.reduce((sum, { times, isOfGroup }) => (isOfGroup ? sum : sum + times), source.length);
   const copies = counts.reduce((product, { times, isOfGroup }) => (isOfGroup ? Math.min(product * times, REPEATS_MAX) : product), 1);
   const classes = source.match(/\\p/gi)?.length ?? 0;
-  const foldedRanges = /\(\?\w*i/.test(source) ? (source.match(/-(?:\\x\{|[\u0800-\uffff])/g)?.length ?? 0) : 0;
-  return (
-    COST.setup + (single * copies + 4 * source.length) * INSTRUCTION_COST + classes * UNICODE_CLASS_COST + foldedRanges * FOLDED_RANGE_COST
+  const rangeEnds = /\(\?\w*i/.test(source) ? [...source.matchAll(/-(?=(\\x\{)|(.))/gsu)] : [];
+  const letters = rangeEnds.reduce(
+    (sum, [, escaped, last]) => sum + Math.min(escaped ? CASED_MAX : (last.codePointAt(0) ?? 0), CASED_MAX),
+    0,
   );
+  return (
+    COST.setup + (single * copies + 4 * source.length) * INSTRUCTION_COST + classes * UNICODE_CLASS_COST + letters * FOLDED_LETTER_COST
+  );
+}
+
+/** RE2 builds a faster matcher for an expression that begins with `^`, which takes cubic time. A test that always holds prevents it. */
+function withoutLeadingAnchor(source: string): string {
+  return /^(?![*+?{]).*(?:\^|\\A)/s.test(source) ? `(?:\\b|\\B)${source}` : source;
 }
 
 function compile(source: string): RE2JS {
