@@ -38,6 +38,7 @@ export function planEmqx(path: string, etcPath: string | null, tenant: string, n
   plan.note('differs', 'settings', 'users can also log in by Kafka and AMQP, and replay the stored messages of topics that they may read');
   const sections = [...config.keys()].filter((key) => key !== 'authentication' && key !== 'authorization');
   if (sections.length > 0) plan.note('lost', 'settings', `these sections are not imported: ${sections.sort().join(', ')}`);
+  reportSqlRules(plan, config.get('rule_engine'));
   if (unread.size > 0) plan.note('lost', 'tables', `these tables are not imported: ${[...unread].sort().join(', ')}`);
   return plan;
 }
@@ -47,6 +48,13 @@ function withEtcFiles(cluster: HoconObject, etcPath: string): HoconObject {
   const read = (name: string): HoconObject => parseHocon(readText(join(etcPath, name)), name);
   const base: HoconObject = namesIn(etcPath).includes('base.hocon') ? read('base.hocon') : new Map();
   return mergeInto(mergeInto(base, cluster), read('emqx.conf'));
+}
+
+function reportSqlRules(plan: ImportPlan, engine: Hocon | undefined): void {
+  const rules = engine instanceof Map ? engine.get('rules') : undefined;
+  if (!(rules instanceof Map) || rules.size === 0) return;
+  const advice = 'check their SQL with "robust-ctl rule test", and create a sink for each action (docs/rules.md)';
+  plan.note('lost', 'rule_engine', `these rules are not imported: ${[...rules.keys()].sort().join(', ')}; ${advice}`);
 }
 
 function reportConfinement(plan: ImportPlan, path: string, value: Hocon): void {
