@@ -28,6 +28,7 @@ const ENTRIES = [
   'workers/auth.ts',
   'workers/hash.ts',
   'workers/hub.ts',
+  'workers/schemas.ts',
   'workers/storage.ts',
   'workers/connector.ts',
   'bench/robust-bench/main.ts',

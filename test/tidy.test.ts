@@ -44,7 +44,7 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   rules: ['base', 'wire', 'telemetry', '*ports'],
   admin: ['base', 'wire', 'telemetry', 'settings', '*ports'],
   runtime: ['*'],
-  workers: ['base', 'settings', 'runtime'],
+  workers: ['base', 'settings', 'runtime', 'schemas'],
   dashboard: ['admin'], // Types of what it asks: nothing of the broker runs in a browser.
   main: ['base', 'settings', 'runtime', 'launcher'],
   'bench/robust-bench': ['base', 'wire', 'native', 'transport', 'settings', 'clients', 'journal', 'protocols/kafka', 'protocols/amqp'], // settings: units of its flags; the last four: codecs.

@@ -74,6 +74,25 @@ export interface HttpSource {
   push(values: readonly Uint8Array[], key: string | null, contentType: string | null): Promise<string | null>;
 }
 
+/** A request to Confluent's registry API. */
+export interface RegistryRequest {
+  readonly method: string;
+  /** The path below /registry, still escaped, with its query. */
+  readonly url: string;
+  readonly body: string;
+  readonly address: string;
+  /** It comes from this machine, and not through a proxy. */
+  readonly isLocal: boolean;
+  /** The operator or token that was recognized. Without one, the caller logs in as a client of the broker. */
+  readonly operator: (Grant & { readonly by: string }) | null;
+  readonly credentials: { readonly userName: string; readonly password: Uint8Array } | null;
+}
+
+export interface RegistryResponse {
+  readonly status: number;
+  readonly text: string;
+}
+
 export interface AdminAccess {
   readonly version: string;
   /** The node serves; false again as soon as it is told to stop. */
@@ -99,4 +118,6 @@ export interface AdminAccess {
   questions(): Promise<readonly AnyQuestion[]>;
   /** One of them. Plain data. @param by who asks, for the audit log: `http 10.0.0.7`. @throws BrokerError. */
   ask(question: string, ask: unknown, by: string): Promise<object>;
+  /** It is absent on a node that has only the role meta. @throws BrokerError. */
+  registry?(request: RegistryRequest): Promise<RegistryResponse>;
 }

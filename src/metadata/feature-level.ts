@@ -73,6 +73,7 @@ export function faultOfVersion(reader: CatalogueReader, version: string): string
     lacksTiering ? LEVEL_TIERING : 0,
     lacksAmqp ? LEVEL_AMQP : 0,
     reader.count('secret') > 0 ? LEVEL_CONNECTORS : 0,
+    reader.count('schema-registration') + reader.count('schema-config') > 0 ? LEVEL_CONNECTORS : 0,
     levelAlone >= LEVEL_AMQP ? levelAlone : 0,
   );
   if (known >= needed) return null;
@@ -87,6 +88,7 @@ export function faultOfCommandLevel(reader: CatalogueReader, command: Command): 
 
 function levelOfCommand(command: Command): number {
   if (command.kind === 'put-secret' || command.kind === 'delete-secret') return LEVEL_CONNECTORS;
+  if (['register-schema', 'retire-schemas', 'configure-schemas'].includes(command.kind)) return LEVEL_CONNECTORS;
   return isAmqpCommand(command) ? LEVEL_AMQP : 0;
 }
 

@@ -1,6 +1,6 @@
 import { DEFAULT_TENANT } from '../base/tenant-names.js';
 import type { PermissionValue } from './catalogue/amqp-resources.js';
-import type { Command } from './catalogue/commands.js';
+import type { Command, CommandOutcome } from './catalogue/commands.js';
 import type {
   AclRuleValue,
   BanValue,
@@ -10,6 +10,7 @@ import type {
   ResourceRecord,
   OperatorRole as Role,
 } from './catalogue/resources.js';
+import { DERIVED_SCHEMA_IDS_FROM, type SchemaRegistrationValue } from './catalogue/schema-resources.js';
 
 /** The one form of a rule of access, and of a ban: authentication judges by it, and operators see and write it. */
 export type StoredAclRule = AclRuleValue;
@@ -21,6 +22,9 @@ export type OperatorRole = Role;
 
 /** A change of the catalogue. */
 export type CatalogueCommand = Command;
+export type CatalogueOutcome = CommandOutcome;
+
+export type StoredSchema = ResourceRecord<'schema'>;
 
 /** What is asked of a list. Order is by key text (catalogue/keys.ts). */
 export interface ListQuery {
@@ -63,4 +67,11 @@ export const GUEST_RETIRED = 'guest-retired';
 
 export function isGuestRetired(reader: CatalogueReader): boolean {
   return reader.get('amqp-user', { tenant: DEFAULT_TENANT, name: '' })?.tags.includes(GUEST_RETIRED) ?? false;
+}
+
+/** A version that was stored by `put-schema` has no registration, so its id is derived from its revision. */
+export function schemaRegistrationOf(reader: CatalogueReader, schema: StoredSchema): SchemaRegistrationValue {
+  const { tenant, name, version, revision } = schema;
+  const id = DERIVED_SCHEMA_IDS_FROM + (revision % DERIVED_SCHEMA_IDS_FROM);
+  return reader.get('schema-registration', schema) ?? { tenant, name, version, id, fingerprint: '', references: [], isDeleted: false };
 }

@@ -14,6 +14,7 @@ import { metricsPage } from './metrics-page.js';
 import { openApi } from './openapi.js';
 import { PROBLEM_TYPE, problem, problemOf } from './problem.js';
 import { askOf, routesOf } from './question-routes.js';
+import { addRegistry } from './registry-routes.js';
 import { PARAMETER_LENGTH_MAX } from './request-limits.js';
 import { ADMIN_OF_ALL, askOfCaller, checkNeed, type Need, needOf } from './roles.js';
 import { isSameOrigin } from './same-origin.js';
@@ -28,6 +29,7 @@ import type { Sessions } from './sessions.js';
     /dashboard/...    for everybody: the page, without any data
     /api/v1/session   for everybody: to sign in
     /ingest/NAME      for those who have the token of that HTTP source
+    /registry/...     for operators, and for the clients that Kafka's listener lets in
     all else          for those whom callers.ts knows, as far as roles.ts lets them; also what is not there
 
   A route says itself whom it answers without the token: the path of a request can be written in many ways, and the router knows them all.
@@ -138,6 +140,7 @@ export async function openAdminApp({
   });
   addHealth(app, access);
   addDashboard(app);
+  addRegistry(app, { access, callers, isBehindProxy, log });
   addIngestRoute(app, access);
   addSessionRoutes(app, { access, token, callers, sessions });
   const isOpenTo = (request: FastifyRequest): boolean => metrics === 'anybody' || (metrics === 'loopback' && isLoopback(request.ip));

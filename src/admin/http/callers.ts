@@ -51,7 +51,7 @@ export class Callers {
   of(request: IncomingMessage, address: string): Caller | null {
     const { authorization, cookie } = request.headers;
     // A proxy that asks for a password itself forwards the browser's `Authorization: Basic`, which is not meant for the broker.
-    if (authorization !== undefined && /^bearer\b/i.test(authorization)) return this.#ofToken(authorization, address);
+    if (authorization !== undefined && /^bearer\b/i.test(authorization)) return this.ofToken(authorization, address);
     const id = cookie === undefined ? null : valueIn(cookie, this.cookieOf(request));
     const session = id === null ? null : this.#options.sessions.find(id);
     return session === null ? null : this.ofSession(session, address);
@@ -77,7 +77,7 @@ export class Callers {
     return null;
   }
 
-  #ofToken(authorization: string, address: string): Caller | null {
+  ofToken(authorization: string, address: string): Caller | null {
     const { token, accounts } = this.#options;
     const given = bearerOf(authorization);
     if (given === null) return null;

@@ -34,6 +34,7 @@ import { NODE } from './node-verbs.js';
 import { OPERATORS, TOKENS } from './operators.js';
 import { OVERVIEW_VERB } from './overview.js';
 import { derivedVerb, questionVerb } from './question-verb.js';
+import { SCHEMA_VERBS } from './schema-verbs.js';
 import { SESSIONS } from './session-verbs.js';
 import { STORAGE } from './storage-verbs.js';
 import { STREAMS } from './stream-group.js';
@@ -82,6 +83,7 @@ export const COMMANDS: VerbGroup = {
     CONSUMER_VERBS,
     GROUPS,
     TRANSACTION_VERBS,
+    SCHEMA_VERBS,
     SESSIONS,
     MQTT,
     AMQP,

@@ -78,7 +78,9 @@ function contentOf(edit: Edit, tenant: string): string {
   const without = { 'schema-subject': edit.tables.countIn('schema-subject', tenant), stream: systemStreamsOf(edit, tenant).length };
   const goWithIt: ReadonlyMap<string, number> = new Map([
     ...Object.entries(without),
-    ...[...AMQP_KINDS, 'secret' as const].map((kind) => [kind, edit.tables.countIn(kind, tenant)] as const),
+    ...([...AMQP_KINDS, 'secret', 'schema-registration', 'schema-config'] as const).map(
+      (kind) => [kind, edit.tables.countIn(kind, tenant)] as const,
+    ),
   ]);
   const ofKinds = TENANT_KINDS.map((kind) => ({ kind, count: edit.tables.countIn(kind, tenant) - (goWithIt.get(kind) ?? 0) }));
   const parts = [...ofKinds, ...OPERATOR_KINDS.map((kind) => ({ kind, count: operatorsOf(edit, kind, tenant).length }))]

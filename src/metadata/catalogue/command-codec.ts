@@ -3,7 +3,7 @@ import { WireReader } from '../../wire/reader.js';
 import { WireViolation } from '../../wire/violation.js';
 import { WireWriter } from '../../wire/writer.js';
 import { type Command, type CommandBatch, type CommandEnvelope, type CommandKind, REQUEST_ID_BYTES } from './commands.js';
-import { constant, type Form, keysOf, list, NewerVersion, record, text, whole, wholeOrNull } from './forms.js';
+import { choice, constant, type Form, flag, keysOf, list, NewerVersion, record, text, whole, wholeOrNull } from './forms.js';
 import { COMMAND_BYTES_MAX, COMMANDS_PER_BATCH_MAX } from './limits.js';
 import {
   importedStream,
@@ -11,6 +11,7 @@ import {
   liveNodeState,
   nodeRoles,
   offsetPosition,
+  schemaReferences,
   schemaWish,
   streamWish,
   VALUE_FORMS,
@@ -96,6 +97,28 @@ const COMMANDS: { readonly [K in CommandKind]: CommandForm<K> } = {
   },
   'clear-tenant': { number: 19, form: record({ kind: constant('clear-tenant'), key: KEYS.tenant, expected }) },
   'begin-anew': { number: 20, form: record({ kind: constant('begin-anew'), id: text, node: whole }) },
+  'register-schema': {
+    number: 21,
+    form: record({
+      kind: constant('register-schema'),
+      schema: schemaWish,
+      references: schemaReferences,
+      fingerprint: text,
+      id: whole,
+      version: whole,
+      expected,
+    }),
+  },
+  'retire-schemas': { number: 22, form: record({ kind: constant('retire-schemas'), key: KEYS.schema, isPermanent: flag }) },
+  'configure-schemas': {
+    number: 23,
+    form: record({
+      kind: constant('configure-schemas'),
+      key: KEYS['schema-config'],
+      setting: choice({ compatibility: 0, mode: 1 }),
+      word: text,
+    }),
+  },
   'put-user': { number: 32, form: record({ kind: constant('put-user'), value: VALUES.user, expected }) },
   'delete-user': { number: 33, form: record({ kind: constant('delete-user'), key: KEYS.user, expected }) },
   'put-acl-rule': { number: 34, form: record({ kind: constant('put-acl-rule'), value: VALUES['acl-rule'], expected }) },

@@ -10,6 +10,7 @@ import type {
   StreamWish,
   ValueByKind,
 } from './resources.js';
+import type { SchemaReferenceValue } from './schema-resources.js';
 
 /*
   What may be asked of the catalogue. Whoever decodes one from outside sees to it that numbers are whole; everything else is judged when the
@@ -109,6 +110,24 @@ interface SpecialCommands {
   /** Allocates the version. `expected` is about the subject: what came after the version somebody knew is a conflict. */
   readonly 'put-schema': { readonly schema: SchemaWish; readonly expected: Expected };
   readonly 'delete-schema': Delete<'schema'>;
+  /** Like `put-schema`, with a registration. */
+  readonly 'register-schema': {
+    readonly schema: SchemaWish;
+    readonly references: readonly SchemaReferenceValue[];
+    readonly fingerprint: string;
+    /** An import chooses the id and the version; 0 allocates them. */
+    readonly id: number;
+    readonly version: number;
+    /** The revision of the subject whose versions the schema was compared with. */
+    readonly expected: Expected;
+  };
+  /** Hides versions, or removes those that are hidden. The version 0 means the whole subject. */
+  readonly 'retire-schemas': { readonly key: KeyByKind['schema']; readonly isPermanent: boolean };
+  readonly 'configure-schemas': {
+    readonly key: KeyByKind['schema-config'];
+    readonly setting: 'compatibility' | 'mode';
+    readonly word: string;
+  };
   /** Streams of a data directory that had no catalogue, of the tenant `default`. Only before there is any stream. */
   readonly import: {
     readonly streamIdNext: number;

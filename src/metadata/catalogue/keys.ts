@@ -28,6 +28,10 @@ interface KeyRule<K extends ResourceKind> {
 }
 
 const NAMED = { isInTenant: true, text: named } as const;
+const VERSIONED: KeyRule<'schema'> = {
+  isInTenant: true,
+  text: ({ tenant, name, version }) => join(tenant, name, digits(version, STREAM_DIGITS)),
+};
 
 const KEY_RULES: { readonly [K in ResourceKind]: KeyRule<K> } = {
   cluster: { isInTenant: false, text: () => '' },
@@ -52,10 +56,9 @@ const KEY_RULES: { readonly [K in ResourceKind]: KeyRule<K> } = {
   rule: NAMED,
   secret: NAMED,
   'schema-subject': NAMED,
-  schema: {
-    isInTenant: true,
-    text: ({ tenant, name, version }) => join(tenant, name, digits(version, STREAM_DIGITS)),
-  },
+  schema: VERSIONED,
+  'schema-registration': { ...VERSIONED },
+  'schema-config': NAMED,
   'client-quota': { isInTenant: true, text: ({ tenant, user, client }) => join(tenant, user, client) },
   operator: { isInTenant: false, text: ({ name }) => name },
   'api-token': { isInTenant: false, text: ({ name }) => name },

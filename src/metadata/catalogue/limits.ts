@@ -17,6 +17,9 @@ export const PATTERN_LENGTH_MAX = 4096;
 export const KEY_TEMPLATE_LENGTH_MAX = 1024;
 export const JSON_LENGTH_MAX = 65_536;
 export const SCHEMA_LENGTH_MAX = 65_536;
+/** Clients register schemas, and every thread has a copy, so each tenant has limits: records of each kind, and characters in all. */
+export const TENANT_SCHEMAS_MAX = 10_000;
+export const TENANT_SCHEMAS_LENGTH_MAX: number = 16 * 1024 * 1024;
 export const SQL_LENGTH_MAX = 65_536;
 export const SECRET_LENGTH_MAX = 65_536;
 export const OFFSET_METADATA_LENGTH_MAX = 4096;
@@ -58,6 +61,8 @@ export const RECORDS_MAX: Readonly<Record<ResourceKind, number>> = {
   secret: MANY,
   'schema-subject': MANY,
   schema: MANY,
+  'schema-registration': MANY,
+  'schema-config': MANY,
   setting: MANY,
   'client-quota': MANY,
   operator: 10_000,

@@ -18,6 +18,7 @@ import type {
   TopicConfig,
   ValueByKind,
 } from './resources.js';
+import type { SchemaReferenceValue } from './schema-resources.js';
 
 /*
   How each resource is written, in commands, snapshots and deltas. A field is added at the end of its record, with its value for older logs as
@@ -53,6 +54,8 @@ export const RESOURCE_NUMBERS: Readonly<Record<ResourceKind, number>> = {
   'amqp-user': 25,
   permission: 26,
   secret: 27,
+  'schema-registration': 28,
+  'schema-config': 29,
 };
 
 export const RESOURCE_KINDS: readonly ResourceKind[] = keysOf(RESOURCE_NUMBERS);
@@ -109,6 +112,9 @@ export const importedStream: Form<Omit<StreamValue, 'tenant'>> = record<Omit<Str
 
 const schemaType = choice({ json: 0, avro: 1, protobuf: 2 });
 export const schemaWish: Form<SchemaWish> = record<SchemaWish>({ tenant: text, name: text, type: schemaType, text });
+export const schemaReferences: Form<readonly SchemaReferenceValue[]> = list(
+  record<SchemaReferenceValue>({ name: text, subject: text, version: whole }),
+);
 
 const POSITION_FIELDS = { stream: whole, partition: whole, offset: whole, leaderEpoch: wholeFrom(-1), metadata: text } as const;
 export const offsetPosition: Form<OffsetPosition> = record<OffsetPosition>(POSITION_FIELDS);
@@ -200,6 +206,16 @@ export const VALUE_FORMS: { readonly [K in ResourceKind]: Form<ValueByKind[K]> }
   secret: record({ tenant: text, name: text, value: text, endpoint: text, owner: text, isFromSettings: flag }),
   'schema-subject': record({ tenant: text, name: text, versionLast: whole }),
   schema: record({ tenant: text, name: text, type: schemaType, text, version: whole }),
+  'schema-registration': record({
+    tenant: text,
+    name: text,
+    version: whole,
+    id: whole,
+    fingerprint: text,
+    references: schemaReferences,
+    isDeleted: flag,
+  }),
+  'schema-config': record({ tenant: text, name: text, compatibility: text, mode: text, idLast: whole }),
   setting: record({ scope: whole, key: text, value: text }),
   'client-quota': record({ tenant: text, user: text, client: text, bytesPerSecond: whole, bytesOutPerSecond: whole }),
   operator: record({ name: text, passwordHash: text, role: operatorRole, tenant: text, comment: text }),
@@ -246,6 +262,8 @@ export const KEY_FORMS: { readonly [K in ResourceKind]: Form<KeyByKind[K]> } = {
   rule: named,
   secret: named,
   'schema-subject': named,
+  'schema-config': named,
+  'schema-registration': record({ tenant: text, name: text, version: whole }),
   schema: record({ tenant: text, name: text, version: whole }),
   setting: record({ scope: whole, key: text }),
   'client-quota': record({ tenant: text, user: text, client: text }),

@@ -121,6 +121,8 @@ function emptyTables(): Tables {
     secret: new ResourceTable(),
     'schema-subject': new ResourceTable(),
     schema: new ResourceTable(),
+    'schema-registration': new ResourceTable(),
+    'schema-config': new ResourceTable(),
     setting: new ResourceTable(),
     'client-quota': new ResourceTable(),
     operator: new ResourceTable(),

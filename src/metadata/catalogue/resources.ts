@@ -1,5 +1,6 @@
 import type { AccessAction } from '../../base/access-actions.js';
 import type { AmqpKeyByKind, AmqpValueByKind } from './amqp-resources.js';
+import type { RegistryKeyByKind, RegistryValueByKind } from './schema-resources.js';
 import type { SecretValue } from './secret-resource.js';
 
 /*
@@ -326,7 +327,7 @@ export interface ApiTokenValue {
   readonly comment: string;
 }
 
-export interface ValueByKind extends AmqpValueByKind {
+export interface ValueByKind extends AmqpValueByKind, RegistryValueByKind {
   readonly cluster: ClusterValue;
   readonly node: NodeValue;
   readonly tenant: TenantValue;
@@ -356,7 +357,7 @@ export interface ValueByKind extends AmqpValueByKind {
 export type ResourceKind = keyof ValueByKind;
 
 /** Which fields make a record the only one. A value is its own key. Of the cluster there is one. */
-export interface KeyByKind extends AmqpKeyByKind {
+export interface KeyByKind extends AmqpKeyByKind, RegistryKeyByKind {
   readonly cluster: Pick<ClusterValue, never>;
   readonly node: Pick<NodeValue, 'id'>;
   readonly tenant: Pick<TenantValue, 'name'>;

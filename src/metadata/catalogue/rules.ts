@@ -3,7 +3,7 @@ import { beginAnew, changeCluster, changeNode, initialiseCluster, registerNode, 
 import { commitOffsets, deleteGroup } from './apply-offsets.js';
 import { placeGroup, putShape, unplaceGroup } from './apply-placement.js';
 import { deletePlain, putPlain } from './apply-plain.js';
-import { deleteSchema, putSchema } from './apply-schemas.js';
+import { configureSchemas, deleteSchema, putSchema, registerSchema, retireSchemas } from './apply-schemas.js';
 import { changeStream, createStream, deleteStream, importStreams } from './apply-streams.js';
 import { clearTenant, deleteTenant, putTenant } from './apply-tenants.js';
 import type { Command, CommandKind, CommandOutcome } from './commands.js';
@@ -31,6 +31,9 @@ const RULES: { readonly [K in CommandKind]: Rule<K> } = {
   'delete-group': deleteGroup,
   'put-schema': putSchema,
   'delete-schema': deleteSchema,
+  'register-schema': registerSchema,
+  'retire-schemas': retireSchemas,
+  'configure-schemas': configureSchemas,
   import: importStreams,
   'put-user': (edit, { value, expected }) => putPlain(edit, 'user', value, expected),
   'delete-user': (edit, { key, expected }) => deletePlain(edit, 'user', key, expected, forgetUser),

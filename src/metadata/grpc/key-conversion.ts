@@ -62,6 +62,11 @@ const CONVERSIONS: KeyConversions = {
     toWire: ({ tenant, name, version }) => ({ tenant, name, version }),
     fromWire: ({ tenant, name, version }) => ({ tenant: tenantOf(tenant), name, version }),
   },
+  'schema-registration': {
+    toWire: ({ tenant, name, version }) => ({ tenant, name, version }),
+    fromWire: ({ tenant, name, version }) => ({ tenant: tenantOf(tenant), name, version }),
+  },
+  'schema-config': NAMED,
   operator: OF_CLUSTER,
   'api-token': OF_CLUSTER,
   vhost: { toWire: ({ tenant }) => ({ tenant }), fromWire: ({ tenant }) => ({ tenant: tenantOf(tenant) }) },

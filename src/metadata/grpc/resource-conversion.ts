@@ -62,6 +62,8 @@ export interface Cases {
   readonly secret: 'secret';
   readonly 'schema-subject': 'schemaSubject';
   readonly schema: 'schema';
+  readonly 'schema-registration': 'schemaRegistration';
+  readonly 'schema-config': 'schemaConfig';
   readonly setting: 'setting';
   readonly 'client-quota': 'clientQuota';
   readonly operator: 'operator';
@@ -117,6 +119,8 @@ export const CASES: Cases = {
   secret: 'secret',
   'schema-subject': 'schemaSubject',
   schema: 'schema',
+  'schema-registration': 'schemaRegistration',
+  'schema-config': 'schemaConfig',
   setting: 'setting',
   'client-quota': 'clientQuota',
   operator: 'operator',
@@ -196,6 +200,8 @@ const CONVERSIONS: Conversions = {
   connector: plainInTenant(),
   rule: plainInTenant(),
   'schema-subject': plainInTenant(),
+  'schema-registration': plainInTenant(),
+  'schema-config': plainInTenant(),
   schema: {
     toWire: (schema) => ({ ...schema, type: SCHEMA_TYPE.toWire(schema.type) }),
     fromWire: (schema) => ({ ...schema, tenant: tenantOf(schema.tenant), type: SCHEMA_TYPE.fromWire(schema.type) }),

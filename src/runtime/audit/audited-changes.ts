@@ -59,6 +59,7 @@ const SECRET_FIELDS: ReadonlySet<string> = new Set([
   'value:secret',
   'actions:rule',
   'text:schema',
+  'schema:schema-register',
 ]);
 const SECRET = '(not shown)';
 

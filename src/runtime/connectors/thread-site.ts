@@ -14,7 +14,7 @@ import type { AskBroker, ConnectorSite, InputStream, RecordDecoder } from '../..
 import type { NewMessage } from '../../connectors/ports.js';
 import { topicIdSeedOf } from '../../metadata/topic-id-seed.js';
 import type { RecordOrigin, RuleSchemas } from '../../rules/ports.js';
-import { decodeSparkplug, encodeSparkplug } from '../../schemas/sparkplug/sparkplug.js';
+import { ruleSchemasOf } from '../../schemas/rule-schemas.js';
 import { isTopicNameBytes } from '../../wire/frame/properties.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 
@@ -63,10 +63,7 @@ export class ThreadSite implements ConnectorSite {
   }
 
   schemasOf(tenant: string): RuleSchemas {
-    const missing = (subject: string): never => {
-      throw new Error(`the tenant "${tenant}" has no schema "${subject}"`);
-    };
-    return { decode: missing, encode: missing, decodeRecord: () => undefined, decodeSparkplug, encodeSparkplug };
+    return ruleSchemasOf(this.#catalogue.reader, tenant);
   }
 
   decoderOf(stream: InputStream, partition: number, bytes: Uint8Array): RecordDecoder {

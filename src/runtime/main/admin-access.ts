@@ -90,6 +90,10 @@ export function adminAccess(node: NodeFacts): AdminAccess {
     },
     questions: async () => (await import('../operators/answers/all-answers.js')).QUESTIONS,
     ask: node.ask,
+    registry: async (request) => {
+      const { answerRegistry } = await import('../schemas/registry-requests.js');
+      return await answerRegistry({ node: node.answers.asked, settings: node.settings.inForce, audit: node.audit }, request);
+    },
   };
 }
 

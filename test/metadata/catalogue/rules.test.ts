@@ -32,7 +32,10 @@ test('rules: a command of each kind is accepted in its turn, and each has a revi
     ['node', 1],
     ['tenant', 1],
     ['deleted-stream', 1],
-    ['schema-subject', 1],
+    ['schema-subject', 2],
+    ['schema', 1],
+    ['schema-registration', 1],
+    ['schema-config', 1],
   ]);
 });
 

@@ -166,6 +166,16 @@ export const SAMPLES: { readonly [K in CommandKind]: Command<K> } = {
     },
     expected: null,
   },
+  'register-schema': {
+    kind: 'register-schema',
+    schema: { tenant: T, name: 'unit', type: 'avro', text: '"int"' },
+    references: [],
+    fingerprint: 'f',
+    id: 7,
+    version: 2,
+    expected: null,
+  },
+  'configure-schemas': { kind: 'configure-schemas', key: { tenant: T, name: '' }, setting: 'mode', word: 'import' },
   'put-secret': {
     kind: 'put-secret',
     value: { tenant: T, name: 'db', value: 'pw', endpoint: 'redis://a', owner: '', isFromSettings: true },
@@ -174,6 +184,7 @@ export const SAMPLES: { readonly [K in CommandKind]: Command<K> } = {
   'delete-permission': { kind: 'delete-permission', key: { tenant: T, user: 'jürg', vhostTenant: 'acme' }, expected: null },
   'delete-amqp-user': { kind: 'delete-amqp-user', key: { tenant: T, name: 'jürg' }, expected: null },
   'delete-vhost': { kind: 'delete-vhost', key: { tenant: 'acme' }, expected: null },
+  'retire-schemas': { kind: 'retire-schemas', key: { tenant: T, name: 'unit', version: 0 }, isPermanent: false },
   'delete-secret': { kind: 'delete-secret', key: { tenant: T, name: 'db' }, expected: null },
   'delete-api-token': { kind: 'delete-api-token', key: { name: 'ci' }, expected: null },
   'delete-operator': { kind: 'delete-operator', key: { name: 'ann' }, expected: null },
@@ -205,7 +216,9 @@ export const SAMPLES: { readonly [K in CommandKind]: Command<K> } = {
 };
 
 export const ALL_SAMPLES: readonly Command[] = Object.values(SAMPLES);
-export const PUT_SAMPLES: readonly Command[] = ALL_SAMPLES.filter(({ kind }) => !/^(delete|clear|unplace|remove|begin|import)/.test(kind));
+export const PUT_SAMPLES: readonly Command[] = ALL_SAMPLES.filter(
+  ({ kind }) => !/^(delete|clear|unplace|remove|retire|begin|import)/.test(kind),
+);
 
 /** Each is accepted after those before it. */
 export const SAMPLES_IN_TURN: readonly Command[] = ALL_SAMPLES.flatMap((command): readonly Command[] => {

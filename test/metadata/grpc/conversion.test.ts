@@ -47,6 +47,16 @@ const VALUES: ValueByKind = {
   connector: SAMPLES['put-connector'].value,
   rule: SAMPLES['put-rule'].value,
   secret: { ...SAMPLES['put-secret'].value, value: '' }, // The message has no field for the value.
+  'schema-registration': {
+    tenant: T,
+    name: 'temperature',
+    version: 4,
+    id: 7,
+    fingerprint: 'f',
+    references: [{ name: 'unit', subject: 'units', version: 1 }],
+    isDeleted: true,
+  },
+  'schema-config': { tenant: T, name: '', compatibility: 'full', mode: 'import', idLast: 7 },
   'schema-subject': { tenant: T, name: 'temperature', versionLast: 4 },
   schema: { tenant: T, name: 'temperature', type: 'avro', text: '{}', version: 4 },
   'client-quota': SAMPLES['put-client-quota'].value,

@@ -33,6 +33,7 @@ import { REMOTE_WORK_ANSWERS } from './remote-work-answers.js';
 import { RESOURCE_ANSWERS } from './resource-answers.js';
 import { RETAINED_ANSWERS } from './retained-answers.js';
 import { RULE_TEST_ANSWERS } from './rule-test-answers.js';
+import { SCHEMA_ANSWERS } from './schema-answers.js';
 import { SESSION_ANSWERS } from './session-answers.js';
 import { SHARED_ANSWERS } from './shared-answers.js';
 import { SLOW_ANSWERS } from './slow-answer.js';
@@ -84,6 +85,7 @@ const ANSWERS: readonly Answerer[] = [
   ...DASHBOARD_ANSWERS,
   ...STREAM_ANSWERS,
   ...RECORD_ANSWERS,
+  ...SCHEMA_ANSWERS,
   REMOTE_STATUS_ANSWER,
   ...REMOTE_WORK_ANSWERS,
   ...OPERATOR_ANSWERS,

@@ -44,6 +44,8 @@ export const Kind = {
   AMQP_USER: 25,
   PERMISSION: 26,
   SECRET: 27,
+  SCHEMA_REGISTRATION: 28,
+  SCHEMA_CONFIG: 29,
 } as const;
 
 export type Kind = typeof Kind[keyof typeof Kind];
@@ -77,6 +79,8 @@ export namespace Kind {
   export type AMQP_USER = typeof Kind.AMQP_USER;
   export type PERMISSION = typeof Kind.PERMISSION;
   export type SECRET = typeof Kind.SECRET;
+  export type SCHEMA_REGISTRATION = typeof Kind.SCHEMA_REGISTRATION;
+  export type SCHEMA_CONFIG = typeof Kind.SCHEMA_CONFIG;
 }
 
 export const AclPermission = { UNSPECIFIED: 0, ALLOW: 1, DENY: 2 } as const;
@@ -267,6 +271,8 @@ export interface Resource {
     | { readonly $case: "amqpUser"; readonly value: AmqpUser }
     | { readonly $case: "vhostPermission"; readonly value: VhostPermission }
     | { readonly $case: "secret"; readonly value: Secret }
+    | { readonly $case: "schemaRegistration"; readonly value: SchemaRegistration }
+    | { readonly $case: "schemaConfig"; readonly value: SchemaConfig }
     | undefined;
 }
 
@@ -300,6 +306,8 @@ export interface Key {
     | { readonly $case: "amqpUser"; readonly value: NameKey }
     | { readonly $case: "vhostPermission"; readonly value: VhostPermissionKey }
     | { readonly $case: "secret"; readonly value: NameKey }
+    | { readonly $case: "schemaRegistration"; readonly value: SchemaKey }
+    | { readonly $case: "schemaConfig"; readonly value: NameKey }
     | undefined;
 }
 
@@ -655,6 +663,32 @@ export interface Secret {
   readonly isFromSettings: boolean;
 }
 
+/** The id and the references of a version. Only the schema registry writes it. */
+export interface SchemaRegistration {
+  readonly tenant: string;
+  readonly name: string;
+  readonly version: number;
+  readonly id: number;
+  readonly fingerprint: string;
+  readonly references: readonly SchemaReference[];
+  readonly isDeleted: boolean;
+}
+
+export interface SchemaReference {
+  readonly name: string;
+  readonly subject: string;
+  readonly version: number;
+}
+
+/** The settings of a subject, or of the tenant if the name is empty. Only the schema registry writes it. */
+export interface SchemaConfig {
+  readonly tenant: string;
+  readonly name: string;
+  readonly compatibility: string;
+  readonly mode: string;
+  readonly idLast: number;
+}
+
 function createBaseRecord(): Record {
   return { resource: undefined, revision: 0 };
 }
@@ -799,6 +833,12 @@ export const Resource: MessageFns<Resource> = {
         break;
       case "secret":
         Secret.encode(message.resource.value, writer.uint32(218).fork()).join();
+        break;
+      case "schemaRegistration":
+        SchemaRegistration.encode(message.resource.value, writer.uint32(226).fork()).join();
+        break;
+      case "schemaConfig":
+        SchemaConfig.encode(message.resource.value, writer.uint32(234).fork()).join();
         break;
     }
     return writer;
@@ -1033,6 +1073,25 @@ export const Resource: MessageFns<Resource> = {
             message.resource = { $case: "secret", value: Secret.decode(reader, reader.uint32()) };
             continue;
           }
+          case 28: {
+            if (tag !== 226) {
+              break;
+            }
+
+            message.resource = {
+              $case: "schemaRegistration",
+              value: SchemaRegistration.decode(reader, reader.uint32()),
+            };
+            continue;
+          }
+          case 29: {
+            if (tag !== 234) {
+              break;
+            }
+
+            message.resource = { $case: "schemaConfig", value: SchemaConfig.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1133,6 +1192,12 @@ export const Key: MessageFns<Key> = {
         break;
       case "secret":
         NameKey.encode(message.key.value, writer.uint32(218).fork()).join();
+        break;
+      case "schemaRegistration":
+        SchemaKey.encode(message.key.value, writer.uint32(226).fork()).join();
+        break;
+      case "schemaConfig":
+        NameKey.encode(message.key.value, writer.uint32(234).fork()).join();
         break;
     }
     return writer;
@@ -1365,6 +1430,22 @@ export const Key: MessageFns<Key> = {
             }
 
             message.key = { $case: "secret", value: NameKey.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 28: {
+            if (tag !== 226) {
+              break;
+            }
+
+            message.key = { $case: "schemaRegistration", value: SchemaKey.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 29: {
+            if (tag !== 234) {
+              break;
+            }
+
+            message.key = { $case: "schemaConfig", value: NameKey.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -4730,6 +4811,276 @@ export const Secret: MessageFns<Secret> = {
             }
 
             message.isFromSettings = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSchemaRegistration(): SchemaRegistration {
+  return { tenant: "", name: "", version: 0, id: 0, fingerprint: "", references: [], isDeleted: false };
+}
+
+export const SchemaRegistration: MessageFns<SchemaRegistration> = {
+  encode(message: SchemaRegistration, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tenant !== "") {
+      writer.uint32(10).string(message.tenant);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.version !== 0) {
+      writer.uint32(24).uint32(message.version);
+    }
+    if (message.id !== 0) {
+      writer.uint32(32).uint32(message.id);
+    }
+    if (message.fingerprint !== "") {
+      writer.uint32(42).string(message.fingerprint);
+    }
+    for (const v of message.references) {
+      SchemaReference.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message.isDeleted !== false) {
+      writer.uint32(56).bool(message.isDeleted);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SchemaRegistration {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSchemaRegistration() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.version = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.fingerprint = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.references.push(SchemaReference.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.isDeleted = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSchemaReference(): SchemaReference {
+  return { name: "", subject: "", version: 0 };
+}
+
+export const SchemaReference: MessageFns<SchemaReference> = {
+  encode(message: SchemaReference, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.subject !== "") {
+      writer.uint32(18).string(message.subject);
+    }
+    if (message.version !== 0) {
+      writer.uint32(24).uint32(message.version);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SchemaReference {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSchemaReference() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.subject = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.version = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSchemaConfig(): SchemaConfig {
+  return { tenant: "", name: "", compatibility: "", mode: "", idLast: 0 };
+}
+
+export const SchemaConfig: MessageFns<SchemaConfig> = {
+  encode(message: SchemaConfig, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tenant !== "") {
+      writer.uint32(10).string(message.tenant);
+    }
+    if (message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.compatibility !== "") {
+      writer.uint32(26).string(message.compatibility);
+    }
+    if (message.mode !== "") {
+      writer.uint32(34).string(message.mode);
+    }
+    if (message.idLast !== 0) {
+      writer.uint32(40).uint32(message.idLast);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SchemaConfig {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSchemaConfig() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.compatibility = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.mode = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.idLast = reader.uint32();
             continue;
           }
         }

@@ -1,0 +1,39 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { faultOfCommandLevel } from '../../metadata/feature-level.js';
+import type { CatalogueCommand, CatalogueOutcome } from '../../metadata/ports.js';
+import { Registry } from '../../schemas/registry/registry.js';
+import { RegistryError } from '../../schemas/registry/registry-error.js';
+import type { AskedNode } from '../operators/answers/answerer.js';
+import { SchemaThread } from './schema-thread.js';
+
+const CATCH_UP_STEP_MS = 10;
+const CATCH_UP_STEPS_MAX = 500;
+
+/** The registries are made at their first use, so that a node without schemas has nothing of them. */
+const OF_NODES = new WeakMap<AskedNode, { readonly thread: SchemaThread; readonly tenants: Map<string, Registry> }>();
+
+/** @throws RegistryError if the tenant does not exist. */
+export function registryOf(node: AskedNode, tenant: string): Registry {
+  const reader = node.catalogue;
+  if (reader.get('tenant', { name: tenant }) === null) throw new RegistryError('notFound', `Tenant '${tenant}' not found.`);
+  const { thread, tenants } = OF_NODES.get(node) ?? { thread: new SchemaThread(), tenants: new Map<string, Registry>() };
+  const known = tenants.get(tenant);
+  if (known !== undefined) return known;
+  for (const name of tenants.keys()) if (reader.get('tenant', { name }) === null) tenants.delete(name);
+  const registry = new Registry({ reader, run: thread.newRunner(), propose: (command) => propose(node, command) }, tenant);
+  OF_NODES.set(node, { thread, tenants: tenants.set(tenant, registry) });
+  return registry;
+}
+
+async function propose(node: AskedNode, command: CatalogueCommand): Promise<CatalogueOutcome> {
+  const fault = faultOfCommandLevel(node.catalogue, command);
+  if (fault !== null) throw new RegistryError('notPermitted', fault);
+  const [outcome] = await node.propose([command]);
+  const revision = outcome.isOk ? outcome.revision : outcome.currentRevision;
+  for (let step = 0; node.catalogue.revision < revision; step += 1) {
+    if (step === CATCH_UP_STEPS_MAX) throw new RegistryError('busy', "This node is behind the cluster's catalogue; try again");
+    await sleep(CATCH_UP_STEP_MS);
+  }
+  await node.ordersDone(); // A producer uses the id at once, so the shards must know it.
+  return outcome;
+}

@@ -1,0 +1,106 @@
+import { Ajv, type ErrorObject, type Options, type Schema, type ValidateFunction } from 'ajv';
+import { Ajv2019 } from 'ajv/dist/2019.js';
+import { Ajv2020 } from 'ajv/dist/2020.js';
+import draft4 from 'ajv-draft-04';
+import { type Codec, type SchemaSource, Unenforceable, type ValueTools } from '../codec.js';
+import { isObject, parseDocument } from '../plain-json.js';
+import { WorkMeter } from '../work-meter.js';
+import { meterKeywords } from './metered-keywords.js';
+import { Patterns } from './patterns.js';
+
+const DECODER = new TextDecoder('utf-8', { fatal: true });
+
+const OPTIONS: Options = {
+  strict: false,
+  logger: false,
+  validateFormats: false,
+  validateSchema: false,
+  ownProperties: true,
+  inlineRefs: false,
+  loopRequired: 8,
+  jsPropertySyntax: true, // JSON pointers would escape a long key again for each value below it.
+};
+
+type Draft = new (options: Options) => Ajv;
+
+/** Compiling a meta-schema takes longer than checking a schema, so each draft keeps its own. */
+const META_CHECKERS = new Map<Draft, Ajv>();
+
+/** Draft 7 is the default, as in Confluent's registry. It includes draft 6. */
+function draftOf(schema: Schema): Draft {
+  const uri = isObject(schema) ? String(schema.$schema) : '';
+  if (uri.includes('2020-12')) return Ajv2020;
+  if (uri.includes('2019-09')) return Ajv2019;
+  return uri.includes('draft-04') ? draft4.default : Ajv;
+}
+
+function schemaOf(text: string): Schema {
+  const schema = parseDocument(text);
+  if (typeof schema === 'boolean') return schema;
+  if (!isObject(schema)) throw new Error('a JSON schema must be an object or a boolean');
+  const { $async: _ajvExtension, ...rest } = schema; // It would make validation return a promise.
+  return rest;
+}
+
+/** @throws if the text breaks the rules of its draft. */
+export function checkJsonSchema(text: string): void {
+  const schema = schemaOf(text);
+  if (typeof schema === 'boolean') return;
+  const draft = draftOf(schema);
+  const ajv = META_CHECKERS.get(draft) ?? new draft(OPTIONS);
+  META_CHECKERS.set(draft, ajv);
+  const { $schema: _uri, ...rest } = schema;
+  if (!ajv.validateSchema(rest)) throw new Error(ajv.errorsText(ajv.errors?.slice(0, 3), { dataVar: 'schema' }));
+}
+
+export function jsonCodec({ text, imports }: SchemaSource, tools: ValueTools): Codec {
+  const schema = schemaOf(text);
+  const meter = new WorkMeter();
+  const patterns = new Patterns();
+  const regExp = Object.assign((source: string) => patterns.of(source), { code: 're2' });
+  const ajv = new (draftOf(schema))({ ...OPTIONS, code: { regExp, optimize: false } });
+  ajv.removeKeyword('id');
+  const stepsOfPass = meterKeywords(ajv, meter);
+  const base = isObject(schema) ? (schema.$id ?? schema.id) : undefined;
+  for (const { name, text: imported } of imports) {
+    const uri = typeof base === 'string' ? ajv.opts.uriResolver.resolve(base, name) : name.replace(/^\.\//, '');
+    ajv.addSchema(schemaOf(imported), uri);
+  }
+  let validate: ValidateFunction;
+  try {
+    validate = ajv.compile(schema);
+  } catch (cause) {
+    throw cause instanceof RangeError ? new Unenforceable('the schema is too large, or its references form a loop', { cause }) : cause;
+  }
+  const check = (bytes: Uint8Array): void => {
+    meter.begin(bytes.length, stepsOfPass());
+    patterns.meter.begin(bytes.length * 32);
+    if (!validate(parsePayload(bytes))) throw new Error(reasonOf(validate.errors?.at(-1)));
+  };
+  return {
+    name: '',
+    check,
+    decode(bytes) {
+      check(bytes);
+      return tools.parseJson(bytes);
+    },
+    encode(value) {
+      const bytes = Buffer.from(tools.jsonOf(value));
+      check(bytes);
+      return bytes;
+    },
+  };
+}
+
+function parsePayload(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(DECODER.decode(bytes));
+  } catch (cause) {
+    throw new Error(`the payload is not JSON: ${(cause as Error).message}`, { cause });
+  }
+}
+
+function reasonOf(error: ErrorObject | undefined): string {
+  const name: unknown = error?.params.additionalProperty ?? error?.params.unevaluatedProperty;
+  return `payload${error?.instancePath} ${error?.message}${name === undefined ? '' : `: ${name}`}`;
+}
