@@ -43,6 +43,8 @@ const SLOW = [
   'test/durability/backup/commands.test.ts',
   'test/durability/backup/under-load.test.ts',
   'test/rules/fuzz.test.ts',
+  'test/connectors/delivery/republish.test.ts',
+  'test/connectors/delivery/sinks.test.ts',
   'test/clients/bridge.test.ts',
   'test/clients/events.test.ts',
   'test/clients/long-texts.test.ts',

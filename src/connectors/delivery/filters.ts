@@ -13,7 +13,7 @@ export function filtersOverlap(one: string, other: string): boolean {
 /** Whether `outer` matches every topic that `inner` matches. */
 export function filterCovers(outer: string, inner: string): boolean {
   if (outer.startsWith('$') !== inner.startsWith('$')) return false;
-  const [wide, narrow] = [outer.split('/'), inner.split('/')];
+  const [wide, narrow] = [outer.split('/'), (inner === '#' ? '+/#' : inner).split('/')];
   for (const [level, name] of wide.entries()) {
     if (name === '#') return true;
     if (level >= narrow.length || narrow[level] === '#' || (name !== '+' && name !== narrow[level])) return false;

@@ -42,16 +42,17 @@ export interface Choices {
   readonly hasTopology?: boolean;
   readonly hasCrossing?: boolean;
   readonly hasRocketMq?: boolean;
+  readonly hasConnectors?: boolean;
 }
 
 export const ANY: Choices = { faults: FAULTS, shards: null };
 
 export function drawPlan(seed: number, choices: Choices = ANY): Plan {
   const drawn = new Planner(seed, choices).plan();
-  const { hasQueues = false, hasTopology = false, hasCrossing = false, hasRocketMq = false } = choices;
+  const { hasQueues = false, hasTopology = false, hasCrossing = false, hasRocketMq = false, hasConnectors = false } = choices;
   const plan =
-    hasQueues || hasTopology || hasCrossing || hasRocketMq
-      ? { ...drawn, setup: { ...drawn.setup, hasQueues, hasTopology, hasCrossing, hasRocketMq } }
+    hasQueues || hasTopology || hasCrossing || hasRocketMq || hasConnectors
+      ? { ...drawn, setup: { ...drawn.setup, hasQueues, hasTopology, hasCrossing, hasRocketMq, hasConnectors } }
       : drawn;
   return choices.tiers === undefined ? plan : withTiers(plan, choices.tiers, choices.faults);
 }

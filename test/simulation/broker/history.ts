@@ -134,6 +134,9 @@ export class History {
   readonly store: StoreHistory = new StoreHistory();
   /** Empty if the run has no queues. */
   readonly queues: QueueHistory = new QueueHistory();
+  /** The last answered save of the counting source, answered saves that a claim did not find, and what is stored at the end. */
+  readonly connectors: { saved: number; readonly lost: number[]; final: { count: number; remembered: number; numbers: number[] } | null } =
+    { saved: 0, lost: [], final: null };
   /** The number of answered changes of AMQP's topology, and the promises that were broken. */
   readonly topology: { changes: number; readonly faults: { kind: string; text: string }[] } = { changes: 0, faults: [] };
   /** The number of RocketMQ's messages, and the promises to its clients that were broken. */

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { CLUSTER_MUTANTS } from './cluster/mutants.js';
+import { CONNECTOR_MUTANTS } from './connectors/mutants.js';
 import { CROSSING_MUTANTS } from './crossing/mutants.js';
 import { flagsFor } from './mutant-hooks.js';
 import { type BrokerMutant, MUTANTS } from './mutants.js';
@@ -11,7 +12,7 @@ import { TIERING_MUTANTS } from './store/mutants.js';
 import { TOPOLOGY_MUTANTS } from './topology/mutants.js';
 
 /*
-  node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults] [--cluster | --tiering | --queues | --topology | --crossing | --rocketmq] [WORD...]
+  node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults] [--cluster | --tiering | --queues | --topology | --crossing | --rocketmq | --connectors] [WORD...]
 
   Plants each bug in turn (or those with a WORD in their names), and plays seeds until one fails: first the known one, then N from 1 on.
   Fails if a bug survives. --all-faults draws from all faults, as a normal run does, and not only from those that the bug needs.
@@ -60,6 +61,7 @@ const { values, positionals: words } = parseArgs({
     'all-faults': { type: 'boolean', default: false },
     cluster: { type: 'boolean', default: false },
     queues: { type: 'boolean', default: false },
+    connectors: { type: 'boolean', default: false },
     crossing: { type: 'boolean', default: false },
     rocketmq: { type: 'boolean', default: false },
     topology: { type: 'boolean', default: false },
@@ -71,6 +73,7 @@ const MODES: readonly (readonly [isChosen: boolean, mutants: readonly BrokerMuta
   [values.tiering, TIERING_MUTANTS, ['--tiers', 'behind']],
   [values.queues, QUEUE_MUTANTS, ['--queues']],
   [values.topology, TOPOLOGY_MUTANTS, ['--topology']],
+  [values.connectors, CONNECTOR_MUTANTS, ['--connectors']],
   [values.crossing, CROSSING_MUTANTS, ['--crossing']],
   [values.rocketmq, ROCKETMQ_MUTANTS, ['--rocketmq']],
 ];

@@ -76,6 +76,8 @@ export interface Setup {
   readonly hasTopology?: boolean;
   /** AMQP publishes to MQTT topics, and has a queue and a stream bound to them. */
   readonly hasCrossing?: boolean;
+  /** The fronts compete for one source. */
+  readonly hasConnectors?: boolean;
   /** RocketMQ clients work beside the others. */
   readonly hasRocketMq?: boolean;
 }

@@ -20,6 +20,7 @@ const HELP = `${PROGRAM} [options]
   --queues         each front also publishes to queues and consumes from them
   --topology       each front also declares and deletes exchanges, queues, bindings and policies of AMQP
   --crossing       AMQP publishes to MQTT topics, and has a queue and a stream bound to them; not with the two above
+  --connectors     the fronts compete for one source; not with the three above
   --rocketmq       RocketMQ clients send, delay, transact and pop
   --shards N       shards at the first start; otherwise the seed decides
   --shrink N       plays that may go into shrinking the first failure (80); 0 turns it off
@@ -38,6 +39,7 @@ const { values } = parseArgs({
     nodes: { type: 'string' },
     tiers: { type: 'string' },
     queues: { type: 'boolean', default: false },
+    connectors: { type: 'boolean', default: false },
     crossing: { type: 'boolean', default: false },
     rocketmq: { type: 'boolean', default: false },
     topology: { type: 'boolean', default: false },
@@ -80,6 +82,7 @@ function readChoices(): Choices {
     shards,
     hasQueues: values.queues,
     hasTopology: values.topology,
+    hasConnectors: values.connectors,
     hasCrossing: values.crossing,
     hasRocketMq: values.rocketmq,
     ...(values.tiers === undefined ? {} : { tiers: values.tiers.split(',').map(tierOf) }),
@@ -96,7 +99,9 @@ function commandOf(seed: number): string {
   const flags = (['nodes', 'tiers', 'faults', 'shards', 'only'] as const).flatMap((flag) =>
     values[flag] === undefined ? [] : [`--${flag} '${values[flag]}'`],
   );
-  const switches = (['queues', 'topology', 'crossing', 'rocketmq'] as const).filter((flag) => values[flag]).map((flag) => `--${flag}`);
+  const switches = (['queues', 'topology', 'crossing', 'rocketmq', 'connectors'] as const)
+    .filter((flag) => values[flag])
+    .map((flag) => `--${flag}`);
   return [PROGRAM, '--seed', seed, ...flags, ...switches].join(' ');
 }
 

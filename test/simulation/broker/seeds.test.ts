@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { DIST, mutate } from '../find-mutants.js';
 import { mayNeverBeStored } from './checkers/full-disk.js';
 import { CLUSTER_MUTANTS } from './cluster/mutants.js';
+import { CONNECTOR_MUTANTS } from './connectors/mutants.js';
 import { CROSSING_MUTANTS } from './crossing/mutants.js';
 import { drawPlan } from './draw-plan.js';
 import { History } from './history.js';
@@ -83,6 +84,7 @@ test('simulated broker: every rule has a planted bug, and the place of each is i
     ...QUEUE_MUTANTS,
     ...TOPOLOGY_MUTANTS,
     ...CROSSING_MUTANTS,
+    ...CONNECTOR_MUTANTS,
     ...ROCKETMQ_MUTANTS,
   ].filter((mutant) => mutate(readFileSync(join(DIST, mutant.file), 'utf8'), mutant) === null);
   assert.deepEqual(

@@ -3,6 +3,7 @@ import { STREAM_SCHEMA, type StreamChanges } from '../../../src/settings/journal
 import { Crowd } from './clients/crowd.js';
 import type { Stage } from './clients/stage.js';
 import { Cluster, FAIL_OVER_MS } from './cluster/cluster.js';
+import { COUNTED_STREAM, ConnectorCrowd } from './connectors/connector-clients.js';
 import { CrossingCrowd } from './crossing/crossing-clients.js';
 import { History } from './history.js';
 import { Machine } from './machine/machine.js';
@@ -28,6 +29,7 @@ export class World implements Stage {
   readonly #queues: QueueCrowd | null;
   readonly #topology: TopologyCrowd | null;
   readonly #crossing: CrossingCrowd | null;
+  readonly #connectors: ConnectorCrowd | null;
 
   constructor(plan: Plan, scheduler: Scheduler) {
     this.scheduler = scheduler;
@@ -36,7 +38,9 @@ export class World implements Stage {
     this.#queues = plan.setup.hasQueues === true ? new QueueCrowd(this.history, plan.setup.nodes !== undefined) : null;
     this.#topology = plan.setup.hasTopology === true ? new TopologyCrowd(this.history, plan.setup.nodes !== undefined) : null;
     this.#crossing = plan.setup.hasCrossing === true ? new CrossingCrowd(this.history, plan.setup.nodes !== undefined) : null;
-    scheduler.protocolsOf = (thread) => [this.#queues, this.#topology, this.#crossing].flatMap((crowd) => crowd?.protocolsOf(thread) ?? []);
+    this.#connectors = plan.setup.hasConnectors === true ? new ConnectorCrowd(this.history, plan.setup.nodes !== undefined) : null;
+    scheduler.protocolsOf = (thread) =>
+      [this.#queues, this.#topology, this.#crossing, this.#connectors].flatMap((crowd) => crowd?.protocolsOf(thread) ?? []);
     this.machine = new (plan.setup.nodes === undefined ? Machine : Cluster)(scheduler, plan.setup, this.history, this.#tiered);
     this.#plan = plan;
     this.#director = new Actor(scheduler, 'director');
@@ -49,6 +53,11 @@ export class World implements Stage {
     while (!this.machine.isHealthy) await director.sleep(10);
     await this.machine.changeStreams((streams) => streams.create(STREAM_SCHEMA.parse(ORDERS)));
     const { machine } = this;
+    const connectors = this.#connectors;
+    if (connectors !== null)
+      await machine.changeStreams(async (streams) => {
+        connectors.streamId = (await streams.create(STREAM_SCHEMA.parse({ name: COUNTED_STREAM, partitions: 1 }))).id;
+      });
     const tiered = this.#tiered;
     if (tiered !== null) await tiered.tierStreams(machine);
     const rocketMq = this.#plan.setup.hasRocketMq === true ? simulatedLoad(this) : null;
@@ -75,6 +84,7 @@ export class World implements Stage {
     if (this.#queues !== null && this.history.unfinished.length === 0) await this.#queues.audit(director);
     if (this.#topology !== null && this.history.unfinished.length === 0) await this.#topology.audit(director);
     if (this.#crossing !== null && this.history.unfinished.length === 0) await this.#crossing.audit(director);
+    if (connectors !== null && this.history.unfinished.length === 0) await connectors.audit(director);
     await this.#crowd.inspect();
     if (tiered !== null && this.history.unfinished.length === 0) await tiered.finish();
     if (machine instanceof Cluster && this.history.unfinished.length === 0) await machine.compareCopies();

@@ -1,5 +1,6 @@
 import { checkAnswers } from './answers.js';
 import { checkComplaints } from './complaints.js';
+import { checkConnectors } from './connectors.js';
 import { checkCopies } from './copies.js';
 import { checkCrossing } from './crossing.js';
 import { checkDelays } from './delays.js';
@@ -38,6 +39,7 @@ export const CHECKERS: readonly Checker[] = [
   checkQueues,
   checkCrossing,
   checkRocketMq,
+  checkConnectors,
   checkTopology,
   checkRefusals,
   checkAnswers,

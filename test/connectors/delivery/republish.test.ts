@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { eventually, pass } from '../../resilience/deadline.js';
+import { numbers, Receiver, SinkNode } from './sink-node.js';
+
+const MESSAGES = Number(process.env.SINK_MESSAGES ?? 4000);
+const KILLS = Number(process.env.SINK_BROKER_KILLS ?? 2);
+
+test('republish: results and dead letters are stored exactly once, across kills', async (context) => {
+  const sinks = await SinkNode.start(context);
+  const sql = 'SELECT payload.n AS n, 1000 div (payload.n mod 1000) AS share FROM "in/#"';
+  await sinks.ask('sink-create', { name: 'copy', url: 'stream:results', sql, options: { batch_rows: '200' } });
+  const share = Math.floor(MESSAGES / KILLS);
+  for (let kill = 0; kill < KILLS; kill += 1) {
+    await sinks.publish('in', numbers(kill * share, (kill + 1) * share));
+    const { counts: before } = await sinks.until('copy', ({ state }) => state === 'running');
+    if (kill % 2 === 0) await sinks.until('copy', ({ counts, lag }) => counts.rows > before.rows || lag === 0);
+    await pass(Math.random() * 20);
+    await sinks.crash();
+  }
+  const expected = numbers(0, share * KILLS).filter((n) => n % 1000 !== 0);
+  const refused = share * KILLS - expected.length;
+  await sinks.until('copy', ({ counts, deadLettersWaiting }) => counts.rows === expected.length && deadLettersWaiting === refused);
+  const receiver = await Receiver.start(context);
+  await sinks.ask('sink-create', { name: 'check', url: receiver.url, streams: ['results'], from: 'earliest' });
+  await sinks.until('check', ({ counts, lag }) => counts.rows >= expected.length && lag === 0);
+  assert.deepEqual(receiver.taken, expected);
+});
+
+test('republish: a visible loop is refused, and a hidden one ends in a dead letter', async (context) => {
+  const sinks = await SinkNode.start(context);
+  const create = (name: string, to: string, ...input: string[]): Promise<string> =>
+    sinks.node.ctl('sink', 'create', name, '--to', to, ...input);
+  await create('there', `topic:b/\${n}`, '--filter', 'a/#');
+  await assert.rejects(create('back', 'topic:a/1', '--filter', 'b/+'), /back -> there -> back/);
+  await assert.rejects(create('own', 'stream:other', '--stream', 'dead-letters.own'), /in a loop/);
+  await assert.rejects(create('system', 'topic:$SYS/x', '--filter', 'c'), /not a topic that a connector can write to/);
+  await create('hidden', `topic:\${reply}`, '--filter', 'b/#');
+  const received: string[] = [];
+  await (await sinks.node.connect({}, (payload) => received.push(payload))).subscribeAsync('b/5', { qos: 1 });
+  await sinks.publish('a', [5], { reply: 'a/again' });
+  await sinks.publish('b', [6], { reply: '$tenant/other/x' });
+  await sinks.until('there', ({ counts, deadLettersWaiting }) => counts.rows === 1 && deadLettersWaiting === 1);
+  await sinks.until('hidden', ({ counts, deadLettersWaiting }) => counts.rows === 1 && deadLettersWaiting === 1);
+  assert.match(await sinks.node.ctl('sink', 'dead-letters', 'there', '-o', 'json'), /passed the sinks there, hidden/);
+  await eventually('the subscriber has the message', () => received.length > 0);
+  assert.deepEqual(received, ['{"n":5,"reply":"a/again"}']);
+});

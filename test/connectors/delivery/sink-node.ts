@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { json } from 'node:stream/consumers';
+import type { TestContext } from 'node:test';
+import type { ConnectorReport } from '../../../src/connectors/control/ports.js';
+import { askControl } from '../../../src/launcher/control-client.js';
+import { DEADLINE_MS, LocalNode } from '../../cluster/local-node.js';
+import { eventually } from '../../resilience/deadline.js';
+
+export const numbers = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, at) => from + at);
+export const sorted = (list: readonly number[]): number[] => list.toSorted((a, b) => a - b);
+
+/** A server process with three shards. */
+export class SinkNode {
+  readonly node: LocalNode;
+
+  static async start(context: TestContext, ...settings: readonly string[]): Promise<SinkNode> {
+    return new SinkNode(await LocalNode.start(context, 'sinks', 'runtime.shards=3', 'mqtt.overload.enabled=false', ...settings));
+  }
+
+  private constructor(node: LocalNode) {
+    this.node = node;
+  }
+
+  async ask<Answer>(question: string, ask: object): Promise<Answer> {
+    const answer = await askControl(this.node.dataPath, { verb: 'ask', question, ask }, DEADLINE_MS);
+    return (answer ?? assert.fail('the server answers')).body as Answer;
+  }
+
+  async until(name: string, isSo: (report: ConnectorReport) => boolean): Promise<ConnectorReport> {
+    let report = await this.ask<ConnectorReport>('sink-show', { name });
+    const look = async (): Promise<boolean> => {
+      report = await this.ask('sink-show', { name });
+      return isSo(report);
+    };
+    await eventually(String(isSo), look, DEADLINE_MS / 2).catch((error) => assert.fail(`${error.message}\n${JSON.stringify(report)}`));
+    return report;
+  }
+
+  /** Publishes `{ n }` to one of seven topics below the prefix, and waits for the acknowledgements. */
+  async publish(prefix: string, list: readonly number[], more: object = {}): Promise<void> {
+    const client = await this.node.connect({ protocolVersion: 4 });
+    await Promise.all(list.map((n) => client.publishAsync(`${prefix}/${n % 7}`, JSON.stringify({ n, ...more }), { qos: 1 })));
+    await client.endAsync();
+  }
+
+  async crash(): Promise<void> {
+    await this.node.stop('SIGKILL');
+    await this.node.start();
+  }
+}
+
+/** The receiver of an HTTP sink. */
+export class Receiver {
+  url = '';
+  readonly requests: { readonly key: string; readonly numbers: number[]; readonly status: number }[] = [];
+  statusOf: (numbers: readonly number[]) => number = () => 200;
+
+  static async start(context: TestContext): Promise<Receiver> {
+    const receiver = new Receiver();
+    const server = createServer(async (request, response) => {
+      const items = (await json(request).catch(() => null)) as { payload: { n: number } }[] | null;
+      if (items !== null) {
+        const list = items.map(({ payload }) => payload.n);
+        response.statusCode = receiver.statusOf(list);
+        receiver.requests.push({ key: String(request.headers['idempotency-key']), numbers: list, status: response.statusCode });
+      }
+      response.end();
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    context.after(() => server.close().closeAllConnections());
+    receiver.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+    return receiver;
+  }
+
+  /** What it has taken, with each idempotency key once. */
+  get taken(): number[] {
+    return sorted(
+      [...new Map(this.requests.filter(({ status }) => status === 200).map(({ key, numbers: list }) => [key, list])).values()].flat(),
+    );
+  }
+}
