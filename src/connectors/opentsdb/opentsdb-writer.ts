@@ -19,6 +19,8 @@ const TIME_MS_MIN = 1e10;
 const TIME_MS_MAX = 2 ** 32 * 1000 - 1;
 /** Each point repeats the tags, so a small message with many fields can grow a great deal. */
 const REQUEST_CHARACTERS_MAX = 8 * 1024 * 1024;
+/** HBase's limit for a row key, which the value of a tag becomes. */
+const TAGS_BYTES_MAX = 32_767;
 const BUSY = /^(?:Storage exception|Write timedout|Please throttle|Unexpected exception)/i;
 
 const DETAILS = z.object({ success: z.number(), errors: z.array(z.object({ error: z.string() })).default([]) });
@@ -81,6 +83,7 @@ export class OpenTsdbWriter implements SinkWriter {
     if (ms < TIME_MS_MIN || ms > TIME_MS_MAX) throw new BadValue(`the time is outside May 1970 to 2105 (time_unit is ${unit})`);
     if (tags.length === 0) throw new BadValue('OpenTSDB needs at least one tag, and the row has a value for none');
     const tagText = tags.map(([name, value]) => `"${name}":"${characters === 'escape' ? escaped(value) : allowed(value)}"`).join(',');
+    if (Buffer.byteLength(tagText) > TAGS_BYTES_MAX) throw new BadValue(`the tags are longer than ${TAGS_BYTES_MAX} bytes`);
     return fields.map(([name, value]) => [
       `"metric":"${table}.${allowed(name)}","timestamp":${ms},"tags":{${tagText}}`,
       numeralOf(name, value),

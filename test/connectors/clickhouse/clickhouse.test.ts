@@ -1,0 +1,96 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BadValue, type Value } from '../../../src/base/values.js';
+import { CLICKHOUSE_SINK } from '../../../src/connectors/clickhouse/clickhouse-type.js';
+import { rowEncoder } from '../../../src/connectors/clickhouse/table.js';
+import { rowOf } from '../databases/driven-writer.js';
+import { batchOf, deliver, openWriter, outcomeOf, rowsOf } from '../http/web-writer.js';
+import { CLICKHOUSE_RIG, ENGINE, startClickHouse } from '../suite/rigs/clickhouse.js';
+
+/** A type, a value that fits, how the server prints it, and a value that the server would change. */
+const CASES: readonly (readonly [type: string, good: Value, printed: string, bad: Value])[] = [
+  ['UInt8', 255, '255', 300],
+  ['Int16', -2, '-2', 21.5],
+  ['UInt32', 4294967295, '4294967295', undefined],
+  ['UInt64', 18446744073709551615n, '18446744073709551615', -1],
+  ['Int128', -(2n ** 100n), String(-(2n ** 100n)), null],
+  ['Float32', 1.7091, '1.7091', 16777217],
+  ['Float64', 0.30000000000000004, '0.30000000000000004', 9007199254740993n],
+  ['Decimal(9, 2)', -0.5, '-0.5', 0.125],
+  ['Decimal(40, 20)', '1.00000000000000000001', '1.00000000000000000001', 1e20],
+  ['Bool', true, 'true', 2],
+  ['LowCardinality(Nullable(String))', "');\n\0é".repeat(40), "');\n\0é".repeat(40), '\ud800'],
+  ['FixedString(2)', 'é', 'é', 'abc'],
+  ['UUID', '00112233-4455-6677-8899-aabbccddeeff', '00112233-4455-6677-8899-aabbccddeeff', 'x'],
+  ['IPv4', '192.0.2.1', '192.0.2.1', '192.0.2'],
+  ["Enum8('a\\'b' = -1, 'c,)' = 2)", "a'b", "a'b", 3],
+  ['Date', '2149-06-06', '2149-06-06', '2149-06-07'],
+  ['Date32', '1900-01-01', '1900-01-01', '1899-12-31'],
+  ["DateTime('Asia/Tokyo')", '2100-01-01T00:00:00Z', '2100-01-01 09:00:00', 1500],
+  ["DateTime64(9, 'UTC')", '1969-12-31T23:59:58.000000001Z', '1969-12-31 23:59:58.000000001', '2290-01-01'],
+  ['Array(Nullable(Int8))', [1, null], '[1,NULL]', [128]],
+  ['Map(String, Array(UInt8))', { a: [1] }, "{'a':[1]}", { a: [null] }],
+  ['JSON', { a: 1.5 }, '{"a":1.5}', 5],
+];
+
+test('ClickHouse: a value that its column would wrap, round or invent is refused', () => {
+  for (const [type, good, , bad] of CASES) {
+    const encode = (c: Value) => rowEncoder([{ name: 'c', type, default_type: '' }], 'ms')({ ...rowOf({}), fields: { c } });
+    assert.equal(encode(good)[0], 0, type);
+    assert.throws(() => encode(bad), BadValue, type);
+  }
+  assert.throws(() => rowEncoder([{ name: 'c', type: 'Point', default_type: '' }], 'ms'), /cannot write the type Point/);
+});
+
+test('ClickHouse, on its real engine', { skip: CLICKHOUSE_RIG.missing() ?? false }, async (context) => {
+  const { port, query, close } = await startClickHouse();
+  context.after(close);
+  const open = (table: string, options = {}) =>
+    openWriter(context, CLICKHOUSE_SINK, `clickhouse://127.0.0.1:${port}/fleet`, { table, ...options });
+  const numbersIn = async (table: string) => (await query(`SELECT n FROM ${table} ORDER BY n`)).map(({ n }) => n);
+
+  await context.test('every type arrives exactly', async () => {
+    await query(`CREATE TABLE "it's \`" (${CASES.map(([type], at) => `c${at} ${type}`)}) ${ENGINE}`);
+    const writer = await open("it's `");
+    await writer.check();
+    await writer.write(batchOf([{ ...rowOf({}), fields: Object.fromEntries(CASES.map(([, good], at) => [`c${at}`, good])) }]));
+    assert.deepEqual((await query(`SELECT * APPLY toString FROM "it's \`"`)).map(Object.values), [CASES.map(([, , printed]) => printed)]);
+  });
+
+  await context.test('defaults apply to missing fields, a constraint refuses one row, and an altered column is noticed', async () => {
+    await query(`CREATE TABLE d (n Int8, o Nullable(Int8) DEFAULT 7, m Int16 MATERIALIZED n, CONSTRAINT c CHECK n > 0) ${ENGINE}`);
+    const writer = await open('d');
+    assert.deepEqual(Object.keys(await deliver(writer, rowsOf([{ n: 1 }, { n: -1 }, { n: 2, o: null }]))), ['1']);
+    await query('ALTER TABLE d MODIFY COLUMN o Nullable(Int32)');
+    await writer.write(batchOf(rowsOf([{ n: 3, o: 300 }])));
+    assert.deepEqual(
+      (await query('SELECT o FROM d ORDER BY n')).map(({ o }) => o),
+      [7, null, 300],
+    );
+  });
+
+  await context.test('a table needs a window; then a repeat is dropped and an equal new batch is not', async () => {
+    await query('CREATE TABLE w (n Int16) ENGINE MergeTree PARTITION BY n ORDER BY n');
+    await (await open('w', { allow_duplicates: 'true' })).check();
+    const writer = await open('w');
+    const advice = /^setup: .*Run (ALTER .*1000)/.exec(await outcomeOf(writer.check())) ?? assert.fail('no advice');
+    await query(advice[1]);
+    const batch = batchOf(rowsOf([{ n: 1 }, { n: 2 }]));
+    for (const sent of [batch, batch, batchOf(batch.rows)]) await writer.write(sent);
+    assert.deepEqual(await numbersIn('w'), [1, 1, 2, 2]);
+    assert.deepEqual(await deliver(writer, rowsOf(Array.from({ length: 101 }, (_, n) => ({ n })))), {}, 'too many partitions');
+    assert.equal((await numbersIn('w')).length, 105);
+  });
+
+  await context.test('a missing table and a failing view are wrong setups', async () => {
+    const writer = await open('v');
+    const batch = batchOf(rowsOf([{ n: 0 }, { n: 1 }]));
+    assert.match(await outcomeOf(writer.write(batch)), /^setup: .*Code: 60/);
+    await query(`CREATE TABLE v (n Int8) ${ENGINE}`);
+    await query('CREATE MATERIALIZED VIEW inverse ENGINE Memory AS SELECT intDiv(1, n) AS i FROM v');
+    assert.match(await outcomeOf(writer.write(batch)), /^setup: .*Division/);
+    await query('DROP VIEW inverse');
+    await writer.write(batch);
+    assert.deepEqual(await numbersIn('v'), [0, 1]);
+  });
+});

@@ -1,0 +1,97 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LINE_PROTOCOL_SINK } from '../../../src/connectors/line-protocol/line-type.js';
+import { rowOf } from '../databases/driven-writer.js';
+import { batchOf, deliver, openWriter, outcomeOf, receiverFor, rowsOf } from '../http/web-writer.js';
+import { LINE_PROTOCOL_RIG, startInflux } from '../suite/rigs/influxdb.js';
+import { PASSWORD } from '../suite/stored-reading.js';
+
+test('line protocol: values are typed and escaped, and what would be lost is refused', async (context) => {
+  const receiver = await receiverFor(context);
+  const options = { table: 'a b', tags: 'topic,at.site', integers: 'n', same_time: 'refuse', time_unit: 's' };
+  const writer = await openWriter(context, LINE_PROTOCOL_SINK, `influxdb://db.test:${receiver.port}/fleet`, options);
+  const payload = '{"time":1.5,"t":1,"n":9007199254740993,"at":{"site":"x=1, y","up":true},"s":"\\"\\\\","clientid":"forged","z":null}';
+  await writer.write(batchOf([rowOf(payload, { origin: { clientId: 'real', userName: '', address: '' } })]));
+  const line = String.raw`a\ b,at.site=x\=1\,\ y,topic=plant/1 t=1,n=9007199254740993i,at.up=true,s="\"\\",clientid="real" 1500000000`;
+  assert.equal(receiver.last.body.toString(), `${line}\n`);
+  assert.deepEqual(await deliver(writer, rowsOf([{ t: 1 }, { t: 1 }, { other: 2 }])), {});
+  const cases = [
+    [{ t: 2 }, /would overwrite/],
+    [{ n: 21.5 }, /not an integer/],
+    ['{"t":9007199254740993}', /option integers/],
+    [{ t: 1, topic: 'a\nb' }, /control character/],
+    [{ t: 1, time: 1e10 }, /outside the years/],
+    [{ 'a.b': 1, a: { b: 2 } }, /two fields/],
+    [{ t: null }, /needs a value/],
+  ] as const;
+  for (const [bad, reason] of cases) assert.match((await deliver(writer, rowsOf([bad])))[0], reason);
+});
+
+test('line protocol: each server gets its path and login, and a limit of the server is no dead letter', async (context) => {
+  const receiver = await receiverFor(context);
+  const write = async (start: string, options = {}) => {
+    const writer = await openWriter(context, LINE_PROTOCOL_SINK, `${start}db.test:${receiver.port}/f`, { table: 'm', ...options });
+    return `${await outcomeOf(writer.write(batchOf(rowsOf([{ t: 1 }]))))} ${receiver.last.path} ${receiver.last.headers.authorization}`;
+  };
+  assert.equal(await write('influxdb://', { token: 'k', org: 'o' }), 'done /api/v2/write?bucket=f&org=o&precision=ns Token k');
+  assert.equal(await write('greptimedb://u:p@'), 'done /v1/influxdb/api/v2/write?db=f&precision=ns token u:p');
+  receiver.answer(400, { error: 'partial write: max-series-per-database limit exceeded' });
+  assert.match(await write('influxdb://'), /^setup/);
+  receiver.answer(422, { message: 'partial write: field type conflict: input field "not found"' });
+  assert.match(await write('influxdb://'), /^refused/);
+  receiver.answer(200, '<html>Please sign in</html>');
+  assert.match(await write('influxdb://'), /^setup/);
+});
+
+test('line protocol, on a real InfluxDB', { skip: LINE_PROTOCOL_RIG.missing() ?? false }, async (context) => {
+  const rig = await startInflux();
+  context.after(() => rig.close());
+  await rig.createTable('fleet');
+  const open = (table: string, password: string = PASSWORD, database = 'fleet') =>
+    openWriter(context, LINE_PROTOCOL_SINK, `influxdb://sink:${password}@127.0.0.1:${rig.port}/${database}`, { table });
+
+  await context.test('the check finds a wrong password and a missing database', async () => {
+    await (await open('m')).check();
+    assert.match(await outcomeOf((await open('m', 'wrong')).check()), /^setup: .*401/);
+    assert.match(await outcomeOf((await open('m', PASSWORD, 'absent')).check()), /^setup: .*not found/);
+  });
+
+  await context.test('readings of one series and millisecond all stay, once', async () => {
+    const rows = Array.from({ length: 900 }, (_, t) => ({
+      ...rowOf({ t }, { partition: t % 3, offset: Math.floor(t / 9) }),
+      index: Math.floor(t / 3) % 3,
+    }));
+    for (const part of [rows.slice(0, 500), rows.slice(300)]) await (await open('burst')).write(batchOf(part));
+    assert.equal((await rig.query('fleet', 'SELECT t FROM burst WHERE time >= 1700000000123ms AND time < 1700000000124ms')).length, 900);
+  });
+
+  await context.test('a conflict of types refuses only its row, also in a new field', async () => {
+    const letters = await deliver(await open('types'), rowsOf([{ t: 1 }, { t: 'warm' }, { t: 21.5 }, { t: 1e300 }]));
+    assert.deepEqual(Object.keys(letters), ['1']);
+    assert.deepEqual(
+      (await rig.query('fleet', 'SELECT t FROM types')).map(({ t }) => t),
+      [1, 21.5, 1e300],
+    );
+  });
+
+  await context.test('any three special characters in a tag, name or text arrive unchanged, or the row is refused', async () => {
+    const marks = ['', ...'a"\\\n\r ,=#\0'];
+    const texts = [...new Set(marks.flatMap((a) => marks.flatMap((b) => marks.map((c) => a + b + c))))].slice(1);
+    const shapes = { text: (s: string) => ({ s }), tags: (topic: string) => ({ topic }), names: (name: string) => ({ [name]: '\n' }) };
+    for (const [table, shape] of Object.entries(shapes)) {
+      const payloads = texts.map((text, at) => ({ topic: 't', ...shape(text), tail: '\nx y=1', at }));
+      const letters = await deliver(await open(table), rowsOf(payloads));
+      assert.deepEqual(
+        Object.entries(letters)
+          .filter(([, reason]) => table === 'text' || !/cannot hold/.test(reason))
+          .slice(0, 5),
+        [],
+      );
+      const stored = (await rig.query('fleet', `SELECT * FROM "${table}"`)).sort((one, other) => Number(one.at) - Number(other.at));
+      assert.deepEqual(
+        stored.map((point) => Object.fromEntries(Object.entries(point).filter(([name, value]) => name !== 'time' && value !== null))),
+        payloads.filter(({ at }) => letters[at] === undefined),
+      );
+    }
+  });
+});

@@ -1,0 +1,78 @@
+import { execFileSync } from 'node:child_process';
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseJson } from '../../../../src/base/exact-json.js';
+import type { Fields } from '../../../../src/base/values.js';
+import { ownerOf } from '../../../auth/sources/real-server.js';
+import { freePort } from '../../../resilience/free-port.js';
+import { askServer } from '../../http/receiver.js';
+import type { Reading, RigType, SinkRig } from '../rig.js';
+import { ServerProcess, serverFolder } from '../server-process.js';
+import { readingOf } from '../stored-reading.js';
+
+/*
+  OPENSEARCH_HOME names an installation without the security plugin, and OPENSEARCH_JAVA_HOME its Java. It needs a folder `plugins`, and
+  a folder `logs` that the server may write to. Under root, the server runs as nobody.
+*/
+
+type Page = { _scroll_id: string; hits: { hits: { _source: Fields }[] } };
+
+const { OPENSEARCH_HOME = '', OPENSEARCH_JAVA_HOME, PATH } = process.env;
+
+export async function startOpenSearch(): Promise<SinkRig & { readonly port: number }> {
+  const owner = ownerOf('nobody');
+  const folder = serverFolder(owner);
+  const port = await freePort();
+  cpSync(join(OPENSEARCH_HOME, 'config'), join(folder, 'config'), { recursive: true });
+  if (owner !== undefined) execFileSync('chown', ['-R', String(owner.uid), folder]);
+  const args = [
+    '-Ediscovery.type=single-node',
+    '-Enetwork.host=127.0.0.1',
+    `-Ehttp.port=${port}`,
+    `-Etransport.port=${await freePort()}`,
+    `-Epath.data=${folder}/data`,
+    `-Epath.logs=${folder}/logs`,
+    '-Ecluster.routing.allocation.disk.threshold_enabled=false',
+  ];
+  const env = {
+    PATH,
+    OPENSEARCH_JAVA_HOME,
+    OPENSEARCH_PATH_CONF: join(folder, 'config'),
+    OPENSEARCH_TMPDIR: folder,
+    OPENSEARCH_JAVA_OPTS: '-Xms512m -Xmx512m -XX:TieredStopAtLevel=1',
+  };
+  const probe = (): Promise<string> => askServer(port, 'GET', '/_cluster/health?wait_for_status=yellow');
+  const server = new ServerProcess(join(OPENSEARCH_HOME, 'bin/opensearch'), args, probe, { ...owner, env, cwd: folder });
+  await server.start();
+  const mappings = { properties: { big: { type: 'long' }, val: { type: 'double' } } };
+  return {
+    port,
+    target: (table, at) => ({ url: `opensearch://127.0.0.1:${at}`, options: { table }, secrets: {} }),
+    createTable: async (table) => void (await askServer(port, 'PUT', `/${table}`, { mappings })),
+    dropTable: async (table) => void (await askServer(port, 'DELETE', `/${table}`)),
+    async read(table) {
+      await askServer(port, 'POST', `/${table}/_refresh`);
+      const readings: Reading[] = [];
+      let page = parseJson(await askServer(port, 'POST', `/${table}/_search?scroll=1m`, { size: 10_000, sort: ['_doc'] })) as Page;
+      while (page.hits.hits.length > 0) {
+        readings.push(...page.hits.hits.map((hit) => readingOf(hit._source)));
+        page = parseJson(await askServer(port, 'POST', '/_search/scroll', { scroll: '1m', scroll_id: page._scroll_id })) as Page;
+      }
+      return readings;
+    },
+    kill: () => server.kill(),
+    restart: () => server.start(),
+    async close() {
+      await server.kill();
+      rmSync(folder, { recursive: true, force: true });
+    },
+  };
+}
+
+export const OPENSEARCH_RIG: RigType = {
+  name: 'opensearch',
+  promise: 'once',
+  refusedFields: { val: { unit: 'C' } },
+  missing: () => (OPENSEARCH_HOME === '' ? 'OPENSEARCH_HOME is not set' : null),
+  start: startOpenSearch,
+};
