@@ -125,6 +125,7 @@ export class ClickHouseWriter implements SinkWriter {
   async #insert(columns: readonly DescribedColumn[], batch: string, body: Uint8Array): Promise<void> {
     const query = new URLSearchParams({
       ...INSERT_SETTINGS,
+      ...(body.length === 0 && { throw_if_no_data_to_insert: '0' }),
       // Servers that are older than the type do not know the setting.
       ...(columns.some(({ type }) => /(?:^|\(|, )JSON\b/.test(type)) && { input_format_binary_read_json_as_string: '1' }),
       insert_deduplication_token: `${this.#positionKey}-${batch}`,

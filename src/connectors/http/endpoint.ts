@@ -17,6 +17,8 @@ export interface EndpointRequest {
 }
 
 const ANSWER_BYTES_MAX = 64 * 1024;
+/** Hiding a shorter text would garble every message. */
+const SECRET_LENGTH_MIN = 4;
 const RETRY_AFTER_MS_MAX = 3_600_000;
 /** A receiver answers 409 while it still processes an earlier request with the same idempotency key. */
 const BUSY_STATUSES = [408, 409, 425, 429];
@@ -30,7 +32,7 @@ export class Endpoint {
   readonly #client: HttpClient;
 
   /** @param secretHeaders go with every request. Their names are in lower case. */
-  constructor(origin: string, target: Target<TlsOptions>, secretHeaders: RequestHeaders = {}) {
+  constructor(origin: string, target: Target<TlsOptions>, secretHeaders: RequestHeaders = {}, secretPath = '') {
     const { user, password } = target;
     const login = user + password === '' ? '' : Buffer.from(`${user}:${password}`).toString('base64');
     if (user.includes(':')) throw new Error('HTTP basic authentication does not allow a colon in the user name.');
@@ -39,8 +41,9 @@ export class Endpoint {
     }
     this.#origin = new URL(origin);
     this.#headers = { 'user-agent': 'RobustMQ', ...(login !== '' && { authorization: `Basic ${login}` }), ...secretHeaders };
-    // A server may echo a token without its scheme.
-    this.#secrets = [login, password, ...Object.values(secretHeaders).map((value) => value.replace(/^\w+ /, ''))];
+    // A server may echo a token without its scheme, or a path without its query.
+    const parts = [...Object.values(secretHeaders).map((value) => value.replace(/^\w+ /, '')), ...secretPath.split(/[/?&=]/)];
+    this.#secrets = [login, password, ...parts].filter((text) => text.length >= SECRET_LENGTH_MIN).sort((a, b) => b.length - a.length);
     this.#client = new HttpClient('', dialThrough(target.reach, target.options, this.#closing.signal));
     setMaxListeners(0, this.#closing.signal); // Each request in flight listens, and the caller limits them.
   }

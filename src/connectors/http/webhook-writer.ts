@@ -41,7 +41,7 @@ export class WebhookWriter implements SinkWriter {
     this.#options = options;
     this.#positionKey = target.positionKey;
     this.#path = options.secret_path || url.pathname + url.search;
-    this.#endpoint = new Endpoint(url.origin, target, Object.fromEntries(headers));
+    this.#endpoint = new Endpoint(url.origin, target, Object.fromEntries(headers), options.secret_path);
   }
 
   /** Many receivers serve only POST, so most answers to HEAD prove nothing but the connection. */

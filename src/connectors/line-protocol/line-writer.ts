@@ -9,14 +9,14 @@ import { RecentPoints } from './recent-points.js';
 
 /** These come with the status 400 too, but are mended at the server. The first match counts, because the rest may quote a line. */
 const VERDICT =
-  /(max-series-per-database|max-values-per-tag|not found|not exist|Please provide|HTTPS (?:server|port))|type conflict|pars(?:e|ing)|column|line/i;
+  /(max-series-per-database|max-values-per-tag|not found|not exist|HTTPS (?:server|port))|type conflict|pars(?:e|ing)|column|line/i;
 
 export class LineWriter implements SinkWriter {
   readonly #endpoint: Endpoint;
   readonly #path: string;
   readonly #sameTime: LineOptions['same_time'];
   readonly #lineOf: (row: Row) => Line;
-  readonly #recent = new RecentPoints('add a tag that tells the points apart, or set same_time=overwrite');
+  readonly #recent = new RecentPoints();
 
   constructor(target: Target<LineOptions>) {
     const { url, options, user, password } = target;
@@ -47,8 +47,7 @@ export class LineWriter implements SinkWriter {
     this.#recent.beginBatch();
     const lines = convertRows(rows, (row) => {
       const line = this.#lineOf(row);
-      if (this.#sameTime !== 'overwrite')
-        this.#recent.claim(line.fields.map(([name, value]) => [`${line.time} ${line.series} ${name}`, value]));
+      if (this.#sameTime !== 'overwrite') this.#recent.claim(`${line.time} ${line.series}`, line.fields);
       return textOfLine(line);
     });
     const answer = await this.#post(lines.join(''));

@@ -3,39 +3,42 @@ import { BadValue } from '../../base/values.js';
 /** Two generations of points are remembered. One ends with the batch that takes it beyond this size. */
 const GENERATION_CHARACTERS_MAX = 512 * 1024;
 
-/** A value, and the series, time and field in which it is stored. */
-export type Placed = readonly [place: string, value: string];
+export type WrittenFields = readonly (readonly [name: string, value: string])[];
 
-/** A server keeps only one value for each series and time, and does not say so. This finds such conflicts among recent points. */
+/** The values of fields, by series and time. */
+type Points = Map<string, Map<string, string>>;
+
+/** A server keeps only one value for each series, field and time, and does not say so. This finds such conflicts among recent points. */
 export class RecentPoints {
-  readonly #advice: string;
-  #batch = new Map<string, string>();
-  #newer = new Map<string, string>();
-  #older = new Map<string, string>();
+  #batch: Points = new Map();
+  #newer: Points = new Map();
+  #older: Points = new Map();
   #newerCharacters = 0;
-
-  constructor(advice: string) {
-    this.#advice = advice;
-  }
 
   /** Forgets the claims of a batch that was not written. */
   beginBatch(): void {
     this.#batch = new Map();
   }
 
-  /** Claims the places of one row, all or none. @throws BadValue if one of them has another value. */
-  claim(values: readonly Placed[]): void {
-    for (const [place, value] of values) {
-      if ((this.#batch.get(place) ?? this.#newer.get(place) ?? this.#older.get(place) ?? value) === value) continue;
-      throw new BadValue(`it would overwrite another value with the same tags and time; ${this.#advice}`);
+  /** Claims the fields of one row, all or none. @param place the series and the time. @throws BadValue if a field has another value. */
+  claim(place: string, fields: WrittenFields): void {
+    const [claimed = new Map<string, string>(), newer, older] = [this.#batch.get(place), this.#newer.get(place), this.#older.get(place)];
+    if (fields.some(([name, value]) => (claimed.get(name) ?? newer?.get(name) ?? older?.get(name) ?? value) !== value)) {
+      throw new BadValue('it would overwrite a value with the same tags and time; add a tag, or set the option same_time=overwrite');
     }
-    for (const [place, value] of values) this.#batch.set(place, value);
+    for (const [name, value] of fields) claimed.set(name, value);
+    this.#batch.set(place, claimed);
   }
 
   noteWritten(): void {
-    for (const [place, value] of this.#batch) {
-      this.#newer.set(place, value);
-      this.#newerCharacters += place.length + value.length;
+    for (const [place, fields] of this.#batch) {
+      const known = this.#newer.get(place);
+      if (known === undefined) this.#newer.set(place, fields);
+      this.#newerCharacters += place.length;
+      for (const [name, value] of fields) {
+        known?.set(name, value);
+        this.#newerCharacters += name.length + value.length;
+      }
     }
     this.beginBatch();
     if (this.#newerCharacters < GENERATION_CHARACTERS_MAX) return;

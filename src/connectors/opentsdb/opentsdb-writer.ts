@@ -6,7 +6,7 @@ import { integerConversion, toFloat } from '../columns/numbers.js';
 import { Endpoint, jsonOfAnswer } from '../http/endpoint.js';
 import { originOf, prefixOf } from '../http/server-url.js';
 import { type Point, pointReader } from '../line-protocol/points.js';
-import { type Placed, RecentPoints } from '../line-protocol/recent-points.js';
+import { RecentPoints, type WrittenFields } from '../line-protocol/recent-points.js';
 import { type Batch, type Refusal, Refused, type Row, type SinkWriter, type Target, Unavailable } from '../ports.js';
 import { convertRows } from '../rows/row.js';
 import type { OpenTsdbOptions } from './opentsdb-type.js';
@@ -32,7 +32,7 @@ export class OpenTsdbWriter implements SinkWriter {
   readonly #path: string;
   readonly #options: OpenTsdbOptions;
   readonly #pointOf: (row: Row) => Point;
-  readonly #recent = new RecentPoints('add a tag that tells the points apart, or set same_time=overwrite');
+  readonly #recent = new RecentPoints();
 
   constructor(target: Target<OpenTsdbOptions>) {
     const { url, options } = target;
@@ -57,11 +57,11 @@ export class OpenTsdbWriter implements SinkWriter {
     this.#recent.beginBatch();
     let characters = 0;
     const points = convertRows(rows, (row) => {
-      const values = this.#valuesOf(row);
-      for (const [place] of values) characters += place.length;
+      const { place, metrics } = this.#valuesOf(row);
+      for (const [metric] of metrics) characters += place.length + metric.length;
       if (characters > REQUEST_CHARACTERS_MAX) throw new Refused(`the points take more than ${REQUEST_CHARACTERS_MAX} characters`);
-      if (this.#options.same_time === 'refuse') this.#recent.claim(values);
-      return values.map(([place, value]) => `{${place},"value":${value}}`);
+      if (this.#options.same_time === 'refuse') this.#recent.claim(place, metrics);
+      return metrics.map(([metric, value]) => `{"metric":"${metric}",${place},"value":${value}}`);
     }).flat();
     const answer = await this.#put(points);
     const details = DETAILS.safeParse(jsonOfAnswer(answer)).data;
@@ -76,7 +76,7 @@ export class OpenTsdbWriter implements SinkWriter {
     return this.#endpoint.close();
   }
 
-  #valuesOf(row: Row): Placed[] {
+  #valuesOf(row: Row): { readonly place: string; readonly metrics: WrittenFields } {
     const { table, time_unit: unit, tag_characters: characters } = this.#options;
     const { tags, fields, time } = this.#pointOf(row);
     const ms = time.seconds * 1000 + time.nanos / 1e6;
@@ -84,10 +84,10 @@ export class OpenTsdbWriter implements SinkWriter {
     if (tags.length === 0) throw new BadValue('OpenTSDB needs at least one tag, and the row has a value for none');
     const tagText = tags.map(([name, value]) => `"${name}":"${characters === 'escape' ? escaped(value) : allowed(value)}"`).join(',');
     if (Buffer.byteLength(tagText) > TAGS_BYTES_MAX) throw new BadValue(`the tags are longer than ${TAGS_BYTES_MAX} bytes`);
-    return fields.map(([name, value]) => [
-      `"metric":"${table}.${allowed(name)}","timestamp":${ms},"tags":{${tagText}}`,
-      numeralOf(name, value),
-    ]);
+    return {
+      place: `"timestamp":${ms},"tags":{${tagText}}`,
+      metrics: fields.map(([name, value]) => [`${table}.${allowed(name)}`, numeralOf(name, value)]),
+    };
   }
 
   #faultOf(answer: HttpResponse, reasons: readonly string[]): Error {

@@ -61,9 +61,12 @@ test('webhook: each status is one of the three faults, and a redirect is not fol
 
 test('webhook: an endless answer is cut, an echoed secret is hidden, and closing ends a pending request', async (context) => {
   const receiver = await receiverFor(context);
-  const writer = await openWriter(context, HTTP_SINK, `http://hook.test:${receiver.port}`, { 'header.Authorization': 'Bearer t0ken' });
-  receiver.respond = (_, response) => response.writeHead(401).write(`bad t0ken ${'x'.repeat(100_000)}`);
-  assert.match(await outcomeOf(writer.write(BATCH)), /^setup: .* 401: bad \[secret\] x{1,300}\.$/);
+  const writer = await openWriter(context, HTTP_SINK, `http://hook.test:${receiver.port}`, {
+    'header.Authorization': 'Bearer t0ken',
+    secret_path: '/p4th?a=1',
+  });
+  receiver.respond = (_, response) => response.writeHead(401).write(`bad t0ken /p4th ${'x'.repeat(100_000)}`);
+  assert.match(await outcomeOf(writer.write(BATCH)), /^setup: .* 401: bad \[secret\] \/\[secret\] x{1,300}\.$/);
   receiver.respond = () => undefined;
   const pending = outcomeOf(writer.write(BATCH));
   await eventually('the second request', () => receiver.requests.length === 2);
