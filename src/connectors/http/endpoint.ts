@@ -32,7 +32,7 @@ export class Endpoint {
   readonly #client: HttpClient;
 
   /** @param secretHeaders go with every request. Their names are in lower case. */
-  constructor(origin: string, target: Target<TlsOptions>, secretHeaders: RequestHeaders = {}, secretPath = '') {
+  constructor(origin: string, target: Target<TlsOptions>, secretHeaders: RequestHeaders = {}) {
     const { user, password } = target;
     const login = user + password === '' ? '' : Buffer.from(`${user}:${password}`).toString('base64');
     if (user.includes(':')) throw new Error('HTTP basic authentication does not allow a colon in the user name.');
@@ -41,9 +41,9 @@ export class Endpoint {
     }
     this.#origin = new URL(origin);
     this.#headers = { 'user-agent': 'RobustMQ', ...(login !== '' && { authorization: `Basic ${login}` }), ...secretHeaders };
-    // A server may echo a token without its scheme, or a path without its query.
-    const parts = [...Object.values(secretHeaders).map((value) => value.replace(/^\w+ /, '')), ...secretPath.split(/[/?&=]/)];
-    this.#secrets = [login, password, ...parts].filter((text) => text.length >= SECRET_LENGTH_MIN).sort((a, b) => b.length - a.length);
+    // A server may echo a token without its scheme.
+    const tokens = Object.values(secretHeaders).map((value) => value.replace(/^\w+ /, ''));
+    this.#secrets = [login, password, ...tokens].filter((text) => text.length >= SECRET_LENGTH_MIN).sort((a, b) => b.length - a.length);
     this.#client = new HttpClient('', dialThrough(target.reach, target.options, this.#closing.signal));
     setMaxListeners(0, this.#closing.signal); // Each request in flight listens, and the caller limits them.
   }

@@ -10,7 +10,6 @@ export interface WebhookOptions extends TlsOptions {
   readonly envelope: boolean;
   readonly concurrency: number;
   readonly signing_secret: readonly Uint8Array[];
-  readonly secret_path: string;
   readonly [header: `header.${string}`]: unknown;
 }
 
@@ -27,12 +26,6 @@ const FORMS = {
     'Key for Standard Webhooks signatures; several are separated by spaces',
     parseSigningKeys,
     () => 'expected whsec_ and at least 24 bytes in base64; make them with: openssl rand -base64 32',
-  ),
-  secret_path: parsedOption(
-    '',
-    "Path and query to use instead of the URL's, if they contain a token",
-    (text) => (/^(?:\/[^\s#]*)?$/.test(text) ? text : null),
-    () => 'expected a path that begins with a slash and has no space or #',
   ),
   'header.*': z.string().optional().describe('A header of every request, such as header.Authorization'),
   ...TLS_FORMS,
@@ -52,7 +45,7 @@ export const HTTP_SINK: SinkType<WebhookOptions> = {
       if (message !== null) context.addIssue({ code: 'custom', path: [name], message });
     }
   }),
-  secretOptions: ['signing_secret', 'secret_path', 'header.*', ...TLS_SECRETS],
+  secretOptions: ['signing_secret', 'header.*', ...TLS_SECRETS],
   batch: { rowsMax: 500, bytesMax: 512 * 1024, lingerMs: 50 },
   open: async (target) => new (await import('./webhook-writer.js')).WebhookWriter(target),
 };

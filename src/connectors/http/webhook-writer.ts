@@ -40,8 +40,8 @@ export class WebhookWriter implements SinkWriter {
       .map(([name, value]) => [name.slice('header.'.length).toLowerCase(), String(value).trim()]);
     this.#options = options;
     this.#positionKey = target.positionKey;
-    this.#path = options.secret_path || url.pathname + url.search;
-    this.#endpoint = new Endpoint(url.origin, target, Object.fromEntries(headers), options.secret_path);
+    this.#path = url.pathname + url.search;
+    this.#endpoint = new Endpoint(url.origin, target, Object.fromEntries(headers));
   }
 
   /** Many receivers serve only POST, so most answers to HEAD prove nothing but the connection. */

@@ -42,7 +42,7 @@ test('webhook: the signature is the one that the Python library of Standard Webh
 
 test('webhook: each status is one of the three faults, and a redirect is not followed', async (context) => {
   const receiver = await receiverFor(context);
-  const writer = await openWriter(context, HTTP_SINK, `http://hook.test:${receiver.port}`, { secret_path: '//only' });
+  const writer = await openWriter(context, HTTP_SINK, `http://hook.test:${receiver.port}//only`);
   const kinds = { done: [200, 202], refused: [400, 413, 422], away: [408, 409, 429, 500, 503], setup: [301, 307, 401, 403, 404, 410, 415] };
   for (const [kind, statuses] of Object.entries(kinds)) {
     for (const status of statuses) {
@@ -63,10 +63,10 @@ test('webhook: an endless answer is cut, an echoed secret is hidden, and closing
   const receiver = await receiverFor(context);
   const writer = await openWriter(context, HTTP_SINK, `http://hook.test:${receiver.port}`, {
     'header.Authorization': 'Bearer t0ken',
-    secret_path: '/p4th?a=1',
+    
   });
-  receiver.respond = (_, response) => response.writeHead(401).write(`bad t0ken /p4th ${'x'.repeat(100_000)}`);
-  assert.match(await outcomeOf(writer.write(BATCH)), /^setup: .* 401: bad \[secret\] \/\[secret\] x{1,300}\.$/);
+  receiver.respond = (_, response) => response.writeHead(401).write(`bad t0ken ${'x'.repeat(100_000)}`);
+  assert.match(await outcomeOf(writer.write(BATCH)), /^setup: .* 401: bad \[secret\] x{1,300}\.$/);
   receiver.respond = () => undefined;
   const pending = outcomeOf(writer.write(BATCH));
   await eventually('the second request', () => receiver.requests.length === 2);
