@@ -63,7 +63,6 @@ test('webhook: an endless answer is cut, an echoed secret is hidden, and closing
   const receiver = await receiverFor(context);
   const writer = await openWriter(context, HTTP_SINK, `http://hook.test:${receiver.port}`, {
     'header.Authorization': 'Bearer t0ken',
-    
   });
   receiver.respond = (_, response) => response.writeHead(401).write(`bad t0ken ${'x'.repeat(100_000)}`);
   assert.match(await outcomeOf(writer.write(BATCH)), /^setup: .* 401: bad \[secret\] x{1,300}\.$/);
