@@ -83,8 +83,10 @@ async function startOpenTsdb(): Promise<SinkRig> {
   const { openTsdbPort, query, kill, restart, close } = await startInflux();
   const options = { tags: 'src,note,big', fields: 'val', time_field: 'ts', tag_characters: 'escape' };
   const textOf = (tag: Value): string => decodeURIComponent(String(tag ?? '').replaceAll('_', '%'));
+  // This listener stores the milliseconds of a time as microseconds.
+  const msOf = (nanos: bigint): bigint => nanos / 1_000_000n + (nanos % 1_000_000n) / 1000n;
   const readingOfPoint = ({ time, src, note, big, value }: Fields) =>
-    readingOf({ seq: BigInt(String(time)) / 1_000_000n - 1_700_000_000_000n, src: textOf(src), note: textOf(note), big, val: value });
+    readingOf({ seq: msOf(BigInt(String(time))) - 1_700_000_000_000n, src: textOf(src), note: textOf(note), big, val: value });
   return {
     port: openTsdbPort,
     target: (table, port) => ({ url: `opentsdb://127.0.0.1:${port}`, options: { table, ...options }, secrets: {} }),
