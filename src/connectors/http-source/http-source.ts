@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import { DESTINATION_FORMS, type DestinationOptions, hasOneDestination, ONE_DESTINATION } from '../messaging/destination.js';
 import { requiredOption } from '../options/forms.js';
 import type { SourceReader, SourceType, Target } from '../ports.js';
@@ -27,7 +28,7 @@ export const HTTP_SOURCE: SourceType<HttpSourceOptions> = {
 };
 
 function idleReader({ tenant, name }: Target<HttpSourceOptions>): SourceReader {
-  const query = tenant === 'default' ? '' : `?tenant=${encodeURIComponent(tenant)}`;
+  const query = tenant === DEFAULT_TENANT ? '' : `?tenant=${encodeURIComponent(tenant)}`;
   let onClose = (): void => {};
   const closed = new Promise<void>((resolve) => {
     onClose = resolve;

@@ -44,6 +44,7 @@ export class KafkaConsumer implements SourceReader {
 
   async run(inlet: SourceInlet): Promise<void> {
     const copy = new TopicCopy(inlet, this.#options);
+    this.#failures = 0;
     try {
       for (;;) await this.#readForPeriod(copy).catch((error) => this.#pauseAfter(error, copy));
     } catch (error) {

@@ -1,0 +1,55 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { said } from '../../clients/run-ctl.js';
+import { DurableBroker } from '../../durability/durable-broker.js';
+import { freePort } from '../../resilience/free-port.js';
+import { TestAuthority } from '../../runtime/test-authority.js';
+import { PASSWORD } from '../suite/stored-reading.js';
+
+/** The other side of a connector. Its users `sink` and `admin` have PASSWORD, and its certificate is for localhost only. */
+export interface OtherBroker {
+  readonly port: number;
+  readonly tlsPort: number;
+  readonly ca: string;
+  /** Changes the password of `sink`, or changes it back. */
+  setPasswordValid(isValid: boolean): Promise<void>;
+  kill(): Promise<void>;
+  restart(): Promise<void>;
+  close(): Promise<void>;
+}
+
+export function localhostAuthority(): TestAuthority {
+  const authority = new TestAuthority('of connectors');
+  authority.issue('server', '/CN=localhost', 'DNS:localhost');
+  return authority;
+}
+
+export async function startSecondRobustmq(
+  protocol: 'kafka' | 'amqp' | 'mqtt',
+  ...more: readonly string[]
+): Promise<OtherBroker & { readonly broker: DurableBroker }> {
+  const [port, tlsPort] = [await freePort(), await freePort()];
+  const authority = localhostAuthority();
+  const tls = ['enabled=true', `port=${tlsPort}`, `cert=${authority.path('server.pem')}`, `key=${authority.path('server.key')}`];
+  const listeners = ['tcp.enabled=true', `tcp.port=${port}`, ...tls.map((setting) => `tls.${setting}`)];
+  const broker = new DurableBroker({
+    settings: [...listeners.map((setting) => `${protocol}.${setting}`), 'auth.anonymous=false', ...more],
+  });
+  const setPassword = async (verb: string, user: string, password: string): Promise<void> => {
+    const file = join(authority.folder, 'password');
+    writeFileSync(file, password);
+    await said(broker, 'user', verb, user, '--password-file', file);
+  };
+  await broker.start();
+  for (const user of ['sink', 'admin']) await setPassword('add', user, PASSWORD);
+  return {
+    broker,
+    port,
+    tlsPort,
+    ca: authority.read('ca.pem').toString(),
+    setPasswordValid: (isValid) => setPassword('update', 'sink', isValid ? PASSWORD : 'another password'),
+    kill: async () => void (await broker.kill()),
+    restart: async () => void (await broker.start()),
+    close: () => broker.dispose(),
+  };
+}
