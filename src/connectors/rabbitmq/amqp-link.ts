@@ -59,9 +59,7 @@ export class AmqpLink {
     connection.on('error', onEnd).on('close', onEnd);
   }
 
-  /** Opens the channel, or replaces one that the server has closed. */
   async openChannel(): Promise<ConfirmChannel> {
-    if (!(this.fault instanceof Unavailable)) this.fault = null;
     const channel = await this.explained(() => this.#connection.createConfirmChannel());
     return channel.on('error', (error: Error) => {
       this.fault ??= error;

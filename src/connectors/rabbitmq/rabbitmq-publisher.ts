@@ -20,20 +20,24 @@ interface Publish {
 /** The writer of a RabbitMQ sink. */
 export class RabbitmqPublisher implements SinkWriter {
   readonly takesRawPayloads = true;
-  readonly #link: AmqpLink;
+  readonly #target: Target<RabbitmqSinkOptions>;
   readonly #options: RabbitmqSinkOptions;
   readonly #routingKeyOf: (row: Row) => string;
   readonly #hasFixedRoute: boolean;
+  #link: AmqpLink;
+  #isClosed = false;
   #channel: ConfirmChannel | null = null;
   #bodyBytesMax = Number.POSITIVE_INFINITY;
 
   static async open(target: Target<RabbitmqSinkOptions>): Promise<RabbitmqPublisher> {
-    return new RabbitmqPublisher(await AmqpLink.open(target), target.options);
+    return new RabbitmqPublisher(await AmqpLink.open(target), target);
   }
 
-  private constructor(link: AmqpLink, options: RabbitmqSinkOptions) {
+  private constructor(link: AmqpLink, target: Target<RabbitmqSinkOptions>) {
+    const { options } = target;
     const template = options.queue || options.routing_key;
     this.#link = link;
+    this.#target = target;
     this.#options = options;
     this.#routingKeyOf = template === '' ? dottedTopicOf : compileMessageTemplate(template);
     this.#hasFixedRoute = template !== '' && !hasPlaceholders(template);
@@ -54,7 +58,7 @@ export class RabbitmqPublisher implements SinkWriter {
       return await this.#link.explained(() => this.#send(channel, publishes));
     } catch (error) {
       if (!(error instanceof Error && 'code' in error && error.code === PRECONDITION_FAILED)) throw error;
-      this.#channel = null;
+      await this.#reconnect();
       const limit = Number(TOO_LARGE.exec(error.message)?.[1]);
       if (!(limit < this.#bodyBytesMax)) throw new Refused(error.message);
       this.#bodyBytesMax = limit;
@@ -63,7 +67,16 @@ export class RabbitmqPublisher implements SinkWriter {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     await this.#link.close();
+  }
+
+  /** A new channel is not enough: amqplib reuses the number of a closed one while that one's frames are still queued. */
+  async #reconnect(): Promise<void> {
+    await this.#link.close();
+    this.#link = await AmqpLink.open(this.#target);
+    this.#channel = null;
+    if (this.#isClosed) await this.#link.close();
   }
 
   async #openChannel(): Promise<ConfirmChannel> {

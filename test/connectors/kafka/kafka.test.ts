@@ -28,7 +28,7 @@ let url: string;
 function kcat(input: string, ...args: readonly string[]): string[] {
   const login = ['security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN', 'sasl.username=admin', `sasl.password=${PASSWORD}`];
   const settings = [...login, 'partitioner=murmur2', 'fetch.wait.max.ms=10', 'check.crcs=true'].flatMap((setting) => ['-X', setting]);
-  return execFileSync('kcat', ['-q', '-b', `127.0.0.1:${kafka.port}`, ...settings, ...args], { input, encoding: 'utf8' })
+  return execFileSync('kcat', ['-q', '-b', `127.0.0.1:${kafka.port}`, ...settings, ...args], { input, encoding: 'utf8', stdio: 'pipe' })
     .trim()
     .split('\n');
 }

@@ -47,7 +47,7 @@ export async function startSecondRobustmq(
     port,
     tlsPort,
     ca: authority.read('ca.pem').toString(),
-    setPasswordValid: (isValid) => setPassword('update', 'sink', isValid ? PASSWORD : 'another password'),
+    setPasswordValid: (isValid) => setPassword('passwd', 'sink', isValid ? PASSWORD : 'another password'),
     kill: async () => void (await broker.kill()),
     restart: async () => void (await broker.start()),
     close: () => broker.dispose(),
