@@ -27,7 +27,10 @@ export const HTTP_SOURCE: SourceType<HttpSourceOptions> = {
   open: async (target) => idleReader(target),
 };
 
-function idleReader({ tenant, name }: Target<HttpSourceOptions>): SourceReader {
+function idleReader({ tenant, name, url }: Target<HttpSourceOptions>): SourceReader {
+  // delivery/targets.ts has completed `http:` to this.
+  if (url.href !== 'http://localhost/')
+    throw new Error('an HTTP source does not poll a server: give the URL `http:`, and let clients POST');
   const query = tenant === DEFAULT_TENANT ? '' : `?tenant=${encodeURIComponent(tenant)}`;
   let onClose = (): void => {};
   const closed = new Promise<void>((resolve) => {

@@ -8,9 +8,10 @@ import { HAS_ZSTD } from '../../journal/batch/deflate.js';
 import { CODEC } from '../../journal/batch/layout.js';
 import { ERROR } from '../../protocols/kafka/error-codes.js';
 import { PRODUCE } from '../../protocols/kafka/messages/records.js';
-import { compileMessageTemplate, contentTypeOfRow, hasPlaceholders, headersOfRow, ID_HEADER } from '../messaging/outgoing.js';
+import { contentTypeOfRow, hasPlaceholders, headersOfRow, ID_HEADER } from '../messaging/outgoing.js';
 import { type Batch, type Refusal, Refused, type Row, type SinkWriter, type Target } from '../ports.js';
 import { bodyOfRow, convertRows, keyOfRow } from '../rows/row.js';
+import { compileTemplate } from '../rows/template.js';
 import { isTopicName, type KafkaSinkOptions, TOPIC_RULE } from './kafka-options.js';
 import { type OutgoingRecord, ProduceQueue } from './produce-queue.js';
 import { checkTopic, classified, isRetriable, openCluster, RETRY_PAUSES_MS } from './remote-cluster.js';
@@ -41,8 +42,8 @@ export class KafkaProducer implements SinkWriter {
   private constructor(cluster: KafkaCluster, options: KafkaSinkOptions) {
     this.#cluster = cluster;
     this.#options = options;
-    this.#topicOf = compileMessageTemplate(options.topic);
-    this.#keyOf = options.key === '' ? null : compileMessageTemplate(options.key);
+    this.#topicOf = compileTemplate(options.topic);
+    this.#keyOf = options.key === '' ? null : compileTemplate(options.key);
   }
 
   async check(): Promise<readonly string[]> {

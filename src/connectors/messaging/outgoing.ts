@@ -1,7 +1,4 @@
-import { parseJson } from '../../base/exact-json.js';
-import { BadValue, isFields } from '../../base/values.js';
 import type { Row } from '../ports.js';
-import { compileTemplate } from '../rows/template.js';
 
 /* What the sinks to other message brokers have in common. */
 
@@ -12,21 +9,6 @@ const JSON_TYPE = Buffer.from('application/json');
 
 export function hasPlaceholders(template: string): boolean {
   return /\$\{[^{}]*\}/.test(template);
-}
-
-/** Compiles a template for a writer that takes raw payloads. A payload is parsed only if the record's own facts do not fill the template. */
-export function compileMessageTemplate(template: string): (row: Row) => string {
-  const render = compileTemplate(template);
-  return (row) => {
-    try {
-      return render(row);
-    } catch (error) {
-      if (!(error instanceof BadValue) || !row.isPlain || row.record.value === null) throw error;
-      const fields = parseJson(row.record.value);
-      if (!isFields(fields)) throw error;
-      return render({ ...row, fields });
-    }
-  };
 }
 
 export function contentTypeOfRow({ isPlain, record }: Row): Uint8Array | null {

@@ -1,17 +1,10 @@
 import { BadValue } from '../../base/values.js';
 import { isDeliverableText } from '../../wire/utf8.js';
 import { dial, endpointOf, refusePath, usesTls } from '../messaging/endpoint.js';
-import {
-  bufferOf,
-  compileMessageTemplate,
-  contentTypeOfRow,
-  hasPlaceholders,
-  headersOfRow,
-  headerTable,
-  ID_HEADER,
-} from '../messaging/outgoing.js';
+import { bufferOf, contentTypeOfRow, hasPlaceholders, headersOfRow, headerTable, ID_HEADER } from '../messaging/outgoing.js';
 import { type Batch, type Refusal, Refused, type Row, type SinkWriter, type Target, Unavailable } from '../ports.js';
 import { bodyOfRow, convertRows, keyOfRow } from '../rows/row.js';
+import { compileTemplate } from '../rows/template.js';
 import { PACKET_TOO_LARGE, SinkConnection } from './sink-connection.js';
 import type { MqttSinkOptions } from './sink-type.js';
 import type { OutgoingMessage } from './wire-client.js';
@@ -44,7 +37,7 @@ export class MqttSinkWriter implements SinkWriter {
 
   private constructor(target: Target<MqttSinkOptions>) {
     this.#target = target;
-    this.#topicOf = compileMessageTemplate(target.options.topic);
+    this.#topicOf = compileTemplate(target.options.topic);
   }
 
   async check(): Promise<readonly string[]> {

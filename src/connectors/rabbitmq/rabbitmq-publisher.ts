@@ -1,8 +1,9 @@
 import type { ConfirmChannel, Message, Options } from 'amqplib';
 import { BadValue } from '../../base/values.js';
-import { bufferOf, compileMessageTemplate, hasPlaceholders } from '../messaging/outgoing.js';
+import { bufferOf, hasPlaceholders } from '../messaging/outgoing.js';
 import { type Batch, type Refusal, Refused, type Row, type SinkWriter, type Target, Unavailable } from '../ports.js';
 import { bodyOfRow, convertRows } from '../rows/row.js';
+import { compileTemplate } from '../rows/template.js';
 import { AmqpLink } from './amqp-link.js';
 import { propertiesOfRow } from './amqp-messages.js';
 import { isShortString, type RabbitmqSinkOptions } from './rabbitmq-options.js';
@@ -39,7 +40,7 @@ export class RabbitmqPublisher implements SinkWriter {
     this.#link = link;
     this.#target = target;
     this.#options = options;
-    this.#routingKeyOf = template === '' ? dottedTopicOf : compileMessageTemplate(template);
+    this.#routingKeyOf = template === '' ? dottedTopicOf : compileTemplate(template);
     this.#hasFixedRoute = template !== '' && !hasPlaceholders(template);
   }
 

@@ -1,6 +1,7 @@
 import type { AdminAccess, HealthCheck, NodeSample } from '../../admin/ports.js';
 import { SystemClock } from '../../base/clock.js';
 import { PRODUCT_VERSION } from '../../base/version.js';
+import type { ConnectorCalls } from '../../connectors/control/ports.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import { COUNTER } from '../../transport/ports.js';
 import type { AuditTrail } from '../audit/audit-trail.js';
@@ -52,6 +53,7 @@ export interface NodeFacts {
   readonly accounts: OperatorAccounts;
   readonly watch: NodeWatch;
   readonly audit: AuditTrail;
+  readonly connectors: ConnectorCalls;
   readonly isServing: () => boolean;
   readonly ask: AdminAccess['ask'];
 }
@@ -80,6 +82,8 @@ export function adminAccess(node: NodeFacts): AdminAccess {
     groupSamples: async () => (await Promise.all(polled.map((source) => source.samples()))).flat(),
     accounts: node.accounts,
     noteSignIn: (by, error) => node.audit.noteSignIn(by, error),
+    httpSource: async (tenant, name) =>
+      (await import('../connectors/http-sources.js')).httpSourceOf(node.metadata.catalogue.reader, node.connectors, tenant, name),
     takeKey: (key) => node.links.take(key),
     events: {
       listen: async (ask) => {

@@ -9,22 +9,26 @@ import { eventually } from '../../resilience/deadline.js';
 import { DEADLINE_MS, MemoryInlet, openAt, plainBatch } from '../messaging/port-rig.js';
 import { KafkaAdmin } from './kafka-admin.js';
 
-test('kafka connectors: follow the leaders when their bootstrap broker leaves the cluster', {
+test('kafka connectors: follow the leaders when their bootstrap broker dies', {
   timeout: 3 * DEADLINE_MS,
 }, async (context) => {
-  const nodes = await Promise.all([LocalNode.start(context, 'n1'), LocalNode.start(context, 'n2')]);
+  // Two shards: three nodes run on one machine.
+  const nodes = await Promise.all(['n1', 'n2', 'n3'].map((name) => LocalNode.start(context, name, 'runtime.shards=2')));
   await nodes[0].ctl('stream', 'create', 'orders', '--partitions', '8');
-  await nodes[1].join(nodes[0]);
+  for (const node of nodes.slice(1)) await node.join(nodes[0]);
   const ports = await Promise.all(
     nodes.map(async (node) => (await node.status()).listeners.find(({ name }) => name === 'kafka.tcp')?.port ?? 0),
   );
-  const bothLead = async (): Promise<boolean> => {
-    const answer = await new KafkaAdmin(ports[1], null).ask(METADATA, 9, metadataOf(['orders'])).catch(() => null);
-    return new Set(answer?.topics[0].partitions.map(({ leaderId }) => leaderId).filter((id) => id >= 0)).size === 2;
+  let leaderPort = 0;
+  const isSpread = async (): Promise<boolean> => {
+    const { brokers, topics } = await new KafkaAdmin(ports[0], null).ask(METADATA, 9, metadataOf(['orders']));
+    const [{ partitions }] = topics;
+    leaderPort = brokers.find(({ nodeId }) => nodeId === partitions[0].leaderId)?.port ?? 0;
+    return new Set(partitions.map(({ leaderId }) => leaderId)).size > 1 && partitions.every(({ isrNodes }) => isrNodes.length === 3);
   };
-  await eventually('both brokers lead partitions', bothLead, DEADLINE_MS);
+  await eventually('several brokers lead, and all have copies', isSpread, DEADLINE_MS);
 
-  const url = `kafka://127.0.0.1:${ports[1]}`;
+  const url = `kafka://127.0.0.1:${leaderPort}`;
   const anonymous = { user: '', password: '' };
   const writer = await openAt(context, KAFKA_SINK, url, { topic: 'orders', key: `\${offset}` }, anonymous);
   const reader = await openAt(context, KAFKA_SOURCE, url, { topic: 'orders', to_stream: 's' }, anonymous);
@@ -38,10 +42,9 @@ test('kafka connectors: follow the leaders when their bootstrap broker leaves th
   const reading = persist(() => reader.run(inlet));
   await write('before');
   await inlet.until(100);
-  await nodes[0].ctl('cluster', 'leave', 'n2', '--yes');
-  await nodes[1].stop('SIGKILL');
+  await nodes[ports.indexOf(leaderPort)].stop('SIGKILL');
   await write('after');
-  const written = await new KafkaAdmin(ports[0], null).values('orders');
+  const written = await new KafkaAdmin(ports.find((port) => port !== leaderPort) ?? 0, null).values('orders');
   await inlet.until(written.length);
   await reader.close();
   await reading;

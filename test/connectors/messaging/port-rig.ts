@@ -2,6 +2,7 @@ import type { TestContext } from 'node:test';
 import type { ZodType } from 'zod';
 import type { Batch, Connection, NewMessage, Row, SourceInlet, SourceReader, Target } from '../../../src/connectors/ports.js';
 import { Refused, Unavailable } from '../../../src/connectors/ports.js';
+import { UNPARSED } from '../../../src/connectors/rows/row.js';
 import type { StoredRecord } from '../../../src/rules/ports.js';
 import { eventually } from '../../resilience/deadline.js';
 import { PASSWORD } from '../suite/stored-reading.js';
@@ -34,7 +35,7 @@ export function plainBatch(records: readonly Partial<StoredRecord>[]): Batch {
     const content = { topic: 'site/a', key: null, value: Buffer.from(String(offset)), userHeaders: [] };
     const properties = { isRetained: false, contentType: null, responseTopic: null, correlationData: null };
     const record: StoredRecord = { ...place, ...content, ...properties, qos: 1, origin: null, isEvent: false, hops: 0, ...changes };
-    return { record, index: 0, isPlain: true, fields: {} };
+    return { record, index: 0, isPlain: true, fields: UNPARSED };
   });
   return { name: 'batch', rows, expectedVersion: 0, position: { version: 1, text: '' } };
 }
