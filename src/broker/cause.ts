@@ -16,6 +16,8 @@ export const CAUSE = {
   storageFull: 10,
   /** This node cannot reach the leaders of all log groups. */
   unavailable: 11,
+  /** The payload does not match the schema of its stream. */
+  payloadInvalid: 12,
 } as const;
 export type Cause = (typeof CAUSE)[keyof typeof CAUSE];
 

@@ -24,6 +24,7 @@ import { Watches } from './filters/watches.js';
 import { Overload, type OverloadLimits } from './flow/overload.js';
 import type { ConsumerGroups, CoordinatedTransaction, GuestGroups } from './groups/ports.js';
 import type { Homes } from './homes/ports.js';
+import type { Intake } from './intake/ports.js';
 import { Leadership } from './leadership/leadership.js';
 import type { ShardLimits } from './limits.js';
 import { RunView } from './messages/run-view.js';
@@ -171,6 +172,8 @@ export class ShardContext {
   live: LiveEvents | null = null;
   /** Null while no queue is bound to a topic, and none has been. */
   feed: TopicFeed | null = null;
+  /** Origins, stored events and bound schemas. The runtime sets it before the shard starts. */
+  intake: Intake | null = null;
   readonly extensions: Extension[] = [];
   readonly survey: BacklogSurvey = new BacklogSurvey();
   /** What `$SYS` says now. */

@@ -1,3 +1,4 @@
+import type { StreamIntake } from '../base/stream-intake.js';
 import type { GroupId, PartitionSettings, Sequence, StreamId } from '../journal/ports.js';
 
 /* The nouns that all rooms of the broker share. */
@@ -41,6 +42,8 @@ export interface LogTarget {
   readonly key: Uint8Array;
   /** The key is the topic: the record need not say it again. */
   readonly keyIsTopic: boolean;
+  /** Missing unless the stream stores origins or events, or has a schema. */
+  readonly intake?: StreamIntake;
 }
 
 /** A message kept by the broker: retained, or waiting in a session. `frame` is as all messages are in memory (wire/frame), with its full topic. */

@@ -189,6 +189,8 @@ export interface AppendRequest {
   own: number;
   /** It gets it all the same, by its other subscriptions. */
   isForOwn: boolean;
+  /** The bytes of `length` that are not frames, but the note after them (intake/run-note.ts). */
+  noteLength: number;
   /** As in ForwardedRun. */
   orderUs: number;
   space: number;

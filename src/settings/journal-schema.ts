@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { LOCAL_RETENTION_BYTES_DEFAULT, LOCAL_RETENTION_TIME_DEFAULT } from '../base/local-retention.js';
+import { SCHEMA_ACTIONS, type SchemaAction } from '../base/stream-intake.js';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
 import { formatSize } from './units.js';
 
@@ -37,6 +38,10 @@ export interface StreamSettings {
   readonly tier: 'off' | 'behind' | 'direct';
   readonly local_retention_time: number;
   readonly local_retention_bytes: number;
+  readonly store_origin: boolean;
+  readonly schema_subject: string;
+  readonly schema_message: string;
+  readonly schema_action: SchemaAction;
 }
 
 const TIB = 2 ** 40;
@@ -139,6 +144,13 @@ const stream = z.strictObject({
     1024 * TIB,
     'With a tier, local size of a partition above which uploaded records leave the local disk; 0: no limit',
   ),
+  store_origin: z.boolean().default(false).describe('Store the client identifier, user name and address of the publisher with each record'),
+  schema_subject: z.string().max(255).default('').describe('Subject of the schema that new messages are checked against; empty: none'),
+  schema_message: z.string().max(255).default('').describe('With a Protobuf schema, the name of the message; empty: the first one'),
+  schema_action: z
+    .enum(SCHEMA_ACTIONS)
+    .default('divert')
+    .describe('What happens to a message that does not match the schema; divert stores it in the stream invalid.NAME'),
 });
 
 /** A tiered stream has no size limit unless one is given, because the usual limit would delete what the tier is meant to keep. */

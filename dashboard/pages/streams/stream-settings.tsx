@@ -119,6 +119,7 @@ export function withUnits(settings: Partial<Editable>): Record<string, unknown> 
 
 function editedOf(fields: FormData, before: Editable): Editable {
   return {
+    ...before,
     ...tierOf(fields, before),
     ...basicsOf(fields),
     retention_records: Number(textOf(fields, 'retention_records')),

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { SCHEMA_ACTIONS } from '../../base/stream-intake.js';
 import { isScale } from '../../settings/as-meant.js';
 import { bareNumberIn, judgeBareNumber } from '../../settings/bare-numbers.js';
 import { STREAM_FIELDS, type StreamChanges, type StreamSettings, withoutDefault } from '../../settings/journal-schema.js';
@@ -48,6 +49,10 @@ const row = {
     tier: z.enum(['off', 'behind', 'direct']),
     local_retention_time: z.int(),
     local_retention_bytes: z.int(),
+    store_origin: z.boolean().default(false),
+    schema_subject: z.string().default(''),
+    schema_message: z.string().default(''),
+    schema_action: z.enum(SCHEMA_ACTIONS).default('divert'),
   }),
 };
 

@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.js';
 import type { CommitNumber, GroupLog, OpenBatch } from '../../journal/ports.js';
 import type { TopicId } from '../../transport/ports.js';
 import { CAUSE, type Cause } from '../cause.js';
+import type { RunNote } from '../intake/verdicts.js';
 import type { LogTarget } from '../model.js';
 import type { Front } from '../peers/ports.js';
 import type { Appended } from '../publish/appended.js';
@@ -54,6 +55,8 @@ export class PendingRun {
   own = 0;
   /** It gets it all the same, by its other subscriptions. */
   isForOwn = false;
+  /** Null unless its stream stores origins or has a schema. */
+  note: RunNote | null = null;
   /** When it came, on whichever shard: the order among logs. */
   orderUs = 0;
   /** QoS of what is acknowledged; 0: nothing is. */
@@ -143,6 +146,7 @@ export class PendingRuns {
     run.session = null;
     run.sessionUid = 0;
     run.own = 0;
+    run.note = null;
     run.isForOwn = false;
     run.publisherHash = 0;
     run.from = OWN_FRONT;

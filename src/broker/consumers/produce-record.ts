@@ -1,6 +1,10 @@
+import type { StreamIntake } from '../../base/stream-intake.js';
+import { BatchView } from '../../journal/batch/batch-view.js';
 import type { StreamId } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
+import { intakeOn } from '../intake/ports.js';
 import { groupsOf } from '../operator/list-consumer-groups.js';
+import { APPENDED } from '../publish/appended.js';
 import type { BatchRequest, StoredBatch } from '../publish/ports.js';
 import { publishBatch } from '../publish/publish-batch.js';
 
@@ -18,5 +22,17 @@ export function produceBatch(context: ShardContext, { name, stream, partition, .
   const topic = topics.find(batch.tenant, name);
   const target = topic === null ? null : topics.logOf(batch.tenant, topic, partition);
   if (target === null || target.stream !== stream) return null;
+  const fault = target.intake === undefined ? null : faultOfRecord(context, target.intake, batch.bytes);
+  if (fault !== null) return Promise.resolve({ outcome: APPENDED.failed, baseOffset: -1, fault });
   return new Promise((resolve) => publishBatch(context, { ...batch, target }, resolve));
+}
+
+/** The batch has one record. An operator is told of an invalid one, so it is not diverted. */
+function faultOfRecord(context: ShardContext, intake: StreamIntake, bytes: Uint8Array): string | null {
+  const view = new BatchView();
+  view.reset(bytes, 0, bytes.length);
+  if (!view.next() || view.valueLength < 0) return null;
+  const fault = intakeOn(context).faultOf(intake, view.recordsBytes.subarray(view.valueOffset, view.valueOffset + view.valueLength));
+  if (fault !== null) intakeOn(context).countRefused(1);
+  return fault;
 }

@@ -12,6 +12,8 @@ import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { findRepeated } from '../cursors/repeated-ids.js';
 import { throttleByJournal } from '../flow/throttle.js';
+import { originFor } from '../intake/frame-checks.js';
+import { intakeOn } from '../intake/ports.js';
 import { afterHomeHasAnswered } from '../peers/round-trip.js';
 import { acknowledgeRepeated, stage } from '../publish/answer-run.js';
 import { APPENDED } from '../publish/appended.js';
@@ -76,7 +78,8 @@ function takeFrame(
   const isRepeated = isKnown || (bytes[offset] & PUBLISH_DUPLICATE) !== 0;
   if (qos === 2) durable?.noteReceived(packetId, group, isRepeated);
   const uid = qos === 2 ? (durable?.uid ?? 0) : 0;
-  const request: DelayRequest = { frame, version, dueMs, tenant: session.tenant, publisher: session.clientId, session: uid };
+  const origin = originFor(intakeOn(context).optionsOf(session.tenant, topic), session);
+  const request: DelayRequest = { frame, version, dueMs, tenant: session.tenant, publisher: session.clientId, session: uid, origin };
   const kind = qos === 2 && uid === 0 ? DELAY_ONCE : DELAY;
   const ask = (): void => {
     const { peers } = context;
@@ -128,7 +131,15 @@ function takeFrame(
  * Sends a will to a topic with DELAYED_PREFIX through the outbox of `home`.
  * @param publisher its client identifier.
  */
-export function delayWill(context: ShardContext, home: GroupLog, tenant: string, publisher: string, name: string, frame: Uint8Array): void {
+export function delayWill(
+  context: ShardContext,
+  home: GroupLog,
+  tenant: string,
+  publisher: string,
+  name: string,
+  frame: Uint8Array,
+  origin: Uint8Array | null,
+): void {
   const delayed = parseDelayed(name);
   const group = delayed === null ? null : groupOfTopic(context, tenant, new TextEncoder().encode(delayed.topic));
   if (delayed === null || group === null) {
@@ -136,7 +147,8 @@ export function delayWill(context: ShardContext, home: GroupLog, tenant: string,
     return;
   }
   const dueMs = Math.min(dueMsOf(delayed.when, context.nowMs), context.nowMs + context.limits.delayedMaxMs);
-  context.outbox.send(home, group, DELAY_WILL, [tenant, publisher, dueMs, withTopic(frame, 0, frame.length, 5, delayed.topic)]);
+  const message = [tenant, publisher, dueMs, withTopic(frame, 0, frame.length, 5, delayed.topic)] as const;
+  context.outbox.send(home, group, DELAY_WILL, origin === null ? message : [...message, origin]);
 }
 
 function withTopic(bytes: Uint8Array, offset: number, length: number, version: 4 | 5, topic: string): Uint8Array {

@@ -57,7 +57,8 @@ function takeDue(context: ShardContext, group: DueMessages): GroupPublish[] {
         context.log.error('delayed.lost', 'a delayed message could not be read and was skipped', { group: group.log.id, dueMs });
       else if (message.expiresAtMs > 0 && message.expiresAtMs <= nowMs) counts[DROP.expired] += 1;
       else {
-        due.push([message.tenant, message.frame, null]);
+        const { tenant, frame, origin } = message;
+        due.push(origin === null ? [tenant, frame, null] : [tenant, frame, null, new Uint8Array(origin)]);
         bytes += message.frame.length;
       }
       return due.length < MESSAGES_MAX && bytes < BYTES_MAX && context.clock.monotonicMs() - startedMs < READ_MS_MAX;

@@ -21,6 +21,8 @@ export interface DelayRequest {
   readonly publisher: string;
   /** The number of the persistent session, if that publishes with QoS 2. Otherwise 0. */
   readonly session: number;
+  /** See messages/origin.ts. Earlier versions do not send it. */
+  readonly origin?: Uint8Array | null;
 }
 
 /** The answer is the reason of a refusal, or CAUSE.none when the message is durable. */
@@ -28,7 +30,7 @@ export const DELAY: RequestKind<DelayRequest, Cause> = { name: 'delay', whenLead
 /** For QoS 2 without a persistent session: the group could not recognise a repetition. */
 export const DELAY_ONCE: RequestKind<DelayRequest, Cause> = { name: 'delay-once', whenLeadEnds: 'unknown' };
 /** The frame is of MQTT 5. */
-export const DELAY_WILL: OutboxKind<readonly [tenant: string, publisher: string, dueMs: number, frame: Uint8Array]> = {
+export const DELAY_WILL: OutboxKind<readonly [tenant: string, publisher: string, dueMs: number, frame: Uint8Array, origin?: Uint8Array]> = {
   name: 'delay-will',
 };
 
@@ -37,10 +39,10 @@ export function serveDelays(context: ShardContext): void {
   const { delayed, journal, outbox, peers } = context;
   delayed.lead(context.leadership);
   for (const kind of [DELAY, DELAY_ONCE]) peers.serve(kind, (request, call) => onDelay(context, request, call));
-  outbox.handle(DELAY_WILL, ([tenant, publisher, dueMs, frame], log) => {
+  outbox.handle(DELAY_WILL, ([tenant, publisher, dueMs, frame, origin = null], log) => {
     if (!mayAppend(journal, true)) return false;
     if (delayed.isFull) context.counts[DROP.notStored] += 1;
-    else append(context, log, { frame, version: 5, dueMs, tenant, publisher, session: 0 });
+    else append(context, log, { frame, version: 5, dueMs, tenant, publisher, session: 0, origin });
     return true;
   });
 }
@@ -68,10 +70,10 @@ function onDelay(context: ShardContext, request: DelayRequest, call: Call<Cause>
 }
 
 /** If a change of streams has moved the topic, the message waits here all the same, and is sent on when it is due. */
-function append(context: ShardContext, log: GroupLog, { frame, version, dueMs, tenant, publisher }: DelayRequest): void {
+function append(context: ShardContext, log: GroupLog, { frame, version, dueMs, tenant, publisher, origin = null }: DelayRequest): void {
   const { nowMs } = context;
   context.delayed.append(log.id, nowMs, dueMs, (batch, actualDueMs) => {
-    appendDelayed(batch, frame, version, { nowMs, dueMs: actualDueMs, publisher, tenant });
+    appendDelayed(batch, frame, version, { nowMs, dueMs: actualDueMs, publisher, tenant, origin });
   });
   context.counts[COUNT.delayedTaken] += 1;
 }

@@ -1,11 +1,12 @@
 import { splitSessionKey } from '../../base/tenant-names.js';
 import type { GroupLog } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
-import { topicBytesOf } from '../../wire/frame/frame.js';
+import { frameLength, topicBytesOf } from '../../wire/frame/frame.js';
 import type { ShardContext } from '../context.js';
 import { delayWill } from '../delayed/delay-run.js';
 import { isDelayedTopic } from '../delayed/delayed-topic.js';
 import { awaitRows } from '../flow/patience.js';
+import { mayPassUnstored } from '../intake/frame-checks.js';
 import { groupOfTopic, PUBLISH } from '../publish/publish-in-group.js';
 import { spreadFrame } from '../publish/spread.js';
 import { sendFormerWills } from './former-wills.js';
@@ -34,8 +35,10 @@ export class HomeWills {
     sendFormerWills(this.#context, this.#log, (key, frame) => this.send(key, frame));
   }
 
-  /** @param frame a PUBLISH of MQTT 5. */
-  send(key: string, frame: Uint8Array): void {
+  /** @param will see `Change.wills`. */
+  send(key: string, will: Uint8Array): void {
+    const frame = will.subarray(0, frameLength(will, 0));
+    const origin = frame.length < will.length ? will.subarray(frame.length) : null;
     const context = this.#context;
     const { outbox, journal } = context;
     const log = this.#log;
@@ -45,11 +48,12 @@ export class HomeWills {
     if (!outbox.hasRoom(log) && (!journal.hasReserve || outbox.isStalled(log))) {
       // The outbox cannot drain, and must not grow without limit. Those who are connected still hear of the will.
       context.counts[DROP.notStored] += 1;
-      if (!isDelayedTopic(topic)) spreadFrame(context, tenant, frame);
-    } else if (isDelayedTopic(topic)) delayWill(context, log, tenant, clientId, topic, frame);
+      if (!isDelayedTopic(topic) && mayPassUnstored(context, tenant, frame)) spreadFrame(context, tenant, frame);
+    } else if (isDelayedTopic(topic)) delayWill(context, log, tenant, clientId, topic, frame, origin);
     else {
       const target = groupOfTopic(context, tenant, topicBytes);
-      if (target !== null) outbox.send(log, target, PUBLISH, [tenant, frame, key], this.#fences.raise(key));
+      if (target !== null)
+        outbox.send(log, target, PUBLISH, origin === null ? [tenant, frame, key] : [tenant, frame, key, origin], this.#fences.raise(key));
     }
   }
 

@@ -69,7 +69,7 @@ export interface Change extends Hold {
   readonly progress: Uint8Array | null;
   /** All filters whose messages are kept for the session; null if they are unchanged. */
   readonly filters: readonly string[] | null;
-  /** PUBLISH packets of MQTT 5. */
+  /** PUBLISH packets of MQTT 5. Each is followed by its origin if its stream stores that (messages/origin.ts). */
   readonly wills: readonly Uint8Array[];
   readonly messages: readonly Outgoing[];
   /** `leaves`: the holder gives the session up, and its rows stay. `ends`: the session is over. */

@@ -5,6 +5,7 @@ import { addressChecksum, messageChecksum } from '../../journal/record-checksum.
 import { behindTopicOf, frameLength, topicBytesOf, topicOffsetOf } from '../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import type { LogTarget } from '../model.js';
+import { markOpenBatch } from '../publish/trusted-batch.js';
 import { writeChecksum } from './delivery-headers.js';
 import { HEADER } from './header-names.js';
 import { RecordHeaders } from './record-headers.js';
@@ -31,12 +32,14 @@ export interface Arrival {
   readonly own: number;
   /** It gets it all the same, by its other subscriptions. */
   readonly isForOwn: boolean;
+  /** See origin.ts. Null unless the stream stores it. */
+  readonly origin: Uint8Array | null;
 }
 
 /** The batch that records are written to. */
 export type RecordSink = Pick<OpenBatch, 'writer' | 'added'>;
 
-const UNTOLD: Arrival = { orderUs: 0, own: 0, isForOwn: false };
+const UNTOLD: Arrival = { orderUs: 0, own: 0, isForOwn: false, origin: null };
 
 /** Appends the frames of a run without properties. No object is made per message. */
 export function appendPlainRun(
@@ -56,9 +59,10 @@ export function appendPlainRun(
   const retain = first & 1;
   let said = NO_HEADERS; // QoS 1 and nothing else to say, as most are.
   let checksumAt = -1;
-  if (qos !== 1 || retain === 1 || !target.keyIsTopic || arrival.own > 0 || arrival.orderUs > 0) {
+  if (qos !== 1 || retain === 1 || !target.keyIsTopic || arrival.own > 0 || arrival.orderUs > 0 || arrival.origin !== null) {
     headers.begin();
     addFlags(qos, retain, target, bytes, offset, nowMs, arrival);
+    addOrigin(batch, arrival);
     checksumAt = headers.addWrote();
     headers.finish();
     said = headers.bytes.subarray(headers.start, headers.end);
@@ -106,6 +110,7 @@ export function appendFrame(
   decodePublishProperties(bytes, offset, length, version, view);
   headers.begin();
   addFlags(view.qos, view.isRetained ? 1 : 0, target, bytes, offset, nowMs, arrival);
+  addOrigin(batch, arrival);
   headers.addProperties(view, bytes, nowMs);
   const checksumAt = headers.addWrote();
   if (checksumAt >= 0)
@@ -137,6 +142,7 @@ export interface DelayedFacts {
   readonly dueMs: number;
   readonly publisher: string;
   readonly tenant: string;
+  readonly origin?: Uint8Array | null;
 }
 
 /** A message that is published at `dueMs`: until then its record waits with the topic as its key, and its expiry counts from there on. */
@@ -144,7 +150,7 @@ export function appendDelayed(
   batch: OpenBatch,
   frame: Uint8Array,
   version: 4 | 5,
-  { nowMs, dueMs, publisher, tenant }: DelayedFacts,
+  { nowMs, dueMs, publisher, tenant, origin = null }: DelayedFacts,
 ): void {
   decodePublishProperties(frame, 0, frame.length, version, view);
   headers.begin();
@@ -152,6 +158,7 @@ export function appendDelayed(
   if (view.isRetained) headers.addText(HEADER.retain, '1');
   headers.addText(HEADER.deliverAt, String(dueMs));
   headers.addText(HEADER.publisher, publisher);
+  if (origin !== null) headers.add(HEADER.origin, origin, 0, origin.length);
   if (tenant !== DEFAULT_TENANT) headers.addText(HEADER.tenant, tenant);
   headers.addProperties(view, frame, dueMs);
   headers.finish();
@@ -165,6 +172,12 @@ export function appendDelayed(
 export function appendTombstone(batch: OpenBatch, key: Uint8Array, nowMs: number): void {
   batch.writer.append(nowMs, key, 0, key.length, null, 0, 0, null, 0, 0);
   batch.added(1);
+}
+
+function addOrigin(batch: RecordSink, { origin }: Arrival): void {
+  if (origin === null) return;
+  headers.add(HEADER.origin, origin, 0, origin.length);
+  markOpenBatch(batch.writer);
 }
 
 function addFlags(

@@ -30,6 +30,7 @@ export class FoundHeaders {
   notFor = 0;
   own = 0;
   publisher = '';
+  origin: Uint8Array | null = null;
   tenant: string = DEFAULT_TENANT;
   #payloadFormat = -1;
   #contentType: Uint8Array | null = null;
@@ -131,6 +132,9 @@ export class FoundHeaders {
         break;
       case HEADER.publisher:
         this.publisher = textOf(value);
+        break;
+      case HEADER.origin:
+        this.origin = value;
         break;
       case HEADER.tenant:
         this.tenant = textOf(value);

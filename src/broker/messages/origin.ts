@@ -1,5 +1,7 @@
 import type { Identity } from '../../auth/ports.js';
 import type { RecordOrigin } from '../../rules/ports.js';
+import type { Header, NewRecord } from '../records/ports.js';
+import { HEADER } from './header-names.js';
 
 /*
   The header `mq:origin` is a JSON array of client identifier, user name and address. It counts only in a batch that has the broker's mark
@@ -21,6 +23,14 @@ export function encodeOrigin(publisher: Publisher): Uint8Array {
     encoded.set(publisher, bytes);
   }
   return bytes;
+}
+
+export function originHeader(publisher: Publisher): Header {
+  return [HEADER.origin, encodeOrigin(publisher)];
+}
+
+export function withOrigin(record: NewRecord, publisher: Publisher): NewRecord {
+  return { ...record, ownHeaders: [originHeader(publisher), ...record.ownHeaders] };
 }
 
 /** Returns null if the text is not an origin. */

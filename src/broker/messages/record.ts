@@ -27,6 +27,8 @@ export interface LoggedMessage {
   /** Of a delayed message: who sent it, and its tenant. */
   readonly publisher: string;
   readonly tenant: string;
+  /** A view of the header `mq:origin`. It can be believed only of a delayed message, whose stream no producer can write. */
+  readonly origin: Uint8Array | null;
 }
 
 /** User properties that say where a record is in the log, and since when: encoded. */
@@ -89,7 +91,7 @@ export function messageOf(
   const topic = named ?? found.topic ?? key;
   if (topic === null || topic.length === 0 || topic.length > FIELD_BYTES_MAX) return null;
   const payload = bytes.subarray(batch.valueOffset, batch.valueOffset + batch.valueLength);
-  const { qos, retain, expiresAtMs, notFor, own, publisher, tenant } = found;
+  const { qos, retain, expiresAtMs, notFor, own, publisher, tenant, origin } = found;
   const said = found.propertiesLength === 0 ? NOTHING : found.encodeProperties(nowMs);
   const properties = more.length === 0 ? said : Buffer.concat([said, more]);
   const frame = buildPublish({
@@ -102,7 +104,7 @@ export function messageOf(
     properties,
     payload,
   });
-  return { topic, qos, retain, frame, expiresAtMs, notFor, own, receivedAtMs: batch.timestamp, publisher, tenant };
+  return { topic, qos, retain, frame, expiresAtMs, notFor, own, receivedAtMs: batch.timestamp, publisher, tenant, origin };
 }
 
 /** Most are: QoS 1, the key is the topic, and there is nothing else to say but when it came. */

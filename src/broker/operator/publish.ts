@@ -3,6 +3,8 @@ import { DROP } from '../../telemetry/metrics/drops.js';
 import { buildPublish } from '../../wire/frame/build-frame.js';
 import { FIELD_BYTES_MAX, PROPERTY } from '../../wire/frame/constants.js';
 import type { ShardContext } from '../context.js';
+import { faultOfFrame, isForgedEvent } from '../intake/frame-checks.js';
+import { intakeOn } from '../intake/ports.js';
 import { APPENDED } from '../publish/appended.js';
 import { logFrame } from '../publish/log-publish.js';
 import { retainLast, routeOf, spread, takeFrame } from '../publish/spread.js';
@@ -25,7 +27,7 @@ export interface OperatorMessage {
 }
 
 /** unheard: taken, but nobody is subscribed and no stream keeps it. */
-export type OperatorPublished = 'published' | 'unheard' | 'no-tenant' | 'bad-topic' | 'reserved' | 'not-stored' | 'too-large';
+export type OperatorPublished = 'published' | 'unheard' | 'no-tenant' | 'bad-topic' | 'reserved' | 'not-stored' | 'too-large' | 'invalid';
 
 /** Answers when it is durable, where it goes to a log, and kept, where it is to be retained. */
 export function publishByOperator(context: ShardContext, message: OperatorMessage): Promise<OperatorPublished> {
@@ -57,6 +59,12 @@ function takeMessage(context: ShardContext, message: OperatorMessage, done: Publ
   if (frame.length > context.limits.packetBytesMax) return 'too-large';
   const route = routeOf(context, context.tenantOf(tenant), takeFrame(context, null, topic, frame, 5));
   if (planOf(context, route).isSetApart) return 'reserved';
+  const intake = route.log?.intake;
+  if (intake !== undefined && isForgedEvent(intake, route.topic)) return 'reserved';
+  if (intake !== undefined && faultOfFrame(context, intake, frame, 5) !== null) {
+    intakeOn(context).countRefused(1);
+    return 'invalid';
+  }
   const isLogged = route.log !== null && (message.qos > 0 || route.log.takesQos0);
   const { offset, length } = context.run;
   // A logged message is retained with its record. Any other is stored before anybody hears of it.

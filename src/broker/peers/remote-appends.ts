@@ -5,6 +5,7 @@ import type { PendingRun } from '../clients/pending-runs.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { findRepeated } from '../cursors/repeated-ids.js';
+import { withNote } from '../intake/run-note.js';
 import type { LogTarget, ShardId } from '../model.js';
 import { type AppendRequest, NO_PUBLISHER } from '../ports.js';
 import { APPENDED, type Appended } from '../publish/appended.js';
@@ -28,7 +29,7 @@ export class RemoteAppends implements AppendLink {
   readonly #unsent = new Set<PendingRun>();
   readonly #request: AppendRequest = {
     ...{ ticket: 0, tenant: 0, topic: 0, generation: 0, version: 4, count: 0, publisher: NO_PUBLISHER, publisherHash: 0 },
-    ...{ stream: 0, partition: 0, session: 0, own: 0, isForOwn: false, orderUs: 0 },
+    ...{ stream: 0, partition: 0, session: 0, own: 0, isForOwn: false, noteLength: 0, orderUs: 0 },
     ...{ space: 0, bytes: new Uint8Array(0), offset: 0, length: 0 },
   };
 
@@ -133,6 +134,12 @@ export class RemoteAppends implements AppendLink {
     request.bytes = slab.bytes;
     request.offset = pending.offset;
     request.length = pending.length;
+    if (pending.note !== null) {
+      request.bytes = withNote(slab.bytes.subarray(pending.offset, pending.offset + pending.length), pending.note);
+      request.offset = 0;
+      request.length = request.bytes.length;
+    }
+    request.noteLength = request.length - pending.length;
     const leader = this.#ownerOf(target.group);
     if (context.runLinks.isLinked?.(leader) === false) this.#unsent.add(pending);
     if (!context.runLinks.append(leader, request) && pending.connection !== null) context.linkWaiters.hold(pending.connection, leader);

@@ -4,6 +4,7 @@ import { deflateRecords, HAS_ZSTD } from '../../journal/batch/deflate.js';
 import { AT, ATTRIBUTE, BATCH_HEAD_BYTES, CODEC, readI16, readI32, readI64 } from '../../journal/batch/layout.js';
 import { clearAppendTime, recodeBatchAsync, setAppendTime, withRecords } from '../../journal/batch/recode.js';
 import { BATCH_LIMITS, type BatchLimits, validateBatch } from '../../journal/batch/validate.js';
+import type { Sifted } from '../intake/verdicts.js';
 import { HEADER } from '../messages/header-names.js';
 
 /** What a stream wants of whole batches. */
@@ -31,6 +32,7 @@ export interface AcceptedBatch {
   readonly mayRetain: boolean | undefined;
   /** Bytes that were inflated for the check. */
   readonly inflatedBytes: number;
+  readonly sifted?: Sifted;
 }
 
 export interface RefusedBatch {
@@ -38,6 +40,8 @@ export interface RefusedBatch {
   readonly why: string;
   /** Numbers of the records at fault, from 0; empty if the fault is the batch's. */
   readonly records: readonly number[];
+  /** The reasons of the first of these records, if each has its own. */
+  readonly reasons?: readonly string[];
   /** Bytes that were inflated for the check, at most. */
   readonly inflatedBytes: number;
 }

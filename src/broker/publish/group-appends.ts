@@ -1,13 +1,17 @@
 import { assert } from '../../base/assert.js';
 import type { GroupLog, OpenBatch } from '../../journal/ports.js';
+import { DROP } from '../../telemetry/metrics/drops.js';
 import { PUBLISH_RETAIN } from '../../wire/frame/constants.js';
 import { packetIdOf, qosOf, topicBytesOf } from '../../wire/frame/frame.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { ShardContext } from '../context.js';
-import { answerRepetition, isReceived, receive } from '../cursors/received-ids.js';
+import { answerRepetition, isReceived, type ReceivedId, receive } from '../cursors/received-ids.js';
 import { isDirect } from '../direct/ports.js';
 import { type HeldRun, RunBatch } from '../direct/run-batch.js';
 import { throttleByJournal } from '../flow/throttle.js';
+import { DivertedWriter, divertedFrame } from '../intake/diverted-records.js';
+import { intakeOn } from '../intake/ports.js';
+import { mayBeInvalid } from '../intake/verdicts.js';
 import { type Arrival, appendFrame, appendPlainRun, type RecordSink } from '../messages/append-record.js';
 import type { LogTarget } from '../model.js';
 import { APPENDED } from './appended.js';
@@ -16,12 +20,12 @@ import { isOfCopies } from './copies.js';
 import { filtersIn } from './late-appends.js';
 import type { RunAppends, TopicFeed } from './ports.js';
 import { retainPassing, retainWithRun } from './retain-with-run.js';
-import { finish, settle } from './settle.js';
+import { drop, finish, settle } from './settle.js';
 import { routeOf } from './spread.js';
 
 const NO_FILTERS: readonly string[] = [];
 /** Describes the run that is being appended. It is reused for every run. */
-const arrival: { -readonly [Field in keyof Arrival]: Arrival[Field] } = { orderUs: 0, own: 0, isForOwn: false };
+const arrival: { -readonly [Field in keyof Arrival]: Arrival[Field] } = { orderUs: 0, own: 0, isForOwn: false, origin: null };
 
 /** Appends runs to one log group that this shard leads, whichever front their publisher has. */
 export class GroupAppends implements RunAppends {
@@ -50,7 +54,7 @@ export class GroupAppends implements RunAppends {
       // An earlier try of a QoS 2 message may be in the line. Its publisher must not be refused if that is stored.
       if (sessionUid === 0) finish(context, pending, APPENDED.full);
       else direct.follow(target, length, () => this.#take(pending, target, hasProperties, 'refused'));
-    } else if (!isDirect(target) || (qosOf(slab.bytes[offset]) === 0 && !target.takesQos0)) {
+    } else if (!isDirect(target) || mayBeInvalid(pending.note) || (qosOf(slab.bytes[offset]) === 0 && !target.takesQos0)) {
       direct.follow(target, length, () => this.#take(withCurrentTopic(context, pending), target, hasProperties, null));
     } else {
       const isShared = sessionUid === 0 && (slab.bytes[offset] & PUBLISH_RETAIN) === 0;
@@ -76,7 +80,8 @@ export class GroupAppends implements RunAppends {
     const { journal } = context;
     const { slab, offset } = pending;
     assert(slab !== null, 'the frames are staged');
-    if (qosOf(slab.bytes[offset]) === 0 && !target.takesQos0) {
+    const fault = pending.note?.fault ?? null;
+    if (qosOf(slab.bytes[offset]) === 0 && !target.takesQos0 && fault === null) {
       this.#passBehind(pending);
       return;
     }
@@ -89,6 +94,10 @@ export class GroupAppends implements RunAppends {
       finish(context, pending, journal.state === 'full' ? APPENDED.full : APPENDED.failed);
       return;
     }
+    if (fault !== null) {
+      this.#divert(pending, target, fault, id);
+      return;
+    }
     if ((slab.bytes[offset] & PUBLISH_RETAIN) !== 0 && !retainWithRun(context, pending, this.#log.onDisk)) {
       finish(context, pending, APPENDED.full);
       return;
@@ -96,6 +105,34 @@ export class GroupAppends implements RunAppends {
     if (id !== null) receive(id);
     if (held === null) this.append(pending, target, hasProperties);
     else this.#appendHeld(held);
+  }
+
+  /** The message leaves through the outbox, in the entry that notes its packet identifier. So QoS 2 is diverted once. */
+  #divert(pending: PendingRun, target: LogTarget, fault: string, id: ReceivedId | null): void {
+    const context = this.#context;
+    const intake = intakeOn(context);
+    const { slab, offset, length, version, note } = pending;
+    assert(slab !== null && note !== null, 'a diverted run is staged, and has a note');
+    // This shard may not have heard of the binding yet.
+    const { tenant, stream } = target.intake ?? intake.namesOf(target.stream);
+    if (!intake.mayDivertFrom(this.#log, tenant, stream)) {
+      if (qosOf(slab.bytes[offset]) === 0) context.counts[DROP.notStored] += 1;
+      finish(context, pending, APPENDED.full);
+      return;
+    }
+    if (id !== null) receive(id);
+    const record = divertedFrame(slab.bytes.subarray(offset, offset + length), version, note.origin, fault);
+    pending.waits += 1;
+    pending.users += 1;
+    intake.divertFrom(this.#log, tenant, new DivertedWriter(stream, context.nowMs).add(record).finish(), () => {
+      settle(context, pending);
+      drop(context, pending);
+    });
+    context.leadership.whenCommitted(
+      this.#log.onDisk,
+      () => finish(context, pending, APPENDED.durable),
+      () => finish(context, pending, APPENDED.failed),
+    );
   }
 
   /** Delivers a run without a record, behind those that wait for the group's commit. A full disk must not hold it up. */
@@ -139,6 +176,7 @@ export class GroupAppends implements RunAppends {
     const { nowMs } = this.#context;
     assert(slab !== null, 'the frames are staged');
     arrival.orderUs = isIndexed ? pending.orderUs : 0;
+    arrival.origin = pending.note?.origin ?? null;
     arrival.own = pending.own;
     arrival.isForOwn = pending.isForOwn;
     if (hasProperties) appendFrame(sink, target, slab.bytes, offset, length, version, nowMs, arrival);

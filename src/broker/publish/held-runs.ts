@@ -5,14 +5,17 @@ import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { findRepeated } from '../cursors/repeated-ids.js';
 import { pause, resume } from '../flow/throttle.js';
+import { checkHeldRun } from '../intake/split-run.js';
+import { mayBeInvalid } from '../intake/verdicts.js';
 import type { LogTarget } from '../model.js';
+import { isTurnSpent } from '../turn-budget.js';
 import { APPENDED } from './appended.js';
 import { drop, finish } from './settle.js';
 import { routeOf } from './spread.js';
 
 /**
  * Why a run is held:
- * `moving`: its topic moves to another partition, or an earlier run of its connection is held.
+ * `moving`: its topic moves to another partition, it waits for the check of its schema, or an earlier run of its connection is held.
  * `repeated`: it has QoS 2 and may have been stored before, by streams that have changed since.
  * `returned`: the leader of its log has heard that the stream is deleted, and this shard may not have.
  * `unanswered`: in a cluster, it was sent to a leader or over a link that has been replaced. It is sent again if its connection lasts.
@@ -24,6 +27,9 @@ interface HeldRun {
   /** @returns false if it has to wait. */
   maybeRelease(): boolean;
 }
+
+/** The lines for which `releaseSoon` has asked for a turn. */
+const scheduled = new WeakSet<readonly HeldRun[]>();
 
 type Append = (context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean) => void;
 
@@ -42,6 +48,7 @@ export function holdRun(context: ShardContext, pending: PendingRun, reason: Hold
   const line = openLine(context, connection);
   pending.users += 1;
   line.splice(isOlder ? line.findLastIndex((other) => other.orderUs <= orderUs) + 1 : line.length, 0, held);
+  if (pending.note?.isUnchecked === true) releaseSoon(context, connection);
   if (sessionUid === 0) return;
   const packetId = packetIdOf(slab.bytes, offset);
   session?.durable?.receivedGroups.delete(packetId); // The group is not known yet, so PUBREL goes to all.
@@ -79,6 +86,17 @@ export function releaseLine(context: ShardContext, connection: TopicConnection |
   if (connection?.phase === 'connected') resume(context, connection);
 }
 
+/** Continues the line in a turn that has time for checks. */
+function releaseSoon(context: ShardContext, connection: TopicConnection | null): void {
+  const line = context.heldRuns.get(connection);
+  if (line === undefined || scheduled.has(line)) return;
+  scheduled.add(line);
+  context.later(() => {
+    scheduled.delete(line);
+    releaseLine(context, connection);
+  });
+}
+
 /** @param isStored some group has the message already. @returns false if the run has to wait. */
 function maybeRelease(context: ShardContext, pending: PendingRun, reason: HoldReason, isStored: boolean, append: Append): boolean {
   const { connection, tenant, slab, sessionUid } = pending;
@@ -91,6 +109,15 @@ function maybeRelease(context: ShardContext, pending: PendingRun, reason: HoldRe
   if (isStored) finish(context, pending, APPENDED.durable);
   else if (log === null || isAbandoned || context.unavailable !== null) finish(context, pending, APPENDED.failed);
   else if (!isMoving && !(reason === 'returned' && log.stream === pending.target?.stream)) {
+    const needsCheck = mayBeInvalid(pending.note);
+    if (needsCheck && isTurnSpent(context)) {
+      releaseSoon(context, connection);
+      return false;
+    }
+    if (needsCheck && !checkHeldRun(context, pending, log.intake)) {
+      finish(context, pending, APPENDED.failed);
+      return true;
+    }
     pending.target = log;
     append(context, pending, log, pending.version === 5 && pending.count === 1);
     drop(context, pending);

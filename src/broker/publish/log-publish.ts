@@ -7,6 +7,7 @@ import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { isDirect } from '../direct/ports.js';
+import type { RunNote } from '../intake/verdicts.js';
 import type { LogTarget } from '../model.js';
 import type { Route } from '../ports.js';
 import { planOf } from '../routes/compile-plan.js';
@@ -35,13 +36,14 @@ export function logRun(
   route: Route<Session>,
   target: LogTarget,
   hasProperties: boolean,
+  note: RunNote | null,
 ): void {
   const run = context.run;
   if (run.qos === 2 && connection !== null) {
-    logQos2(context, connection, topic, route, target, hasProperties);
+    logQos2(context, connection, topic, route, target, hasProperties, note);
     return;
   }
-  logStretch(context, connection, topic, route, target, run.offset, run.length, run.count, hasProperties);
+  logStretch(context, connection, topic, route, target, run.offset, run.length, run.count, hasProperties, note);
 }
 
 /** Logs the one frame in `context.run`, which no client waits for. `done` is called when it is durable or lost. */
@@ -63,10 +65,18 @@ export function logFrame(
  * Appends the one frame in `context.run` to the open entry of a group of this shard, and delivers it when that is committed. The caller has
  * made sure that the journal takes it, and sees to its retained message.
  */
-export function appendTaken(context: ShardContext, tenant: Tenant<Session>, topic: TopicId, target: LogTarget): void {
+export function appendTaken(
+  context: ShardContext,
+  tenant: Tenant<Session>,
+  topic: TopicId,
+  target: LogTarget,
+  origin: Uint8Array | null = null,
+): void {
   const group = context.led.get(target.group);
   assert(group !== undefined, 'this shard leads the group');
-  group.appends.append(stageFrame(context, tenant, topic, target), target, true);
+  const pending = stageFrame(context, tenant, topic, target);
+  if (origin !== null) pending.note = { origin, fault: null, isUnchecked: false };
+  group.appends.append(pending, target, true);
 }
 
 /** @returns a run with one user. */
@@ -91,13 +101,14 @@ function logQos2(
   route: Route<Session>,
   target: LogTarget,
   hasProperties: boolean,
+  note: RunNote | null,
 ): void {
   const session = connection.session;
   assert(session !== null, 'the hot path admits PUBLISH only when connected');
   const { offset, count } = context.run;
   const received = session.openReceived();
   if (session.durable !== null) {
-    logDurableQos2(context, connection, session, topic, route, target, hasProperties);
+    logDurableQos2(context, connection, session, topic, route, target, hasProperties, note);
     return;
   }
   let position = offset;
@@ -108,14 +119,16 @@ function logQos2(
     if (received.add(packetIdOf(context.run.bytes, position))) {
       stretchCount += 1;
     } else {
-      if (stretchCount > 0) logStretch(context, connection, topic, route, target, stretch, position - stretch, stretchCount, hasProperties);
+      if (stretchCount > 0)
+        logStretch(context, connection, topic, route, target, stretch, position - stretch, stretchCount, hasProperties, note);
       acknowledgeRepeated(context, connection, session, position, length);
       stretch = position + length;
       stretchCount = 0;
     }
     position += length;
   }
-  if (stretchCount > 0) logStretch(context, connection, topic, route, target, stretch, position - stretch, stretchCount, hasProperties);
+  if (stretchCount > 0)
+    logStretch(context, connection, topic, route, target, stretch, position - stretch, stretchCount, hasProperties, note);
 }
 
 /** The owner of the log knows, message by message, what it has of the session: also what an earlier process took. */
@@ -127,6 +140,7 @@ function logDurableQos2(
   route: Route<Session>,
   target: LogTarget,
   hasProperties: boolean,
+  note: RunNote | null,
 ): void {
   const { space, bytes, offset, length: runLength, count, version } = context.run;
   let position = offset;
@@ -136,7 +150,7 @@ function logDurableQos2(
     const isNew = session.openReceived().add(packetId);
     const isRepeated = !isNew || (bytes[position] & PUBLISH_DUPLICATE) !== 0;
     session.durable?.noteReceived(packetId, target.group, isRepeated);
-    logStretch(context, connection, topic, route, target, position, length, 1, hasProperties, isRepeated);
+    logStretch(context, connection, topic, route, target, position, length, 1, hasProperties, note, isRepeated);
     position += length;
   }
   context.run.set(space, bytes, offset, runLength, count, version);
@@ -152,6 +166,7 @@ function logStretch(
   length: number,
   count: number,
   hasProperties: boolean,
+  note: RunNote | null,
   isRepeated = false,
 ): void {
   const run = context.run;
@@ -162,6 +177,7 @@ function logStretch(
   pending.tenant = context.tenantOf(route.tenant);
   pending.target = target;
   pending.connection = connection;
+  pending.note = note;
   pending.session = connection === null ? null : connection.session;
   pending.waits = 1;
   pending.users = 1; // This call.
@@ -182,7 +198,7 @@ function logStretch(
     if (run.qos === 2 && pending.session !== null) pending.session.pendingQos2 += 1;
   }
   if (isRepeated) holdRun(context, pending, 'repeated', appendRun);
-  else if (route.isMoving || isHeld(context, connection)) holdRun(context, pending, 'moving', appendRun);
+  else if (route.isMoving || note?.isUnchecked === true || isHeld(context, connection)) holdRun(context, pending, 'moving', appendRun);
   else appendRun(context, pending, target, hasProperties);
   drop(context, pending);
 }

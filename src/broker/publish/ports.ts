@@ -1,5 +1,6 @@
 import type { GroupLog } from '../../journal/ports.js';
 import type { PendingRun } from '../clients/pending-runs.js';
+import type { Sifted } from '../intake/verdicts.js';
 import type { LogTarget } from '../model.js';
 import type { Appended } from './appended.js';
 
@@ -17,6 +18,8 @@ export interface StoredBatch {
    * begun here. outside-transaction: the batch is not transactional, but its producer has a transaction open. storage-quota: the tenant's is used up.
    */
   readonly refusal?: 'out-of-order' | 'fenced' | 'no-transaction' | 'outside-transaction' | 'storage-quota';
+  /** Why an operator's record does not match the schema of the stream. */
+  readonly fault?: string;
 }
 
 /** A whole batch for the log. */
@@ -34,6 +37,7 @@ export interface BatchRequest {
   readonly mayRetain?: boolean | undefined;
   /** The broker has made the batch of single messages for a destination of this kind (../records/ports.ts, ../partitions/ports.ts). */
   readonly madeFor?: 'stream' | 'log' | 'topic' | 'partition';
+  readonly sifted?: Sifted;
 }
 
 /** Topics of the records of a stream. */

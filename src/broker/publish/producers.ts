@@ -34,8 +34,11 @@ const NEXT: ProducerVerdict = { kind: 'next' };
 const OUT_OF_ORDER: ProducerVerdict = { kind: 'out-of-order' };
 const rowsAfterLook = new WeakMap<StateTable, number>();
 
+/** The head of a batch as its producer sent it. */
+export type SentBatch = Pick<RecordBatch, 'producerId' | 'producerEpoch' | 'baseSequence' | 'lastOffsetDelta'>;
+
 /** Of a batch whose producer has an id, before it is appended to the partition. */
-export function judgeProducer(log: PartitionLog, batch: RecordBatch, nowMs: number): ProducerVerdict {
+export function judgeProducer(log: PartitionLog, batch: SentBatch, nowMs: number): ProducerVerdict {
   const table = log.group.table(TABLE);
   const key = keyOf(log, batch.producerId);
   const stored = table.get(key);
@@ -66,7 +69,7 @@ export function expectSequence(log: PartitionLog, { producerId, producerEpoch, b
 }
 
 /** The batch was appended, in the commit that is open. */
-export function noteProducer(log: PartitionLog, batch: RecordBatch, { baseOffset }: Pick<OpenBatch, 'baseOffset'>, nowMs: number): void {
+export function noteProducer(log: PartitionLog, batch: SentBatch, { baseOffset }: Pick<OpenBatch, 'baseOffset'>, nowMs: number): void {
   const table = log.group.table(TABLE);
   const key = keyOf(log, batch.producerId);
   const stored = table.get(key);
@@ -144,6 +147,6 @@ function keyOf({ key }: PartitionLog, producerId: number | ''): string {
   return `${key}.${producerId}`;
 }
 
-function lastSequenceOf({ baseSequence, lastOffsetDelta }: RecordBatch): number {
+function lastSequenceOf({ baseSequence, lastOffsetDelta }: SentBatch): number {
   return (baseSequence + lastOffsetDelta) % SEQUENCES;
 }

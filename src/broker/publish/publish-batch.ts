@@ -6,13 +6,15 @@ import { unlessBusy } from '../../storage/ports.js';
 import type { Connection } from '../clients/connection.js';
 import type { ShardContext } from '../context.js';
 import { isDirect } from '../direct/ports.js';
+import { intakeOn } from '../intake/ports.js';
+import type { Sifted } from '../intake/verdicts.js';
 import type { Call, RequestKind } from '../peers/ports.js';
 import { PacedQueue } from '../turn-budget.js';
 import { APPENDED } from './appended.js';
 import { HandOut, mayBeHeard, mayConcern } from './hand-out.js';
 import { BATCH_RECORDS_MAX, gateOf, type HandOutTime, openGate } from './hand-out-pace.js';
 import type { BatchRequest, StoredBatch } from './ports.js';
-import { expectSequence, forgetBatch, isInLog, judgeProducer, noteProducer } from './producers.js';
+import { expectSequence, forgetBatch, isInLog, judgeProducer, noteProducer, type SentBatch } from './producers.js';
 import { RemoteBatches } from './remote-batches.js';
 import { drop, settle } from './settle.js';
 import { withoutForgedMark } from './trusted-batch.js';
@@ -36,7 +38,7 @@ export function serveBatches(context: ShardContext): RemoteBatches {
   const arrivals = new PacedQueue<readonly [BatchRequest, Call<StoredBatch>]>(context, ([request, call]) => {
     // The target outlives this call, and its key is a view of the request's memory.
     const target = { ...request.target, key: new Uint8Array(request.target.key) };
-    batches.take({ ...request, target }, call);
+    batches.take(request.sifted === undefined ? { ...request, target } : { ...request, target, sifted: copyOf(request.sifted) }, call);
     context.buffers.release(request.bytes);
   });
   context.peers.serve(STORE_BATCH, (request, call) => arrivals.add([request, call]));
@@ -75,6 +77,17 @@ export function publishBatch(
   } else context.peers.ask(STORE_BATCH, group, request, (stored) => done(stored ?? NOT_STORED));
 }
 
+function copyOf({ diverted, sentCount }: Sifted): Sifted {
+  return { diverted: { stream: diverted.stream, batches: diverted.batches.map((batch) => new Uint8Array(batch)) }, sentCount };
+}
+
+/** The batch in `view`, with the length that it had before any record was diverted. */
+function asSent({ sifted }: BatchRequest): SentBatch {
+  if (sifted === undefined) return view;
+  const { producerId, producerEpoch, baseSequence } = view;
+  return { producerId, producerEpoch, baseSequence, lastOffsetDelta: sifted.sentCount - 1 };
+}
+
 function isIdempotent({ bytes }: BatchRequest): boolean {
   view.reset(bytes, 0, bytes.length);
   return view.producerId >= 0;
@@ -105,7 +118,7 @@ function hold(context: ShardContext, log: GroupLog, request: BatchRequest, done:
     return;
   }
   const bytes = new Uint8Array(request.bytes);
-  if (!isDirect(target)) {
+  if (!isDirect(target) || request.recordCount === 0) {
     direct.follow(target, bytes.length, () => judge(context, log, { ...request, bytes }, done, false));
     return;
   }
@@ -139,7 +152,7 @@ function judge(context: ShardContext, log: GroupLog, request: ArrivedBatch, done
     else gate.wait(partition, time, () => judge(context, log, kept, done, true));
     return;
   }
-  const verdict = view.producerId >= 0 ? judgeProducer(partition, view, context.nowMs) : null;
+  const verdict = view.producerId >= 0 ? judgeProducer(partition, asSent(request), context.nowMs) : null;
   if (verdict?.kind === 'again') {
     answerRepeated(context, partition, view.producerId, verdict.baseOffset, done);
     return;
@@ -148,7 +161,39 @@ function judge(context: ShardContext, log: GroupLog, request: ArrivedBatch, done
   if (refusal !== null) done({ ...NOT_STORED, refusal });
   else if (isHeldUp) done(NO_ROOM);
   else if (request.uploaded !== undefined && !log.directUploads.isKept(request.uploaded)) done(NOT_STORED);
+  else if (request.sifted !== undefined) appendSifted(context, request, request.sifted, partition, time, done);
   else append(context, request, partition, time, done);
+}
+
+/** The valid records, the producer's sequence and the outbox messages with the diverted records are one entry. */
+function appendSifted(
+  context: ShardContext,
+  request: ArrivedBatch,
+  { diverted }: Sifted,
+  partition: PartitionLog,
+  time: HandOutTime,
+  done: Done,
+): void {
+  const intake = intakeOn(context);
+  const log = partition.group;
+  if (!intake.mayDivertFrom(log, request.tenant, diverted.stream)) {
+    if (view.producerId >= 0) expectSequence(partition, view, context.nowMs);
+    done(NO_ROOM);
+    return;
+  }
+  let stored = NOT_STORED;
+  let open = 2;
+  const settleOne = (outcome = stored): void => {
+    stored = outcome;
+    open -= 1;
+    if (open === 0) done(stored);
+  };
+  if (request.recordCount > 0) append(context, request, partition, time, settleOne);
+  else if (view.producerId >= 0) noteProducer(partition, asSent(request), { baseOffset: -1 }, context.nowMs);
+  intake.divertFrom(log, request.tenant, diverted, () => settleOne());
+  if (request.recordCount > 0) return;
+  const onCommitted = (): void => settleOne({ outcome: APPENDED.durable, baseOffset: -1, logStart: partition.logStart });
+  context.leadership.whenCommitted(log.onDisk, onCommitted, () => settleOne());
 }
 
 /** The copies and retained messages of the batch were committed with it, so a repetition causes nothing. */
@@ -181,7 +226,7 @@ function append(context: ShardContext, request: ArrivedBatch, partition: Partiti
       ? partition.appendBatch(bytes, 0, bytes.length, recordCount, maxTimestampMs)
       : partition.appendReference(uploaded, true);
   const { baseOffset } = batch;
-  if (producerId >= 0) noteProducer(partition, view, batch, context.nowMs);
+  if (producerId >= 0) noteProducer(partition, asSent(request), batch, context.nowMs);
   if (isTransactional) partition.transactions.wrote(producerId, baseOffset, time === 'later');
   const isOrdinary = time === 'now' && recordCount <= BATCH_RECORDS_MAX;
   context.commitTimes.note(batch.commit);

@@ -2,6 +2,7 @@ import { durableSiblingOf } from '../../journal/placement.js';
 import type { GroupId, GroupLog } from '../../journal/ports.js';
 import { qosOf, topicBytesOf } from '../../wire/frame/frame.js';
 import type { ShardContext } from '../context.js';
+import { admitInGroup } from '../intake/frame-checks.js';
 import type { OutboxKind } from '../outbox/ports.js';
 import { retainedOf, retainFrom } from '../retained/retain.js';
 import { isOfMovingTopic } from './late-appends.js';
@@ -14,8 +15,8 @@ import { routeOf, spreadWhenCommitted, takeFrame } from './spread.js';
   one log group, and reach the group of their topic through its outbox.
 */
 
-/** @param willOf the key of the session if it is a will, otherwise null. */
-export type GroupPublish = readonly [tenant: string, frame: Uint8Array, willOf: string | null];
+/** @param willOf the key of the session if it is a will, otherwise null. @param origin see messages/origin.ts. */
+export type GroupPublish = readonly [tenant: string, frame: Uint8Array, willOf: string | null, origin?: Uint8Array];
 
 export const PUBLISH: OutboxKind<GroupPublish> = { name: 'publish' };
 
@@ -51,11 +52,13 @@ export function publishInGroup(context: ShardContext, log: GroupLog, message: Gr
     context.outbox.send(log, durableSiblingOf(target.group), PUBLISH, message);
     return;
   }
+  const origin = target.intake?.storesOrigin === true ? (message[3] ?? null) : null;
+  if (target.intake !== undefined && !admitInGroup(context, log, target.intake, frame, origin)) return;
   if (context.run.retain === 1) {
     const change = { topic: routing, message: retainedOf(routing, context.run, context.nowMs), orderUs: context.arrivals.next() };
     retainFrom(context, log, change, () => {}, willOf !== null);
   }
-  if (isLogged) appendTaken(context, tenant, topic, target);
+  if (isLogged) appendTaken(context, tenant, topic, target, origin);
   else {
     context.feed?.takeLogged(log, { tenant: name, topic: plainTopic }, { bytes: frame, offset: 0, count: 1, version: 5 });
     spreadWhenCommitted(context, log, name, [frame]);

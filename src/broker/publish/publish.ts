@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import type { StreamIntake } from '../../base/stream-intake.js';
 import { DROP, type DropName } from '../../telemetry/metrics/drops.js';
 import type { TopicId } from '../../transport/ports.js';
 import { frameLength, packetIdOf } from '../../wire/frame/frame.js';
@@ -13,6 +14,9 @@ import { mayFlow } from '../flow/input.js';
 import { SHED } from '../flow/overload.js';
 import { isShed } from '../flow/shedding.js';
 import { isKept } from '../flow/storage.js';
+import { isForgedEvent } from '../intake/frame-checks.js';
+import { splitRun } from '../intake/split-run.js';
+import { mayBeInvalid, type RunNote } from '../intake/verdicts.js';
 import { notePublishRefused } from '../observe/note-refusals.js';
 import { PublishedTopics } from '../observe/published-topics.js';
 import type { Route } from '../ports.js';
@@ -75,15 +79,42 @@ function take(
     return refused(context, connection, route.topic, 'publisherDenied', CAUSE.notAuthorized);
   if (tenant.isStorageFull && isKept(run, target)) return refused(context, connection, route.topic, 'storageFull', CAUSE.storageFull);
   tenant.routes.count(topic, run.count, run.length, context.nowMs);
-  if (target !== null && (run.qos > 0 || target.takesQos0 || mayOvertake(connection, target)))
-    logRun(context, connection, topic, route, target, hasProperties);
+  if (target?.intake !== undefined) return takeWithIntake(context, connection, topic, route, target.intake, hasProperties);
+  logOrPass(context, connection, topic, route, hasProperties, null);
+  return CAUSE.none;
+}
+
+function takeWithIntake(
+  context: ShardContext,
+  connection: TopicConnection,
+  topic: TopicId,
+  route: Route<Session>,
+  intake: StreamIntake,
+  hasProperties: boolean,
+): Cause {
+  if (isForgedEvent(intake, route.topic)) return refused(context, connection, route.topic, 'reservedTopic', CAUSE.notAuthorized);
+  splitRun(context, connection, intake, (note) => logOrPass(context, connection, topic, route, hasProperties, note));
+  return CAUSE.none;
+}
+
+function logOrPass(
+  context: ShardContext,
+  connection: TopicConnection,
+  topic: TopicId,
+  route: Route<Session>,
+  hasProperties: boolean,
+  note: RunNote | null,
+): void {
+  const run = context.run;
+  const target = route.log;
+  if (target !== null && (run.qos > 0 || target.takesQos0 || mayOvertake(connection, target) || mayBeInvalid(note)))
+    logRun(context, connection, topic, route, target, hasProperties, note);
   else if (run.qos === 2) passOnce(context, connection, topic, route);
   else if (run.retain === 1) passRetained(context, connection, topic, route);
   else {
     spread(context, connection, topic, route);
     if (run.qos === 1) connection.acceptRun(route.isUnheard);
   }
-  return CAUSE.none;
 }
 
 /** Topics that begin with $ and mean something of their own, and topics with a code point that MQTT clients reject. */

@@ -70,8 +70,11 @@ function acknowledge(context: ShardContext, connection: TopicConnection, pending
 /** The client may try again, if its protocol can tell it why. */
 function refuse(context: ShardContext, connection: TopicConnection, pending: PendingRun): void {
   const { count, outcome, refusal, slab, offset } = pending;
-  context.counts[DROP.notStored] += count;
-  if (slab !== null) notePublishRefused(context, connection, topicOfFrame(slab.bytes, offset), 'notStored', count);
+  // The check of a schema has counted its own refusal.
+  if (refusal !== CAUSE.payloadInvalid) {
+    context.counts[DROP.notStored] += count;
+    if (slab !== null) notePublishRefused(context, connection, topicOfFrame(slab.bytes, offset), 'notStored', count);
+  }
   connection.refuse(pending, refusal !== CAUSE.none ? refusal : outcome === APPENDED.full ? CAUSE.quotaExceeded : CAUSE.notStored);
 }
 

@@ -3,8 +3,8 @@ import { sealBatch } from '../../journal/batch/seal.js';
 import type { BatchRequest } from './ports.js';
 
 /*
-  A batch that the broker has made of single messages (../records) has a mark, so that its readers can trust the reserved headers. The mark
-  stands in the base sequence, which means nothing without a producer id. It is part of the data format.
+  A batch that the broker has made of single messages (../records), or of runs with origins, has a mark, so that its readers can trust
+  the reserved headers. The mark stands in the base sequence, which means nothing without a producer id. It is part of the data format.
 */
 const MARK = -0x52_4d_51;
 const NO_SEQUENCE = -1;
@@ -15,6 +15,11 @@ export function isTrusted(batch: Uint8Array): boolean {
 
 export function markAsTrusted(batch: Uint8Array): void {
   setSequence(batch, MARK);
+}
+
+/** Marks a batch of runs. Their user properties never have a reserved name (messages/record-headers.ts). */
+export function markOpenBatch(writer: { baseSequence: number }): void {
+  writer.baseSequence = MARK;
 }
 
 /** Removes the mark from a batch that a producer has sent. */

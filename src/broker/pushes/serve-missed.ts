@@ -6,6 +6,7 @@ import { FrameSink } from '../../wire/frame/frame-sink.js';
 import { isTopicNameBytes } from '../../wire/frame/properties.js';
 import type { Session } from '../clients/session.js';
 import type { BrokerParts, ShardContext } from '../context.js';
+import { isLogOnly } from '../intake/log-only.js';
 import { isTooLong, messageOf, topicOf } from '../messages/record.js';
 import type { Front } from '../peers/ports.js';
 import type { Route } from '../ports.js';
@@ -65,7 +66,7 @@ class PageReader {
   #take(sequence: Sequence, key: PartitionKey, batch: RecordBatch): boolean {
     const context = this.#context;
     const stream = this.#streamOf(streamOf(key));
-    if (stream === null || batch.isControl || isTooLong(batch, context.limits.packetBytesMax)) return true;
+    if (stream === null || batch.isControl || isLogOnly(batch) || isTooLong(batch, context.limits.packetBytesMax)) return true;
     const isMixed = this.#log.find(key)?.hasWholeBatches === true;
     // Subscribers get the records of transactions and dense batches as copies, or without a sequence (publish/hand-out-ranges.ts).
     if (isMixed && (batch.isTransactional || (isOfProducer(batch) && batch.lastOffsetDelta >= BATCH_RECORDS_MAX))) return true;

@@ -37,8 +37,8 @@ export interface Destination {
   readonly name: string;
 }
 
-/** `failed`: the record was not stored, or may not have been. */
-export type AppendOutcome = 'stored' | 'no-stream' | 'failed';
+/** `failed`: the record was not stored, or may not have been. `invalid`: the stream's schema refuses it. A diverted one is `stored`. */
+export type AppendOutcome = 'stored' | 'no-stream' | 'failed' | 'invalid';
 
 /** Its bytes are valid until the reader is used again. */
 export interface ReadRecord extends SharedFields {
@@ -103,7 +103,7 @@ export interface Records {
   streamOfTopic(tenant: string, topic: string): string | null;
   grantsOf(identity: Identity): Grants;
   /** Copies the record. Those of one partition keep their order, and leave as one batch with `flush` or at the end of the turn. */
-  append(tenant: string, destination: Destination, record: NewRecord, done: (outcome: AppendOutcome) => void): void;
+  append(tenant: string, destination: Destination, record: NewRecord, done: (outcome: AppendOutcome) => void, publisher?: Identity): void;
   flush(): void;
   /** `done` gets the number of offsets that the stream has now. */
   count(tenant: string, stream: string, done: (records: number) => void): void;

@@ -16,7 +16,13 @@ const headers = new RecordHeaders();
 const scan = new HeaderScan();
 
 /** @param topic the MQTT topic that the record is a message of, if any. */
-export function writeRecord(writer: BatchWriter, target: LogTarget, topic: Uint8Array | null, record: NewRecord, nowMs: number): void {
+export function writeRecord(
+  writer: BatchWriter,
+  target: Pick<LogTarget, 'key' | 'keyIsTopic'>,
+  topic: Uint8Array | null,
+  record: NewRecord,
+  nowMs: number,
+): void {
   const { qos, expiresAtMs, value } = record;
   const key = topic === null ? record.key : target.key;
   const add = (name: string, bytes: Uint8Array | null): void => {
@@ -75,5 +81,20 @@ export function readRecord(
     ownHeaders: scan.ownHeaders ?? NO_HEADERS,
     origin: scan.origin,
     isEvent: scan.isEvent,
+  };
+}
+
+export function copyOfRecord(record: NewRecord): NewRecord {
+  const copy = (bytes: Uint8Array | null): Uint8Array | null => bytes && Buffer.from(bytes);
+  return {
+    key: copy(record.key),
+    value: Buffer.from(record.value),
+    qos: record.qos,
+    expiresAtMs: record.expiresAtMs,
+    contentType: copy(record.contentType),
+    responseTopic: copy(record.responseTopic),
+    correlationData: copy(record.correlationData),
+    userHeaders: record.userHeaders.map(([name, value]) => [name, Buffer.from(value)]),
+    ownHeaders: record.ownHeaders.map(([name, value]) => [name, Buffer.from(value)]),
   };
 }

@@ -2,6 +2,8 @@ import type { Identity } from '../../auth/ports.js';
 import { partitionOfKey } from '../../base/murmur2.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { intakeOn } from '../intake/ports.js';
+import { withOrigin } from '../messages/origin.js';
 import type { Route } from '../ports.js';
 import { APPENDED } from '../publish/appended.js';
 import { routeOf } from '../publish/spread.js';
@@ -12,6 +14,7 @@ import { isTopicName } from '../topics/topic-syntax.js';
 import { IdentityGrants } from './grants.js';
 import { OpenBatches, type Place } from './open-batches.js';
 import type { AppendOutcome, Destination, Grants, NewRecord, ReaderEvents, ReadStart, RecordReader, Records } from './ports.js';
+import { copyOfRecord } from './record-fields.js';
 import { LOCATE, ReadServer } from './serve-reads.js';
 import { StreamReader } from './stream-reader.js';
 
@@ -29,6 +32,8 @@ export class ShardRecords implements Records {
   readonly #batches: OpenBatches<(outcome: AppendOutcome) => void>;
   readonly #readers = new Set<StreamReader>();
   readonly #grants = new WeakMap<Identity, Grants>();
+  /** The records that wait for their checks. Later ones wait behind them, so that unbinding a schema keeps the order. */
+  #unchecked = 0;
 
   constructor(context: ShardContext, streams: Streams, resolver: Pick<StreamResolver, 'streamOf'>) {
     this.#context = context;
@@ -82,10 +87,42 @@ export class ShardRecords implements Records {
     return grants;
   }
 
-  append(tenant: string, destination: Destination, record: NewRecord, done: (outcome: AppendOutcome) => void): void {
+  append(tenant: string, destination: Destination, record: NewRecord, done: (outcome: AppendOutcome) => void, publisher?: Identity): void {
     const place = this.placeOf(tenant, destination, record.key);
     if (place === null) done('no-stream');
-    else this.#batches.add(place, record, this.#context.nowMs, done);
+    else if (place.target.intake === undefined && this.#unchecked === 0) this.appendAt(place, record, done);
+    else {
+      const hasOrigin = publisher !== undefined && place.target.intake?.storesOrigin === true;
+      this.#appendChecked(place, destination, copyOfRecord(hasOrigin ? withOrigin(record, publisher) : record), done);
+    }
+  }
+
+  /** Like `append`, without the check of a schema. */
+  appendAt(place: Place, record: NewRecord, done: (outcome: AppendOutcome) => void): void {
+    this.#batches.add(place, record, this.#context.nowMs, done);
+  }
+
+  #appendChecked(
+    { tenant, target: { intake } }: Place,
+    destination: Destination,
+    record: NewRecord,
+    done: (outcome: AppendOutcome) => void,
+  ): void {
+    const checks = intakeOn(this.#context);
+    this.#unchecked += 1;
+    checks.check(intake, [record.value], ([fault]) => {
+      this.#unchecked -= 1;
+      const place = this.placeOf(tenant, destination, record.key); // The streams may have changed meanwhile.
+      if (place === null) done('no-stream');
+      else if (fault === null || intake === undefined) this.appendAt(place, record, done);
+      else if (intake.binding?.action === 'refuse') {
+        checks.countRefused(1);
+        done('invalid');
+      } else {
+        const topic = destination.kind === 'topic' ? destination.name : null;
+        checks.divert(intake, record, topic, fault, (isStored) => done(isStored ? 'stored' : 'failed'));
+      }
+    });
   }
 
   flush(): void {

@@ -1,14 +1,17 @@
 import { describeError } from '../../base/errors.js';
+import type { StreamIntake } from '../../base/stream-intake.js';
 import { durableSiblingOf } from '../../journal/placement.js';
 import type { GroupId, GroupLog } from '../../journal/ports.js';
 import { CONNECTOR_HEADER } from '../connectors/ports.js';
+import { DivertedWriter, divertedRecord } from '../intake/diverted-records.js';
+import { intakeOn } from '../intake/ports.js';
 import { type GroupRole, homeOf } from '../leadership/ports.js';
 import { appendMadeBatch } from '../publish/publish-batch.js';
 import type { QueueMessage, QueueName } from '../queues/ports.js';
 import type { ShardQueues } from '../queues/shard-queues.js';
 import { readLater } from '../read-later.js';
 import { OpenBatches } from '../records/open-batches.js';
-import type { NewRecord } from '../records/ports.js';
+import type { Destination, NewRecord } from '../records/ports.js';
 import { setAside } from '../sessions/set-aside.js';
 import { GroupLines, type Progress } from './group-lines.js';
 import { type OpenParcel, type Parcel, type ParcelParts, Parcels, RELAYED } from './parcels.js';
@@ -76,7 +79,8 @@ export class GroupRelay extends Parcels implements GroupRole {
         if (place === null || durableSiblingOf(place.target.group) !== this.#log.id) this.toRecords(tenant, destination, record);
         else if (context.tenantOf(tenant).isStorageFull && !isOfConnector(record))
           drop('the storage quota of its tenant is used up', { tenant });
-        else batches.add(place, record, context.nowMs, null);
+        else if (place.target.intake === undefined || this.#admit(place.target.intake, destination, record))
+          batches.add(place, record, context.nowMs, null);
       }
       batches.flush();
     }
@@ -94,6 +98,16 @@ export class GroupRelay extends Parcels implements GroupRole {
       }
     for (const [dueMs, bytes] of held) this.lines.hold(dueMs, bytes);
     return true;
+  }
+
+  /** A relayed record has no publisher who could be refused, so an invalid one is diverted. @returns whether the stream takes it. */
+  #admit(intake: StreamIntake, { kind, name }: Destination, record: NewRecord): boolean {
+    const { context } = this.#parts;
+    const fault = intakeOn(context).faultOf(intake, record.value);
+    if (fault === null) return true;
+    const writer = new DivertedWriter(intake.stream, context.nowMs).add(divertedRecord(record, kind === 'topic' ? name : null, fault));
+    intakeOn(context).divertFrom(this.#log, intake.tenant, writer.finish());
+    return false;
   }
 
   onTick(): void {

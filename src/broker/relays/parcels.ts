@@ -7,6 +7,7 @@ import type { QueueMessage } from '../queues/ports.js';
 import { sizeOf } from '../queues/records.js';
 import { groupOfQueue } from '../queues/requests.js';
 import type { Destination, NewRecord } from '../records/ports.js';
+import { copyOfRecord } from '../records/record-fields.js';
 import type { ShardRecords } from '../records/shard-records.js';
 import type { Forwarder, QueueTarget } from './ports.js';
 
@@ -89,7 +90,7 @@ export abstract class Parcels implements Forwarder {
     }
     const group = durableSiblingOf(place.target.group);
     const open = this.#parcelFor(group);
-    const copy = copyOf(record);
+    const copy = copyOfRecord(record);
     const size = [...copy.userHeaders, ...copy.ownHeaders].reduce(
       (sum, [name, bytes]) => sum + name.length + bytes.length,
       copy.value.length,
@@ -145,19 +146,4 @@ export abstract class Parcels implements Forwarder {
       this.bytes -= open.bytes;
     });
   }
-}
-
-function copyOf(record: NewRecord): NewRecord {
-  const copy = (bytes: Uint8Array | null): Uint8Array | null => bytes && Buffer.from(bytes);
-  return {
-    key: copy(record.key),
-    value: Buffer.from(record.value),
-    qos: record.qos,
-    expiresAtMs: record.expiresAtMs,
-    contentType: copy(record.contentType),
-    responseTopic: copy(record.responseTopic),
-    correlationData: copy(record.correlationData),
-    userHeaders: record.userHeaders.map(([name, value]) => [name, Buffer.from(value)]),
-    ownHeaders: record.ownHeaders.map(([name, value]) => [name, Buffer.from(value)]),
-  };
 }

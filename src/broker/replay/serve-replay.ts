@@ -6,6 +6,7 @@ import { unlessBusy } from '../../storage/ports.js';
 import { FrameSink } from '../../wire/frame/frame-sink.js';
 import { isTopicNameBytes } from '../../wire/frame/properties.js';
 import type { ShardContext } from '../context.js';
+import { isLogOnly } from '../intake/log-only.js';
 import { isTooLong, messageOf, replayProperties, topicOf } from '../messages/record.js';
 import type { Call, Front } from '../peers/ports.js';
 import { readLater } from '../read-later.js';
@@ -199,7 +200,7 @@ class Piece {
     const { log } = source;
     const { nowMs, limits } = this.#context;
     const { filter, sinceMs, fromMs } = this.#question;
-    if (batch.timestamp < fromMs || isTooLong(batch, limits.packetBytesMax)) return;
+    if (batch.timestamp < fromMs || isLogOnly(batch) || isTooLong(batch, limits.packetBytesMax)) return;
     const name = source.topicOf(nameOf(topicOf(batch)));
     if (name === null || !matchesFilter(filter, name)) return;
     const message = messageOf(batch, nowMs, replayProperties(log.key, batch), Buffer.from(name));

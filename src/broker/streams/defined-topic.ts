@@ -9,16 +9,18 @@ export class DefinedTopic implements StreamTopic {
   readonly partitionCount: number;
   readonly settings: StreamTopic['settings'];
   readonly topicConfigs: StreamTopic['topicConfigs'];
+  readonly intake: StreamTopic['intake'];
   readonly #boundFilters: readonly string[];
   #held: HeldTopics | null = null;
   #records: StreamTopic['records'] | null = null;
 
-  constructor({ name, partitions, filters, settings, topicConfigs }: StreamDefinition, topicId: string) {
+  constructor({ name, partitions, filters, settings, topicConfigs, intake }: StreamDefinition, topicId: string) {
     this.name = name;
     this.topicId = topicId;
     this.partitionCount = partitions;
     this.settings = settings;
     this.topicConfigs = topicConfigs;
+    this.intake = intake;
     this.#boundFilters = filters;
   }
 

@@ -1,3 +1,4 @@
+import type { StreamIntake } from '../../base/stream-intake.js';
 import type { PartitionSettings, StreamId } from '../../journal/ports.js';
 
 /** A stream of the catalogue, with the topics that are bound to it. Plain data: it crosses threads. */
@@ -20,6 +21,8 @@ export interface StreamDefinition {
   readonly origin: 'system' | 'settings' | 'command';
   /** Settings that only Kafka's topics have, by Kafka's names. */
   readonly topicConfigs: readonly { readonly name: string; readonly value: string }[];
+  /** Derived from `topicConfigs` and `filters`. Missing if the stream has none of its options. */
+  readonly intake?: StreamIntake;
 }
 
 /** QoS 1 and 2 of topics that nothing else is bound to. */

@@ -1,3 +1,4 @@
+import type { StreamIntake } from '../../base/stream-intake.js';
 import type { Loan, Offset, PartitionLog, PartitionSettings, PartitionTransactions, Sequence, StreamId } from '../../journal/ports.js';
 import type { Connection } from '../clients/connection.js';
 import type { LogTarget } from '../model.js';
@@ -27,6 +28,7 @@ export interface StreamTopic {
   readonly settings: PartitionSettings;
   /** Settings that only Kafka's topics have. */
   readonly topicConfigs: readonly TopicConfig[];
+  readonly intake?: StreamIntake | undefined;
 }
 
 /** A setting under the name that Kafka gives it. */

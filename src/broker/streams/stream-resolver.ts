@@ -104,6 +104,11 @@ export class StreamResolver {
     return streams?.boundTo(topic) ?? streams?.ofUnbound(topic);
   }
 
+  /** The stream that has a filter for the topic, if any. */
+  boundTo(tenant: string, topic: string): StreamDefinition | null {
+    return this.#tenants.get(tenant)?.boundTo(topic) ?? null;
+  }
+
   /** The log of the retained message of a topic. */
   retained(routing: string): LogTarget {
     return this.#target(this.#retainedStream(), routing, tenantOf(routing) === DEFAULT_TENANT, false);
@@ -131,7 +136,7 @@ export class StreamResolver {
 
   #targetAt(stream: StreamDefinition, partition: number, key: Uint8Array, keyIsTopic: boolean, takesQos0: boolean): LogTarget {
     const group = this.#placement.groupOf(stream.id, partition);
-    return {
+    const target = {
       stream: stream.id,
       partition,
       group,
@@ -140,6 +145,7 @@ export class StreamResolver {
       key,
       keyIsTopic,
     };
+    return stream.intake === undefined ? target : { ...target, intake: stream.intake };
   }
 }
 

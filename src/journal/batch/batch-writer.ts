@@ -22,6 +22,8 @@ export class BatchWriter {
   bytes: Uint8Array = new Uint8Array(BYTES_FIRST);
   length: number = BATCH_HEAD_BYTES;
   count = 0;
+  /** Written into the head by `finish`. `begin` resets it. */
+  baseSequence = -1;
   #baseOffset = 0;
   #baseTimestamp = 0;
   #maxTimestamp = 0;
@@ -30,6 +32,7 @@ export class BatchWriter {
   begin(baseOffset: number, baseTimestampMs: number): void {
     this.length = BATCH_HEAD_BYTES;
     this.count = 0;
+    this.baseSequence = -1;
     this.#baseOffset = baseOffset;
     this.#baseTimestamp = baseTimestampMs;
     this.#maxTimestamp = Number.NEGATIVE_INFINITY;
@@ -144,7 +147,7 @@ export class BatchWriter {
     writeI64(bytes, AT.maxTimestamp, this.count === 0 ? this.#baseTimestamp : this.#maxTimestamp);
     writeI64(bytes, AT.producerId, -1);
     writeI16(bytes, AT.producerEpoch, -1);
-    writeI32(bytes, AT.baseSequence, -1);
+    writeI32(bytes, AT.baseSequence, this.baseSequence);
     writeI32(bytes, AT.recordCount, this.count);
     sealBatch(bytes, 0, length);
   }

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import type { Answer } from '../../admin/questions/mqtt-sessions.js';
+import { SCHEMA_ACTIONS, type StreamIntake } from '../../base/stream-intake.js';
 
 /* What the node answers, as far as robust-ctl looks at it. What a later server adds goes through to `-o json`. */
 
@@ -21,6 +22,7 @@ export interface StreamDefinition {
   readonly filters: readonly string[];
   readonly key: string;
   readonly takesQos0: boolean;
+  readonly intake?: Pick<StreamIntake, 'storesOrigin' | 'binding'> | undefined;
   readonly origin: string;
 }
 
@@ -40,6 +42,12 @@ const DEFINITION: z.ZodType<StreamDefinition> = z.looseObject({
   filters: z.array(z.string()),
   key: z.string(),
   takesQos0: z.boolean(),
+  intake: z
+    .looseObject({
+      storesOrigin: z.boolean(),
+      binding: z.looseObject({ subject: z.string(), message: z.string().nullable(), action: z.enum(SCHEMA_ACTIONS) }).nullable(),
+    })
+    .optional(),
   origin: z.string(),
 });
 

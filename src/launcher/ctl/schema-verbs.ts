@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { extname } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
+import { SCHEMA_BIND, SCHEMA_UNBIND } from '../../admin/questions/schema-bindings.js';
 import {
   SCHEMA_CONFIGURE,
   SCHEMA_DELETE,
@@ -123,6 +124,10 @@ export const SCHEMA_VERBS: VerbGroup = {
         return answer.isCompatible ? EXIT.ok : EXIT.failure;
       },
     }),
+    questionVerb('schema bind', SCHEMA_BIND, {
+      examples: ['schema bind telemetry readings', 'schema bind orders orders-value --message shop.Order --action refuse'],
+    }),
+    questionVerb('schema unbind', SCHEMA_UNBIND, { examples: ['schema unbind telemetry', 'schema unbind orders --tenant acme --yes'] }),
     questionVerb('schema configure', SCHEMA_CONFIGURE, {
       args: ['subject'],
       examples: ['schema configure readings --compatibility full', 'schema configure --mode readonly'],

@@ -44,6 +44,7 @@ interface SettingFlags extends TenantFlag {
   readonly compact?: boolean;
   readonly qos0?: string;
   readonly tier?: string;
+  readonly storeOrigin?: boolean;
   readonly localRetentionTime?: string;
   readonly localRetentionBytes?: string;
 }
@@ -118,6 +119,7 @@ export const STREAMS: VerbGroup = {
         tenantOption(),
         ...settingOptions(false),
         new Option('--compact', 'compaction: keep only the last record of each key'),
+        new Option('--no-store-origin', 'do not store who published'),
         new Option('--no-compact', 'keep all records until retention deletes them'),
       ],
       examples: [
@@ -200,6 +202,7 @@ function settingOptions(isNew: boolean): Option[] {
     new Option('--retention-bytes <size>', `retention size per partition; 0: no limit${usual('1GiB; 0 with a tier')}`),
     new Option('--retention-records <count>', `maximum number of records per partition; 0: no limit${usual('0')}`).argParser(wholeNumber),
     new Option('--tombstone-time <duration>', `how long a compacted stream keeps tombstones${usual('1d')}`),
+    new Option('--store-origin', 'store the client id, user name and address of the publisher with each record'),
     new Option('--qos0 <boolean>', `store QoS 0 publishes too${usual('true')}`).choices(['true', 'false']),
     new Option(
       '--tier <mode>',
@@ -220,6 +223,7 @@ function tableOf(name: string, flags: SettingFlags): Record<string, unknown> {
     retention_records: flags.retentionRecords,
     tombstone_time: flags.tombstoneTime,
     tier: flags.tier,
+    store_origin: flags.storeOrigin,
     local_retention_time: flags.localRetentionTime,
     local_retention_bytes: flags.localRetentionBytes,
     qos0: qos0 === undefined ? undefined : qos0 === 'true',

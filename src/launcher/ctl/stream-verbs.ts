@@ -152,6 +152,7 @@ function pageText({ definition, partitions }: StreamPage): string {
     ['Filters', filters.length === 0 ? '-' : filters.join(', ')],
     ['Key', key],
     ['QoS 0', takesQos0 ? 'stored' : 'not stored'],
+    ...intakeFacts(definition),
     ['Records', numberText(records)],
     ['Bytes', bytesText(bytes)],
   ]);
@@ -162,6 +163,13 @@ function pageText({ definition, partitions }: StreamPage): string {
 }
 
 const ORIGINS: Readonly<Record<string, string>> = { system: 'built in', settings: 'from the settings', command: 'created at run time' };
+
+function intakeFacts({ intake }: StreamDefinition): (readonly [string, string])[] {
+  const rows: [string, string][] = intake?.storesOrigin === true ? [['Origins', 'stored']] : [];
+  if (intake === undefined || intake.binding === null) return rows;
+  const { subject, message, action } = intake.binding;
+  return [...rows, ['Schema', `${subject}${message === null ? '' : `, message ${message}`} (${action})`]];
+}
 
 function tierFacts({ settings: { tier } }: StreamDefinition): (readonly [string, string])[] {
   if (tier === undefined) return [];

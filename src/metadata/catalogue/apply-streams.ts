@@ -1,8 +1,10 @@
+import { INVALID_PREFIX } from '../../base/stream-intake.js';
 import type { Command, CommandOutcome, Refused } from './commands.js';
 import { type Edit, faultOfExpected, refuse } from './edit.js';
 import { keyRange } from './keys.js';
 import { PARTITIONS_MAX, STREAM_FILTERS_MAX } from './limits.js';
 import { MEMORY_STREAMS_FROM, type ResourceRecord, type StreamWish, TENANT_DEFAULT } from './resources.js';
+import { mayDivert } from './stream-intake.js';
 import { faultOfBinding, faultOfRange, faultOfStreamName, faultOfTemplate } from './syntax.js';
 
 /*
@@ -49,6 +51,9 @@ export function deleteStream(edit: Edit, { key, expected }: Command<'delete-stre
   if (current.origin === 'system') return refuse('in-use', 'a built-in stream cannot be deleted', current.revision);
   if (current.origin === 'settings')
     return refuse('in-use', 'the stream is defined in the settings file; remove it there first', current.revision);
+  const bound = key.name.startsWith(INVALID_PREFIX) ? tables.get('stream', { ...key, name: key.name.slice(INVALID_PREFIX.length) }) : null;
+  if (bound !== null && mayDivert(bound))
+    return refuse('in-use', `the stream takes the invalid messages of "${bound.name}"; unbind that schema first`, current.revision);
   for (const offset of tables.between('offset', keyRange(key.tenant))) if (offset.stream === current.id) edit.delete('offset', offset);
   edit.delete('stream', key);
   edit.put('deleted-stream', { id: current.id, deletedAtMs: edit.atMs });

@@ -7,6 +7,7 @@ import { DROP } from '../../telemetry/metrics/drops.js';
 import type { MqttConnection } from './connection.js';
 import type { MqttContext } from './context.js';
 import type { MqttSession } from './session.js';
+import { storeConnected, storeSubscribed, storeUnsubscribed } from './stored-events.js';
 
 /*
   What clients do, for whoever subscribes to it, as JSON in the words of other brokers:
@@ -38,6 +39,7 @@ export function tellConnected(
   keepAlive: number,
 ): void {
   note(context, session, 'connected', whereText(context, connection));
+  storeConnected(context, connection, session, isClean, keepAlive);
   if (context.clientEvents === null) return;
   const { expirySeconds, claimedAtMs } = session;
   publish(context, context.clientEvents, session, 'connected', () => ({
@@ -64,6 +66,7 @@ export function tellDisconnected(context: MqttContext, connection: MqttConnectio
 
 export function tellSubscribed(context: MqttContext, session: MqttSession, { filter, options }: SubscribeRequest, isNew: boolean): void {
   note(context, session, 'subscribed', `${plainFilter(filter)} with QoS ${options.qos}`);
+  storeSubscribed(context, session, filter, options.qos);
   if (context.clientEvents === null) return;
   const { qos, noLocal, retainAsPublished, retainHandling } = options;
   publish(context, context.clientEvents, session, 'subscribed', () => ({
@@ -75,6 +78,7 @@ export function tellSubscribed(context: MqttContext, session: MqttSession, { fil
 /** @param filter as the client said it. */
 export function tellUnsubscribed(context: MqttContext, session: MqttSession, filter: string): void {
   note(context, session, 'unsubscribed', filter);
+  storeUnsubscribed(context, session, filter);
   if (context.clientEvents === null) return;
   publish(context, context.clientEvents, session, 'unsubscribed', () => ({ topic: filter }));
 }

@@ -10,6 +10,7 @@ import { encodeConnack, encodeDisconnect } from './encode.js';
 import { reasonName } from './errors.js';
 import { endingOf, refusalOf } from './reason-counts.js';
 import { say } from './say.js';
+import { SOCKET_CLOSED, storeDisconnected, storeRefusal } from './stored-events.js';
 
 /** How long the last words to a client may take to leave. */
 const LINGER_MS = 2_000;
@@ -41,7 +42,7 @@ export function endConnection(
       client: connection.session?.clientId,
     });
   }
-  closeConnection(context, connection, true, sentence);
+  closeConnection(context, connection, true, sentence, reasonCode);
 }
 
 /** Refuses a CONNECT: CONNACK with the code where the version has one for it, then the close. */
@@ -66,20 +67,27 @@ export function refuseConnect(
     }),
   );
   context.counts[refusalOf(reasonCode)] += 1;
+  if (connection.attempt !== null) storeRefusal(context, connection, connection.attempt, reasonCode);
   if (connection.stranger !== null) context.shard.turnedAway.note('refused', connection.stranger, sentence, context.shard.nowMs);
   context.log.debug('client.refused', `${sentence} (${reasonName(reasonCode)})`, { connection: connection.id });
-  closeConnection(context, connection, true, sentence);
+  closeConnection(context, connection, true, sentence, reasonCode);
 }
 
 /**
  * @param willIsDue false where the client took its will back.
  * @param why in words.
  */
-export function closeConnection(context: MqttContext, connection: MqttConnection, willIsDue: boolean, why: string): void {
+export function closeConnection(
+  context: MqttContext,
+  connection: MqttConnection,
+  willIsDue: boolean,
+  why: string,
+  reasonCode: number,
+): void {
   if (connection.phase === 'closing') return;
   stopEntering(context, connection);
   connection.phase = 'closing';
-  detach(context, connection, willIsDue, why);
+  detach(context, connection, willIsDue, why, reasonCode);
   context.silence.cancel(connection.id);
   context.commands.close(connection.id, LINGER_MS);
 }
@@ -91,7 +99,7 @@ export function forgetConnection(context: MqttContext, connection: MqttConnectio
   if (context.log.isEnabled('debug'))
     context.log.debug('client.disconnected', cause, { connection: connection.id, client: session?.clientId });
   connection.phase = 'closing';
-  detach(context, connection, true, cause);
+  detach(context, connection, true, cause, SOCKET_CLOSED);
   context.silence.cancel(connection.id);
   context.connections[connection.id] = null;
   context.shard.connections[connection.id] = null;
@@ -107,9 +115,12 @@ function stopEntering(context: MqttContext, connection: MqttConnection): void {
   leaveQuotas(context.shard, connection);
 }
 
-function detach(context: MqttContext, connection: MqttConnection, willIsDue: boolean, why: string): void {
+function detach(context: MqttContext, connection: MqttConnection, willIsDue: boolean, why: string, reasonCode: number): void {
   const { session } = connection;
-  if (session !== null && session.slot >= 0) tellDisconnected(context, connection, session, why);
+  if (session !== null && session.slot >= 0) {
+    tellDisconnected(context, connection, session, why);
+    storeDisconnected(context, connection, session, reasonCode);
+  }
   detachSession(context.shard, connection, willIsDue);
 }
 

@@ -13,6 +13,7 @@ import type { MqttTerms } from './offer.js';
 import { refusePublish } from './on-publish.js';
 import type { OutboundAliases } from './outbound-aliases.js';
 import type { MqttSession } from './session.js';
+import type { ConnectAttempt } from './stored-events.js';
 
 const VERSION_NAMES = { 3: '3.1', 4: '3.1.1', 5: '5.0' } as const;
 
@@ -36,6 +37,8 @@ export class MqttConnection extends TopicConnection {
   receivedBefore = 0;
   /** Who it says it is, until it is let in or refused. */
   stranger: Stranger | null = null;
+  /** Set until CONNACK if its tenant stores client events. */
+  attempt: ConnectAttempt | null = null;
   /** Ticket of the question who it is; -1: none is open. */
   authenticationTicket = -1;
   /** Enhanced authentication (MQTT 5 §4.12): its method, if CONNECT named one, and the exchange under way. */

@@ -17,6 +17,7 @@ const REASON_BY_CAUSE = {
   credentialsExpired: REASON.maximumConnectTime,
   storageFull: REASON.quotaExceeded,
   unavailable: REASON.serverShuttingDown, // DISCONNECT does not allow 0x88, Server unavailable.
+  payloadInvalid: REASON.payloadFormatInvalid,
 } as const satisfies Record<keyof typeof CAUSE, number>;
 
 const REASONS: readonly number[] = Object.entries(CAUSE)

@@ -27,6 +27,7 @@ import type { ConnectPacket } from './packets.js';
 import { resend } from './resend.js';
 import { say } from './say.js';
 import { asMqtt, MqttSession } from './session.js';
+import { storesEvents } from './stored-events.js';
 
 const NOTHING_MORE = (): void => {};
 
@@ -68,6 +69,8 @@ export function onConnect(context: MqttContext, connection: MqttConnection, pack
   }
   const { tenant, userName } = choice;
   if (choice.clientId !== '') connection.stranger = { tenant, clientId: choice.clientId, user: userName ?? '', address: origin.address };
+  if (storesEvents(context, tenant))
+    connection.attempt = { tenant, clientId: choice.clientId, user: userName ?? '', address: origin.address, packet };
   const refusal = refusalOf(context, packet);
   if (refusal !== null) {
     refuseConnect(context, connection, refusal.reasonCode, refusal.sentence);
@@ -244,6 +247,7 @@ function admit(
   if (connection.silenceTicksMax > 0) context.silence.schedule(connection.id, context.transport.now() + connection.silenceTicksMax);
   connection.phase = 'connected';
   connection.stranger = null;
+  connection.attempt = null;
   session.slot = connection.id;
   connection.terms = context.terms; // As CONNACK says them.
   const properties = connackProperties(context, session, packet, keepAliveSeconds, entrant);
@@ -256,7 +260,7 @@ function admit(
     maxBytes,
   });
   if (connack.length === 0) {
-    closeConnection(context, connection, false, 'the Maximum Packet Size of the client is too small for CONNACK'); // The client takes no packet as long as a CONNACK.
+    closeConnection(context, connection, false, 'the Maximum Packet Size of the client is too small for CONNACK', REASON.packetTooLarge); // The client takes no packet as long as a CONNACK.
     return;
   }
   say(context, connection, connack);

@@ -3,6 +3,7 @@ import type { Random } from '../../base/random.js';
 import type { ConsumerGroups } from '../../broker/groups/ports.js';
 import type { HeldRecords } from '../../broker/held/ports.js';
 import type { ProtocolHost } from '../../broker/host/ports.js';
+import type { Intake } from '../../broker/intake/ports.js';
 import type { Leads } from '../../broker/leadership/ports.js';
 import type { Leases } from '../../broker/leases/ports.js';
 import type { PartitionMessages } from '../../broker/partitions/ports.js';
@@ -44,6 +45,7 @@ export interface RocketMqParts {
   readonly random: Random;
   readonly streams: Streams;
   readonly partitions: PartitionMessages<StoredMessage>;
+  readonly intake: Pick<Intake, 'check' | 'countRefused' | 'divert' | 'originHeader'>;
   readonly leases: Leases<StoredMessage>;
   readonly held: HeldRecords;
   readonly peers: GroupRequests & FrontRequests;

@@ -1,5 +1,6 @@
 import { matchesFilter } from '../../base/filter-match.js';
 import type { Logger } from '../../base/logger.js';
+import { INVALID_PREFIX } from '../../base/stream-intake.js';
 import { isRoutingName } from '../../base/tenant-names.js';
 import { isTrusted } from '../../broker/publish/trusted-batch.js';
 import { readRecord } from '../../broker/records/record-fields.js';
@@ -12,13 +13,14 @@ import { DEAD_LETTERS_PREFIX } from '../../connectors/delivery/dead-letters.js';
 import { republishersIn } from '../../connectors/delivery/outgoing.js';
 import type { AskBroker, ConnectorSite, InputStream, RecordDecoder } from '../../connectors/delivery/ports.js';
 import type { NewMessage } from '../../connectors/ports.js';
+import { storesOrigin } from '../../metadata/catalogue/stream-intake.js';
 import { topicIdSeedOf } from '../../metadata/topic-id-seed.js';
 import type { RecordOrigin, RuleSchemas } from '../../rules/ports.js';
 import { ruleSchemasOf } from '../../schemas/rule-schemas.js';
 import { isTopicNameBytes } from '../../wire/frame/properties.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 
-const AUXILIARY_PREFIXES = [DEAD_LETTERS_PREFIX, 'invalid.'];
+const AUXILIARY_PREFIXES = [DEAD_LETTERS_PREFIX, INVALID_PREFIX];
 const FILTER_LEVELS_MAX = 128;
 const QUOTED_LENGTH_MAX = 200;
 
@@ -127,7 +129,7 @@ function inputStreamOf(stream: StreamDefinition, clusterHash: string): InputStre
     isCatchAll: name === CATCH_ALL,
     isAuxiliary: isAuxiliary(name) && stream.filters.length === 0,
     isInMemory: stream.storage === 'memory',
-    storesOrigin: stream.topicConfigs.some((config) => config.name === 'robustmq.origin' && config.value === 'true'),
+    storesOrigin: storesOrigin(stream),
   };
 }
 

@@ -42,7 +42,7 @@ export const HEAD_TENANT = 11;
 export const APPEND_OWN = 12;
 /** RUN and APPEND have it; likewise. */
 export const HEAD_ORDER = 14;
-/** APPEND alone: 1 or 0. */
+/** APPEND alone: bit 0 is `isForOwn`. The higher bits are `noteLength`, which is 0 below feature level 5. */
 export const APPEND_IS_FOR_OWN = 16;
 export const HEAD_WORDS = 17;
 export const HEAD_BYTES: number = HEAD_WORDS * 4;

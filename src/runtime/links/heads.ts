@@ -45,7 +45,7 @@ export function writeAppendHead(head: Int32Array, request: AppendRequest): void 
   head[APPEND_PARTITION] = request.partition;
   setLong(head, APPEND_SESSION, request.session);
   setLong(head, APPEND_OWN, request.own);
-  head[APPEND_IS_FOR_OWN] = request.isForOwn ? 1 : 0;
+  head[APPEND_IS_FOR_OWN] = (request.noteLength << 1) | (request.isForOwn ? 1 : 0);
 }
 
 function writeFramesHead(head: Int32Array, frames: Frames): void {
@@ -62,7 +62,16 @@ function writeFramesHead(head: Int32Array, frames: Frames): void {
 /** One object serves all runs, and one all appends: a result is good until the next call. `offset` and `length` include the head. */
 export class HeadReader {
   readonly #run: ForwardedRun = { ...newFrames(), sharedGroup: NO_GROUP, logGroup: NOT_LOGGED, sequence: 0 };
-  readonly #request: AppendRequest = { ...newFrames(), ticket: 0, stream: 0, partition: 0, session: 0, own: 0, isForOwn: false };
+  readonly #request: AppendRequest = {
+    ...newFrames(),
+    ticket: 0,
+    stream: 0,
+    partition: 0,
+    session: 0,
+    own: 0,
+    isForOwn: false,
+    noteLength: 0,
+  };
 
   readRun(words: Int32Array, offset: number, length: number, space: SpaceId, bytes: Uint8Array): ForwardedRun {
     const run = this.#run;
@@ -83,7 +92,8 @@ export class HeadReader {
     request.partition = words[word + APPEND_PARTITION];
     request.session = longAt(words, word + APPEND_SESSION);
     request.own = longAt(words, word + APPEND_OWN);
-    request.isForOwn = words[word + APPEND_IS_FOR_OWN] === 1;
+    request.isForOwn = (words[word + APPEND_IS_FOR_OWN] & 1) === 1;
+    request.noteLength = words[word + APPEND_IS_FOR_OWN] >>> 1;
     return request;
   }
 }

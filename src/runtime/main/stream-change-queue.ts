@@ -3,6 +3,7 @@ import type { ConfigChange, TopicChange, TopicFault } from '../../broker/streams
 import { streamIdOf } from '../../broker/streams/topic-id.js';
 import type { Command, CommandOutcome, RefusalCode } from '../../metadata/catalogue/commands.js';
 import type { StreamWish } from '../../metadata/catalogue/resources.js';
+import { intakeOptionsOf, withIntake } from '../../metadata/catalogue/stream-intake.js';
 import { withModeOf } from '../../metadata/catalogue/stream-tier.js';
 import { applyConfigChanges } from '../../protocols/kafka/answers/topic-settings.js';
 import type { AuditTrail } from '../audit/audit-trail.js';
@@ -135,7 +136,12 @@ function configured(stream: StreamWish, changes: readonly ConfigChange[], replac
   const { isCompacted, retentionMs, retentionBytes, tombstoneMs, topicConfigs } = configuration;
   const { flush, retention } = stream.settings;
   const limits = { timeMs: retentionMs, bytes: retentionBytes, records: retention.records };
-  return { ...stream, settings: { flush, retention: limits, isCompacted, tombstoneMs }, topicConfigs: withModeOf(stream, topicConfigs) };
+  const changed = {
+    ...stream,
+    settings: { flush, retention: limits, isCompacted, tombstoneMs },
+    topicConfigs: withModeOf(stream, topicConfigs),
+  };
+  return withIntake(changed, intakeOptionsOf(stream));
 }
 
 function faultOf(outcome: CommandOutcome): TopicFault | null {

@@ -3,6 +3,7 @@ import type { CommandEnvelope } from '../../metadata/catalogue/commands.js';
 import type { Delta } from '../../metadata/catalogue/delta.js';
 import { faultOfCommandLevel } from '../../metadata/feature-level.js';
 import type { ClusterAnswer, JoinAnswer, JoiningNode, MetadataAccess } from '../../metadata/grpc/ports.js';
+import { faultOfIntake } from '../../metadata/intake-rules.js';
 import type { MemberRow, NodeStatus } from '../../metadata/node-status.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
 import type { ProposeAnswer, ReadAnswer } from '../../metadata/requests.js';
@@ -43,7 +44,7 @@ export class WitnessedAccess implements MetadataAccess {
       const why =
         faultOfCommand(command, this.#clock.nowMs()) ??
         faultOfCommandLevel(this.reader, command) ??
-        (isOfStream ? faultOfTier(this.reader, command.stream, this.#remoteUrl) : null);
+        (isOfStream ? (faultOfTier(this.reader, command.stream, this.#remoteUrl) ?? faultOfIntake(this.reader, command.stream)) : null);
       if (why === null) continue;
       tell({ kind: 'invalid', why });
       return;

@@ -1,4 +1,5 @@
 import { BrokerError } from '../../base/errors.js';
+import { INVALID_PREFIX } from '../../base/stream-intake.js';
 import type { StreamDefinition } from '../../broker/streams/definition.js';
 import { RETAINED } from '../../broker/streams/definition.js';
 import { faultOfTemplate } from '../../broker/streams/key-template.js';
@@ -6,9 +7,12 @@ import { isStreamName } from '../../broker/streams/topic-name.js';
 import { checkFilter } from '../../broker/topics/topic-syntax.js';
 import type { Command, CommandOutcome } from '../../metadata/catalogue/commands.js';
 import { type StreamWish, TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
+import { bindingOf, intakeOptionsOf, mayDivert, withIntake } from '../../metadata/catalogue/stream-intake.js';
 import { type TierChange, tierOf, withModeOf, withTier } from '../../metadata/catalogue/stream-tier.js';
 import type { StreamDefaults } from '../../metadata/grpc/ports.js';
+import { faultOfIntake } from '../../metadata/intake-rules.js';
 import { faultOfTier } from '../../metadata/tier-rules.js';
+import { payloadCheckersOf } from '../../schemas/payload-checkers.js';
 import {
   faultsOfStream,
   STREAM_LIMITS_DEFAULT,
@@ -73,7 +77,9 @@ export class StreamCatalogue {
     if (wanted.name === RETAINED) throw refusal(wanted.name, 'the name is reserved');
     const exceeded = this.allowance().take(tenant, 0, wanted.partitions);
     if (exceeded !== null) throw refusal(wanted.name, exceeded);
-    const wish = this.#tiered(wishOf(wanted, 'command', tenant), wanted);
+    const wish = this.#withOptions(wishOf(wanted, 'command', tenant), wanted);
+    this.#checkSubject(wish);
+    await this.#createInvalidStream(wish);
     await this.#change({ kind: 'create-stream', stream: wish }, wanted.name);
     const stream = this.find(wanted.name, tenant);
     if (stream === undefined) throw new BrokerError('RMQ-1023', `(stream "${wanted.name}", which was deleted at the same time)`);
@@ -110,11 +116,30 @@ export class StreamCatalogue {
   }
 
   /** @throws BrokerError RMQ-1022. */
-  #tiered(stream: StreamWish, changes: StreamChanges): StreamWish {
-    const wish = withTier(stream, tierChangeOf(changes));
-    const fault = this.faultOfTier(wish);
+  #withOptions(stream: StreamWish, wanted: StreamSettings, changes: StreamChanges = wanted): StreamWish {
+    const wish = withIntake(withTier(stream, tierChangeOf(changes)), wanted);
+    const fault = this.faultOfTier(wish) ?? faultOfIntake(this.#catalogue.reader, wish);
     if (fault !== null) throw refusal(stream.name, fault);
     return wish;
+  }
+
+  /** The settings file is exempt, because subjects can be registered only after the first start. @throws BrokerError RMQ-1022. */
+  #checkSubject(stream: StreamWish): void {
+    const binding = bindingOf(stream);
+    if (binding === null) return;
+    const fault = payloadCheckersOf(this.#catalogue.reader).checkerOf(stream.tenant, binding.subject, binding.message).fault();
+    if (fault !== null) throw refusal(stream.name, fault);
+  }
+
+  /** It is created before the binding, so every shard that diverts a message knows it. */
+  async #createInvalidStream(stream: StreamWish): Promise<void> {
+    const name = INVALID_PREFIX + stream.name;
+    if (!mayDivert(stream) || this.find(name, stream.tenant) !== undefined) return;
+    try {
+      await this.#create(STREAM_SCHEMA.parse({ name, partitions: 1 }), stream.tenant);
+    } catch (error) {
+      if (this.find(name, stream.tenant) === undefined) throw error; // Otherwise another node has just created it.
+    }
   }
 
   async #alter(name: string, changes: StreamChanges, tenant: string): Promise<StreamDefinition> {
@@ -126,7 +151,9 @@ export class StreamCatalogue {
     const fault = faultsOfStream(wanted).at(0) ?? this.allowance().take(tenant, stream.partitions, wanted.partitions);
     if (fault !== null) throw refusal(name, fault);
     checkBindings(wanted);
-    const wish = this.#tiered({ ...wishOf(wanted, stream.origin, tenant), topicConfigs: stream.topicConfigs }, changes);
+    const wish = this.#withOptions({ ...wishOf(wanted, stream.origin, tenant), topicConfigs: stream.topicConfigs }, wanted, changes);
+    if (changes.schema_subject !== undefined || changes.schema_message !== undefined) this.#checkSubject(wish);
+    await this.#createInvalidStream(wish);
     await this.#change({ kind: 'change-stream', stream: wish, expected: null }, name);
     return this.find(name, tenant) ?? stream;
   }
@@ -143,6 +170,8 @@ export class StreamCatalogue {
     for (const stream of wanted) {
       const command = this.#commandOf(stream);
       if (command !== null) commands.push(command);
+      if (command !== null && 'stream' in command && !names.has(INVALID_PREFIX + stream.name))
+        await this.#createInvalidStream(command.stream);
     }
     if (commands.length === 0) return;
     const outcomes = await this.#propose(commands);
@@ -157,9 +186,9 @@ export class StreamCatalogue {
     checkBindings(wanted);
     const known = this.find(wanted.name);
     const plain = wishOf(wanted, known?.origin === 'system' ? 'system' : 'settings');
-    if (known === undefined) return { kind: 'create-stream', stream: this.#tiered(plain, wanted) };
+    if (known === undefined) return { kind: 'create-stream', stream: this.#withOptions(plain, wanted) };
     if (known.name === RETAINED && !wanted.compact) throw refusal(wanted.name, 'the stream is compacted; set compact = true');
-    const wish = this.#tiered({ ...plain, topicConfigs: withModeOf(known, []) }, wanted);
+    const wish = this.#withOptions({ ...plain, topicConfigs: withModeOf(known, []) }, wanted);
     const { id: _, ...current } = known;
     if (isSame(current, wish)) return null;
     return { kind: 'change-stream', stream: wish, expected: null };
@@ -220,6 +249,7 @@ export function settingsOf(stream: StreamDefinition): StreamSettings {
     tier: mode,
     local_retention_time: localTimeMs,
     local_retention_bytes: localBytes,
+    ...intakeOptionsOf(stream),
   };
 }
 
@@ -242,6 +272,7 @@ function isSame(a: StreamWish, b: StreamWish): boolean {
       takesQos0,
       origin,
       tierOf({ settings, topicConfigs }),
+      intakeOptionsOf({ topicConfigs }),
     ]);
   };
   return parts(a) === parts(b);

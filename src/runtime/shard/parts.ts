@@ -9,6 +9,7 @@ import type { ConnectorPort } from '../../broker/connectors/ports.js';
 import { openConnectors } from '../../broker/connectors/shard-connectors.js';
 import { DelayedMessages } from '../../broker/delayed/delayed-messages.js';
 import { BrokerEngine } from '../../broker/engine.js';
+import { ShardIntake } from '../../broker/intake/shard-intake.js';
 import { ShardRecords } from '../../broker/records/shard-records.js';
 import { ShardBroker } from '../../broker/shard-broker.js';
 import { ShardStreams } from '../../broker/streams/shard-streams.js';
@@ -17,6 +18,7 @@ import type { ShardJournal } from '../../journal/shard-journal.js';
 import { CONNECT_BYTES_MAX } from '../../protocols/mqtt/limits.js';
 import type { MqttRules } from '../../protocols/mqtt/rules.js';
 import type { ProtocolEngine } from '../../protocols/ports.js';
+import { payloadCheckersOf } from '../../schemas/payload-checkers.js';
 import { CONNECTIONS_ROOM } from '../../settings/live-settings.js';
 import type { SegmentStore } from '../../storage/ports.js';
 import { SpareTime } from '../../storage/wal/spare-time.js';
@@ -168,6 +170,8 @@ export function buildShard(
   const registry = streamRegistry(base.streamRequests, catalogue, () => handOver.settings.journal);
   const streams = new ShardStreams(engine.context, resolver, registry);
   const records = new ShardRecords(engine.context, streams, resolver);
+  const checkers = payloadCheckersOf(catalogue.reader, clock);
+  engine.context.intake = new ShardIntake({ context: engine.context, resolver, records, checkers, nodeName: settings.node.id });
   const amqp = new AmqpParts({
     context: engine.context,
     streams,

@@ -8,6 +8,7 @@ import type { ShardContext } from '../../broker/context.js';
 import type { OutcomeChecker } from '../../broker/held/ports.js';
 import { ShardHeld } from '../../broker/held/shard-held.js';
 import type { ProtocolHost } from '../../broker/host/ports.js';
+import { intakeOn } from '../../broker/intake/ports.js';
 import { ShardLeases } from '../../broker/leases/shard-leases.js';
 import { groupsOf } from '../../broker/operator/list-consumer-groups.js';
 import { PartitionDirectory } from '../../broker/partitions/partition-directory.js';
@@ -95,6 +96,7 @@ export function openRocketMq({ context, host, streams, records, catalogue, liste
     random: context.random,
     streams,
     partitions,
+    intake: intakeOn(context),
     leases: new ShardLeases(directory, partitions.pages),
     held: new ShardHeld(directory, checker),
     peers: context.peers,

@@ -2,6 +2,7 @@ import { CATCH_ALL, type StreamDefinition } from '../../broker/streams/definitio
 import type { StreamId } from '../../journal/ports.js';
 import type { ResourceKind, ResourceRecord } from '../../metadata/catalogue/resources.js';
 import { TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
+import { intakeOf } from '../../metadata/catalogue/stream-intake.js';
 import { tierOf } from '../../metadata/catalogue/stream-tier.js';
 import { CatalogueView, type ViewListener } from '../../metadata/catalogue/view.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
@@ -185,5 +186,7 @@ export function definitionOf({ revision: _revision, ...stream }: ResourceRecord<
   const pace = paceOf(stream.topicConfigs);
   const { mode, ...local } = tierOf(stream);
   const paced = pace === undefined ? stream.settings : { ...stream.settings, pace };
-  return { ...stream, settings: mode === 'off' ? paced : { ...paced, tier: { mode, ...local } } };
+  const intake = intakeOf(stream);
+  const definition = { ...stream, settings: mode === 'off' ? paced : { ...paced, tier: { mode, ...local } } };
+  return intake === null ? definition : { ...definition, intake };
 }

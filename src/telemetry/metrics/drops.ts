@@ -27,6 +27,8 @@ export const DROP = {
   receiverRefused: 43,
   disallowedText: 44,
   notRelayed: 45,
+  schemaInvalid: 46,
+  eventNotStored: 47,
 } as const;
 
 export type DropName = keyof typeof DROP;
@@ -174,6 +176,18 @@ export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
     reason: 'not-relayed',
     of: 'delivery',
     sentence: 'an AMQP queue or a stream could not take an MQTT message, a delayed message or a dead letter; the log says why',
+    settings: [],
+  },
+  schemaInvalid: {
+    reason: 'schema-invalid',
+    of: 'publish',
+    sentence: 'its payload did not match the schema of its stream; if it was diverted, `robust-ctl stream tail invalid.STREAM` shows why',
+    settings: [],
+  },
+  eventNotStored: {
+    reason: 'event-not-stored',
+    of: 'publish',
+    sentence: 'it was a client event below $events/, and its stream was too slow, had no room or lost its leader',
     settings: [],
   },
 };

@@ -88,6 +88,18 @@ export const SLOT_FAMILIES: readonly SlotFamily[] = [
   single('robustmq_wills_published_total', 'counter', 'Will messages published', COUNT.willsPublished),
   single('robustmq_publishers_paused_total', 'counter', 'Times that a publisher was paused', COUNT.publishersPaused),
   single('robustmq_subscriptions_denied_total', 'counter', 'Subscriptions refused by access rules', COUNT.deniedSubscriptions),
+  single('robustmq_client_events_stored_total', 'counter', 'Client events stored in streams', COUNT.eventsStored),
+  {
+    name: 'robustmq_schema_messages_total',
+    kind: 'counter',
+    help: 'Messages checked against the schema of their stream, by outcome',
+    samples: [
+      [{ outcome: 'valid' }, COUNT.schemaValid],
+      [{ outcome: 'refused' }, COUNT.schemaRefused],
+      [{ outcome: 'diverted' }, COUNT.schemaDiverted],
+      [{ outcome: 'counted' }, COUNT.schemaCounted],
+    ],
+  },
   {
     name: 'robustmq_delayed_messages_total',
     kind: 'counter',

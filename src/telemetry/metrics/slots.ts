@@ -92,6 +92,12 @@ export const COUNT = {
   rocketmqBytesReceived: 1499,
   rocketmqBytesSent: 1500,
   rocketmqTransactionChecks: 1501,
+  /** Messages that were checked against the schema of their stream, by outcome. */
+  schemaValid: 6,
+  schemaCounted: 7,
+  schemaRefused: 1502,
+  schemaDiverted: 1503,
+  eventsStored: 1471,
 
   /** Gauges from here on. */
   sessions: 1504,

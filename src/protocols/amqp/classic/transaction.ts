@@ -81,6 +81,7 @@ export class Transaction implements Uncommitted, Receipts {
     if (commit === null) return;
     commit.waiting -= 1;
     if (outcome === 'failed' || (outcome === 'refused' && commit.worst !== 'failed')) commit.worst = outcome;
+    else if (outcome === 'invalid' && commit.worst !== 'failed') commit.worst = 'refused';
   }
 
   onOutcomesEnd(): void {

@@ -1,3 +1,4 @@
+import type { AppendOutcome } from '../../../broker/records/ports.js';
 import type { Access, Vhost } from '../access/ports.js';
 import type { Message, Outcome } from '../message/ports.js';
 import { Refusal, resourceText } from '../message/refusal.js';
@@ -70,10 +71,12 @@ export class ShardCrossing implements Crossing {
       open -= 1;
       if (open === 0) done(outcome);
     };
+    const onAppended = (stored: AppendOutcome): void => {
+      if (stored === 'invalid' && outcome === 'accepted') outcome = 'invalid';
+      finish(stored === 'stored' || stored === 'invalid');
+    };
     for (const destination of destinations)
-      records.append(vhost.tenant, destination, this.#converter.recordFor(destination, message, clock.nowMs()), (stored) =>
-        finish(stored === 'stored'),
-      );
+      records.append(vhost.tenant, destination, this.#converter.recordFor(destination, message, clock.nowMs()), onAppended, identity);
     for (const { name } of routing.delayedBy) {
       const delayed = { vhostId: vhost.id, exchange: name, principal: this.#principals.textOf(identity), topic, message };
       relays.hold(delayKeyOf(delayed), clock.nowMs() + delayOf(this.#converter.of(message).properties), encodeDelayed(delayed), finish);

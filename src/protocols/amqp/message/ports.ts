@@ -17,5 +17,8 @@ export interface Message {
   readonly isAnnotated?: boolean;
 }
 
-/** `released`: no queue was found. `refused`: a queue is at its limit. `failed`: the message was not stored, or may not have been. */
-export type Outcome = 'accepted' | 'released' | 'refused' | 'failed';
+/**
+ * `released`: no queue was found. `refused`: a queue is at its limit. `failed`: the message was not stored, or may not have been.
+ * `invalid`: the schema of a stream refuses it.
+ */
+export type Outcome = 'accepted' | 'released' | 'refused' | 'failed' | 'invalid';

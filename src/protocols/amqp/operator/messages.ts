@@ -61,6 +61,7 @@ export async function publish(site: OperatorSite, ask: Publishing): Promise<bool
     }),
   );
   if (outcome === 'refused') throw new Refusal('PRECONDITION_FAILED', 'Unable to publish message. Check queue limits.');
+  if (outcome === 'invalid') throw new Refusal('PRECONDITION_FAILED', 'the message does not match the schema of its stream');
   if (outcome === 'failed') throw new Refusal('INTERNAL_ERROR', 'the message was not confirmed, and may or may not have been stored');
   return outcome === 'accepted';
 }

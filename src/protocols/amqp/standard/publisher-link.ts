@@ -101,7 +101,8 @@ function addressIn(sections: Sections): Address | Fault {
   return parseAddress(to) ?? new Fault('precondition-failed', `bad 'to' address string: ${to}`);
 }
 
-function rejection(outcome: 'refused' | 'failed', queue: string | null): Fault {
+function rejection(outcome: 'refused' | 'failed' | 'invalid', queue: string | null): Fault {
+  if (outcome === 'invalid') return new Fault('precondition-failed', 'the message does not match the schema of its stream');
   const reason = symbolValue(outcome === 'refused' ? 'maxlen' : 'unavailable');
   const info = pairsOf('symbol', queue === null ? { reason } : { queue: stringValue(queue), reason });
   const name = queue === null ? 'a queue' : `queue '${queue}'`;

@@ -1,6 +1,7 @@
 import { assert } from '../../../base/assert.js';
 import { isDirect } from '../../../broker/direct/ports.js';
 import { countRecords } from '../../../broker/flow/batch-rates.js';
+import { intakeOn } from '../../../broker/intake/ports.js';
 import { APPENDED } from '../../../broker/publish/appended.js';
 import { BatchWindow } from '../../../broker/publish/batch-window.js';
 import { type CheckedBatch, checkBatch, type RefusedBatch, transactionalProducerOf } from '../../../broker/publish/checked-batch.js';
@@ -232,38 +233,70 @@ class Produce {
     if (this.#inflatedBytesLeft <= 0) return ERROR.requestTimedOut;
     const rules = rulesOf(topic);
     const checked = checkBatch(bytes, version < ZSTD_SINCE ? { ...rules, allowsZstd: false } : rules, broker.nowMs);
-    if (!(checked instanceof Promise)) {
-      this.#store(checked, target, topic, rules.hasAppendTime, answer);
-      return ERROR.none;
-    }
-    const resume = this.#suspend();
-    void checked.then((recoded) =>
-      this.#window.wait(() => {
-        // The topic may have been deleted while the batch was compressed.
-        if (topics.findById(tenant, topic.topicId) === null) this.#end(answer, ERROR.unknownTopicOrPartition);
-        else this.#store(recoded, target, topic, rules.hasAppendTime, answer);
-        this.#window.wait(resume);
-      }),
-    );
+    if (checked instanceof Promise || target.intake !== undefined)
+      return this.#storeWhenReady(checked, target, topic, rules.hasAppendTime, answer);
+    this.#store(checked, target, topic, rules.hasAppendTime, answer);
+    return ERROR.none;
+  }
+
+  /** Stores a batch when it is compressed and checked against the topic's schema. @returns null if the request was suspended for that. */
+  #storeWhenReady(
+    checked: CheckedBatch | Promise<CheckedBatch>,
+    target: BatchRequest['target'],
+    topic: StreamTopic,
+    hasAppendTime: boolean,
+    answer: Answer,
+  ): ErrorCode | null {
+    const { kafka, client } = this.#exchange;
+    const { intake } = target;
+    let resume: (() => void) | null = null;
+    let isDone = false;
+    const store = (ready: CheckedBatch): void => {
+      isDone = true;
+      // The topic may have been deleted meanwhile.
+      if (kafka.topics.findById(client.tenantName, topic.topicId) === null) this.#end(answer, ERROR.unknownTopicOrPartition);
+      else this.#store(ready, target, topic, hasAppendTime, answer);
+      if (resume !== null) this.#window.wait(resume);
+    };
+    const sift = (batch: CheckedBatch): void => {
+      if (batch.fault !== null || intake === undefined || intake.binding === null) {
+        store(batch);
+        return;
+      }
+      // The window bounds the inflated records that wait for their checks.
+      const heldBytes = batch.bytes.length + batch.inflatedBytes;
+      this.#window.enter(heldBytes);
+      intakeOn(kafka.broker).sift(intake, batch, (sifted) => {
+        this.#window.leave(heldBytes);
+        store(sifted);
+      });
+    };
+    if (checked instanceof Promise) void checked.then((recoded) => this.#window.wait(() => sift(recoded)));
+    else sift(checked);
+    if (isDone) return ERROR.none;
+    resume = this.#suspend();
     return null;
   }
 
   #store(checked: CheckedBatch, target: BatchRequest['target'], topic: StreamTopic, hasAppendTime: boolean, answer: Answer): void {
     this.#inflatedBytesLeft -= checked.inflatedBytes;
     if (checked.fault !== null) {
-      const { why } = checked;
+      const { why, reasons } = checked;
       const records = checked.records.slice(0, this.#recordErrorsLeft);
       this.#recordErrorsLeft -= records.length;
       answer.errorMessage = why;
-      answer.recordErrors = records.map((batchIndex, at) => ({ batchIndex, batchIndexErrorMessage: at < REASONS_MAX ? why : null }));
+      answer.recordErrors = records.map((batchIndex, at) => ({
+        batchIndex,
+        batchIndexErrorMessage: at < REASONS_MAX ? (reasons?.[at] ?? why) : null,
+      }));
       this.#end(answer, errorOf(checked));
       return;
     }
     const { kafka, client, version } = this.#exchange;
     const window = isDirect(target) ? this.#directWindow : this.#window;
     this.#connection.writesDirect ||= isDirect(target);
-    const { bytes, recordCount, maxTimestampMs, mayRetain } = checked;
-    const { length } = bytes;
+    const { bytes, recordCount, maxTimestampMs, mayRetain, sifted } = checked;
+    const length = sifted?.diverted.batches.reduce((sum, batch) => sum + batch.length, bytes.length) ?? bytes.length;
     const topics = topic.records;
     kafka.broker.counts[COUNT.kafkaRecordsReceived] += recordCount;
     this.#connection.activity?.wrote(topic, recordCount, length, kafka.broker.nowMs);
@@ -274,7 +307,8 @@ class Produce {
       this.#storingBytes -= length;
       if (this.#onStored !== null) this.#window.wait(this.#onStored);
       this.#onStored = null;
-      answer.baseOffset = stored.baseOffset;
+      // A producer counts on from the base offset, which would give wrong offsets after a diverted record.
+      answer.baseOffset = sifted === undefined ? stored.baseOffset : NONE;
       answer.logStartOffset = stored.logStart ?? NONE;
       if (hasAppendTime) answer.logAppendTimeMs = maxTimestampMs;
       if (stored.refusal === 'storage-quota') answer.errorMessage = 'the storage quota of the tenant is used up';
@@ -283,7 +317,7 @@ class Produce {
       this.#end(answer, outcomeOf(stored, version));
     };
     const request = { tenant: client.tenantName, target, bytes, recordCount, maxTimestampMs, topics, mayRetain };
-    kafka.topics.append(request, onStored, this.#connection);
+    kafka.topics.append(sifted === undefined ? request : { ...request, sifted }, onStored, this.#connection);
   }
 
   #end(answer: Answer, errorCode: ErrorCode): void {

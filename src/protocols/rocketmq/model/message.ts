@@ -43,6 +43,8 @@ interface MessageFields {
 
 export interface NewMessage extends MessageFields {
   readonly properties: ReadonlyMap<string, string>;
+  /** Set if the topic stores who published. */
+  readonly origin?: Header;
 }
 
 export interface StoredMessage extends MessageFields {
@@ -61,8 +63,9 @@ export function messageTypeOf(properties: ReadonlyMap<string, string>): MessageT
   return properties.has(PROPERTY.messageGroup) ? 'FIFO' : 'NORMAL';
 }
 
-export function recordOf({ properties, body, flag, bornMs, bornAddress, bornPort, retries }: NewMessage): NewRecord {
+export function recordOf({ properties, body, flag, bornMs, bornAddress, bornPort, retries, origin }: NewMessage): NewRecord {
   const ownHeaders: Header[] = [[BORN_HEADER, Buffer.from(`${bornMs} ${flag} ${retries} ${bornPort} ${bornAddress}`)]];
+  if (origin !== undefined) ownHeaders.push(origin);
   const userHeaders: Header[] = [];
   let contentType: Uint8Array | null = null;
   let system = '';

@@ -1,3 +1,4 @@
+import type { StreamIntake } from '../../../base/stream-intake.js';
 import type { DelayedName, HoldFault, PreparedRecord, Resolution } from '../../../broker/held/ports.js';
 import type { AppendedRecord, PartitionAddress, Position } from '../../../broker/partitions/ports.js';
 import type { BodyCodec } from '../ports.js';
@@ -8,7 +9,7 @@ import { PROPERTY, propertyText } from './properties.js';
 import { quoted, Refusal } from './refusal.js';
 import type { Session } from './session.js';
 import type { Task } from './task.js';
-import { wait } from './task.js';
+import { settleEach, wait } from './task.js';
 import type { Topic } from './topics.js';
 
 /** The records port reads no more headers than about this. */
@@ -19,7 +20,8 @@ const INFLATED_BYTES_MAX = 15 * 2 ** 20;
 const ID_LENGTH_MAX = 255;
 const DELAY_MS_MAX = 100 * 365 * 86_400_000;
 const CHECK_AFTER_SECONDS_MAX = 86_400;
-/** A delayed message has no place in its queue yet. */
+const DIVERTED_AT_ONCE = 1024;
+/** A delayed message has no place in its queue yet, and a diverted one never gets one. */
 const NOWHERE: AppendedRecord = { offset: 0, position: 0 };
 
 export interface SendReceipt extends AppendedRecord {
@@ -41,15 +43,54 @@ export function* produce(session: Session, topic: Topic, queue: number, messages
   session.countReceived(topic.stream, messages.length, bytes);
   session.socket.countUnstored(bytes + SEND_OVERHEAD_BYTES);
   try {
-    if (isPrepared(first)) return [yield* prepare(session, address, first)];
-    if (dueMs <= nowMs) return yield* appendMessages(session, address, messages);
-    const name = yield* delayMessage(session, address, first, dueMs);
-    return [
-      first.properties.has(PROPERTY.delayLevel) || name.id === '' ? NOWHERE : { ...NOWHERE, recallHandle: recallHandleOf(session, name) },
-    ];
+    const { intake } = topic.stream;
+    const delayedTo = dueMs > nowMs ? dueMs : null;
+    if (intake === undefined) return yield* store(session, address, messages, delayedTo);
+    return yield* storeChecked(session, intake, address, messages, delayedTo);
   } finally {
     session.socket.countUnstored(-bytes - SEND_OVERHEAD_BYTES);
   }
+}
+
+/** @param dueMs null unless the message is delayed. */
+function* store(
+  session: Session,
+  address: PartitionAddress,
+  messages: readonly NewMessage[],
+  dueMs: number | null,
+): Task<readonly SendReceipt[]> {
+  const [first] = messages;
+  if (isPrepared(first)) return [yield* prepare(session, address, first)];
+  if (dueMs === null) return yield* appendMessages(session, address, messages);
+  const name = yield* delayMessage(session, address, first, dueMs);
+  return [
+    first.properties.has(PROPERTY.delayLevel) || name.id === '' ? NOWHERE : { ...NOWHERE, recallHandle: recallHandleOf(session, name) },
+  ];
+}
+
+/** Adds the origin, and applies the topic's schema. A transactional message is never diverted, because it could be rolled back. */
+function* storeChecked(
+  session: Session,
+  options: StreamIntake,
+  address: PartitionAddress,
+  sent: readonly NewMessage[],
+  dueMs: number | null,
+): Task<readonly SendReceipt[]> {
+  const { intake } = session.model.parts;
+  const messages = options.storesOrigin ? sent.map((message) => ({ ...message, origin: intake.originHeader(session.identity) })) : sent;
+  const bodies = messages.map(({ body }) => body);
+  const faults = yield* wait<readonly (string | null)[]>((resume) => intake.check(options, bodies, resume));
+  const bad = faults.flatMap((fault, at) => (fault === null ? [] : [{ fault, message: messages[at] }]));
+  if (bad.length > 0 && (options.binding?.action === 'refuse' || isPrepared(messages[0]))) {
+    intake.countRefused(bad.length);
+    throw new Refusal('bad-message', `the body does not match the schema of the topic: ${bad[0].fault}`);
+  }
+  const valid = messages.filter((_, at) => faults[at] === null);
+  const receipts = (valid.length === 0 ? [] : yield* store(session, address, valid, dueMs)).values();
+  const divert = ({ fault, message }: (typeof bad)[number]): Task<boolean> =>
+    wait((resume) => intake.divert(options, recordOf(message), null, fault, resume));
+  if ((yield* settleEach(session.model.host, bad, divert, DIVERTED_AT_ONCE)).includes(false)) throw notStored('unknown');
+  return faults.map((fault) => (fault === null ? (receipts.next().value ?? NOWHERE) : NOWHERE));
 }
 
 /** Checks the size of a body as it was sent. Bodies are stored uncompressed, so that the other protocols can read them. */

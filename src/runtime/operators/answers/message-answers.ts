@@ -10,6 +10,7 @@ export const REFUSALS: Readonly<Record<Exclude<OperatorPublished, 'published' | 
   'bad-topic': () => new BrokerError('RMQ-1036', '(topic: not a valid topic name)'),
   reserved: () => new BrokerError('RMQ-1036', '(topic: topics that are reserved for the broker and $delayed topics are not allowed here)'),
   'too-large': () => new BrokerError('RMQ-1036', '(payload: the packet would be longer than mqtt.packet_bytes_max)'),
+  invalid: () => new BrokerError('RMQ-1036', '(payload: it does not match the schema of its stream)'),
   'not-stored': () => new BrokerError('RMQ-1019', '(the message was not stored)'),
 };
 

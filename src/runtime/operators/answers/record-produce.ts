@@ -44,6 +44,8 @@ function recordOf(key: Uint8Array | null, { payload, headers }: ProduceAsk): Sin
 function offsetOf(stored: StoredBatch | null, { name, tenant }: ProduceAsk): number {
   if (stored === null) throw new BrokerError('RMQ-1023', `(stream "${name}")`);
   if (stored.outcome === APPENDED.durable) return stored.baseOffset;
+  if (stored.fault !== undefined)
+    throw new BrokerError('RMQ-1036', `(payload: it does not match the schema of the stream: ${stored.fault})`);
   if (stored.refusal === 'storage-quota')
     throw new BrokerError('RMQ-1031', `(the storage quota of the tenant "${tenant}" is used up)`, {
       cure: 'Raise the quota, or lower the retention of its streams',

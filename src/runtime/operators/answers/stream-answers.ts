@@ -17,6 +17,7 @@ import { doubtOfTier, usualRetentionBytes } from '../../../settings/journal-sche
 import type { StreamTotals } from '../../shard/questions.js';
 import { settingsOf } from '../stream-catalogue.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
+import { BINDING_ANSWERS } from './binding-answers.js';
 import { rankedPage } from './ranked-page.js';
 import { PRODUCE_ANSWERS } from './record-produce.js';
 import { readStreamRates, readStreamReaders, readStreamSizes } from './stream-activity.js';
@@ -64,6 +65,7 @@ function rowOf(node: AskedNode, stream: StreamDefinition, parts: readonly Pick<S
 const named = ({ name, tenant }: StreamAsk): string => `stream "${name}"${tenant === 'default' ? '' : ` of tenant "${tenant}"`}`;
 
 export const STREAM_ANSWERS: readonly Answerer[] = [
+  ...BINDING_ANSWERS,
   ...PRODUCE_ANSWERS,
   ...STORAGE_ANSWERS,
   ...TENANT_USAGE_ANSWERS,
