@@ -107,7 +107,10 @@ export class BatchDelivery {
     if (refusals.length === 0) return 0;
     const owners = items.flatMap((item) => item.rows.map(() => item));
     const reasons = new Map(refusals.map(({ row, reason }) => [owners[row], reason]));
-    this.#parts.streak.add(reasons.size, refusals[0].reason, owners.every((item) => reasons.has(item)) ? this.#parts.refusalsMax : 0);
+    const { streak, refusalsMax } = this.#parts;
+    // A retried dead letter that fails again says nothing about the table.
+    const fresh = [...reasons.keys()].filter(({ cursor, record }) => cursor.stream.name === record.stream).length;
+    if (fresh > 0) streak.add(fresh, refusals[0].reason, owners.every((item) => reasons.has(item)) ? refusalsMax : 0);
     for (const [item, reason] of reasons) this.#refuse(item, reason);
     return reasons.size;
   }

@@ -12,7 +12,7 @@ export class RefusalStreak {
     this.#pausedAtMs = null;
   }
 
-  /** Counts a batch of which the target has refused every record. @param countMax 0: no limit. @throws Error if the sink should wait. */
+  /** Counts refused records. @param countMax 0: no limit. @throws Error if the sink should wait. */
   add(records: number, reason: string, countMax: number): void {
     if (countMax === 0 || this.#count + records <= countMax) {
       this.#count += records;

@@ -34,10 +34,10 @@ test('sinks: history, streams and dead letters', { concurrency: true }, async (c
     context.test('a paused sink follows its topics into a new stream and out of it', async () => {
       const receiver = await create('moving', { isPaused: true });
       await sinks.publish('moving', numbers(0, 10));
-      await sinks.node.ctl('stream', 'create', 'fleet', '--filter', 'moving/#', '--partitions', '2');
+      await sinks.node.ctl('stream', 'create', 'fleet', '--filters', 'moving/#', '--partitions', '2');
       await sinks.publish('moving', numbers(10, 20));
       await sinks.until('moving', ({ partitions }) => partitions.some(({ stream }) => stream === 'fleet'));
-      await sinks.node.ctl('stream', 'change', 'fleet', '--filter', 'elsewhere/#');
+      await sinks.node.ctl('stream', 'change', 'fleet', '--filters', 'elsewhere/#');
       await sinks.publish('moving', numbers(20, 30));
       assert.deepEqual(receiver.taken, []);
       await sinks.ask('sink-resume', { name: 'moving' });
@@ -99,7 +99,7 @@ test('sinks: retention waits across a crash, up to its limit, and a gap is count
   const startOf = async (name: string): Promise<number> =>
     (await sinks.ask<{ partitions: { start: number }[] }>('stream-show', { name })).partitions[0].start;
   for (const name of ['held', 'free'])
-    await sinks.node.ctl('stream', 'create', name, '--filter', `${name}/#`, '--partitions', '1', '--retention-bytes', '1KiB');
+    await sinks.node.ctl('stream', 'create', name, '--filters', `${name}/#`, '--partitions', '1', '--retention-bytes', '1KiB');
   await sinks.ask('sink-create', { name: 'held', url: receiver.url, streams: ['held'], isPaused: true });
   await fill('held', 0, 80);
   await sinks.crash();

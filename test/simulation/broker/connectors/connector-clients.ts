@@ -113,13 +113,16 @@ class CountingSource {
     const destination = { kind: 'stream', name: COUNTED_STREAM } as const;
     const record = outgoingOf({ destination, key: null, value: Buffer.from(text), contentType: null, userHeaders: [] }, []);
     this.#isWaiting = true;
-    this.#port.save({ owner: OWNER, epoch: claim.epoch, serial: claim.serial, text, memory: [['count', text]], records: [record] }, (outcome) => {
-      this.#isWaiting = false;
-      if (outcome === 'fenced') this.#claim = null;
-      if (outcome !== 'saved') return;
-      claim.count = count;
-      connectors.saved = Math.max(connectors.saved, count);
-    });
+    this.#port.save(
+      { owner: OWNER, epoch: claim.epoch, serial: claim.serial, text, memory: [['count', text]], records: [record] },
+      (outcome) => {
+        this.#isWaiting = false;
+        if (outcome === 'fenced') this.#claim = null;
+        if (outcome !== 'saved') return;
+        claim.count = count;
+        connectors.saved = Math.max(connectors.saved, count);
+      },
+    );
   }
 }
 
