@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import { BrokerError } from '../../base/errors.js';
 import { ownerOfPlan } from '../delivery/connector-run.js';
-import { answersOfAll, deadLetterCursor } from '../delivery/cursors.js';
+import { deadLetterCursor } from '../delivery/cursors.js';
 import { DEAD_LETTERS_PREFIX, openDeadLetter } from '../delivery/dead-letters.js';
 import { deliveryForm } from '../delivery/delivery-options.js';
 import { redactorOf, textOfFault, withConnection, within } from '../delivery/faults.js';
-import { placeOfCursor } from '../delivery/log-reader.js';
+import { answersOfAll, placeOfCursor } from '../delivery/log-reader.js';
 import { faultOfMessage, headersOfConnector, outgoingOf, storeRecords } from '../delivery/outgoing.js';
 import type { ConnectorSite } from '../delivery/ports.js';
 import { parseState } from '../delivery/progress.js';

@@ -1,8 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConnectorPlan } from '../control/ports.js';
-import { Unavailable } from '../ports.js';
 import { deadLetterStreamOf } from './dead-letters.js';
-import { type Cursor, cursorOf, placeOfCursor } from './log-reader.js';
+import { answersOfAll, type Cursor, cursorOf, placeOfCursor } from './log-reader.js';
 import type { ConnectorSite, InputStream } from './ports.js';
 import type { Progress, ProgressState } from './progress.js';
 import type { Selection } from './selection.js';
@@ -11,21 +9,9 @@ import type { Selection } from './selection.js';
 
 /** A stream that a changed rule adds is read from shortly before the sink has noticed the change. */
 const CHANGE_MS = 5000;
-const ANSWER_ATTEMPTS = 100;
-const ANSWER_PAUSE_MS = 50;
 
 export function cursorsOfStream(stream: InputStream): Cursor[] {
   return Array.from({ length: stream.partitions }, (_, partition) => cursorOf(stream, partition, 0));
-}
-
-/** Repeats a request about places until every leader has answered it. */
-export async function answersOfAll<Answer>(ask: () => Promise<readonly (Answer | null)[]>): Promise<Answer[]> {
-  for (let left = ANSWER_ATTEMPTS; left > 0; left -= 1) {
-    const answers = await ask();
-    if (!answers.includes(null)) return answers.filter((answer) => answer !== null);
-    await sleep(ANSWER_PAUSE_MS);
-  }
-  throw new Unavailable('a stream cannot be read at the moment');
 }
 
 /** The streams of a sink. One that it has begun to read stays among them, with its earlier filters, because it may have unread records. */

@@ -3,11 +3,13 @@ import type { ReadPlace, RecordPage } from '../../broker/connectors/ports.js';
 import { BatchError } from '../../journal/batch/batch-error.js';
 import { BatchView } from '../../journal/batch/batch-view.js';
 import { AT, LENGTH_EXCLUDES, readI32 } from '../../journal/batch/layout.js';
+import { Unavailable } from '../ports.js';
 import type { ConnectorSite, InputStream, RecordDecoder, SinkRecord } from './ports.js';
 
 const READ_BYTES = 1024 * 1024;
 /** The pause before a leader that could not answer is asked again. */
 const UNANSWERED_MS = 50;
+const ANSWER_ATTEMPTS = 100;
 const IDLE_MS = 500;
 
 /** A place in one partition. */
@@ -28,6 +30,16 @@ export function cursorOf(stream: InputStream, partition: number, next: number, s
 
 export function placeOfCursor({ stream, partition, next }: Cursor): ReadPlace {
   return { stream: stream.name, streamId: stream.id, partition, from: next };
+}
+
+/** Repeats a request about places until every leader has answered it. */
+export async function answersOfAll<Answer>(ask: () => Promise<readonly (Answer | null)[]>): Promise<Answer[]> {
+  for (let left = ANSWER_ATTEMPTS; left > 0; left -= 1) {
+    const answers = await ask();
+    if (!answers.includes(null)) return answers.filter((answer) => answer !== null);
+    await sleep(UNANSWERED_MS);
+  }
+  throw new Unavailable('a stream cannot be read at the moment');
 }
 
 /** Reads the committed records of several partitions, each in its order. It keeps one read in memory. */

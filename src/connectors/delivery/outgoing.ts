@@ -4,6 +4,7 @@ import { CONNECTOR_HEADER } from '../../broker/connectors/ports.js';
 import type { Header } from '../../broker/records/ports.js';
 import type { ConnectorName } from '../control/ports.js';
 import { type NewMessage, Unavailable } from '../ports.js';
+import { answersOfAll, cursorOf, placeOfCursor } from './log-reader.js';
 import type { ConnectorSite } from './ports.js';
 
 /* The records that connectors store in this broker: republished rows, the messages of sources, and dead letters. */
@@ -57,13 +58,21 @@ export async function storeRecords(
   store: () => Promise<SaveOutcome>,
 ): Promise<void> {
   for (const name of new Set(records.flatMap(([destination]) => (destination.kind === 'topic' ? [] : [destination.name])))) {
-    if (site.streamsOf(tenant).some((stream) => stream.name === name)) continue;
-    const { fault } = await site.ask('createStream', { tenant, name, partitions: 1, by: `connector ${connector}` });
-    if (fault !== null) throw new Error(`the stream "${name}" cannot be created: ${fault}`);
+    if (!site.streamsOf(tenant).some((stream) => stream.name === name)) await createStream(site, tenant, name, connector);
   }
   const endMs = performance.now() + PATIENCE_MS;
   for (let outcome = await store(), pauseMs = RETRY_MS; outcome !== 'saved'; outcome = await store(), pauseMs += RETRY_MS) {
     if ((outcome !== 'busy' && outcome !== 'no-stream') || performance.now() > endMs) throw new Unavailable(REFUSALS[outcome]);
     await sleep(pauseMs);
   }
+}
+
+/** Waits until the stream's leader knows it, because a leader drops records for a stream that it takes to be deleted. */
+async function createStream(site: ConnectorSite, tenant: string, name: string, connector: string): Promise<void> {
+  const { fault } = await site.ask('createStream', { tenant, name, partitions: 1, by: `connector ${connector}` });
+  if (fault !== null) throw new Error(`the stream "${name}" cannot be created: ${fault}`);
+  await answersOfAll(async () => {
+    const stream = site.streamsOf(tenant).find((one) => one.name === name);
+    return stream === undefined ? [null] : await site.ask('measure', { tenant, places: [placeOfCursor(cursorOf(stream, 0, 0))] });
+  });
 }

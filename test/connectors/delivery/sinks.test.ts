@@ -97,7 +97,7 @@ test('sinks: retention waits across a crash, up to its limit, and a gap is count
     for (let at = from; at < to; at += 10) await sinks.publish(name, numbers(at, at + 10), { padding: 'x'.repeat(50_000) });
   };
   const startOf = async (name: string): Promise<number> =>
-    (await sinks.ask<{ partitions: { start: number }[] }>('stream-show', { name })).partitions[0].start;
+    (await sinks.ask<{ partitionRows: { start: number }[] }>('stream-show', { name })).partitionRows[0].start;
   for (const name of ['held', 'free'])
     await sinks.node.ctl('stream', 'create', name, '--filters', `${name}/#`, '--partitions', '1', '--retention-bytes', '1KiB');
   await sinks.ask('sink-create', { name: 'held', url: receiver.url, streams: ['held'], isPaused: true });
