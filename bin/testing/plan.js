@@ -57,6 +57,7 @@ const SLOW = [
   'test/connectors/mysql/real-mysql.test.ts',
   'test/connectors/postgresql/real-postgresql.test.ts',
   'test/connectors/redis/real-redis.test.ts',
+  'test/connectors/suite/all-sinks.test.ts',
   'test/cluster/amqp-leaders.test.ts',
   'test/cluster/amqp-operators.test.ts',
   'test/cluster/bootstrap.test.ts',

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { appendFileSync, readFileSync } from 'node:fs';
+import { createPrivateKey } from 'node:crypto';
+import { writeFileSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { CASSANDRA_SINK } from '../../../src/connectors/cassandra/cassandra-sink.js';
 import { certificateFor } from '../../auth/sources/real-server.js';
@@ -27,7 +28,7 @@ const TYPES = [
 
 test('the sink for Cassandra, on a real server', { skip: CASSANDRA_RIG.missing() ?? false }, async (context) => {
   const { cert, key, ca } = certificateFor(context);
-  appendFileSync(key, readFileSync(cert));
+  writeFileSync(key, `${createPrivateKey(readFileSync(key)).export({ type: 'pkcs8', format: 'pem' })}${readFileSync(cert)}`);
   const ssl_context_factory = { class_name: 'org.apache.cassandra.security.PEMBasedSslContextFactory' };
   const rig = await startCassandra({
     max_mutation_size: '1MiB',

@@ -78,7 +78,7 @@ test('the sink for MySQL, on a real server', { skip: MYSQL_RIG.missing() ?? fals
     const proxy = await LossyProxy.open(rig.port);
     context.after(() => proxy.close());
     const dead = await open('raced', {}, rig.target('', proxy.port).url);
-    proxy.lose('request', 'COMMIT');
+    void proxy.lose('request', 'COMMIT');
     await assert.rejects(dead.write({ seq: 2 }));
     await (await open('raced')).write({ seq: 3 });
     assert.deepEqual(await select('seq FROM raced'), [[1], [1], [3]]);

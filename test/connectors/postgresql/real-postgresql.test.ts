@@ -126,7 +126,7 @@ test('the sink for PostgreSQL, on a real server', { skip: POSTGRESQL_RIG.missing
     const proxy = await LossyProxy.open(rig.port);
     context.after(() => proxy.close());
     const dead = await open('orphan', {}, `${rig.target('', proxy.port).url}?sslmode=disable`);
-    proxy.lose('request', 'vanished');
+    void proxy.lose('request', 'vanished');
     await assert.rejects(dead.write({ note: 'vanished' }));
     await (await open('orphan')).write({ note: 'next' });
     assert.deepEqual(await rowsOf('orphan'), ['(next)']);

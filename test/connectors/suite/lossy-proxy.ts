@@ -12,10 +12,10 @@ const OVERLAP_BYTES = 32;
 
 /** A TCP proxy in front of a server on the loopback address. */
 export class LossyProxy {
-  losses = 0;
   readonly #sockets = new Set<Socket>();
   readonly #server = createServer({ noDelay: true }, (client) => this.#onClient(client));
   readonly #serverPort: number;
+  #onLost = (): void => {};
   #plan: { readonly loss: Loss; readonly texts: readonly string[] } | null = null;
 
   static async open(serverPort: number): Promise<LossyProxy> {
@@ -32,9 +32,12 @@ export class LossyProxy {
     return (this.#server.address() as AddressInfo).port;
   }
 
-  /** Causes one loss, as soon as a client has sent these texts in this order. */
-  lose(loss: Loss, ...texts: readonly string[]): void {
+  /** Causes one loss, as soon as a client has sent these texts in this order. Resolves when the client is cut off. */
+  lose(loss: Loss, ...texts: readonly string[]): Promise<void> {
     this.#plan = { loss, texts };
+    return new Promise((resolve) => {
+      this.#onLost = resolve;
+    });
   }
 
   cut(): void {
@@ -74,7 +77,7 @@ export class LossyProxy {
   }
 
   #cutClient(client: Socket): void {
-    if (!client.destroyed) this.losses += 1;
+    if (!client.destroyed) this.#onLost();
     client.destroy();
   }
 }

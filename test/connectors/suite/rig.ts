@@ -62,6 +62,8 @@ export interface RigType {
   readonly refusedFields: Readonly<Record<string, unknown>> | null;
   /** Whether the target cannot hold this row, which must then be a dead letter. The type's page must state each such limit. */
   cannotHold?(reading: Reading): boolean;
+  /** The texts that a sink sends, in order, up to its commit of a row whose `note` is `mark`. By default that is the mark alone. */
+  commitTexts?(mark: string): readonly string[];
   /** @returns why the rig cannot run here, or null. */
   missing(): string | null;
   start(): Promise<SinkRig>;

@@ -67,6 +67,7 @@ export const MYSQL_RIG: RigType = {
   name: 'mysql',
   promise: 'once',
   refusedFields: { note: 'bad' },
+  commitTexts: () => ['COMMIT'],
   missing: () => ((MYSQLD || programPath('mariadbd')) === '' ? 'MariaDB is not installed, and MYSQLD is not set' : null),
   start: () => startMysql(),
 };

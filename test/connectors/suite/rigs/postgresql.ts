@@ -76,6 +76,7 @@ export const POSTGRESQL_RIG: RigType = {
   name: 'postgresql',
   promise: 'once',
   refusedFields: { note: 'bad' },
+  commitTexts: (mark) => [mark, 'COMMIT'],
   missing: () => (postgresPath() === '' ? 'PostgreSQL is not installed' : null),
   start: () => startPostgresql(),
 };
