@@ -8,7 +8,7 @@ import type { Relation } from './catalog.js';
  */
 const ROW_STATE = /^(21000|22(?!00H)|23|44|5400[01]|P0001)/;
 
-/** Some types report bad input as a syntax error or an internal error. It counts only while COPY reads a column. */
+/** Some types report bad input as a syntax error or an internal error. It counts only while a value is read. */
 const INPUT_STATE = /^(42601|XX000)/;
 
 /** @param rows the index in the batch of each line of COPY. @returns Refused if the error blames a row, and otherwise the error. */
@@ -19,7 +19,9 @@ export function refusalOf(error: unknown, relation: Relation, rows: readonly num
   const prefix = `COPY ${relation.name}, line `;
   const [, line, column, colon] = (where.startsWith(prefix) && /^(\d+)(?:, column ([^:]+))?(:)?/.exec(where.slice(prefix.length))) || [];
   const breaksPolicy = routine === 'ExecWithCheckOptions';
-  if (!ROW_STATE.test(code) && !breaksPolicy && !(column !== undefined && INPUT_STATE.test(code))) return error;
+  // A syntax error in a statement has a position, and one in a trigger has a context.
+  const readsValue = column !== undefined || (code === '42601' && where === '' && error.position === undefined);
+  if (!ROW_STATE.test(code) && !breaksPolicy && !(readsValue && INPUT_STATE.test(code))) return error;
   const reason = `${column === undefined ? '' : `column "${column}": `}${error.message} (SQLSTATE ${code})`;
   // A context without the row's text comes from a buffer of several rows. Only PostgreSQL's own COPY is trusted to number those.
   const row = colon === undefined && relation.hasTimescale ? undefined : rows[Number(line) - 1];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createPrivateKey } from 'node:crypto';
-import { writeFileSync, readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { CASSANDRA_SINK } from '../../../src/connectors/cassandra/cassandra-sink.js';
 import { certificateFor } from '../../auth/sources/real-server.js';

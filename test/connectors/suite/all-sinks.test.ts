@@ -14,6 +14,7 @@ import { Scene, type Subject } from './scene.js';
 const MESSAGES = Number(process.env.SINK_MESSAGES ?? 10_000);
 const BROKER_KILLS = Number(process.env.SINK_BROKER_KILLS ?? 2);
 const TARGET_KILLS = Number(process.env.SINK_TARGET_KILLS ?? 1);
+const NODE_KILLS = Number(process.env.SINK_NODE_KILLS ?? Number.POSITIVE_INFINITY);
 const CHOSEN = process.env.SINK_TYPES;
 const NAMES = CHOSEN === 'all' ? RIG_TYPES.map(({ name }) => name) : (CHOSEN ?? 'postgresql,redis,http,file').split(',');
 const BAD_EVERY = 1000;
@@ -42,7 +43,8 @@ async function testValues(context: TestContext, node: BrokerNode, subjects: read
     const scene = await Scene.open(node, subjects, 'topics');
     const values = [
       ...[...HOSTILE_TEXTS, LONG_TEXT].map((note) => ({ note })),
-      ...HOSTILE_TEXTS.map((text) => ({ src: `topics/${text}` })),
+      // The broker refuses control characters in MQTT topics. The test of keys has them.
+      ...HOSTILE_TEXTS.map((text) => ({ src: `topics/${text.replace(/\p{Cc}/gu, '')}` })),
       ...EXTREME_INTEGERS.map((big) => ({ big })),
       ...EXTREME_DOUBLES.map((val) => ({ val })),
     ];
@@ -108,12 +110,15 @@ test(`sinks: ${NAMES.join(', ')}`, async (context) => {
     });
   });
 
-  await context.test('in a cluster each sink survives the death of its node', (inner) =>
-    BrokerCluster.use('loopback', async (cluster) => {
-      await cluster.startThree(undefined, () => settings);
-      const scene = await Scene.open(cluster.members[0], subjects, 'nodes');
-      await killNodes(scene, cluster, Math.ceil(MESSAGES / 20));
-      await scene.judge(inner);
-    }),
+  await context.test(
+    'in a cluster each sink survives the death of its node',
+    { skip: NODE_KILLS === 0 && 'SINK_NODE_KILLS is 0' },
+    (inner) =>
+      BrokerCluster.use('loopback', async (cluster) => {
+        await cluster.startThree(undefined, () => settings);
+        const scene = await Scene.open(cluster.members[0], subjects, 'nodes');
+        for (const line of await killNodes(scene, cluster, Math.ceil(MESSAGES / 20), NODE_KILLS)) inner.diagnostic(line);
+        await scene.judge(inner);
+      }),
   );
 });

@@ -65,7 +65,10 @@ export async function killTargets(scene: Scene, count: number, round: number): P
 }
 
 export async function loseAnswers(scene: Scene, count: number): Promise<void> {
-  await Promise.all([scene.withEach((subject) => afterWrite(scene, subject, () => Promise.resolve())), scene.publish(count, marked(scene))]);
+  await Promise.all([
+    scene.withEach((subject) => afterWrite(scene, subject, () => Promise.resolve())),
+    scene.publish(count, marked(scene)),
+  ]);
   await scene.drain();
 }
 
@@ -98,24 +101,33 @@ export async function dropTables(scene: Scene, count: number): Promise<void> {
   await scene.drain();
 }
 
-/** Kills nodes one at a time until each sink has lost the node that ran it. The sinks must catch up while that node is dead. */
-export async function killNodes(scene: Scene, cluster: BrokerCluster, count: number): Promise<void> {
+/**
+ * Kills nodes one at a time until each sink has lost the node that ran it. The sinks must catch up while that node is dead.
+ * @returns a line for each kill.
+ */
+export async function killNodes(scene: Scene, cluster: BrokerCluster, count: number, killsMax: number): Promise<string[]> {
+  const lines: string[] = [];
   let spared = scene.subjects;
-  while (spared.length > 0) {
+  while (true) {
     await scene.drain();
     const homes = await Promise.all(spared.map(async (subject) => (await scene.show(subject)).node));
     const victim = cluster.members.find(({ name }) => name === homes[0]) ?? assert.fail('the sink runs on no node');
     scene.node = cluster.members.filter((node) => node !== victim)[0];
     let rest = count + (await killUnderLoad(scene, victim, count, spared[0]));
+    const diedAtMs = performance.now();
     const isPublished = async (): Promise<boolean> => {
       rest -= await scene.fleet.publish(scene.node.mqttUrl, rest).catch(() => 0); // The node may refuse clients during the election.
       return rest === 0;
     };
     await eventually('the other nodes take messages', isPublished, WAIT_MS_MAX);
     await scene.drain();
+    const moved = spared.filter((_, place) => homes[place] === victim.name);
+    lines.push(
+      `${victim.name} died with ${moved.map(({ type }) => type.name)}; caught up in ${Math.round(performance.now() - diedAtMs)} ms`,
+    );
+    spared = spared.filter((subject) => !moved.includes(subject));
+    if (spared.length === 0 || lines.length === killsMax) return lines;
     await victim.start();
     await cluster.healthy();
-    await scene.publish(1);
-    spared = spared.filter((_, place) => homes[place] !== victim.name);
   }
 }

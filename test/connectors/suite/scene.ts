@@ -13,7 +13,7 @@ import type { Reading, RigType, SinkRig } from './rig.js';
 import { faultsOf } from './verdict.js';
 
 export const WAIT_MS_MAX: number = Number(process.env.SINK_WAIT_SECONDS ?? 300) * 1000;
-const POLL_MS = 100;
+const POLL_MS = 250;
 
 /** A running target. Its sink has the name of its type. */
 export interface Subject {
@@ -124,7 +124,7 @@ export class Scene {
     this.#expectNoSecret(this.node.complaints);
   }
 
-  async #ask<Ask extends object, Answer>(question: Question<Ask, Answer>, ask: Record<string, unknown>): Promise<Answer> {
+  async #ask<Ask extends object, Answer extends object>(question: Question<Ask, Answer>, ask: Record<string, unknown>): Promise<Answer> {
     const answer = await this.node.ask({ verb: 'ask', question: question.name, ask });
     this.#expectNoSecret(answer);
     return question.answers.parse(answer);
