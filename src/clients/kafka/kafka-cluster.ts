@@ -11,6 +11,8 @@ import { logIn, type SaslLogin } from './sasl.js';
 /** Brokers before Kafka 2.8 have no topic ids. */
 export const NO_TOPIC_ID: string = '0'.repeat(32);
 const BROKERS_MAX = 1000;
+/** Of all brokers together, since their answers are in memory at the same time. */
+const ROUND_BYTES_MAX = 128 * 2 ** 20;
 /** The last version that asks for a single group. */
 const FIND_COORDINATOR_VERSION = 3;
 
@@ -36,6 +38,7 @@ export class KafkaCluster {
   readonly #connections = new Map<number | 'bootstrap', KafkaCalls>();
   readonly #closing = new AbortController();
   #brokers = new Map<number, BrokerAddress>();
+  #roundBytes = 0;
 
   constructor(access: ClusterAccess) {
     this.#access = access;
@@ -45,8 +48,14 @@ export class KafkaCluster {
     return this.#closing.signal.aborted;
   }
 
+  /** The caller is done with the earlier answers. */
+  beginRound(): void {
+    this.#roundBytes = 0;
+  }
+
   /** Asks for topics and their leaders. @param mayCreate lets a broker create missing topics, if it is set up to do so. */
   async describe(names: readonly string[], mayCreate: boolean): Promise<TopicLayout[]> {
+    this.beginRound();
     const { brokers, topics } = await this.#askAny((calls) =>
       calls.call(METADATA, {
         topics: names.map((name) => ({ name, topicId: NO_TOPIC_ID })),
@@ -115,7 +124,12 @@ export class KafkaCluster {
     const { signal } = this.#closing;
     signal.throwIfAborted();
     this.#connections.get(node)?.abort();
-    const calls = new KafkaCalls(await this.#access.dial(address), authorityOf(address.host, address.port));
+    const socket = await this.#access.dial(address);
+    socket.on('data', ({ length }) => {
+      this.#roundBytes += length;
+      if (this.#roundBytes > ROUND_BYTES_MAX) socket.destroy(new Error('and the other brokers sent more than 128 MiB at once'));
+    });
+    const calls = new KafkaCalls(socket, authorityOf(address.host, address.port));
     this.#connections.set(node, calls);
     try {
       signal.throwIfAborted();

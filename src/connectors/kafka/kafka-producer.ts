@@ -110,6 +110,7 @@ export class KafkaProducer implements SinkWriter {
     const [fault] = (await this.#learnLayouts([...new Set(queues.map(({ topic }) => topic))])).values();
     if (fault !== undefined) throw fault;
     const byLeader = groupBy(queues, ({ topic, partition }) => this.#layouts.get(topic)?.partitions[partition]?.leaderId ?? -1);
+    this.#cluster.beginRound();
     const outcomes = await Promise.allSettled([...byLeader].map(([leader, own]) => this.#sendTo(leader, own)));
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
   }

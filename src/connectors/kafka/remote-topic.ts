@@ -54,6 +54,7 @@ export class RemoteTopic {
     const first = round % all.length;
     const byLeader = groupBy([...all.slice(first), ...all.slice(0, first)], ({ leaderId }) => leaderId);
     const limits = { maxWaitMs, minBytes: 1, maxBytes: Math.ceil(FETCH_BYTES_MAX / byLeader.size), isolationLevel: READ_COMMITTED };
+    this.#cluster.beginRound();
     const fetches = [...byLeader].map(async ([leader, own]) => {
       const partitions = own.map(({ partitionIndex, leaderEpoch }) => ({
         partition: partitionIndex,

@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ChannelModel, type ConfirmChannel, connect } from 'amqplib';
 import { CONNECT_MS_MAX, endpointOf, isNetworkError, usesTls } from '../messaging/endpoint.js';
@@ -7,6 +8,8 @@ import { type Target, Unavailable } from '../ports.js';
 const HEARTBEAT_SECONDS = 30;
 /** An orderly close sends the last acknowledgements, but a blocked server never answers it. */
 const CLOSE_MS_MAX = 250;
+/** A server may send this much in addition to the messages that are expected. */
+const SPARE_BYTES = 2 ** 20;
 /** amqplib has no codes for these failures of the handshake. */
 const INTERRUPTED = /ETIMEDOUT|closed abruptly|Unexpected close|CONNECTION.FORCED|INTERNAL.ERROR/;
 
@@ -16,6 +19,7 @@ export class AmqpLink {
   fault: Error | null = null;
   readonly #connection: ChannelModel;
   readonly #socket: AbortController;
+  #bytesLeft = SPARE_BYTES;
 
   static async open(target: Target<TlsOptions>): Promise<AmqpLink> {
     const { url, user, password, options, reach } = target;
@@ -57,6 +61,19 @@ export class AmqpLink {
       this.fault ??= new Unavailable(`the connection has ended${cause ? `: ${cause.message}` : ''}`, { cause });
     };
     connection.on('error', onEnd).on('close', onEnd);
+    // amqplib collects a message of any size, and its types do not show the socket.
+    const stream: Socket = Reflect.get(connection.connection, 'stream');
+    stream.on('data', ({ length }) => {
+      this.#bytesLeft -= length;
+      if (this.#bytesLeft >= 0) return;
+      this.fault ??= new Error('the server sent more at once than the connector can hold');
+      socket.abort();
+    });
+  }
+
+  /** Limits what the server may send from now on. */
+  expect(bytes: number): void {
+    this.#bytesLeft = bytes + SPARE_BYTES;
   }
 
   async openChannel(): Promise<ConfirmChannel> {

@@ -58,6 +58,7 @@ export class RabbitmqConsumer implements SourceReader {
     const channel = await this.#link.openChannel();
     channel.on('close', () => this.#wake());
     await channel.prefetch(prefetch);
+    this.#link.expect(WAITING_BYTES_MAX);
     await channel.consume(queue, (delivery) => this.#onDelivery(delivery));
     let lagDueMs = 0;
     while (!this.#isClosed) {
@@ -80,6 +81,7 @@ export class RabbitmqConsumer implements SourceReader {
   }
 
   #onDelivery(delivery: Message | null): void {
+    this.#link.expect(WAITING_BYTES_MAX);
     if (this.#ending !== null) return;
     if (delivery === null)
       this.#ending = new Error(`the server cancelled the consumer: the queue ${this.#options.queue} may have been deleted`);

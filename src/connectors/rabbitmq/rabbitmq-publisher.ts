@@ -11,6 +11,8 @@ import { isShortString, type RabbitmqSinkOptions } from './rabbitmq-options.js';
 /** RabbitMQ names its limit only when it closes the channel over a message. */
 const TOO_LARGE = /message size \d+ is larger than (?:configured )?max size (\d+)/;
 const PRECONDITION_FAILED = 406;
+/** A whole batch may come back. */
+const RETURNED_BYTES_MAX = 128 * 2 ** 20;
 
 interface Publish {
   readonly routingKey: string;
@@ -100,6 +102,7 @@ export class RabbitmqPublisher implements SinkWriter {
       if (returned.size < publishes.length) returned.add(properties.messageId);
     };
     channel.on('return', onReturn);
+    this.#link.expect(RETURNED_BYTES_MAX);
     try {
       for (const { routingKey, body, properties } of publishes) channel.publish(this.#options.exchange, routingKey, body, properties);
       await channel.waitForConfirms().catch((cause) => {

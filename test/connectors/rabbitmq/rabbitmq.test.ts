@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { Unavailable } from '../../../src/connectors/ports.js';
+import type { TlsOptions } from '../../../src/connectors/options/tls.js';
+import { type Target, Unavailable } from '../../../src/connectors/ports.js';
+import { AmqpLink } from '../../../src/connectors/rabbitmq/amqp-link.js';
 import { RABBITMQ_SINK, RABBITMQ_SOURCE } from '../../../src/connectors/rabbitmq/rabbitmq-types.js';
 import { eventually } from '../../resilience/deadline.js';
 import type { OtherBroker } from '../messaging/other-broker.js';
@@ -14,7 +16,7 @@ describe('rabbitmq connectors', () => {
     server = await startOtherRabbitmq();
     url = `amqp://127.0.0.1:${server.port}`;
     await asAdmin(server, async (channel) => {
-      for (const queue of ['routed', 'limits', 'in', 'doomed']) await channel.assertQueue(queue);
+      for (const queue of ['routed', 'limits', 'in', 'doomed', 'flood']) await channel.assertQueue(queue);
       await channel.assertQueue('full', { maxLength: 1, arguments: { 'x-overflow': 'reject-publish' } });
       await channel.assertExchange('sites', 'topic');
       await channel.bindQueue('routed', 'sites', 'site.*');
@@ -56,6 +58,17 @@ describe('rabbitmq connectors', () => {
     await assert.rejects((await open({ queue: 'missing' })).write(plainBatch([{}])), wrongSetup(/reaches no queue/));
     await assert.rejects((await open({ exchange: 'missing' })).write(plainBatch([{}])), wrongSetup(/NOT.FOUND/));
     await assert.rejects((await open({ queue: 'full' })).write(plainBatch([{}, {}, {}])), Unavailable);
+  });
+
+  test('a server that sends more than is expected is cut off', async (context) => {
+    await asAdmin(server, async (channel) => channel.sendToQueue('flood', Buffer.alloc(2 ** 21)));
+    const open = async (target: Target<TlsOptions>) => Object.assign(await AmqpLink.open(target), { check: async () => [] });
+    const link = await openAt(context, { options: RABBITMQ_SINK.options, open }, url, { queue: 'flood' });
+    const channel = await link.openChannel();
+    await assert.rejects(
+      link.explained(() => channel.get('flood')),
+      /more at once/,
+    );
   });
 
   test('TLS verifies the name, and a wrong login is a wrong setup', async (context) => {
