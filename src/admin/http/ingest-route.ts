@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { STATUS_CODES } from 'node:http';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { BrokerError } from '../../base/errors.js';
 import type { AdminAccess, HttpSource } from '../ports.js';
 import { AccessToken } from './access-token.js';
 import { INGEST_BYTES_MAX, IngestRefusal, inflateBody, splitBody } from './ingest-body.js';
@@ -61,9 +62,13 @@ async function store(access: AdminAccess, request: FastifyRequest<Ingest>): Prom
   const body = await inflateBody(await readBody(raw), headers['content-encoding']);
   const { values, contentType } = splitBody(body, headers['content-type'] ?? null);
   const source = await sourceOf(access, request); // A body may come long after its headers.
-  const reason = values.length === 0 ? null : await source.push(values, key, contentType);
+  const reason = values.length === 0 ? null : await source.push(values, key, contentType).catch(refuseForNow);
   if (reason !== null) throw new IngestRefusal(400, reason);
   return values.length;
+}
+
+function refuseForNow(error: unknown): never {
+  throw error instanceof BrokerError ? new IngestRefusal(503, error.message) : error;
 }
 
 async function readBody(request: IncomingMessage): Promise<Buffer> {

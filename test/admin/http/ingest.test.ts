@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import { AccessToken } from '../../../src/admin/http/access-token.js';
 import { openAdminApp } from '../../../src/admin/http/app.js';
 import { splitBody } from '../../../src/admin/http/ingest-body.js';
+import { BrokerError } from '../../../src/base/errors.js';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { memorySessions, StubAccess } from './stub-access.js';
 
@@ -93,4 +94,6 @@ test('ingest: requests wait for the flush, and one too many is turned away', asy
   flush(null);
   assert.equal((await Promise.all(answers)).filter((answer) => answer.startsWith('200')).length, 64);
   assert.match(await post('x'), /^200/);
+  source.push = () => Promise.reject(new BrokerError('RMQ-1046', '(the node is stopping)'));
+  assert.match(await post('x'), /^503 .*stopping/);
 });
