@@ -13,10 +13,21 @@ import { GroupLink, NameLink, StreamLink } from '../streams/stream-link.js';
 /** Transactions that end sooner than this are normal, and are not pointed out. */
 export const BLOCKED_MS_MIN = 2000;
 
-const TONES: Readonly<Record<string, Tone>> = { Stable: 'good', Online: 'good', Empty: 'plain', Offline: 'plain' };
+const TONES: Readonly<Record<string, Tone>> = {
+  Stable: 'good',
+  Online: 'good',
+  Empty: 'plain',
+  Offline: 'plain',
+  Starting: 'plain',
+  Running: 'good',
+  Misconfigured: 'bad',
+  Paused: 'plain',
+  Finished: 'plain',
+};
 
 export function ConsumerLink({ of: { kind, protocol, tenant, name } }: { readonly of: ConsumerRow }): JSX.Element {
   if (kind === 'consumer-group') return <GroupLink tenant={tenant} name={name} showsTenant />;
+  if (kind === 'sink') return <NameLink tenant={tenant} name={name} showsTenant link={linkTo(['sinks', tenant, name])} />;
   if (kind === 'session') return <ClientLink of={{ tenant, clientId: name, protocol }} />;
   return <NameLink tenant={tenant} name={name} showsTenant link={linkTo(['subscriptions'], { tab: 'shared', match: name })} />;
 }
@@ -29,7 +40,7 @@ export function Lag({ of }: { readonly of: Pick<ConsumerRow, 'lag' | 'isLowerBou
   return <>{lagText(of)}</>;
 }
 
-/** The other states of a consumer group are those of a rebalance. */
+/** The other states are those of a rebalance, and that of an unavailable sink. */
 export function ConsumerState({ state, isBlocked }: { readonly state: string; readonly isBlocked: boolean }): JSX.Element {
   return (
     <>

@@ -131,9 +131,9 @@ export const STREAMS = {
   },
   consumers: {
     title: 'Consumers',
-    about: 'Kafka and RocketMQ consumer groups, persistent MQTT sessions and shared subscriptions, and how far each is behind.',
+    about: 'Kafka and RocketMQ consumer groups, persistent MQTT sessions, shared subscriptions and sinks, and how far each is behind.',
     consumer: 'Consumer',
-    kinds: { 'consumer-group': 'Consumer group', session: 'Session', 'shared-subscription': 'Shared subscription' },
+    kinds: { 'consumer-group': 'Consumer group', session: 'Session', 'shared-subscription': 'Shared subscription', sink: 'Sink' },
     allKinds: 'All types',
     reads: 'Reads',
     members: 'Members',

@@ -8,13 +8,13 @@ export interface ConsumerRow {
   readonly kind: ConsumerKind;
   readonly protocol: string;
   readonly tenant: string;
-  /** The group id, the client id of a session, or the share name of a shared subscription. */
+  /** The group id, the client id of a session, the share name of a shared subscription, or the name of a sink. */
   readonly name: string;
   /** The topic filter of a shared subscription; empty for other kinds. */
   readonly filter: string;
-  /** The first streams that a consumer group reads, by name; empty for other kinds. */
+  /** The first streams that a consumer group or a sink reads, by name; empty for other kinds. */
   readonly streams: readonly string[];
-  /** Kafka's state of a consumer group; Online or Offline for other kinds. */
+  /** Kafka's state of a consumer group, or the state of a sink; Online or Offline for other kinds. */
   readonly state: string;
   /** Clients that are connected and take messages. */
   readonly members: number;
@@ -45,7 +45,7 @@ export interface ConsumerPage extends CountedPage<ConsumerRow> {
   readonly isPartial: boolean;
 }
 
-const KINDS: readonly ConsumerKind[] = ['consumer-group', 'session', 'shared-subscription'];
+const KINDS: readonly ConsumerKind[] = ['consumer-group', 'session', 'shared-subscription', 'sink'];
 const SORTS: readonly ConsumerSort[] = ['lag', 'lagMs', 'name'];
 
 const ROW: z.ZodType<ConsumerRow> = z.looseObject({
@@ -65,7 +65,7 @@ const ROW: z.ZodType<ConsumerRow> = z.looseObject({
 
 export const CONSUMER_LIST: Question<ConsumerListAsk, ConsumerPage> = {
   name: 'consumer-list',
-  summary: 'Lists consumer groups, persistent sessions and shared subscriptions with their lag',
+  summary: 'Lists consumer groups, persistent sessions, shared subscriptions and sinks with their lag',
   asks: z.strictObject({
     ...pageAsk,
     match: z.string().max(65_535).default('').describe('Filter by name; * and ? are wildcards'),
@@ -74,7 +74,11 @@ export const CONSUMER_LIST: Question<ConsumerListAsk, ConsumerPage> = {
       .enum(['', ...KINDS])
       .default('')
       .describe('Only this kind of consumer'),
-    stream: z.string().max(249).default('').describe('Only consumer groups that read this stream, with their lag in it'),
+    stream: z
+      .string()
+      .max(249)
+      .default('')
+      .describe('Only consumer groups that read this stream, with their lag in it; or sinks, if that is the kind'),
     sort: z.enum(SORTS).default('lag').describe('lag: most records first; lagMs: oldest unread record first; name: by tenant and name'),
   }),
   answers: z.looseObject({

@@ -4,7 +4,7 @@
   with another kind of consumer, such as a queue, adds a source. The dashboard compiles these types, so this file imports nothing.
 */
 
-export type ConsumerKind = 'consumer-group' | 'session' | 'shared-subscription';
+export type ConsumerKind = 'consumer-group' | 'session' | 'shared-subscription' | 'sink';
 
 /** Patterns with * and ?; an empty one matches everything. */
 export interface ConsumerPatterns {
@@ -40,6 +40,8 @@ export interface ConsumerFacts {
   readonly isLowerBound: boolean;
   /** Main compares these with the ends of the partitions, which other shards have. */
   readonly positions: readonly ReadPosition[];
+  /** The streams that it reads, if `positions` does not name them. */
+  readonly streams?: readonly string[];
 }
 
 /** `lag`: the most messages first. `lagMs`: the oldest unread message first. */

@@ -31,7 +31,7 @@ const LAYOUT: Layout<ExplainAsk, ExplainAnswer> = {
   hasFailed: () => false,
 };
 
-export const EXPLAIN_VERB: Verb = questionVerb<ExplainAsk, ExplainAnswer>('explain', CLIENT_EXPLAIN, LAYOUT);
+export const CLIENT_EXPLAIN_VERB: Verb = questionVerb<ExplainAsk, ExplainAnswer>('explain', CLIENT_EXPLAIN, LAYOUT);
 export const MQTT_EXPLAIN_VERB: Verb = questionVerb('mqtt explain', EXPLAIN, LAYOUT);
 
 function pageText({ verdict, sentences, publishing, isRetained, events, shard }: ExplainAnswer): string {

@@ -1,6 +1,7 @@
 import { CONSUMER_LIST, type ConsumerListAsk, type ConsumerPage, type ConsumerRow } from '../../../admin/questions/consumers.js';
 import { orderKeyOf, rankOf } from '../../../broker/consumers/consumer-order.js';
 import type { ConsumerFacts } from '../../../broker/consumers/ports.js';
+import { sinkConsumers } from '../connectors/sink-consumers.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { ageOf, earlierOf, type Lag, lagAt, RecordTimes, spansOf } from './consumer-lag.js';
 import { placeInOrder } from './pages.js';
@@ -11,10 +12,13 @@ const STREAMS_MAX = 10;
 
 async function listConsumers(node: AskedNode, ask: ConsumerListAsk): Promise<ConsumerPage> {
   const { match, tenant, stream, sort, limit } = ask;
-  // Only consumer groups read streams by name.
+  // With a stream, the list has consumer groups unless it asks for sinks.
   const kind = stream !== '' && ask.kind === '' ? 'consumer-group' : ask.kind;
-  const { bodies, silent } = await node.askAll('consumers', { match, tenant, kind, sort, limit, ...placeInOrder(ask.after, false) });
-  const all = merged(bodies.flatMap(([, { consumers }]) => consumers));
+  const [{ bodies, silent }, sinks] = await Promise.all([
+    node.askAll('consumers', { match, tenant, kind, sort, limit, ...placeInOrder(ask.after, false) }),
+    sinkConsumers(node, { ...ask, kind }),
+  ]);
+  const all = [...merged(bodies.flatMap(([, { consumers }]) => consumers)), ...sinks.consumers];
   const consumers = stream === '' ? all : all.flatMap((facts) => inStream(facts, stream));
   const spans = await spansOf(node, consumers);
   const lags = consumers.map((facts) => ({ facts, lag: lagAt(facts.positions, spans) }));
@@ -40,7 +44,7 @@ async function listConsumers(node: AskedNode, ask: ConsumerListAsk): Promise<Con
     totalLag: others.reduce((sum, { lag }) => sum + lag, 0) + lags.reduce((sum, { facts, lag }) => sum + facts.backlog + lag.records, 0),
     isTotalLowerBound: hasLowerBounds || isPartial || silent.length > 0,
     isPartial,
-    silent: [...new Set([...silent, ...spans.silent])],
+    silent: [...new Set([...silent, ...spans.silent, ...sinks.silent])],
   };
 }
 
@@ -79,7 +83,7 @@ function rowOf(node: AskedNode, facts: ConsumerFacts, lag: Lag, times: RecordTim
     tenant,
     name,
     filter,
-    streams: [...new Set(facts.positions.map(({ topic }) => topic))].sort().slice(0, STREAMS_MAX),
+    streams: [...new Set(facts.streams ?? facts.positions.map(({ topic }) => topic))].sort().slice(0, STREAMS_MAX),
     state,
     members,
     lag: facts.backlog + lag.records,

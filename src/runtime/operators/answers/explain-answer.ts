@@ -10,6 +10,7 @@ import { heldTopics } from '../../../broker/streams/held-topics.js';
 import { isStreamName } from '../../../broker/streams/topic-name.js';
 import { isTopicName } from '../../../broker/topics/topic-syntax.js';
 import { findStreamName } from '../../../protocols/rocketmq/model/names.js';
+import { SINK_EXPLAIN_ANSWER } from '../connectors/sink-explain-answer.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { findClients } from './client-parts.js';
 import { explainAmqpClient } from './explain-amqp.js';
@@ -103,4 +104,5 @@ function turnedAwayOf(explanations: readonly Explanation[]): TurnedAway | null {
 export const EXPLAIN_ANSWERS: readonly Answerer[] = [
   answerer(CLIENT_EXPLAIN, (node, { protocol, ...ask }) => explain(node, ask, protocol)),
   answerer(EXPLAIN, (node, ask) => explain(node, ask, '')),
+  SINK_EXPLAIN_ANSWER,
 ];
