@@ -22,10 +22,13 @@ const PLACES: Readonly<Record<Cause, readonly [page: string, query?: Readonly<Re
   cluster: ['cluster'],
   sources: ['sources'],
   bridges: ['bridges'],
+  schemas: ['schemas'],
+  sinks: ['sinks'],
+  dataSources: ['data-sources'],
 };
 
 /** The pages that an operator of one tenant may open too. */
-const OF_ONE_TENANT = ['clients', 'consumers', 'rules', 'streams', 'topics'];
+const OF_ONE_TENANT = ['clients', 'consumers', 'rules', 'schemas', 'streams', 'topics'];
 
 export function linkToCause(cause: Cause): string {
   const [page, query] = PLACES[cause];

@@ -73,9 +73,9 @@ function textOf(payload: Payload): string | null {
   return 'text' in payload ? payload.text : null;
 }
 
-/** @returns null if it is no object or array. */
+/** @returns null if it is no object or array, or if it seems to have an integer that parsing would round. */
 function jsonOf(text: string | null): string | null {
-  if (text === null || !/^\s*[[{]/.test(text)) return null;
+  if (text === null || !/^\s*[[{]/.test(text) || /[:,[]\s*-?\d{16}/.test(text)) return null;
   try {
     return JSON.stringify(JSON.parse(text), null, 2);
   } catch {

@@ -13,10 +13,16 @@ import { ClientsPage } from '../pages/clients/clients.js';
 import { ClientPage } from '../pages/clients/one-client.js';
 import { SessionsPage } from '../pages/clients/sessions.js';
 import { SubscriptionsPage } from '../pages/clients/subscriptions.js';
+import { SinksPage, SourcesPage } from '../pages/connectors/connectors.js';
+import { SinkPage, SourcePage } from '../pages/connectors/one-connector.js';
+import { SecretsPage } from '../pages/connectors/secrets.js';
+import { SqlRulePage, SqlRulesPage } from '../pages/connectors/sql-rules.js';
 import { ConsumersPage } from '../pages/consumers/consumers.js';
 import { GroupPage } from '../pages/consumers/group.js';
 import { TransactionsPage } from '../pages/consumers/transactions.js';
 import { OverviewPage } from '../pages/overview/overview.js';
+import { SchemaPage } from '../pages/schemas/one-schema.js';
+import { SchemasPage } from '../pages/schemas/schemas.js';
 import { AuditPage } from '../pages/server/audit.js';
 import { AuthSourcesPage } from '../pages/server/auth-sources.js';
 import { BridgesPage } from '../pages/server/bridges.js';
@@ -37,7 +43,7 @@ import type { PlaceProps } from './route.js';
   All pages. A new one is a line here: the menu, the search and the address `#/<name>` follow from it.
 */
 
-export const MENU_GROUPS = ['monitor', 'messaging', 'streaming', 'access', 'server'] as const;
+export const MENU_GROUPS = ['monitor', 'messaging', 'streaming', 'integration', 'access', 'server'] as const;
 
 export interface PageEntry {
   readonly name: string;
@@ -65,6 +71,11 @@ const PAGES: readonly PageEntry[] = [
   { name: 'streams', title: t.streams.title, group: 'streaming', icon: 'stream', list: StreamsPage, one: StreamPage },
   { name: 'consumers', title: t.consumers.title, group: 'streaming', icon: 'consumer', list: ConsumersPage, one: GroupPage },
   { name: 'transactions', title: t.transactions.title, group: 'streaming', icon: 'transaction', list: TransactionsPage },
+  { name: 'sinks', title: t.sink.title, group: 'integration', icon: 'sink', list: SinksPage, one: SinkPage },
+  { name: 'data-sources', title: t.source.title, group: 'integration', icon: 'source', list: SourcesPage, one: SourcePage },
+  { name: 'sql-rules', title: t.sqlRules.title, group: 'integration', icon: 'filter', list: SqlRulesPage, one: SqlRulePage },
+  { name: 'schemas', title: t.schemas.title, group: 'integration', icon: 'schema', list: SchemasPage, one: SchemaPage },
+  { name: 'secrets', title: t.secrets.title, group: 'integration', icon: 'lock', isForAdmins: true, list: SecretsPage },
   { name: 'users', title: t.users.title, group: 'access', icon: 'user', list: UsersPage, one: UserPage },
   { name: 'rules', title: t.rules.title, group: 'access', icon: 'rule', list: RulesPage },
   { name: 'bans', title: t.bans.title, group: 'access', icon: 'ban', list: BansPage },

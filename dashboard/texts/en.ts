@@ -1,9 +1,11 @@
 import { ACCESS } from './english/access.js';
 import { AMQP } from './english/amqp.js';
 import { CLIENTS } from './english/clients.js';
+import { CONNECTORS } from './english/connectors.js';
 import { OVERVIEW } from './english/overview.js';
 import { PARTS } from './english/parts.js';
 import { RULES } from './english/rules.js';
+import { SCHEMAS } from './english/schemas.js';
 import { SERVER } from './english/server.js';
 import { SHELL } from './english/shell.js';
 import { STREAMS } from './english/streams.js';
@@ -24,4 +26,6 @@ export const en = {
   ...STREAMS,
   ...TENANTS,
   ...AMQP,
+  ...CONNECTORS,
+  ...SCHEMAS,
 };

@@ -13,6 +13,7 @@ import { type DemoRecord, type DemoTopic, dialKafka, joinGroup, leaveTransaction
     MQTT    sensors and a gateway, a subscriber, a shared subscription, an offline session, and a device that a rule denies
     Kafka   three producers, a consumer group that keeps up, one that lags, and one that an open transaction blocks
     AMQP    an exchange, and a queue with a message
+    Others  a sink that republishes by a rule, a secret, and a schema that is bound to a stream
 */
 
 const SENSORS = 48;
@@ -42,6 +43,9 @@ export const DEMO_PLACES: readonly string[] = [
   '#/consumers/default/ledger',
   '#/queues/default/invoices',
   '#/exchanges/default/documents',
+  '#/sinks/default/status-reports',
+  '#/sql-rules/default/status',
+  '#/schemas/default/order',
   '#/users/default/scada',
   '#/traces/sensor-001',
 ];
@@ -107,6 +111,11 @@ export class DemoTraffic {
     await this.call('PUT', '/amqp/queues/invoices', { arguments: { 'x-queue-type': 'quorum' } });
     await this.call('POST', '/amqp/bindings', { source: 'documents', destination: 'invoices', routingKey: 'invoice.#' });
     await this.call('POST', '/amqp/publish', { exchange: 'documents', routingKey: 'invoice.created', payload: '{"number":1042}' });
+    await this.call('POST', '/rules', { name: 'status', sql: 'SELECT topic, payload\nFROM "plant/+/status"' });
+    await this.call('POST', '/sinks', { name: 'status-reports', url: 'topic:reports/status', rule: 'status' });
+    await this.call('PUT', '/secrets/warehouse', { value: DEMO_PASSWORD });
+    await this.call('POST', '/schemas/order', { type: 'json', schema: '{ "type": "object" }' });
+    await this.call('PUT', '/streams/orders/schema', { subject: 'order', action: 'count' });
     await this.call('POST', '/mqtt/traces', { name: 'sensor-001', kind: 'client', value: 'sensor-001' });
   }
 

@@ -80,8 +80,9 @@ test('dashboard: the tenant selector narrows every list, and is kept over a relo
   await page.getByRole('link', { name: 'portal' }).waitFor();
   await page.reload();
   await page.getByRole('link', { name: 'portal' }).waitFor();
-  const only = /overview|clients|sessions|topics|subscriptions|streams|consumers|transactions|users|rules|bans/;
-  const others = /order-service|gateway-hall-a|clickstream|fulfilment|scada|payment-gateway|no-commands|203\.0\.113|plant/;
+  const only = /overview|clients|sessions|topics|subscriptions|streams|consumers|transactions|users|rules|bans|sinks|schemas/;
+  const others =
+    /order-service|gateway-hall-a|clickstream|fulfilment|scada|payment-gateway|no-commands|203\.0\.113|plant|status-reports|JSON Schema/;
   for await (const view of tour(page, { places: [], only }))
     assert.doesNotMatch((await page.locator('main tbody').allTextContents()).join(), others, view);
 });

@@ -20,6 +20,10 @@ const CAUSES: Readonly<Record<string, CauseLinksProps>> = {
   'connections-high': { causes: ['clients'], setting: 'mqtt.connections_max' },
   'descriptors-short': { causes: ['clients'] },
   'authentication-source-down': { causes: ['sources'] },
+  'connector-unavailable': { causes: ['sinks', 'dataSources'] },
+  'connector-misconfigured': { causes: ['sinks', 'dataSources'] },
+  'connector-dead-letters': { causes: ['sinks', 'dataSources'] },
+  'connector-gap': { causes: ['sinks', 'dataSources'] },
 };
 
 export function titleOf({ name }: AlarmRow): string {

@@ -24,6 +24,8 @@ const CAUSES: Readonly<Record<string, readonly Cause[]>> = {
   'no-subscriber': ['topics'],
   overloaded: ['busiest', 'cluster'],
   'storage-full': ['refused', 'tenants'],
+  'schema-invalid': ['refused', 'schemas'],
+  'event-not-stored': ['streams'],
   'topic-too-long': ['clients'],
   'receiver-refused': ['dropping', 'bridges'],
 };

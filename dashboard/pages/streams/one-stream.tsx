@@ -86,6 +86,7 @@ export function StreamPage({ rest, query }: PlaceProps): JSX.Element {
           />
           {tab === 'records' && <Records key={produced} tenant={tenant} name={name} query={query} partitions={stream.partitions} />}
           {tab === 'consumers' && <Readers of={stream} sort={query.get('sort') ?? 'lag'} />}
+          {tab === 'consumers' && <Sinks of={stream} />}
           {tab === 'partitions' && <Partitions of={stream} />}
           {tab === 'history' && <History kind="stream" tenant={tenant} name={name} charts={CHARTS} />}
           {tab === 'settings' && <StreamSettings of={stream} onSaved={again} />}
@@ -144,6 +145,13 @@ function Readers({ of: { tenant, name }, sort }: { readonly of: Stream; readonly
       columns={[NAME_COLUMN, ...LAG_COLUMNS]}
     />
   );
+}
+
+function Sinks({ of: { tenant, name } }: { readonly of: Stream }): JSX.Element | null {
+  const list = useList<ConsumerRow>('/consumers', { tenant, stream: name, kind: 'sink' }, AGAIN_MS);
+  if (!list.value?.total) return null;
+  const columns = [{ ...NAME_COLUMN, name: t.consumers.kinds.sink }, ...LAG_COLUMNS];
+  return <List list={list} caption={t.sink.title} keyOf={keyOfConsumer} columns={columns} />;
 }
 
 function Partitions({ of: { tenant, name, partitionRows } }: { readonly of: Stream }): JSX.Element {

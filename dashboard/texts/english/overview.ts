@@ -83,6 +83,9 @@ export const OVERVIEW = {
     cluster: 'Node details',
     sources: 'Authentication sources',
     bridges: 'Bridges',
+    schemas: 'Schemas',
+    sinks: 'Sinks',
+    dataSources: 'Sources',
   },
   alarms: {
     title: 'Alarms',
@@ -98,6 +101,10 @@ export const OVERVIEW = {
     since: 'Raised',
     lasted: 'Duration',
     titles: {
+      'connector-unavailable': 'A connector is unavailable',
+      'connector-misconfigured': 'A connector is misconfigured',
+      'connector-dead-letters': 'Dead letters are waiting',
+      'connector-gap': 'A connector has missed records',
       'publishes-refused': 'Publishes are being refused',
       'disk-filling': 'Disk is filling up',
       'disk-low': 'Disk is nearly full',

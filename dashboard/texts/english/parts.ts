@@ -44,6 +44,8 @@ export const PARTS = {
     rowsOf: (first: string, last: string, total: string | null) => `${first}–${last}${total === null ? '' : ` of ${total}`}`,
     cancel: 'Cancel',
     notDone: 'The server did not answer. Check whether the change was applied before you try again.',
+    testing: 'Testing …',
+    notTested: 'The server did not answer in time.',
     ago: (time: string) => `${time} ago`,
     forTime: (time: string) => `for ${time}`,
     never: 'Never',
@@ -56,7 +58,9 @@ export const PARTS = {
     unitOf: (field: string) => `Unit of ${field}`,
     usage: (used: string, limit: string) => `${used} of ${limit}`,
     listensOn: (protocol: string) => `${protocol} clients connect to`,
-    protocols: { mqtt: 'MQTT', kafka: 'Kafka', amqp: 'AMQP', rocketmq: 'RocketMQ' } as Readonly<Record<string, string>>,
+    protocols: { mqtt: 'MQTT', kafka: 'Kafka', amqp: 'AMQP', rocketmq: 'RocketMQ', connector: 'Connector' } as Readonly<
+      Record<string, string>
+    >,
     backTo: (list: string) => `Back to ${list}`,
   },
   charts: {
