@@ -26,7 +26,7 @@ export const EXPLAIN_VERB: Verb = {
         ...ofClient.options.map((option) => option.makeOptionMandatory(false)),
         ...sinkOptions.map((option) => option.conflicts('client')),
       ],
-      examples: [...ofClient.examples, ...ofSinks.examples],
+      examples: [ofClient.examples[0], ...ofSinks.examples],
       prepare: (args, flags) => {
         if (flags.topic === undefined && flags.stream === undefined) return "required option '--topic <topic>' not specified";
         return (flags.client === undefined ? ofSinks : ofClient).prepare(args, flags);
