@@ -13,9 +13,9 @@ export interface PostgresqlServer {
   stop(): void;
 }
 
-/** Starts a PostgreSQL with default settings on loopback. `POSTGRESQL_BIN` names the folder of its programs, unless they are Debian's. */
-export async function startPostgresql(): Promise<PostgresqlServer> {
-  const programs = process.env['POSTGRESQL_BIN'] ?? join(DEBIAN_FOLDER, readdirSync(DEBIAN_FOLDER).sort().at(-1) ?? '', 'bin');
+/** Starts a PostgreSQL with default settings on loopback. @param given the folder of its programs, unless they are Debian's. */
+export async function startPostgresql(given: string | undefined): Promise<PostgresqlServer> {
+  const programs = given ?? join(DEBIAN_FOLDER, readdirSync(DEBIAN_FOLDER).sort().at(-1) ?? '', 'bin');
   const folder = mkdtempSync(join(tmpdir(), 'robust-bench-'));
   // PostgreSQL refuses to run as root.
   const owner = process.getuid?.() === 0 ? { uid: idOfPostgres('-u'), gid: idOfPostgres('-g') } : null;

@@ -16,7 +16,8 @@ import { createTable, rateOf, watchCommits } from './readings-table.js';
 import { createSession, startTelegraf, UNDELIVERED_MAX } from './telegraf.js';
 
 /*
-  Entry: TELEGRAF=PROGRAM node dist/bench/macro/connectors/run.js [--rows N] [--rounds N] [--rate N] [--seconds N] [PART...]
+  Entry: node dist/bench/macro/connectors/run.js [--telegraf PROGRAM] [--postgresql FOLDER]
+         [--rows N] [--rounds N] [--rate N] [--seconds N] [PART...]
   Measures the way from MQTT into a real PostgreSQL. The parts are drain, down, telegraf and latency; each has a fresh broker.
 */
 
@@ -28,6 +29,8 @@ const WARM_UP_SECONDS = 3;
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
+    telegraf: { type: 'string' },
+    postgresql: { type: 'string' },
     rows: { type: 'string', default: '300000' },
     rounds: { type: 'string', default: '3' },
     rate: { type: 'string', default: '10000' },
@@ -111,7 +114,7 @@ async function drain(stage: Stage, name: string): Promise<Drained> {
 
 /** The other sinks have the same backlog, and a server that has crashed. */
 async function drainBesideOutage(stage: Stage): Promise<Drained> {
-  const doomed = await startPostgresql();
+  const doomed = await startPostgresql(values.postgresql);
   const client = new pg.Client(doomed.url);
   await client.connect();
   for (const table of tablesOf('doomed', SINKS_DOWN)) {
@@ -173,7 +176,7 @@ async function measureLatency(stage: Stage): Promise<void> {
 
 // An exit stops the servers, which a signal alone would leave running.
 process.once('SIGINT', () => process.exit(130));
-const server = await startPostgresql();
+const server = await startPostgresql(values.postgresql);
 const database = new pg.Client(server.url);
 await database.connect();
 try {
@@ -188,8 +191,8 @@ try {
       `with nine sinks down, the tenth keeps ${percent} % of its rate; the peak is ${(tenth.peakMib - alone.peakMib).toFixed(0)} MiB higher`,
     );
   }
-  const program = process.env['TELEGRAF'];
-  if (wants('telegraf') && program === undefined) say('telegraf: skipped, because TELEGRAF does not name its program');
+  const program = values.telegraf;
+  if (wants('telegraf') && program === undefined) say('telegraf: skipped, because --telegraf does not name its program');
   if (wants('telegraf') && program !== undefined) {
     const rate = await withBroker((stage) => drainByTelegraf(stage, program), `mqtt.inflight_max=${UNDELIVERED_MAX}`);
     if (alone !== null) say(`the sink has ${(alone.rate / rate).toFixed(2)} times the rate of Telegraf`);
