@@ -13,6 +13,7 @@ import { eventually } from '../resilience/deadline.js';
 import { DurableBroker } from './durable-broker.js';
 import { expectQueues } from './formats/amqp-content.js';
 import { clockOf, unpackData } from './formats/archive.js';
+import { expectConnectors } from './formats/connector-content.js';
 import { expectAccounts, expectContent } from './formats/content.js';
 import { expectRocketMq } from './formats/rocketmq-content.js';
 import { NEEDS_ROOT } from './full-lane.js';
@@ -44,8 +45,9 @@ async function expectWhole(context: TestContext, archive: string, format: number
   if (format >= 5) await expectAccounts(dataPath);
   if (format >= 12) await expectQueues(broker.portOf('amqp.tcp'));
   if (format >= 13) await expectRocketMq(broker.portOf('rocketmq.broker'));
+  if (format >= 14) await expectConnectors(context, dataPath);
   assert.deepEqual(broker.alarms(), []);
-  assert.equal(JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8')).format, 13, 'older versions keep their hands off');
+  assert.equal(JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8')).format, 14, 'older versions keep their hands off');
 }
 
 for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
@@ -54,8 +56,8 @@ for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
 
 test('formats: an archive of this version can be made, and opens', async (context) => {
   const archive = join(newFolder(context), 'this.gz');
-  await promisify(execFile)(process.execPath, [MAKE, '--amqp', '--rocketmq', MAIN, archive]);
-  await expectWhole(context, archive, 13);
+  await promisify(execFile)(process.execPath, [MAKE, '--amqp', '--rocketmq', '--connectors', MAIN, archive]);
+  await expectWhole(context, archive, 14);
 });
 
 test('formats: a migration that finds the disk full says so, and works when there is room', { skip: NEEDS_ROOT }, async (context) => {

@@ -102,7 +102,7 @@ test('roles: a viewer changes nothing, an operator acts on clients alone, and th
   assert.ok(done.includes('mqtt-client-disconnect') && done.includes('mqtt-ban-put'));
   assert.ok(!done.some((name) => /user|acl|tenant|operator|token|stream-(?!produce$)|cluster/.test(name)), done.join());
   for (const { url, name } of operations.filter(({ method }) => method === 'GET')) {
-    const isForAdmins = ['operator-list', 'token-list', 'amqp-hash-get'].includes(name);
+    const isForAdmins = ['operator-list', 'token-list', 'secret-list', 'amqp-hash-get'].includes(name);
     assert.deepEqual(await ask({ url, headers: { cookie: viewer } }), isForAdmins ? [403, false] : [200, true], name);
   }
   const refused = await app.inject({ method: 'DELETE', url: '/api/v1/mqtt/users/x', headers: { authorization: 'Bearer vic' } });
@@ -118,7 +118,7 @@ test('roles: an operator of one tenant asks for that one alone, and is refused w
   };
   for (const { method, url, name, hasTenant } of operations) {
     const [status, wasAsked] = await ask({ method, url, headers: { cookie, ...OURS } });
-    if (!hasTenant) assert.equal(wasAsked, ['overview', 'rates'].includes(name), name);
+    if (!hasTenant) assert.equal(wasAsked, ['overview', 'rates', 'sink-type-list', 'source-type-list'].includes(name), name);
     assert.ok(!wasAsked || !hasTenant || asked.get(name) === 'acme', `${name} was asked for ${asked.get(name)}`);
     assert.equal(status, wasAsked ? 200 : 403, name);
     const other = method === 'GET' || method === 'DELETE' ? { url: `${url}?tenant=other` } : { url, payload: { tenant: 'other' } };

@@ -7,16 +7,18 @@ import { ctlAt, TOKEN } from '../../cluster/local-node.js';
 import { freePort } from '../../resilience/free-port.js';
 import { fillQueues } from './amqp-content.js';
 import { packData } from './archive.js';
+import { fillConnectors } from './connector-content.js';
 import { fill, fillAccounts } from './content.js';
 import { fillRocketMq } from './rocketmq-content.js';
 
 /*
   Makes the archive of a format: what a version has on the disk when it is killed.
 
-    node dist/test/durability/formats/make.js [--member] [--amqp] [--rocketmq] OTHER/dist/src/main.js test/durability/formats/format-N.gz
+    node dist/test/durability/formats/make.js [--member] [--amqp] [--rocketmq] [--connectors] OTHER/dist/src/main.js format-N.gz
 
   With --member the node is a member of a cluster. It is the last member, so that the archive opens without other nodes.
   With --amqp it also gets queues, which needs version 0.6 or later. With --rocketmq it gets consumer groups and held messages (0.7).
+  With --connectors it gets a sink, a rule, a schema and a secret (0.9).
 */
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -24,6 +26,7 @@ const { values, positionals } = parseArgs({
     member: { type: 'boolean', default: false },
     amqp: { type: 'boolean', default: false },
     rocketmq: { type: 'boolean', default: false },
+    connectors: { type: 'boolean', default: false },
   },
 });
 const [main, file] = positionals.map((path) => resolve(path));
@@ -60,6 +63,7 @@ try {
   await fill(`mqtt://127.0.0.1:${node.port}`);
   if (values.amqp) await fillQueues(amqpPort);
   if (values.rocketmq) await fillRocketMq(rocketMqPort);
+  if (values.connectors) await fillConnectors(dataPath);
   await fillAccounts(dataPath);
 } finally {
   await node.end('SIGKILL');

@@ -1,11 +1,11 @@
 import type { Advice } from '../../../admin/questions/connector-forms.js';
-import { matchesTopic, overlap, parsePattern } from '../../../auth/acl/topic-pattern.js';
 import { BrokerError } from '../../../base/errors.js';
 import { isEventTopic } from '../../../base/stream-intake.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import { CATCH_ALL } from '../../../broker/streams/definition.js';
 import { dottedName } from '../../../broker/streams/topic-name.js';
 import type { ConnectorName, InputFindings } from '../../../connectors/control/ports.js';
+import { filterCovers, filtersOverlap } from '../../../connectors/delivery/filters.js';
 import type { StreamValue } from '../../../metadata/catalogue/resources.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import { STREAM_SCHEMA } from '../../../settings/journal-schema.js';
@@ -78,9 +78,7 @@ function streamAdvice({ tenant, name, origin }: StreamValue, what: string, flags
 }
 
 function takesAllOf({ name, filters }: StreamValue, filter: string): boolean {
-  const wanted = parsePattern(filter);
-  const covers = filters.map(parsePattern).some((own) => (own.isOpen || !wanted.isOpen) && matchesTopic(own, wanted.levels));
-  return covers || dottedName(filter) === name;
+  return filters.some((own) => filterCovers(own, filter)) || dottedName(filter) === name;
 }
 
 function holdsOnlyEvents({ filters }: StreamValue): boolean {
@@ -88,8 +86,8 @@ function holdsOnlyEvents({ filters }: StreamValue): boolean {
 }
 
 function lacksEvents(streams: readonly StreamValue[], { filters }: InputFindings): boolean {
-  const stored = streams.flatMap((stream) => stream.filters.filter(isEventTopic).map(parsePattern));
-  return filters.filter(isEventTopic).some((filter) => !stored.some((pattern) => overlap(pattern, parsePattern(filter))));
+  const stored = streams.flatMap((stream) => stream.filters.filter(isEventTopic));
+  return filters.filter(isEventTopic).some((filter) => !stored.some((own) => filtersOverlap(own, filter)));
 }
 
 function storesOrigin({ topicConfigs }: StreamValue): boolean {
