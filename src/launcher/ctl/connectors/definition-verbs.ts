@@ -52,8 +52,8 @@ const EXAMPLES: Readonly<Record<Kind, Readonly<Record<Action, readonly [string, 
   source: {
     create: [
       'source create orders --from kafka://localhost:19092 --option topic=orders --option to_stream=orders',
-      'source create pushed --from http: --option to_topic=pushed/readings',
-      'source create pushed --from http: --option to_stream=pushed --paused',
+      'source create pushed --from http: --secret token=push --option to_topic=pushed/readings',
+      'source create pushed --from http: --secret token=push --option to_stream=pushed --paused',
     ],
     update: [
       'source update orders --option to_stream=sales',

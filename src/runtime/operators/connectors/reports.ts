@@ -43,7 +43,7 @@ export async function connectorRows(
 /** Waits a few seconds at most for a change to take effect. @returns whether the connector's report has met the condition. */
 export async function untilReported(node: AskedNode, key: ConnectorName, isMet: (report: ConnectorReport) => boolean): Promise<boolean> {
   const endMs = node.clock.monotonicMs() + WAIT_MS_MAX;
-  while (node.connectors !== null && node.clock.monotonicMs() < endMs) {
+  while (node.clock.monotonicMs() < endMs) {
     const report = await reportOf(node, key);
     if (report !== undefined && isMet(report)) return true;
     await delay(WAIT_LOOK_MS);
@@ -51,9 +51,8 @@ export async function untilReported(node: AskedNode, key: ConnectorName, isMet: 
   return false;
 }
 
-/** Undefined if no node runs the connector, or if this node has only the role meta. */
+/** Undefined if no node runs the connector. */
 export async function reportOf(node: AskedNode, { tenant, name }: ConnectorName): Promise<ConnectorReport | undefined> {
-  if (node.connectors === null) return undefined;
   const id = plansOf(node.catalogue, tenant).find((plan) => plan.name === name)?.definition.id;
   return (await gatherReports(node, { tenant, name })).reports.findLast((report) => report.id === id);
 }

@@ -40,7 +40,7 @@ test('sink commands: one command gives rows on a fresh broker, and its advice ad
   await broker.untilSink('fleet', ({ state }) => state === 'finished');
   assert.deepEqual(receiver.rows.map(({ n }) => n).sort(), [0, 1, 1, 2, 2, 3, 3]);
   assert.match(await broker.ctl('sink list'), /fleet +default +http +finished/);
-  assert.match(await broker.ctl('audit list'), /sink-create +fleet +done/);
+  assert.match(await broker.ctl('audit tail'), /sink-create +fleet +done/);
 });
 
 test('sink commands: dead letters are listed, discarded, retried, and deleted with their sink', async (context) => {
@@ -82,7 +82,7 @@ test('sink commands: a wrong definition or a failed test saves nothing and names
 
 test('source commands: a source is created, shown, paused and deleted', async () => {
   assert.match(await broker.ctl('source types http'), /to_topic/);
-  await broker.ctl('source create pushed --from http: --option to_topic=pushed/a');
+  await broker.ctl('source create pushed --from http: --option to_topic=pushed/a --option token=a-token-of-this-test');
   await broker.ctl('source update pushed --option to_topic=pushed/b');
   await broker.ctl('source pause pushed');
   assert.match(await broker.ctl('source show pushed'), /to_topic=pushed\/b.*paused/s);
@@ -98,7 +98,12 @@ test('rule commands: SQL is read in the encodings of editors, and a mistake gets
     assert.match(await broker.ctl('rule test --topic words --sql-file', broker.file('a.sql', content)), /\{"word":"größe"\}/);
   await broker.refuses(/Save the file as UTF-8/, 'rule test --sql-file', broker.file('a.sql', Buffer.from(sql, 'latin1')));
   for (const line of ['rule test', 'rule create bad', 'sink create bad --to topic:b'])
-    await broker.refuses(/line 2, column 5.*\n {3}a, nosuch\(1\) AS b\n {6}\^\n/, line, '--sql', 'SELECT\n\ta, nosuch(1) AS b\nFROM "a"');
+    await broker.refuses(
+      /line 2, column 7.*\n {3}qos, nosuch\(1\) AS b\n {8}\^\n/,
+      line,
+      '--sql',
+      'SELECT\n\tqos, nosuch(1) AS b\nFROM "a"',
+    );
 });
 
 test('rule commands: a rule in use stays, and events and origins are stored when a sink needs them', async (context) => {

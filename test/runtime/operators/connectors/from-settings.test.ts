@@ -28,7 +28,7 @@ test('connectors in settings: they follow the file over reloads and restarts, an
   assert.equal(first.last.headers.authorization, `Basic ${btoa('ann:a/password')}`);
   for (const line of ['sink delete hook --yes', 'sink update hook --filter b', 'rule delete numbers --yes', 'secret delete key --yes'])
     await broker.refuses(/defined in the settings file/, line);
-  await broker.ctl('tenant create acme');
+  await broker.ctl('tenant set acme');
   await eventually('the sink of the new tenant exists', async () => /later/.test(await broker.ctl('sink list')));
 
   await assert.rejects(broker.reload(settingsOf(second, 'SELECT FROM')), /RMQ-1002.*rule "numbers": line 1/);
@@ -72,7 +72,7 @@ test(
 
     assert.match((await run(meta, 'sink', 'list')).err, /only the role meta/);
     assert.equal((await read(meta, 'secret', 'list')).items.length, 1);
-    await said(meta, 'sink', 'pause', 'hook');
+    await said(second, 'sink', 'pause', 'hook');
     await eventually('the sink is paused', async () => /paused/.test((await run(first, 'sink', 'list')).out));
   },
 );

@@ -8,7 +8,7 @@ import { Receiver } from './receiver.js';
 const broker = new ManagedBroker();
 before(async () => {
   await broker.process.start();
-  await broker.ctl('tenant create acme');
+  await broker.ctl('tenant set acme');
 });
 after(() => broker.dispose());
 
@@ -89,7 +89,7 @@ test("tenants: an admin of one tenant sees and uses nothing of another, and cann
 
   const ofDefault = await callerOf('dora', 'admin', 'default');
   await ofDefault(403, 'PUT /secrets/private', { value: `${theirs.url}/elsewhere` });
-  assert.match(await ofDefault(422, 'PUT /sinks/private', { options: { 'header.X-Key': 'a' } }), /not allowed/);
+  assert.match(await ofDefault(422, 'PUT /sinks/private', { options: { 'header.X-Key': 'another-key' } }), /not allowed/);
   for (const input of [{ streams: ['mqtt.retained'] }, { filters: ['$tenant/acme/#'] }, { sql: 'SELECT * FROM "$tenant/acme/#"' }])
     await ofDefault(400, 'POST /sinks', { name: 'a', url: own.url, ...input });
   assert.doesNotMatch(await ofDefault(200, 'POST /rule-test', { sql: 'SELECT * FROM "#"' }), /acme/);
@@ -101,7 +101,7 @@ test("tenants: an admin of one tenant sees and uses nothing of another, and cann
 });
 
 test('tenants: deleting one deletes its secrets', async () => {
-  await broker.ctl('tenant create brief');
+  await broker.ctl('tenant set brief');
   await broker.http('PUT /secrets/key', { tenant: 'brief', value: 'a value' });
   assert.match(await broker.ctl('secret list'), /brief/);
   await broker.ctl('tenant delete brief --yes');
