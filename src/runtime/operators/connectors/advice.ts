@@ -7,6 +7,7 @@ import { dottedName } from '../../../broker/streams/topic-name.js';
 import type { ConnectorName, InputFindings } from '../../../connectors/control/ports.js';
 import { filterCovers, filtersOverlap } from '../../../connectors/delivery/filters.js';
 import type { StreamValue } from '../../../metadata/catalogue/resources.js';
+import { storesOrigin } from '../../../metadata/catalogue/stream-intake.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import { STREAM_SCHEMA } from '../../../settings/journal-schema.js';
 import { type ConnectorGround, recordsOf } from './ground.js';
@@ -88,8 +89,4 @@ function holdsOnlyEvents({ filters }: StreamValue): boolean {
 function lacksEvents(streams: readonly StreamValue[], { filters }: InputFindings): boolean {
   const stored = streams.flatMap((stream) => stream.filters.filter(isEventTopic));
   return filters.filter(isEventTopic).some((filter) => !stored.some((own) => filtersOverlap(own, filter)));
-}
-
-function storesOrigin({ topicConfigs }: StreamValue): boolean {
-  return topicConfigs.some(({ name, value }) => name === 'robustmq.origin' && value === 'true');
 }

@@ -55,6 +55,7 @@ export function defineTarget(
     throw invalid('it connects to no server, so it takes no password or secret URL');
 
   const endpoint = endpointOf(url, Object.fromEntries(options));
+  if (!isOwnUrl(url) && endpoint.includes('@')) throw invalid('an option that names a server must not contain a user or password');
   for (const [key, name] of names) if (!values.has(key)) bind(draft, findSecret(draft, key, name), key, ask.name, endpoint);
   for (const [key, value] of values) {
     const old = draft.reader.get('secret', { tenant: ask.tenant, name: before.secrets[key] ?? '' });

@@ -30,6 +30,7 @@ async function makeMistakes({ host, url }: Receiver): Promise<void> {
   for (const password of ['planted/x', '1/planted', 'x@planted#y', 'planted%zz'])
     await broker.refuses(/RMQ-1047/, `${create} topics://ann:${password}@${host}`);
   await broker.refuses(/RMQ-1047/, `${create} ann:planted@${host}`);
+  await broker.refuses(/must not contain a user/, `${create} s3://bucket --no-test --paused --option endpoint=http://ann:planted@${host}`);
   await broker.refuses(/RMQ-1048/, `${create} https://ann:planted-tls@${host}/?key=planted-query`);
   for (const flag of ['--option pasword=planted', '--option password:planted', '--secret password=planted', '--option tls_key=planted-key'])
     await broker.refuses(/./, `${create} ${url} ${flag}`);
