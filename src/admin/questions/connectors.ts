@@ -46,6 +46,10 @@ export interface SaveAsk extends ConnectorAsk {
 
 export interface ResetAsk extends ConnectorName, Pick<ConnectorAsk, 'from' | 'until'> {}
 
+export interface DeleteAsk extends ConnectorName {
+  readonly withDeadLetters?: boolean | undefined;
+}
+
 export interface DeadLettersAsk extends ConnectorName {
   readonly through?: number | undefined;
 }
@@ -60,7 +64,7 @@ export interface ConnectorQuestions {
   readonly pause: Question<ConnectorName, Done>;
   readonly resume: Question<ConnectorName, Done>;
   readonly reset: Question<ResetAsk, Done>;
-  readonly delete: Question<ConnectorName, Done>;
+  readonly delete: Question<DeleteAsk, Done>;
   readonly deadLetters: Question<ConnectorName & PageAsk, Page<DeadLetterRow>>;
   readonly discard: Question<DeadLettersAsk, Done>;
 }
@@ -87,6 +91,7 @@ const INPUT = {
 const from = text(64, 'Where to begin: now, earliest, an age such as 7d, or a date and time');
 const shouldTest = z.boolean().default(true).describe('Test the connection first, and change nothing if that fails');
 const isPaused = z.boolean().optional().describe('Create it paused');
+const withDeadLetters = z.boolean().optional().describe('Delete it even if dead letters wait; they are lost');
 const NAMED = z.strictObject(NAME_ASK);
 const DEAD_LETTERS = z.strictObject({
   ...NAME_ASK,
@@ -134,7 +139,11 @@ function questionsOf(kind: ConnectorKind): ConnectorQuestions {
       asks: form(NAME_ASK, { from, until: INPUT.until }),
       answers: DONE,
     },
-    delete: { ...head('delete', 'DELETE', '/{name}', `Deletes a ${kind} with its position and dead letters`), asks: NAMED, answers: DONE },
+    delete: {
+      ...head('delete', 'DELETE', '/{name}', `Deletes a ${kind} with its position`),
+      asks: z.strictObject({ ...NAME_ASK, withDeadLetters }),
+      answers: DONE,
+    },
     deadLetters: {
       ...head('dead-letter-list', 'GET', '/{name}/dead-letters', `Lists the waiting dead letters of a ${kind}`),
       asks: z.strictObject({ ...NAME_ASK, ...pageAsk }),

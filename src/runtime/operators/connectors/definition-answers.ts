@@ -1,8 +1,15 @@
 import type { ConnectorSaved, ConnectorTest } from '../../../admin/questions/connector-forms.js';
-import { type ConnectorAsk, type ConnectorQuestions, type SaveAsk, SINKS, SOURCES } from '../../../admin/questions/connectors.js';
+import {
+  type ConnectorAsk,
+  type ConnectorQuestions,
+  type DeleteAsk,
+  type SaveAsk,
+  SINKS,
+  SOURCES,
+} from '../../../admin/questions/connectors.js';
 import type { Done } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
-import type { ConnectorKind, ConnectorName, Inspection } from '../../../connectors/control/ports.js';
+import type { ConnectorKind, Inspection } from '../../../connectors/control/ports.js';
 import { definitionOf } from '../../connectors/plans.js';
 import { isFromSettings } from '../../connectors/settings-origin.js';
 import { type Answerer, type AskedNode, answerer } from '../answers/answerer.js';
@@ -53,14 +60,17 @@ async function update(node: AskedNode, kind: ConnectorKind, ask: SaveAsk): Promi
   return await save(node, kind, ask, 'updated');
 }
 
-async function remove(node: AskedNode, kind: ConnectorKind, key: ConnectorName): Promise<Done> {
+async function remove(node: AskedNode, kind: ConnectorKind, { withDeadLetters = false, ...key }: DeleteAsk): Promise<Done> {
   const record = findConnector(node.catalogue, kind, key);
   const hasRun = typeof definitionOf(record) !== 'string';
   if (hasRun && isFromSettings(record)) throw ownedBySettings(kind, key.name);
+  const stream = { tenant: key.tenant, name: deadLetterStreamOf(key.name) };
+  const ownsStream = (): boolean => hasRun && node.catalogue.get('stream', stream) !== null;
+  if (!withDeadLetters && ownsStream() && (await connectorsOf(node).deadLetters(key, 0, 1)).letters.length > 0)
+    throw refused(`the ${kind} "${key.name}" has dead letters that wait`, 'Retry or discard them first, or pass --with-dead-letters');
   await change(node, { kind: 'delete-connector', key, expected: record.revision }, `${kind} "${key.name}"`);
   await deleteOrphanedSecrets(node, key.tenant);
-  const stream = { tenant: key.tenant, name: deadLetterStreamOf(key.name) };
-  if (hasRun && node.catalogue.get('stream', stream) !== null) await node.propose([{ kind: 'delete-stream', key: stream, expected: null }]);
+  if (ownsStream()) await node.propose([{ kind: 'delete-stream', key: stream, expected: null }]);
   return { text: `deleted ${kind} "${key.name}"` };
 }
 

@@ -1,5 +1,6 @@
 import { BrokerError } from '../../../base/errors.js';
 import type { ConnectorDefinition, ConnectorKind, ConnectorName, NodeConnectors } from '../../../connectors/control/ports.js';
+import { DEAD_LETTERS_PREFIX } from '../../../connectors/delivery/dead-letters.js';
 import { RECORDS_MAX } from '../../../metadata/catalogue/limits.js';
 import type { ConnectorValue, ResourceKind, ResourceRecord } from '../../../metadata/catalogue/resources.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
@@ -46,7 +47,7 @@ export function checkTenant(reader: CatalogueReader, name: string): void {
 }
 
 export function deadLetterStreamOf(name: string): string {
-  return `dead-letters.${name}`;
+  return DEAD_LETTERS_PREFIX + name;
 }
 
 export function notFound(noun: string, name: string): BrokerError {

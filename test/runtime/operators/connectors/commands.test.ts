@@ -50,11 +50,15 @@ test('sink commands: dead letters are listed, discarded, retried, and deleted wi
   for (const n of [1, 2]) await broker.ctl(`mqtt publish picky {"n":${n}}`);
   await broker.untilSink('picky', ({ deadLettersWaiting }) => deadLettersWaiting === 2);
   assert.match(await broker.ctl('sink dead-letters picky'), /422.*\{"n":1\}\n.*\{"n":2\}/);
+  await broker.refuses(/has dead letters that wait/, 'sink delete picky --yes');
   receiver.status = 200;
   assert.match(await broker.ctl('sink discard picky --through 0 --yes'), /discarded 1 dead letter /);
   assert.match(await broker.ctl('sink retry picky'), /tries 1 dead letter again/);
   assert.deepEqual(await receiver.until(1), [{ n: 2 }]);
-  await broker.ctl('sink delete picky --yes');
+  receiver.status = 422;
+  await broker.ctl('mqtt publish picky {}');
+  await broker.untilSink('picky', ({ counts }) => counts.deadLetters === 3);
+  await broker.ctl('sink delete picky --with-dead-letters --yes');
   assert.doesNotMatch(await broker.ctl('stream list'), /picky/);
 });
 
