@@ -50,6 +50,7 @@ const SLOW = [
   'test/durability/backup/commands.test.ts',
   'test/durability/backup/under-load.test.ts',
   'test/rules/fuzz.test.ts',
+  'test/rules/real-sinks.test.ts',
   'test/connectors/delivery/republish.test.ts',
   'test/connectors/delivery/sinks.test.ts',
   'test/clients/bridge.test.ts',

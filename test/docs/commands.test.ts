@@ -50,6 +50,7 @@ const ROWS: readonly (readonly string[])[] = [
   ['docs/rocketmq.md'],
   ['docs/connectors.md'],
   ['docs/moving.md'],
+  ['docs/rules.md'],
   ['docs/cluster.md'],
   ['docs/storage.md'],
 ];

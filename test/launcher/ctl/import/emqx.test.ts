@@ -153,3 +153,8 @@ test('import emqx: no changed byte of a table crashes the reader', () => {
     }
   }
 });
+
+test('import emqx: the rules of the rule engine are named with the way to move them', (context) => {
+  const plan = planOf(context, { 'emqx.conf': 'rule_engine.rules.hot.sql = "SELECT * FROM t"' });
+  assert.match(findingsOf(plan, 'lost'), /these rules are not imported: hot; .*robust-ctl rule test/);
+});
