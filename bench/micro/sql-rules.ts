@@ -28,7 +28,7 @@ const RECORD: StoredRecord = {
   userHeaders: [],
   origin: null,
   isEvent: false,
-  hops: 0,
+  republishers: [],
 };
 
 const ENVIRONMENT: RuleEnvironment = {

@@ -35,6 +35,7 @@ export function compileRule(sql: string): CompiledRule {
   return {
     input: needsBirths ? withBirths(selected) : selected,
     usesOrigin: (compiler.usesOrigin || statement.fields.includes('*')) && eventFilters < selected.filters.length + selected.streams.length,
+    needsBirths,
     run(record, environment) {
       const { topic, value } = record;
       const imitatesEvent = eventFilters > 0 && !record.isEvent && topic?.startsWith(EVENT_PREFIX);

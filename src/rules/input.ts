@@ -52,6 +52,12 @@ export function isBirth(topic: string | null): boolean {
   return topic !== null && BIRTH_TOPIC.test(topic);
 }
 
+/** The topic of the birth that a Sparkplug message depends on, or null for any other topic. */
+export function birthTopicOf(topic: string | null): string | null {
+  const birth = topic?.replace(/^([^/]+\/[^/]+\/[ND])[A-Z]+/, '$1BIRTH') ?? null;
+  return isBirth(birth) ? birth : null;
+}
+
 /** Adds the births of the nodes and devices that the filters match. Sparkplug's topics are `spBv1.0/GROUP/TYPE/NODE[/DEVICE]`. */
 export function withBirths({ filters, streams }: RuleInput): RuleInput {
   const births = filters.flatMap((filter) => {

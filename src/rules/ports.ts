@@ -33,10 +33,8 @@ export interface StoredRecord {
   readonly origin: RecordOrigin | null;
   /** The broker wrote it about a client: its topic begins with `$events/`, and its value is JSON with the event's fields. */
   readonly isEvent: boolean;
-  /** How often sinks have republished it. */
-  readonly hops: number;
   /** The names of the sinks that have republished it. */
-  readonly republishers?: readonly string[];
+  readonly republishers: readonly string[];
 }
 
 /** Small texts that a decoder must remember, such as Sparkplug's births. A sink stores them with its position. */
@@ -73,6 +71,8 @@ export interface CompiledRule {
   readonly input: RuleInput;
   /** Whether it selects who published. */
   readonly usesOrigin: boolean;
+  /** It decodes Sparkplug, so its memory must have the births before its first record. */
+  readonly needsBirths: boolean;
   /** @returns no rows if the record is not selected. @throws BadValue. */
   run(record: StoredRecord, environment: RuleEnvironment): readonly Fields[];
 }

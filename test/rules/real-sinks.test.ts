@@ -11,6 +11,7 @@ import { jsonOf, parseJson } from '../../src/base/exact-json.js';
 import { SeededRandom } from '../../src/base/random.js';
 import type { Value } from '../../src/base/values.js';
 import { FIELD_NAMES } from '../../src/rules/record-fields.js';
+import { encodeSparkplug } from '../../src/schemas/sparkplug/sparkplug.js';
 import { SinkNode } from '../connectors/delivery/sink-node.js';
 import { eventually } from '../resilience/deadline.js';
 import { BIRTH, DATA, VALUES } from '../schemas/sparkplug/samples.js';
@@ -23,8 +24,8 @@ const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 const SINKS_AT_ONCE = 20;
 
 interface Target {
-  /** Starts a sink at the oldest record. */
-  create(name: string, sql: string): Promise<unknown>;
+  /** By default the sink starts at the oldest record. */
+  create(name: string, sql: string, from?: string): Promise<unknown>;
   /** The rows that a sink has written, as JSON. A repeated request counts once. */
   rowsOf(name: string): string[];
 }
@@ -39,12 +40,12 @@ async function startTarget(context: TestContext, broker: SinkNode): Promise<Targ
   await once(server.listen(0, '127.0.0.1'), 'listening');
   context.after(() => server.close().closeAllConnections());
   return {
-    create(name, sql) {
+    create(name, sql, from = 'earliest') {
       bodies.set(name, new Map());
       return broker.ask('sink-create', {
         name,
         sql,
-        from: 'earliest',
+        from,
         url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/${name}`,
       });
     },
@@ -107,7 +108,7 @@ test("rules: a sink remembers Sparkplug's births after kill -9", async (context)
     await client.endAsync();
   };
   const sql = 'FOREACH spb_decode(payload).metrics DO item.name AS name, item.value AS value FROM "spBv1.0/+/NDATA/+"';
-  await broker.ask('stream-create', { name: 'sparkplug', filters: ['spBv1.0/#'], partitions: 3, key: '{level:2}/{level:4}' });
+  await broker.ask('stream-create', { name: 'sparkplug', filters: ['spBv1.0/#'], partitions: 3 });
   await target.create('metrics', sql);
   await publish('NBIRTH/edge', BIRTH);
   await broker.until('metrics', ({ partitions }) => partitions.some(({ next }) => next > 0));
@@ -122,6 +123,39 @@ test("rules: a sink remembers Sparkplug's births after kill -9", async (context)
   assert.deepEqual(target.rowsOf('metrics'), expected);
   const { results } = await broker.ask<DryRunAnswer>('rule-test', { sql, last: 1 });
   assert.deepEqual(results.at(-1)?.rows, expected);
+});
+
+test('rules: a sink that starts late finds the newest earlier birth, and forgets it when it is reset', async (context) => {
+  const broker = await SinkNode.start(context);
+  const target = await startTarget(context, broker);
+  await broker.ask('stream-create', { name: 'sparkplug', filters: ['spBv1.0/#'], partitions: 3 });
+  const client = await broker.node.connect({ protocolVersion: 4 });
+  const topic = 'spBv1.0/plant/DDATA/edge/pump';
+  const payloadOf = (metric: Value): Buffer => Buffer.from(encodeSparkplug({ metrics: [metric] }));
+  const data = payloadOf({ alias: 1, int_value: -5 });
+  await client.publishAsync(topic, data, { qos: 1 });
+  // Each list of births lies in its own window of the search.
+  for (const names of [['oldest'], ['older', 'flow']]) {
+    for (const name of names)
+      await client.publishAsync(topic.replace('DATA', 'BIRTH'), payloadOf({ name, alias: 1, datatype: 3 }), { qos: 1 });
+    await Promise.all(Array.from({ length: 8200 }, () => client.publishAsync('spBv1.0/plant/NDATA/edge', '', { qos: 1 })));
+  }
+  const sql = 'FOREACH spb_decode(payload).metrics DO item.name AS name, item.value AS value FROM "spBv1.0/+/DDATA/#"';
+  const expected = ['{"name":"flow","value":-5}'];
+  const { results } = await broker.ask<DryRunAnswer>('rule-test', { sql, topic, payload: data.toString('base64'), encoding: 'base64' });
+  assert.deepEqual(results[0].rows, expected);
+
+  await target.create('late', sql, 'now');
+  await broker.until('late', ({ state }) => state === 'running');
+  await client.endAsync();
+  await broker.crash();
+  await (await broker.node.connect({ protocolVersion: 4 })).publishAsync(topic, data, { qos: 1 });
+  await broker.until('late', ({ counts }) => counts.rows === 1);
+  assert.deepEqual(target.rowsOf('late'), expected);
+
+  // The first record has no birth before it.
+  await broker.ask('sink-reset', { name: 'late', from: 'earliest' });
+  await broker.until('late', ({ counts }) => counts.rows === 2 && counts.deadLetters === 1);
 });
 
 test('rules: client events and stored origins name the client', async (context) => {

@@ -21,7 +21,7 @@ export function recordOf(payload: string | Uint8Array, changes: Partial<StoredRe
     userHeaders: [],
     origin: null,
     isEvent: false,
-    hops: 0,
+    republishers: [],
     ...changes,
   };
 }

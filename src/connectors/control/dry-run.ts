@@ -1,7 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pack, unpack } from 'msgpackr';
 import { jsonOf } from '../../base/exact-json.js';
+import { birthTopicOf } from '../../rules/input.js';
 import type { StoredRecord } from '../../rules/ports.js';
+import { type BirthSearch, recallBirths } from '../delivery/births.js';
 import { weightOf } from '../delivery/collector.js';
 import { cursorsOfStream } from '../delivery/cursors.js';
 import { TrackedMemory } from '../delivery/decoder-memory.js';
@@ -52,6 +54,8 @@ export async function dryRun(site: ConnectorSite, request: DryRunRequest): Promi
   const notes = [...findings.notes];
   const records = await recordsOf(site, request, selection, notes);
   const environment = { schemas: site.schemasOf(request.tenant), memory: new TrackedMemory() };
+  if (selection.rule?.needsBirths && !(await recallBirths(birthSearchOf(site, request, selection, records), environment.memory)))
+    notes.push("The search for Sparkplug's births did not reach the oldest records. A sink searches for longer.");
   const results: DryRun['results'][number][] = [];
   const endMs = performance.now() + SEARCH_MS;
   let bytes = 0;
@@ -68,6 +72,30 @@ export async function dryRun(site: ConnectorSite, request: DryRunRequest): Promi
   if (results.length < records.length)
     notes.push(`Only ${results.length} of ${records.length} records are shown, because of their size or cost.`);
   return { ...findings, notes, results };
+}
+
+/** Searches before the first record of each partition. A sample comes after everything that is stored. */
+function birthSearchOf(
+  site: ConnectorSite,
+  { tenant, on }: DryRunRequest,
+  selection: Selection,
+  records: readonly StoredRecord[],
+): BirthSearch {
+  const streams = site.streamsOf(tenant).filter((stream) => selection.reads(stream));
+  const cursors = streams.flatMap(cursorsOfStream).flatMap((cursor) => {
+    if ('sample' in on) return [{ ...cursor, next: Number.POSITIVE_INFINITY }];
+    const first = records.find(({ stream, partition }) => stream === cursor.stream.name && partition === cursor.partition);
+    return first === undefined ? [] : [{ ...cursor, next: first.offset }];
+  });
+  const wanted = new Set<string>();
+  const seen = new Set<string | null>();
+  for (const { topic } of records) {
+    seen.add(topic);
+    const birth = birthTopicOf(topic);
+    if (birth !== null && !seen.has(birth)) wanted.add(birth);
+  }
+  const endMs = performance.now() + SEARCH_MS;
+  return { site, tenant, selection, cursors, wanted, isOver: () => performance.now() > endMs };
 }
 
 function outcomeOf(run: () => string[]): { readonly rows: readonly string[]; readonly fault: string | null } {

@@ -42,6 +42,8 @@ export interface ProgressState {
   version: number;
   /** The `untilMs` that the sink has reached. */
   finishedMs: number | null;
+  /** The values of `resets` and `input` for which Sparkplug's earlier births have been searched. */
+  recalled?: { readonly resets: number; readonly input: string | null };
   sourcePosition: string | null;
   counts: { -readonly [K in keyof ConnectorCounts]: number };
   lastGap: TimedSentence | null;
@@ -108,7 +110,12 @@ export class Progress {
     state.counts.records += records;
     state.counts.rows += rows;
     state.pending = null;
-    for (const [key, text] of memory) {
+    this.remember(memory);
+  }
+
+  /** The changes are stored with the next save. */
+  remember(changes: readonly MemoryChange[]): void {
+    for (const [key, text] of changes) {
       this.#memoryChanges.push([key, text]);
       if (text === null) this.memory.delete(key);
       else this.memory.set(key, text);
@@ -136,7 +143,7 @@ export class Progress {
   /** Stores the state and the added records in one commit, if anything has changed. One call at a time. */
   async save(): Promise<void> {
     const text = JSON.stringify(this.state);
-    if (text === this.#savedText && !this.hasRecords) return;
+    if (text === this.#savedText && !this.hasRecords && this.#memoryChanges.length === 0) return;
     const offsets = { ...this.state.offsets };
     const records = this.#records.splice(0);
     this.#serial += 1;

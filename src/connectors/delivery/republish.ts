@@ -52,7 +52,7 @@ export function republisherOf(
   const keyOf = options.key === undefined ? ({ record }: Row) => record.key : bytesTemplate(options.key);
   const payloadOf = options.payload === undefined ? bodyOfRow : bytesTemplate(options.payload);
   const convert = (row: Row): OutgoingRecord => {
-    const { republishers = [], userHeaders } = row.record;
+    const { republishers, userHeaders } = row.record;
     if (republishers.includes(sink) || republishers.length >= HOPS_MAX)
       throw new BadValue(`the message is in a loop: it has passed the sinks ${republishers.join(', ')}`);
     const contentType = options.payload !== undefined ? null : row.isPlain ? row.record.contentType : JSON_TYPE;

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { SinkPartition } from '../control/ports.js';
 import type { BatchLimits, SinkWriter } from '../ports.js';
 import { BatchDelivery, takeTargetPosition } from './batch-delivery.js';
+import { recallBirthsOfSink } from './births.js';
 import { Collector, type CollectorParts } from './collector.js';
 import { ConnectorRun } from './connector-run.js';
 import { deadLetterCursor, followStreams, streamsOfSink } from './cursors.js';
@@ -41,6 +42,7 @@ export class SinkRun extends ConnectorRun {
     this.#heldAtMs = Number.NEGATIVE_INFINITY;
     await this.begin(progress);
     await progress.save(); // The survey may have found a gap.
+    await recallBirthsOfSink({ site, tenant: plan.tenant, selection, cursors: this.#partitions }, progress, this.stopping);
     const ending = new AbortController();
     void this.#watchStreams(selection, progress, ending);
     try {

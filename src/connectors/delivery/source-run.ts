@@ -84,7 +84,7 @@ export function unstoredRecord(topic: string, fields: Partial<StoredRecord>): St
       qos: 1,
       isRetained: false,
     },
-    ...{ contentType: null, responseTopic: null, correlationData: null, userHeaders: [], origin: null, isEvent: false, hops: 0 },
+    ...{ contentType: null, responseTopic: null, correlationData: null, userHeaders: [], origin: null, isEvent: false, republishers: [] },
     ...fields,
   };
 }

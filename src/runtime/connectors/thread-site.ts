@@ -91,7 +91,6 @@ export class ThreadSite implements ConnectorSite {
         ownHeaders: record.ownHeaders,
         origin: record.origin ?? (stream.storesOrigin ? UNKNOWN_ORIGIN : null),
         isEvent: record.isEvent,
-        hops: 0,
         republishers: republishersIn(record.ownHeaders),
       };
     };

@@ -30,7 +30,7 @@ export function rowOf(payload: string | object, facts: Partial<StoredRecord> = {
     userHeaders: [],
     origin: null,
     isEvent: false,
-    hops: 0,
+    republishers: [],
     ...facts,
   };
   return { record, index: 0, isPlain: true, fields: isFields(fields) ? fields : {} };

@@ -34,7 +34,16 @@ export function plainBatch(records: readonly Partial<StoredRecord>[]): Batch {
     const place = { stream: 'mqtt', topicId: 'id', partition: 0, offset, timestampMs: NOW_MS };
     const content = { topic: 'site/a', key: null, value: Buffer.from(String(offset)), userHeaders: [] };
     const properties = { isRetained: false, contentType: null, responseTopic: null, correlationData: null };
-    const record: StoredRecord = { ...place, ...content, ...properties, qos: 1, origin: null, isEvent: false, hops: 0, ...changes };
+    const record: StoredRecord = {
+      ...place,
+      ...content,
+      ...properties,
+      qos: 1,
+      origin: null,
+      isEvent: false,
+      republishers: [],
+      ...changes,
+    };
     return { record, index: 0, isPlain: true, fields: UNPARSED };
   });
   return { name: 'batch', rows, expectedVersion: 0, position: { version: 1, text: '' } };
