@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
+import { isatty } from 'node:tty';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 
 /** Where a command writes, and whom it can ask. */
@@ -22,7 +23,8 @@ export interface Terminal {
 /** That of this process. */
 export function processTerminal(): Terminal {
   const abort = new AbortController();
-  const { stdin, stdout, stderr } = process;
+  // Touching process.stdin would make a pipe non-blocking, and reading a password from a slow program would then fail with EAGAIN.
+  const { stdout, stderr } = process;
   process.once('SIGINT', () => abort.abort('interrupted')); // A second one ends the process.
   process.once('SIGTERM', () => abort.abort('interrupted'));
   stdout.on('error', (error) => {
@@ -31,7 +33,7 @@ export function processTerminal(): Terminal {
   return {
     out: (text) => writeOut(text, abort.signal),
     err: (text) => void stderr.write(text),
-    isInteractive: stdin.isTTY === true && stderr.isTTY === true,
+    isInteractive: isatty(0) && stderr.isTTY === true,
     hasProgress: stderr.isTTY === true,
     signal: abort.signal,
     confirm: async (question, timeoutMs) => {

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { askControl } from '../../../../src/launcher/control-client.js';
 import { CatalogueService } from '../../../../src/metadata/grpc/generated/robustmq/v1/catalogue.js';
 import { Kind } from '../../../../src/metadata/grpc/generated/robustmq/v1/resources.js';
@@ -158,4 +161,11 @@ test('secrets: another server gets none unless it is given again, by any route',
   await broker.ctl('sink delete moved --yes');
   await broker.ctl('secret delete bound --yes');
   assert.doesNotMatch(await broker.ctl('secret list'), /moved|bound/);
+});
+
+test('secrets: robust-ctl waits for a program that writes the value slowly', async () => {
+  const ctl = fileURLToPath(new URL('../../../../src/ctl.js', import.meta.url));
+  const script = '(sleep 1; echo planted-slow) | "$0" "$1" secret set piped --data-path "$2"';
+  const { stdout } = await promisify(execFile)('sh', ['-c', script, process.execPath, ctl, broker.process.dataPath]);
+  assert.equal(stdout, 'created secret "piped"\n');
 });
