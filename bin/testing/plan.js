@@ -32,6 +32,7 @@ const SLOW = [
   'test/bench/macro.test.ts',
   'test/broker/cursors/lives.test.ts',
   'test/broker/cursors/other-streams.test.ts',
+  'test/broker/intake/kills.test.ts',
   'test/broker/intake/mqtt-schemas.test.ts',
   'test/broker/intake/origins.test.ts',
   'test/broker/intake/record-schemas.test.ts',

@@ -39,7 +39,7 @@ test('cluster: QoS 2 messages are stored or diverted once, with their origins, w
   for (const [rest, stream] of ['plant', 'invalid.plant'].entries()) {
     await eventually(`${stream} is complete`, async () => (await linesOf(stream)).length >= MESSAGES / 2, DEADLINE_MS);
     const lines = await linesOf(stream);
-    assert.deepEqual(lines.map((line) => JSON.parse(line).payload).sort(), payloads.filter((_, n) => n % 2 === rest).sort());
+    assert.deepEqual(lines.map((line) => JSON.parse(line).value).sort(), payloads.filter((_, n) => n % 2 === rest).sort());
     for (const line of lines) assert.match(line, /mq:origin.*device/);
   }
   for (const { output } of nodes) assert.doesNotMatch(output, /"event":"shard\.died/);

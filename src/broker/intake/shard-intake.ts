@@ -56,7 +56,7 @@ export class ShardIntake implements Intake {
   }
 
   optionsOf(tenant: string, topic: string): StreamIntake | undefined {
-    return this.#parts.resolver.streamOf(tenant, topic)?.intake;
+    return this.#parts.resolver.intakeOf(tenant, topic);
   }
 
   faultOf({ tenant, stream, binding }: StreamIntake, value: Uint8Array): string | null {
@@ -134,7 +134,7 @@ export class ShardIntake implements Intake {
   }
 
   storesEvents(tenant: string): boolean {
-    return this.#events.isWantedBy(tenant);
+    return this.#parts.resolver.storesEvents(tenant);
   }
 
   storeEvent(tenant: string, topic: string, clientId: string, fields: object): void {

@@ -6,7 +6,6 @@ import { HEADER } from '../messages/header-names.js';
 import type { Place } from '../records/open-batches.js';
 import type { NewRecord } from '../records/ports.js';
 import type { ShardRecords } from '../records/shard-records.js';
-import type { StreamDefinition } from '../streams/definition.js';
 import type { StreamResolver } from '../streams/stream-resolver.js';
 
 /** Events are dropped while a shard has this many bytes of them on their way to the disk. No client waits for an event. */
@@ -32,23 +31,10 @@ export interface EventParts {
 /** Stores client events. Their key is the client identifier, so that the events of one connection stay in order. */
 export class StoredEvents {
   readonly #parts: EventParts;
-  /** The tenants that store events, while the resolver has the streams `#indexed`. */
-  readonly #tenants = new Set<string>();
-  #indexed: Iterable<StreamDefinition> = [];
   #unstoredBytes = 0;
 
   constructor(parts: EventParts) {
     this.#parts = parts;
-  }
-
-  isWantedBy(tenant: string): boolean {
-    const { streams } = this.#parts.resolver;
-    if (streams !== this.#indexed) {
-      this.#indexed = streams;
-      this.#tenants.clear();
-      for (const stream of streams) if (stream.intake?.storesEvents === true) this.#tenants.add(stream.tenant);
-    }
-    return this.#tenants.has(tenant);
   }
 
   store(tenant: string, topic: string, clientId: string, fields: object): void {

@@ -25,7 +25,7 @@ export function handlePublishes(context: ShardContext): void {
     if (!context.broker.knowsLiveInterest) return 'soon'; // Subscribers on other shards would miss it.
     if (!mayAppend(context.journal, message[2] !== null)) return false;
     if (isOfMovingTopic(context, message[0], message[1])) return 'soon';
-    publishInGroup(context, log, message);
+    publishInGroup(context, log, message, true);
     return true;
   });
 }
@@ -40,15 +40,17 @@ export function groupOfTopic(context: ShardContext, tenant: string, topicBytes: 
 /**
  * Publishes a PUBLISH of MQTT 5 with the open entry of `log`, which must be able to take records. Nobody sees the message before that entry
  * is committed. If a change of streams is moving the topic or has moved it, the message is sent on.
+ * @param isPaced the caller watches the time between messages. Otherwise one that needs a check goes through the outbox, which does.
  */
-export function publishInGroup(context: ShardContext, log: GroupLog, message: GroupPublish): void {
+export function publishInGroup(context: ShardContext, log: GroupLog, message: GroupPublish, isPaced = false): void {
   const [name, frame, willOf] = message;
   const tenant = context.tenantOf(name);
   const topic = takeFrame(context, null, topicBytesOf(frame, 0), frame, 5);
   const { log: target, routing, isMoving, topic: plainTopic } = routeOf(context, tenant, topic);
   if (target === null) return; // The tenant was deleted, with all its sessions.
   const isLogged = qosOf(frame[0]) > 0 || target.takesQos0;
-  if (isLogged && (isMoving || durableSiblingOf(target.group) !== log.id)) {
+  const needsPacing = !isPaced && (target.intake?.binding ?? null) !== null;
+  if (needsPacing || (isLogged && (isMoving || durableSiblingOf(target.group) !== log.id))) {
     context.outbox.send(log, durableSiblingOf(target.group), PUBLISH, message);
     return;
   }

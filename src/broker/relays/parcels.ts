@@ -30,6 +30,8 @@ const WRITTEN_BYTES_MAX = 1024 * 1024;
 const FAN_OUT_BYTES_MAX = 32 * 1024 * 1024;
 /** What each destination of a message counts beside the bytes. It also bounds the writes that one turn can cause. */
 const ENTRY_BYTES = 256;
+/** The target checks a parcel against schemas in one piece, so such records fill it sooner: at 32 KiB or 128 records. */
+const CHECKED_WEIGHT = 32;
 
 export interface OpenParcel {
   readonly parcel: Parcel;
@@ -96,7 +98,8 @@ export abstract class Parcels implements Forwarder {
       copy.value.length,
     );
     open.parcel.records.push([tenant, destination, copy]);
-    this.#count(open, size, size);
+    const isChecked = (place.target.intake?.binding ?? null) !== null;
+    this.#count(open, size, isChecked ? CHECKED_WEIGHT * (size + ENTRY_BYTES) : size);
     this.#closeIfFull(group);
   }
 

@@ -4,14 +4,15 @@ import { DROP } from '../../telemetry/metrics/drops.js';
 import { frameLength } from '../../wire/frame/frame.js';
 import type { ShardContext } from '../context.js';
 import { homeOf } from '../leadership/ports.js';
-import type { RequestKind } from '../peers/ports.js';
+import type { Call, RequestKind } from '../peers/ports.js';
 import type { FedFrames, FedTopic, TopicFeed } from '../publish/ports.js';
 import type { QueueName } from '../queues/ports.js';
 import { groupOfQueue } from '../queues/requests.js';
 import type { ShardQueues } from '../queues/shard-queues.js';
 import type { ShardRecords } from '../records/shard-records.js';
+import { PacedQueue } from '../turn-budget.js';
 import { GroupRelay } from './group-relay.js';
-import { type OpenParcel, type ParcelParts, Parcels, RELAY, RELAYED } from './parcels.js';
+import { type OpenParcel, type Parcel, type ParcelParts, Parcels, RELAY, RELAYED } from './parcels.js';
 import type { Forwarder, RelayRouter, Relays } from './ports.js';
 import { topicMessageOf } from './topic-messages.js';
 
@@ -85,10 +86,12 @@ export class ShardRelays implements Relays, TopicFeed {
       leadership.whenCommitted(log, answer, () => {});
     };
     context.outbox.handle(RELAYED, (parcel, log) => this.#relayOf(log.id).apply(parcel));
-    peers.serve(RELAY, (parcel, call) => {
+    const arrivals = new PacedQueue<readonly [Parcel, Call<boolean>]>(context, ([parcel, call]) => {
+      if (!call.isOpen) return;
       if (this.#relayOf(call.log.id).apply(parcel) === true) answerDurably(call.log, () => call.answer(true));
       else call.answer(false);
     });
+    peers.serve(RELAY, (parcel, call) => arrivals.add([parcel, call]));
     peers.serve(ARM, (_, call) => {
       this.#isAnyArmed = true;
       context.feed = this;

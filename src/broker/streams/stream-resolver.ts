@@ -104,6 +104,15 @@ export class StreamResolver {
     return streams?.boundTo(topic) ?? streams?.ofUnbound(topic);
   }
 
+  /** The options of the topic's stream. The topic is not looked up unless a stream of the tenant has some. */
+  intakeOf(tenant: string, topic: string): StreamDefinition['intake'] {
+    return this.#tenants.get(tenant)?.hasIntake === true ? this.streamOf(tenant, topic)?.intake : undefined;
+  }
+
+  storesEvents(tenant: string): boolean {
+    return this.#tenants.get(tenant)?.storesEvents === true;
+  }
+
   /** The stream that has a filter for the topic, if any. */
   boundTo(tenant: string, topic: string): StreamDefinition | null {
     return this.#tenants.get(tenant)?.boundTo(topic) ?? null;
@@ -152,10 +161,14 @@ export class StreamResolver {
 /** The streams of one tenant, and what is bound to them. */
 class TenantStreams {
   readonly byName: ReadonlyMap<string, StreamDefinition>;
+  readonly hasIntake: boolean;
+  readonly storesEvents: boolean;
   readonly #bindings: TopicTrie<Binding> = new TopicTrie(0);
 
   constructor(streams: readonly StreamDefinition[]) {
     this.byName = new Map(streams.map((stream) => [stream.name, stream]));
+    this.hasIntake = streams.some(({ intake }) => intake !== undefined);
+    this.storesEvents = streams.some(({ intake }) => intake?.storesEvents === true);
     let order = 0;
     for (const stream of streams)
       for (const filter of stream.filters) {
