@@ -66,6 +66,10 @@ test('ctl command line: a stream to create is checked and complete', async () =>
       tier: 'off',
       local_retention_time: 86_400_000,
       local_retention_bytes: 2 ** 30,
+      store_origin: false,
+      schema_subject: '',
+      schema_message: '',
+      schema_action: 'divert',
     },
     tenant: 'default',
   });

@@ -125,9 +125,15 @@ export const SCHEMA_VERBS: VerbGroup = {
       },
     }),
     questionVerb('schema bind', SCHEMA_BIND, {
-      examples: ['schema bind telemetry readings', 'schema bind orders orders-value --message shop.Order --action refuse'],
+      examples: [
+        'schema bind telemetry readings',
+        'schema bind telemetry readings --action count',
+        'schema bind orders orders-value --message shop.Order --action refuse',
+      ],
     }),
-    questionVerb('schema unbind', SCHEMA_UNBIND, { examples: ['schema unbind telemetry', 'schema unbind orders --tenant acme --yes'] }),
+    questionVerb('schema unbind', SCHEMA_UNBIND, {
+      examples: ['schema unbind telemetry', 'schema unbind telemetry --yes', 'schema unbind orders --tenant acme'],
+    }),
     questionVerb('schema configure', SCHEMA_CONFIGURE, {
       args: ['subject'],
       examples: ['schema configure readings --compatibility full', 'schema configure --mode readonly'],
