@@ -11,6 +11,7 @@ import { CLICKHOUSE_RIG, ENGINE, startClickHouse } from '../suite/rigs/clickhous
 const CASES: readonly (readonly [type: string, good: Value, printed: string, bad: Value])[] = [
   ['UInt8', 255, '255', 300],
   ['Int16', -2, '-2', 21.5],
+  ['UInt16', 0x0a0a, '2570', 65_536],
   ['UInt32', 4294967295, '4294967295', undefined],
   ['UInt64', 18446744073709551615n, '18446744073709551615', -1],
   ['Int128', -(2n ** 100n), String(-(2n ** 100n)), null],

@@ -24,9 +24,12 @@ def run(parameters: dict[str, str], body: bytes) -> bytes:
     insert = parameters.pop("query", None)
     if insert is None:
         return SESSION.query(body, "JSON").bytes()
+    # Within a statement, the embedded engine would end the data at two line feeds.
+    rows = FOLDER / "rows"
+    rows.write_bytes(body)
     head, data_format = insert.rsplit(" FORMAT ", 1)
     settings = ", ".join(f"{name} = {value!r}" for name, value in parameters.items())
-    SESSION.query(f"{head} SETTINGS {settings} FORMAT {data_format}\n".encode() + body)
+    SESSION.query(f"{head} FROM INFILE '{rows}' SETTINGS {settings} FORMAT {data_format}")
     return b""
 
 
