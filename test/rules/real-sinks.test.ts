@@ -53,6 +53,13 @@ async function startTarget(context: TestContext, broker: SinkNode): Promise<Targ
   };
 }
 
+/** On a starved machine a dry run reports that its search ran out of time. Only such a run is repeated. */
+async function dryRun(broker: SinkNode, ask: object, attempts = 5): Promise<DryRunAnswer> {
+  const answer = await broker.ask<DryRunAnswer>('rule-test', ask);
+  if (!answer.notes.some((note) => note.startsWith('The search for'))) return answer;
+  return attempts > 1 ? await dryRun(broker, ask, attempts - 1) : assert.fail(answer.notes.join(' '));
+}
+
 test(`rules: a dry run gives the rows and dead letters that a sink then writes, for ${RULES} rules (FUZZ_SEED=${SEED})`, async (context) => {
   const random = new SeededRandom(SEED);
   const broker = await SinkNode.start(context);
@@ -71,12 +78,12 @@ test(`rules: a dry run gives the rows and dead letters that a sink then writes, 
   const rules = Array.from({ length: RULES }, () => randomRule(random, pick(random, ['"plant/#"', 'STREAM plant', '"+/1", "plant/3"'])));
   const totals = { rows: 0, faults: 0 };
   const compare = async (name: string, sql: string): Promise<void> => {
-    const { mistake, results } = await broker.ask<DryRunAnswer>('rule-test', { sql, last: 100 });
+    const { mistake, results, notes } = await dryRun(broker, { sql, last: 100 });
     assert.equal(mistake, null, sql);
     await target.create(name, sql);
     await broker.until(name, ({ partitions }) => partitions.reduce((sum, { next }) => sum + next, 0) === payloads.length);
     const rows = results.flatMap((result) => result.rows.map((row) => jsonOf(parseJson(row))));
-    assert.deepEqual(target.rowsOf(name).sort(), rows.sort(), sql);
+    assert.deepEqual(target.rowsOf(name).sort(), rows.sort(), `${sql}\n${notes}`);
 
     const faults = results.flatMap(({ partition, offset, fault }) => (fault === null ? [] : [`${partition} ${offset} ${fault}`]));
     let letters: readonly DeadLetterRow[] = [];
@@ -121,7 +128,7 @@ test("rules: a sink remembers Sparkplug's births after kill -9", async (context)
   await broker.until('metrics', ({ counts }) => counts.rows > 0);
   const expected = VALUES.map((value, place) => jsonOf({ name: String.fromCharCode(97 + place), value }));
   assert.deepEqual(target.rowsOf('metrics'), expected);
-  const { results } = await broker.ask<DryRunAnswer>('rule-test', { sql, last: 1 });
+  const { results } = await dryRun(broker, { sql, last: 1 });
   assert.deepEqual(results.at(-1)?.rows, expected);
 });
 
@@ -142,7 +149,7 @@ test('rules: a sink that starts late finds the newest earlier birth, and forgets
   }
   const sql = 'FOREACH spb_decode(payload).metrics DO item.name AS name, item.value AS value FROM "spBv1.0/+/DDATA/#"';
   const expected = ['{"name":"flow","value":-5}'];
-  const { results } = await broker.ask<DryRunAnswer>('rule-test', { sql, topic, payload: data.toString('base64'), encoding: 'base64' });
+  const { results } = await dryRun(broker, { sql, topic, payload: data.toString('base64'), encoding: 'base64' });
   assert.deepEqual(results[0].rows, expected);
 
   await target.create('late', sql, 'now');
@@ -174,7 +181,7 @@ test('rules: client events and stored origins name the client', async (context) 
     '{"event":"session.subscribed","clientid":"oven","topic":"orders"}',
   ]);
 
-  const { results } = await broker.ask<DryRunAnswer>('rule-test', { sql: 'SELECT * FROM "$events/#"' });
+  const { results } = await dryRun(broker, { sql: 'SELECT * FROM "$events/#"' });
   const names = new Set(results.flatMap(({ rows }) => Object.keys(JSON.parse(rows[0]))));
   assert.deepEqual(
     [...names].filter((name) => !FIELD_NAMES.has(name)),

@@ -16,6 +16,8 @@ import { findingsOfInput, findingsOfMistake } from './findings.js';
 import type { DryRun, DryRunRequest, InputFindings, ShownRecord } from './ports.js';
 
 const SEARCH_MS = 5000;
+const WORK_MS_MAX = 5000;
+const TURN_MS = 10;
 /** Each round of the search looks so many times further back. */
 const WIDENING = 8;
 const PAYLOADS_BYTES_MAX = 32 * 1024 * 1024;
@@ -57,16 +59,22 @@ export async function dryRun(site: ConnectorSite, request: DryRunRequest): Promi
   if (selection.rule?.needsBirths && !(await recallBirths(birthSearchOf(site, request, selection, records), environment.memory)))
     notes.push("The search for Sparkplug's births did not reach the oldest records. A sink searches for longer.");
   const results: DryRun['results'][number][] = [];
-  const endMs = performance.now() + SEARCH_MS;
+  // The turns of other connectors do not count, so a busy thread shows the same records.
+  let workedMs = 0;
+  let turnEndMs = TURN_MS;
   let bytes = 0;
   for (const record of records) {
-    if (bytes > ANSWER_BYTES_MAX || performance.now() > endMs) break;
+    if (bytes > ANSWER_BYTES_MAX || workedMs > WORK_MS_MAX) break;
+    const beganMs = performance.now();
     const result = {
       ...shownRecord(record),
       ...outcomeOf(() => selection.rowsOf(record, environment, false).map(({ fields }) => jsonOf(fields))),
     };
     results.push(result);
     bytes += weightOf(result);
+    workedMs += performance.now() - beganMs;
+    if (workedMs < turnEndMs) continue;
+    turnEndMs = workedMs + TURN_MS;
     await nextTurn();
   }
   if (results.length < records.length)
