@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { checkFunctions, checkStatements } from './examples.js';
+import { checkFunctions, checkStatements } from './vectors/examples.js';
 
 test('rule vectors: right examples pass and wrong ones fail', () => {
   const outcomes = [
@@ -16,7 +16,9 @@ test('rule vectors: right examples pass and wrong ones fail', () => {
 });
 
 test('rule vectors: without a clone, the program prints its usage', () => {
-  const { status, stderr } = spawnSync(process.execPath, [fileURLToPath(new URL('./run.js', import.meta.url))], { encoding: 'utf8' });
+  const { status, stderr } = spawnSync(process.execPath, [fileURLToPath(new URL('./vectors/run.js', import.meta.url))], {
+    encoding: 'utf8',
+  });
   assert.equal(status, 2);
   assert.match(stderr, /^Usage/);
 });
