@@ -92,7 +92,7 @@ test(`rules: a dry run gives the rows and dead letters that a sink then writes, 
       return letters.length >= faults.length;
     });
     assert.deepEqual(letters.map(({ partition, offset, reason }) => `${partition} ${offset} ${reason}`).sort(), faults.sort(), sql);
-    await broker.ask('sink-delete', { name, : true });
+    await broker.ask('sink-delete', { name, withDeadLetters: true });
     totals.rows += rows.length;
     totals.faults += faults.length;
   };
