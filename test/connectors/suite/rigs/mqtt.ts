@@ -20,7 +20,7 @@ export const MQTT_RIG: RigType = {
         options: { topic: `${stream}/\${big}` },
         secrets: { password: PASSWORD },
       }),
-      createTable: async (stream) => void (await said(server.broker, 'stream', 'create', stream, '--filter', `${stream}/#`)),
+      createTable: async (stream) => void (await said(server.broker, 'stream', 'create', stream, '--filters', `${stream}/#`)),
       read: async (stream) => (await new KafkaAdmin(server.broker.portOf('kafka.tcp')).values(stream)).map(readingOfMessage),
     };
   },
