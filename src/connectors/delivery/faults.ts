@@ -4,6 +4,8 @@ import { type Connection, Unavailable } from '../ports.js';
 
 const NETWORK_CODES =
   /^(?:ECONN|EHOST|ENET|EPIPE$|ETIMEDOUT$|ENOTFOUND$|EAI_AGAIN$|EADDRNOTAVAIL$|EMFILE$|ENOSPC$|UND_ERR_(?:SOCKET|\w+_TIMEOUT))/;
+/** Masking a shorter value would garble ordinary words, and so give it away. */
+const SECRET_LENGTH_MIN = 4;
 const CAUSES_MAX = 3;
 const TEXT_LENGTH_MAX = 2000;
 
@@ -37,11 +39,11 @@ export function redactorOf({ definition, secretValues }: ConnectorPlan): (text: 
   if (url !== null && 'url' in secretValues)
     secrets.push(...[url.search.slice(1), ...url.pathname.split('/'), ...url.searchParams.values()].filter(({ length }) => length >= 8));
   const forms = secrets
+    .filter(({ length }) => length >= SECRET_LENGTH_MIN)
     .flatMap((secret) => {
       const bytes = Buffer.from(secret);
       return [secret, JSON.stringify(secret).slice(1, -1), encodeURIComponent(bytes.toString()), bytes.toString('base64')];
     })
-    .filter((form) => form !== '')
     .sort((a, b) => b.length - a.length);
   return (text) => forms.reduce((rest, form) => rest.replaceAll(form, '***'), text).slice(0, TEXT_LENGTH_MAX);
 }

@@ -16,6 +16,8 @@ import type { Actor } from '../scheduler.js';
 export const COUNTED_STREAM = 'counted';
 const OWNER = { id: 'counter', tenant: 'default', revision: Number.MAX_SAFE_INTEGER };
 const TICK_MS = 100;
+/** It is short, so that a fault usually meets a save. */
+const PAUSE_MS = 2;
 const REST_MS = 4000;
 /** A fenced front claims the source again in one of so many ticks. */
 const CLAIM_ODDS = 8;
@@ -121,6 +123,7 @@ class CountingSource {
         if (outcome !== 'saved') return;
         claim.count = count;
         connectors.saved = Math.max(connectors.saved, count);
+      this.#thread.after(PAUSE_MS, () => this.engine.context.later(() => this.#step()));
       },
     );
   }
