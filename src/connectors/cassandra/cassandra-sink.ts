@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { ROUNDING_OPTION, type Rounding } from '../columns/rounding.js';
 import { TIME_UNIT_OPTION, type TimeUnit } from '../columns/times.js';
 import { booleanOption, choiceOption, listOption, requiredOption, textOption } from '../options/forms.js';
 import { TLS_FORMS, TLS_SECRETS, type TlsOptions } from '../options/tls.js';
@@ -10,6 +11,7 @@ export interface CassandraOptions extends TlsOptions {
   readonly datacenter: string;
   readonly consistency: 'one' | 'local_quorum' | 'quorum' | 'all';
   readonly time_unit: TimeUnit;
+  readonly rounding: Rounding;
   readonly tls: boolean;
 }
 
@@ -28,6 +30,7 @@ export const CASSANDRA_SINK: SinkType<CassandraOptions> = {
       'Replicas that confirm a row: one, local_quorum, quorum or all',
     ),
     time_unit: TIME_UNIT_OPTION,
+    rounding: ROUNDING_OPTION,
     tls: booleanOption(false, 'Whether to connect with TLS; certificates imply it'),
     ...TLS_FORMS,
   }),

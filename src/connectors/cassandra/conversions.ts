@@ -3,9 +3,11 @@ import cassandra from 'cassandra-driver';
 import { isFields, ownField, type Value } from '../../base/values.js';
 import { misfit } from '../columns/misfit.js';
 import { integerConversion, toDecimal, toFloat } from '../columns/numbers.js';
+import { withRounding } from '../columns/rounding.js';
 import { toBoolean, toBytes, toText, toUuid } from '../columns/scalars.js';
-import { dateOfInstant, type TimeUnit, toClockText, toDate, toInstantOfRow } from '../columns/times.js';
+import { dateOfInstant, toClockText, toDate, toInstantOfRow } from '../columns/times.js';
 import type { Row } from '../ports.js';
+import type { CassandraOptions } from './cassandra-sink.js';
 
 const { dataTypes, BigDecimal, InetAddress, LocalDate, LocalTime, Tuple } = cassandra.types;
 
@@ -18,7 +20,12 @@ export interface CqlType {
 /** Gives what the driver encodes without a change. */
 type Conversion = (value: Value, row: Row) => unknown;
 
-export function conversionOf({ code, info }: CqlType, unit: TimeUnit): Conversion {
+export function conversionOf(type: CqlType, options: CassandraOptions): Conversion {
+  return withRounding(exactConversionOf(type, options), options.rounding);
+}
+
+function exactConversionOf({ code, info }: CqlType, options: CassandraOptions): Conversion {
+  const unit = options.time_unit;
   switch (code) {
     case dataTypes.tinyint:
       return integerConversion(8, true);
@@ -60,13 +67,13 @@ export function conversionOf({ code, info }: CqlType, unit: TimeUnit): Conversio
     case dataTypes.inet:
       return (value) => addressOf(toText(value));
     default:
-      return compoundConversion(code, info, unit);
+      return compoundConversion(code, info, options);
   }
 }
 
-function compoundConversion(code: number, info: unknown, unit: TimeUnit): Conversion {
+function compoundConversion(code: number, info: unknown, options: CassandraOptions): Conversion {
   const element = (type: CqlType, takesNull: boolean): Conversion => {
-    const convert = conversionOf(type, unit);
+    const convert = conversionOf(type, options);
     return (value, row) => {
       if (value !== null && value !== undefined) return convert(value, row);
       return takesNull ? null : refuse(null, 'cannot be an element of a collection');

@@ -34,7 +34,7 @@ export async function readTable(client: Client, { url, options }: Target<Cassand
 
   const primaryKey = [...table.partitionKeys, ...table.clusteringKeys].map((column) => column.name);
   const columns = table.columns.map(({ name: column, type }): Column<unknown> => {
-    const convert = conversionOf(type, options.time_unit);
+    const convert = conversionOf(type, options);
     const isKey = primaryKey.includes(column);
     return {
       name: column,

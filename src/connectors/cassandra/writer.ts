@@ -24,7 +24,7 @@ export class CassandraWriter implements SinkWriter {
   readonly #client: Client;
   readonly #target: Target<CassandraOptions>;
   /** Rows overtake each other on the way. Rising timestamps let the later of two rows with one key win. */
-  readonly #timestamps = new cassandra.policies.timestampGeneration.MonotonicTimestampGenerator(-1, 0);
+  readonly #timestamps = new cassandra.policies.timestampGeneration.MonotonicTimestampGenerator(1000, 0);
 
   static async open(target: Target<CassandraOptions>): Promise<SinkWriter> {
     return new CassandraWriter(await connectToCluster(target), target);

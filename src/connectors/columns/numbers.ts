@@ -1,5 +1,6 @@
 import { ExactNumber, type Value } from '../../base/values.js';
 import { misfit } from './misfit.js';
+import { TooPrecise } from './rounding.js';
 
 /* Conversions to numeric columns. They take numbers, numerals in text, and booleans as 1 and 0. They throw BadValue rather than round. */
 
@@ -68,11 +69,17 @@ export function integerConversion(bits: number, isSigned: boolean): (value: Valu
 export function toDecimal(value: Value, precision: number = 2 * DIGITS_MAX, scale: number = DIGITS_MAX): string {
   const decimal = decimalOf(value);
   if (decimal.digits === '') return '0';
-  if (-decimal.exponent > scale) throw misfit(value, `would be rounded to ${scale} decimal places`);
   if (decimal.digits.length + decimal.exponent > precision - scale) {
     throw misfit(value, `has more than ${precision - scale} digits before the decimal point`);
   }
+  if (-decimal.exponent > scale) throw new TooPrecise(value, `would be rounded to ${scale} decimal places`, nearestDecimal(decimal, scale));
   return withoutExponent(decimal);
+}
+
+/** Rounds a half away from zero, as SQL does. */
+function nearestDecimal({ sign, digits, exponent }: Decimal, scale: number): string {
+  const kept = digits.length + exponent + scale;
+  return kept < 0 ? '0' : `${sign}${BigInt(digits.slice(0, kept)) + (digits[kept] >= '5' ? 1n : 0n)}e${-scale}`;
 }
 
 /** A number fits if the nearest float has all the digits that were given: 21.1 fits 32 bits, and 16777217 does not. */
@@ -84,8 +91,9 @@ export function toFloat(value: Value, bits: 32 | 64): number {
   if (digits === '') return 0;
   const double = Number(numeralOf(value));
   const nearest = bits === 32 ? Math.fround(double) : double;
-  if (Number.isFinite(nearest) && digits.length <= FLOAT_DIGITS_MAX) {
+  if (!Number.isFinite(nearest)) throw misfit(value, `is too large for a float of ${bits} bits`);
+  if (digits.length <= FLOAT_DIGITS_MAX) {
     if (decimalOf(nearest.toPrecision(digits.length)).digits === digits || decimalOf(nearest).digits === digits) return double;
   }
-  throw misfit(value, `would be rounded in a float of ${bits} bits`);
+  throw new TooPrecise(value, `would be rounded in a float of ${bits} bits`, nearest);
 }

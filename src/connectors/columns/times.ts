@@ -4,6 +4,7 @@ import { choiceOption } from '../options/forms.js';
 import type { Row } from '../ports.js';
 import { misfit } from './misfit.js';
 import { decimalOf, isNumeral } from './numbers.js';
+import { TooPrecise } from './rounding.js';
 
 /* Conversions to columns of time. A number counts a declared unit from 1970. A text is ISO 8601, and in UTC unless it has an offset. */
 
@@ -38,8 +39,10 @@ const ISO_8601 =
 export function toInstant(value: Value, unit: TimeUnit, places: number): Instant {
   const instant = typeof value === 'string' && !isNumeral(value) ? instantOfText(value) : instantOfNumber(value, unit);
   if (instant.seconds < SECONDS_MIN || instant.seconds > SECONDS_MAX) throw outsideCalendar(value, unit);
-  if (instant.nanos % STEP_NANOS[places] !== 0) throw misfit(value, `would be rounded to ${places} decimal places of a second`);
-  return instant;
+  const step = STEP_NANOS[places];
+  if (instant.nanos % step === 0) return instant;
+  const nearestNanos = BigInt(instant.seconds) * BILLION + BigInt(Math.round(instant.nanos / step) * step);
+  throw new TooPrecise(value, `would be rounded to ${places} decimal places of a second`, `${nearestNanos}e-${NANO_DIGITS[unit]}`);
 }
 
 /**

@@ -1,6 +1,7 @@
 import { BSON, Decimal128 } from 'mongodb';
 import { BadValue, ExactNumber, isFields, type Value } from '../../base/values.js';
 import { inColumn, misfit } from '../columns/misfit.js';
+import { withRounding } from '../columns/rounding.js';
 import { toText } from '../columns/scalars.js';
 import { dateOfInstant, toInstant, toInstantOfRow } from '../columns/times.js';
 import { entriesOfRow } from '../databases/row-entries.js';
@@ -22,6 +23,7 @@ const DOCUMENT_BYTES_MAX = 16 * 1024 * 1024;
  */
 export function documentConversion(sink: string, options: MongodbOptions, seriesField: string | null): (row: Row) => RowDocument {
   const times = [...options.time_fields, ...(seriesField === null ? [] : [seriesField])].map((name) => ({ name, read: fieldReader(name) }));
+  const dateOf = withRounding((value, row) => dateOfInstant(toInstantOfRow(value, row, options.time_unit, 3)), options.rounding);
   return (row) => {
     const { timestampMs, topic } = row.record;
     const entries = entriesOfRow(row);
@@ -33,7 +35,7 @@ export function documentConversion(sink: string, options: MongodbOptions, series
     for (const { name, read } of times) {
       const value = read(row) ?? (name === seriesField ? timestampMs : null);
       try {
-        if (value !== null) document[name] = taggedDateOf(value) ?? dateOfInstant(toInstantOfRow(value, row, options.time_unit, 3));
+        if (value !== null) document[name] = taggedDateOf(value) ?? dateOf(value, row);
       } catch (error) {
         throw inColumn(name, error);
       }

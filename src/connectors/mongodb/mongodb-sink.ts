@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { ROUNDING_OPTION, type Rounding } from '../columns/rounding.js';
 import { TIME_UNIT_OPTION, type TimeUnit } from '../columns/times.js';
 import { listOption, requiredOption } from '../options/forms.js';
 import { TLS_FORMS, TLS_SECRETS, type TlsOptions } from '../options/tls.js';
@@ -9,6 +10,7 @@ export interface MongodbOptions extends TlsOptions {
   readonly hosts: readonly string[];
   readonly time_fields: readonly string[];
   readonly time_unit: TimeUnit;
+  readonly rounding: Rounding;
 }
 
 export const MONGODB_SINK: SinkType<MongodbOptions> = {
@@ -21,6 +23,7 @@ export const MONGODB_SINK: SinkType<MongodbOptions> = {
     hosts: listOption([], 'Further servers to try, as host:port'),
     time_fields: listOption([], 'Fields that are stored as dates'),
     time_unit: TIME_UNIT_OPTION,
+    rounding: ROUNDING_OPTION,
     ...TLS_FORMS,
   }),
   secretOptions: TLS_SECRETS,

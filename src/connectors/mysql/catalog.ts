@@ -1,3 +1,4 @@
+import { withRounding } from '../columns/rounding.js';
 import { parseTableName, type SqlOptions } from '../databases/sql-options.js';
 import { SqlTable } from '../databases/sql-table.js';
 import { conversionOf, identifier, textLiteral } from './literals.js';
@@ -49,7 +50,7 @@ export async function lockTable(session: Session, relation: Relation, options: S
         hasDefault,
         isRequired: Null === 'NO' && !hasDefault,
         isTime: /^(date|timestamp)/.test(String(Type)),
-        convert: conversionOf(String(Type), options.time_unit),
+        convert: withRounding(conversionOf(String(Type), options.time_unit), options.rounding),
       };
     });
   const table = new SqlTable(columns, options.upsert_key);

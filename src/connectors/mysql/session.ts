@@ -1,5 +1,6 @@
 import { connect, type Socket } from 'node:net';
 import { type Connection, createConnection, type ResultSetHeader, type RowDataPacket } from 'mysql2/promise';
+import { limitAnswers } from '../databases/answer-limit.js';
 import { CONNECT_TIMEOUT_MS, databaseOf, endpointOf, KEEP_ALIVE_MS, parametersOf } from '../databases/database-url.js';
 import { type Certificates, type SslMode, sslModeOf, tlsOfMode } from '../databases/ssl-mode.js';
 import { type Target, Unavailable } from '../ports.js';
@@ -31,6 +32,7 @@ export class Session {
   readonly sslMode: SslMode;
   readonly #connection: Connection;
   readonly #socket: Socket;
+  readonly #renewLimit: () => void;
 
   static async open(target: Target<Certificates>): Promise<Session> {
     const [word] = parametersOf(target.url, ['sslmode', 'ssl-mode', 'ssl']).values();
@@ -49,6 +51,7 @@ export class Session {
     const socket = connect({ host: await reach.resolve(host, port), port, noDelay: true }).setKeepAlive(true, KEEP_ALIVE_MS);
     // For an IP address the driver gives TLS no name. Node then verifies against this field, or against "localhost" if it is empty.
     Object.assign(socket, { _host: host });
+    const renewLimit = limitAnswers(socket);
     try {
       const connection = await createConnection({
         host,
@@ -65,24 +68,27 @@ export class Session {
       });
       connection.on('error', () => {}); // The pending or next call fails too.
       await connection.query(SETTINGS);
-      return new Session(mode, connection, socket);
+      return new Session(mode, connection, socket, renewLimit);
     } catch (error) {
       socket.destroy();
       return rethrow(error);
     }
   }
 
-  private constructor(sslMode: SslMode, connection: Connection, socket: Socket) {
+  private constructor(sslMode: SslMode, connection: Connection, socket: Socket, renewLimit: () => void) {
     this.sslMode = sslMode;
     this.#connection = connection;
     this.#socket = socket;
+    this.#renewLimit = renewLimit;
   }
 
   async select<Row>(text: string): Promise<Row[]> {
+    this.#renewLimit();
     return (await this.#connection.query<(Row & RowDataPacket)[]>(text).catch(rethrow))[0];
   }
 
   async run(text: string): Promise<ResultSetHeader> {
+    this.#renewLimit();
     return (await this.#connection.query<ResultSetHeader>(text).catch(rethrow))[0];
   }
 

@@ -1,6 +1,7 @@
 import type { Value } from '../../base/values.js';
 import { misfit } from '../columns/misfit.js';
 import { integerConversion, isNumeral, toDecimal, toFloat } from '../columns/numbers.js';
+import { withRounding } from '../columns/rounding.js';
 import { toBoolean, toBytes, toJson, toText, toUuid } from '../columns/scalars.js';
 import { instantFormatter, toClockText, toDate, toInstantOfRow } from '../columns/times.js';
 import type { Row } from '../ports.js';
@@ -39,7 +40,11 @@ export const PLAIN_TYPES: ReadonlySet<string> = new Set([
   'uuid',
 ]);
 
-export function conversionOf({ name, modifier, element }: BaseType, options: PostgresqlOptions): Conversion {
+export function conversionOf(type: BaseType, options: PostgresqlOptions): Conversion {
+  return withRounding(exactConversionOf(type, options), options.rounding);
+}
+
+function exactConversionOf({ name, modifier, element }: BaseType, options: PostgresqlOptions): Conversion {
   if (element !== null) return arrayConversion(conversionOf(element, options), element.name.startsWith('json') ? 1 : DIMENSIONS_MAX);
   const places = modifier < 0 ? 6 : modifier;
   switch (name) {

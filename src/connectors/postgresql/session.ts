@@ -1,6 +1,7 @@
 import { Socket } from 'node:net';
 import { Client, type ClientConfig, DatabaseError, type QueryResult, type QueryResultRow } from 'pg';
 import { from as copyFrom } from 'pg-copy-streams';
+import { limitAnswers } from '../databases/answer-limit.js';
 import { CONNECT_TIMEOUT_MS, databaseOf, endpointOf, KEEP_ALIVE_MS, parametersOf } from '../databases/database-url.js';
 import { type Certificates, type SslMode, sslModeOf, tlsOfMode } from '../databases/ssl-mode.js';
 import { type Target, Unavailable } from '../ports.js';
@@ -18,6 +19,7 @@ const NO_TLS = 'The server does not support SSL connections';
 export class Session {
   readonly sslMode: SslMode;
   readonly #socket = new Socket();
+  readonly #renewLimit = limitAnswers(this.#socket);
   readonly #client: Client;
 
   static async open({ url, user, password, options, reach }: Target<Certificates>): Promise<Session> {
@@ -63,6 +65,7 @@ export class Session {
   }
 
   query<R extends QueryResultRow>(text: string, values: unknown[] = []): Promise<QueryResult<R>> {
+    this.#renewLimit();
     return this.#client.query<R>(text, values).catch(rethrow);
   }
 

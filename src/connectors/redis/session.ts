@@ -1,4 +1,5 @@
 import { Redis } from 'ioredis';
+import { limitAnswers } from '../databases/answer-limit.js';
 import { CONNECT_TIMEOUT_MS, databaseOf, type Endpoint, endpointOf, KEEP_ALIVE_MS, parametersOf } from '../databases/database-url.js';
 import { hasCertificates, type TlsOptions, tlsOptionsFor } from '../options/tls.js';
 import { type Target, Unavailable } from '../ports.js';
@@ -14,6 +15,7 @@ export class Session {
   readonly #client: Redis;
   /** The driver rejects calls with "Connection is closed", and gives the cause only as an event. */
   #fault: Error | null = null;
+  #renewLimit: (() => void) | null = null;
 
   /** In a cluster it connects to the node that has `key`. */
   static async open(target: Target<TlsOptions>, key: string): Promise<Session> {
@@ -72,6 +74,8 @@ export class Session {
   }
 
   call(command: string, args: Argument[]): Promise<unknown> {
+    this.#renewLimit ??= limitAnswers(this.#client.stream);
+    this.#renewLimit();
     return this.#client.call(command, args).catch((error: unknown) => this.#rethrow(error));
   }
 

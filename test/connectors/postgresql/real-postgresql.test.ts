@@ -73,6 +73,16 @@ test('the sink for PostgreSQL, on a real server', { skip: POSTGRESQL_RIG.missing
     assert.deepEqual(await sink.refused(/no column for any/, { at: 1 }, { other: 1 }), [1]);
   });
 
+  await context.test('rounding=nearest rounds floats, decimals and times, but no integers and nothing out of range', async () => {
+    await rig.sql('CREATE TABLE rounded (a real, b numeric(5,2)[], c timestamp, d int)');
+    const reading = { a: 21.123456789, b: [1.005, -0.005, 0.0009], c: '2026-12-31T23:59:59.999999501Z' };
+    await (await open('rounded')).refused(/rounding=nearest/, reading);
+    const sink = await open('rounded', { rounding: 'nearest' });
+    assert.deepEqual(await sink.refused(/too large/, { a: 1e39 }, { b: [999.995] }, { d: 1.5 }), [0, 1, 2]);
+    await sink.write(reading);
+    assert.deepEqual(await rowsOf('rounded'), ['(21.123457,"{1.01,-0.01,0.00}","2027-01-01 00:00:00",)']);
+  });
+
   await context.test('an upsert applies rows in order and keeps what they leave out', async () => {
     await rig.sql('CREATE TABLE latest (id int PRIMARY KEY, a int, b int)');
     await assert.rejects(open('latest', { upsert_key: 'a' }), /no unique or exclusion constraint/);

@@ -35,7 +35,7 @@ export class Scene {
     const scene = new Scene(node, subjects, stream);
     const fields = ['seq', 'ts', 'note', 'big', 'val'].map((name) => `payload.${name} AS ${name}`);
     const input = source === 'topic' ? `"${stream}/#"` : `STREAM ${stream}`;
-    for (const { name } of (await scene.#ask(SINKS.list, {})).items) await scene.#ask(SINKS.delete, { name });
+    for (const { name } of (await scene.#ask(SINKS.list, {})).items) await scene.#ask(SINKS.delete, { name, withDeadLetters: true });
     await scene.#ask(STREAM_CREATE, { name: stream, partitions: 6, filters: [`${stream}/#`] });
     await scene.withEach(async ({ type: { name }, rig, proxy }) => {
       await rig.createTable(stream);
