@@ -118,10 +118,13 @@ test('dashboard: a sink is tested, created, edited and deleted, and its dead let
   await visitor.press('Explain');
   await visitor.sees('has not confirmed the record');
   await visitor.checkPage();
+  webhook.refuses = 'wrong';
   webhook.isBusy = false;
   await eventually('the reset writes the record again', () => timesTaken('good') === 2);
   assert.equal(webhook.taken.at(-1)?.authorization, 'Bearer hush-hush', 'an edit keeps the secret');
-  await visitor.submit('Delete');
+  await visitor.press('Delete');
+  await visitor.page.getByLabel('Also delete the dead letters that are waiting (2)').check();
+  await visitor.confirm();
   await visitor.sees('There are no sinks');
 });
 

@@ -6,7 +6,7 @@ import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
-import { textOf } from '../../parts/form.js';
+import { Tick, textOf } from '../../parts/form.js';
 import { ProblemNotice } from '../../parts/notice.js';
 import { count, duration, moment } from '../../parts/numbers.js';
 import { Box, Facts, type FactsProps, Page } from '../../parts/page.js';
@@ -45,10 +45,10 @@ function Connector({ kind, rest, query }: PlaceProps & { readonly kind: Kind }):
     setSaved(answer);
     again();
   };
-  const onDelete = async (): Promise<string> => {
+  const onDelete = async (fields: FormData): Promise<string> => {
     setIsDeleting(true);
     try {
-      await change('DELETE', path, { tenant });
+      await change('DELETE', path, { tenant, withDeadLetters: fields.has('withDeadLetters') });
     } catch (error) {
       setIsDeleting(false);
       throw error;
@@ -64,7 +64,7 @@ function Connector({ kind, rest, query }: PlaceProps & { readonly kind: Kind }):
           <ConnectorDialog kind={kind} of={connector} onSaved={(answer) => onDone(answer.text, answer)} />
           <AskFirst isForAdmins isDanger action={t.words.delete} about={t[kind].deleteAbout} onDo={onDelete}>
             {connector.deadLettersWaiting > 0 && (
-              <p class="notice warning">{t.deadLetters.stillWaiting(count(connector.deadLettersWaiting))}</p>
+              <Tick name="withDeadLetters" label={t.deadLetters.deleteToo(count(connector.deadLettersWaiting))} />
             )}
           </AskFirst>
         </>
