@@ -1,11 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { chownSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { chownSync, mkdtempSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-
-const DEBIAN_FOLDER = '/usr/lib/postgresql';
 
 export interface PostgresqlServer {
   readonly url: string;
@@ -13,9 +11,9 @@ export interface PostgresqlServer {
   stop(): void;
 }
 
-/** Starts a PostgreSQL with default settings on loopback. @param given the folder of its programs, unless they are Debian's. */
+/** Starts a PostgreSQL with default settings on loopback. @param given the folder of its programs, or else `pg_config` names it. */
 export async function startPostgresql(given: string | undefined): Promise<PostgresqlServer> {
-  const programs = given ?? join(DEBIAN_FOLDER, readdirSync(DEBIAN_FOLDER).sort().at(-1) ?? '', 'bin');
+  const programs = given ?? execFileSync('pg_config', ['--bindir'], { encoding: 'utf8' }).trim();
   const folder = mkdtempSync(join(tmpdir(), 'robust-bench-'));
   // PostgreSQL refuses to run as root.
   const owner = process.getuid?.() === 0 ? { uid: idOfPostgres('-u'), gid: idOfPostgres('-g') } : null;
