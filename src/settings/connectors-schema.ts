@@ -47,7 +47,7 @@ const text = (max: number, meaning: string) => z.string().max(max).default('').d
 const tables = <T extends z.ZodType>(table: T, meaning: string) => z.array(table).max(2000).default([]).describe(meaning);
 
 const NAMED = {
-  name: CONNECTOR_NAME.describe('Name'),
+  name: CONNECTOR_NAME.describe('Name within its tenant'),
   tenant: z.string().min(1).max(255).default('default').describe('Tenant that it belongs to'),
 };
 
@@ -87,7 +87,7 @@ const RULE = z.strictObject({ ...NAMED, sql: z.string().min(1).max(49_152).descr
 
 const SECRET = z.strictObject({
   ...NAMED,
-  name: SECRET_NAME.describe('Name'),
+  name: SECRET_NAME.describe('Name within its tenant'),
   value: text(65_536, 'The secret'),
   value_file: secretFile('value'),
   server: text(4096, 'URL of the only server that may get it; empty: that of the connectors that use it'),
