@@ -25,6 +25,8 @@ const SLOW = [
   'test/admin/amqp/management.test.ts',
   'test/auth/acl-matrix.test.ts',
   'test/auth/operations.test.ts',
+  'test/schemas/formats/fuzz.test.ts',
+  'test/schemas/whole-broker.test.ts',
   'test/bench/amqp.test.ts',
   'test/bench/kafka.test.ts',
   'test/bench/rocketmq.test.ts',

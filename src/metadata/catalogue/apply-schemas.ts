@@ -47,7 +47,7 @@ export function registerSchema(edit: Edit, command: Command<'register-schema'>):
 export function deleteSchema(edit: Edit, { key, expected }: Command<'delete-schema'>): CommandOutcome {
   const current = edit.tables.get('schema', key);
   if (current === null) return refuse('not-found', `schema "${key.name}" has no version ${key.version}`);
-  const fault = faultOfExpected(current, expected) ?? faultOfUse(edit, key, true);
+  const fault = faultOfExpected(current, expected) ?? faultOfUse(edit, key);
   if (fault !== null) return fault;
   removeVersion(edit, key);
   return edit.accept();
@@ -59,7 +59,7 @@ export function retireSchemas(edit: Edit, { key, isPermanent }: Command<'retire-
   if (chosen.length === 0) return refuse('not-found', `subject "${name}" has no such version`);
   if (isPermanent && chosen.some(({ isDeleted }) => !isDeleted))
     return refuse('invalid', 'a version must be deleted before it is removed permanently');
-  const fault = faultOfUse(edit, key, isPermanent);
+  const fault = faultOfUse(edit, key);
   if (fault !== null) return fault;
   for (const one of chosen) {
     if (isPermanent) removeVersion(edit, { tenant, name, version: one.version });
@@ -137,11 +137,10 @@ function faultOfRoom(edit: Edit, added: SchemaWish, registrations: readonly Sche
 }
 
 /** A referenced version must stay, and a bound subject must keep a version. The version 0 means the whole subject. */
-function faultOfUse(edit: Edit, key: KeyByKind['schema'], isPermanent: boolean): Refused | null {
+function faultOfUse(edit: Edit, key: KeyByKind['schema']): Refused | null {
   const goes = (name: string, version: number): boolean => name === key.name && (key.version === 0 || version === key.version);
   for (const { name, version, references, isDeleted } of edit.tables.between('schema-registration', keyRange(key.tenant))) {
-    const stays = !goes(name, version) && (isPermanent || !isDeleted);
-    if (stays && references.some((reference) => goes(reference.subject, reference.version)))
+    if (!goes(name, version) && references.some((reference) => goes(reference.subject, reference.version)))
       return refuse('in-use', `${isDeleted ? 'the soft-deleted ' : ''}version ${version} of subject "${name}" refers to it`);
   }
   if (versionsOf(edit, key).some(({ name, version, isDeleted }) => !isDeleted && !goes(name, version))) return null;

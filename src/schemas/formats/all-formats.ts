@@ -22,6 +22,7 @@ const TOOLS: ValueTools = { parseJson, jsonOf, isFields };
 export interface Inspection {
   /** It is equal for two spellings of one schema. A part after a dot covers Protobuf's custom options. */
   readonly fingerprint: string;
+  readonly normalText: string;
   /** Why payloads cannot be checked against it; null if they can. */
   readonly obstacle: string | null;
 }
@@ -46,25 +47,28 @@ function hash(text: string): string {
   return createHash('sha256').update(text).digest('base64url');
 }
 
-function fingerprintOf(source: SchemaSource): string {
-  if (source.type === 'avro') return hash(`avro ${normalAvro(parseAvro(source, TOOLS))}`);
-  if (source.type === 'json') return hash(`json ${canonicalJson(parseJson(source.text))}`);
+function identityOf(source: SchemaSource): Omit<Inspection, 'obstacle'> {
+  const { type, text } = source;
+  if (type === 'avro') return { fingerprint: hash(`avro ${normalAvro(parseAvro(source, TOOLS))}`), normalText: text };
+  if (type === 'json') return { fingerprint: hash(`json ${canonicalJson(parseJson(text))}`), normalText: text };
   const { file, customOptions } = linkProto(source);
-  return hash(printProto(file)) + (customOptions.length === 0 ? '' : `.${hash(customOptions.join())}`);
+  const printed = printProto(file);
+  if (customOptions.length > 0) return { fingerprint: `${hash(printed)}.${hash(customOptions.join())}`, normalText: text };
+  return { fingerprint: hash(printed), normalText: isDescriptor(text) ? text : printed };
 }
 
 export const SCHEMA_TASKS: SchemaTasks = {
   inspect({ source, messages }) {
     if (source.type === 'json') checkJsonSchema(source.text);
-    const fingerprint = fingerprintOf(source);
+    const identity = identityOf(source);
     let compiled: CompiledSchema | null = null;
     try {
       compiled = compileSchema(source);
       for (const message of messages) compiled(message);
-      return { fingerprint, obstacle: null };
+      return { ...identity, obstacle: null };
     } catch (error) {
       if (compiled === null && !(error instanceof Unenforceable)) throw error;
-      return { fingerprint, obstacle: (error as Error).message };
+      return { ...identity, obstacle: (error as Error).message };
     }
   },
   compare({ reader, writer }) {

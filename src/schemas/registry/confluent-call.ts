@@ -75,6 +75,7 @@ export class ConfluentCall {
     return {
       type: schemaType ?? 'avro',
       text: schema,
+      isNormalized: this.flag('normalize'),
       references: references ?? [],
       id: Math.max(0, id ?? 0),
       version: Math.max(0, version ?? 0),

@@ -27,8 +27,10 @@ function route(method: string, path: string, answer: Answer, change: RegistryCha
   return { method, parts: path.split('/').filter(Boolean), answer, change };
 }
 
-function textOf(registry: Registry, call: ConfluentCall, version: SchemaVersion): Promise<string> {
-  return registry.textOf(version, call.query.get('format') === 'serialized');
+/** Like Confluent's registry, it gives JSON without white space. */
+async function textOf(registry: Registry, call: ConfluentCall, version: SchemaVersion): Promise<string> {
+  if (version.type !== 'protobuf') return version.text.replace(/("(?:\\.|[^"\\])*")|\s+/g, '$1');
+  return await registry.textOf(version, call.query.get('format') === 'serialized');
 }
 
 async function schemaJson(registry: Registry, call: ConfluentCall, version: SchemaVersion): Promise<object> {
@@ -57,7 +59,16 @@ function withId({ schemas }: Registry, { params: { id = '' } }: ConfluentCall): 
 
 function usesOfId(registry: Registry, call: ConfluentCall): { subject: string; version: number }[] {
   const shown = withId(registry, call).filter(({ isDeleted }) => !isDeleted || call.flag('deleted'));
-  return shown.map(({ subject, version }) => ({ subject, version }));
+  return shown.sort((one, other) => one.record.revision - other.record.revision).map(({ subject, version }) => ({ subject, version }));
+}
+
+function subjectsOfId(registry: Registry, call: ConfluentCall): string[] {
+  return [...new Set(usesOfId(registry, call).map(({ subject }) => subject))];
+}
+
+async function showId(registry: Registry, call: ConfluentCall): Promise<object> {
+  const subjects = call.flag('includeSubjects') ? { subjects: subjectsOfId(registry, call) } : {};
+  return { ...(await schemaJson(registry, call, withId(registry, call)[0])), ...subjects };
 }
 
 function subjectsOf({ schemas }: Registry, call: ConfluentCall): string[] {
@@ -97,7 +108,9 @@ async function testCompatibility(registry: Registry, call: ConfluentCall): Promi
   if (call.params.version !== undefined && registry.schemas.versionsOf(call.subject).length === 0)
     throw new RegistryError('versionNotFound', `Version ${call.params.version} not found.`);
   const against = call.params.version === undefined || call.version === LATEST ? null : named(registry, call);
-  const messages = await registry.test(call.subject, candidate, against);
+  const reasons = await registry.test(call.subject, candidate, against);
+  // Without `verbose`, Karapace gives Avro's reasons without their places, and Confluent gives none.
+  const messages = call.flag('verbose') ? reasons : reasons.map((reason) => reason.replace(/^(?:field "\w+": )+/, ''));
   return { is_compatible: messages.length === 0, ...(messages.length > 0 || call.flag('verbose') ? { messages } : {}) };
 }
 
@@ -151,12 +164,10 @@ const ROUTES: readonly ConfluentRoute[] = [
   route('GET', '/contexts', () => ['.']),
   route('GET', '/schemas', listSchemas),
   route('GET', '/schemas/types', () => SCHEMA_TYPES.map((type) => type.toUpperCase())),
-  route('GET', '/schemas/ids/:id', (registry, call) => schemaJson(registry, call, withId(registry, call)[0])),
+  route('GET', '/schemas/ids/:id', showId),
   route('GET', '/schemas/ids/:id/schema', (registry, call) => textOf(registry, call, withId(registry, call)[0])),
   route('GET', '/schemas/ids/:id/versions', (registry, call) => call.page(usesOfId(registry, call))),
-  route('GET', '/schemas/ids/:id/subjects', (registry, call) =>
-    call.page([...new Set(usesOfId(registry, call).map((use) => use.subject))]),
-  ),
+  route('GET', '/schemas/ids/:id/subjects', (registry, call) => call.page(subjectsOfId(registry, call))),
   route('GET', '/subjects', (registry, call) => call.page(subjectsOf(registry, call))),
   route('POST', '/subjects/:subject', lookUp),
   route('DELETE', '/subjects/:subject', (registry, call) => registry.delete(call.subject, 0, call.flag('permanent')), 'schema-delete'),

@@ -26,6 +26,8 @@ export interface Candidate extends SchemaText {
   /** An import chooses them. */
   readonly id?: number | undefined;
   readonly version?: number | undefined;
+  /** A Protobuf text is stored in its normal form, unless that would drop custom options. */
+  readonly isNormalized?: boolean;
 }
 
 interface Inspected extends Inspection {
@@ -77,7 +79,7 @@ export class Registry {
     const literal = existing((one) => isLiterally(one, schema));
     if (literal !== undefined) return literal;
     const bindings = this.schemas.bindings().filter((binding) => binding.subject === subject);
-    const { source, fingerprint, obstacle } = await this.#inspect(
+    const { source, fingerprint, obstacle, normalText } = await this.#inspect(
       schema,
       bindings.map(({ message }) => message),
     );
@@ -89,7 +91,7 @@ export class Registry {
       const { revision: expected = 0, versionLast = 0 } = this.#ground.reader.get('schema-subject', { tenant, name: subject }) ?? {};
       await this.#admit(subject, source, id, version !== 0 && version !== versionLast + 1);
       const { type, text, references } = schema;
-      const wish = { tenant, name: subject, type, text };
+      const wish = { tenant, name: subject, type, text: given.isNormalized ? normalText : text };
       const outcome = await this.#ground.propose({ kind: 'register-schema', schema: wish, references, fingerprint, id, version, expected });
       if (outcome.isOk) return this.version(subject, outcome.id, true);
       const hasLostRace = outcome.code === 'conflict' || outcome.code === 'exists' || (outcome.code === 'not-found' && expected !== 0);
@@ -124,14 +126,14 @@ export class Registry {
     if (!isPermanent && live.length === 0)
       throw new RegistryError(
         isWhole ? 'subjectSoftDeleted' : 'versionSoftDeleted',
-        `${what} was soft deleted. Set permanent=true to delete permanently`,
+        `${what} was soft deleted.${isWhole ? '' : ' '}Set permanent=true to delete permanently`,
       );
     const key = { tenant: this.schemas.tenant, name: subject, version: isWhole ? 0 : named[0].version };
     const outcome = await this.#ground.propose({ kind: 'retire-schemas', key, isPermanent });
     if (outcome.isOk) return (isPermanent ? named : live).map((one) => one.version);
     const references = this.schemas
-      .subjects()
-      .flatMap((one) => this.schemas.versionsOf(one))
+      .subjects(true)
+      .flatMap((one) => this.schemas.versionsOf(one, true))
       .flatMap((one) => one.references);
     const used = references.find((one) => one.subject === subject && (isWhole || one.version === key.version));
     if (used === undefined) throw new RegistryError('notPermitted', `${what} cannot be deleted: ${outcome.detail}`);
@@ -179,7 +181,7 @@ export class Registry {
         const forward = direction === 'backward' ? [] : await this.#ground.run('compare', { reader: old, writer: source });
         return [...backward, ...forward.map((reason) => `with version ${version.version} as the reader, ${reason}`)];
       });
-      if (reasons.length > 0) return reasons;
+      if (reasons.length > 0) return reasons.map(reasonOf);
     }
     return [];
   }
@@ -200,9 +202,9 @@ export class Registry {
   #inspect(schema: SchemaText, messages: readonly (string | null)[]): Promise<Inspected> {
     return guarded(schema, async () => {
       const source = this.schemas.sourceOf(schema);
-      const { fingerprint, obstacle } = await this.#ground.run('inspect', { source, messages });
+      const inspection = await this.#ground.run('inspect', { source, messages });
       const ofReferences = schema.references.length === 0 ? '' : createHash('sha256').update(referencesText(schema)).digest('base64url');
-      return { source, fingerprint: ofReferences + fingerprint, obstacle };
+      return { ...inspection, source, fingerprint: ofReferences + inspection.fingerprint };
     });
   }
 }

@@ -119,7 +119,7 @@ export function normalAvro(node: AvroNode, seen: Set<AvroNode> = new Set()): str
   const { name } = node.type;
   if (name !== undefined && seen.has(node)) return name;
   seen.add(node);
-  const { namespace: _namespace, items: _items, values: _values, fields, ...attributes } = node.attributes;
+  const { name: _name, namespace: _namespace, items: _items, values: _values, fields, ...attributes } = node.attributes;
   const declared = listOf(fields).filter(isObject);
   return (
     canonicalJson(name === undefined ? attributes : { ...attributes, name }) +

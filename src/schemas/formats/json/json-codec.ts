@@ -74,7 +74,7 @@ export function jsonCodec({ text, imports }: SchemaSource, tools: ValueTools): C
   }
   const check = (bytes: Uint8Array): void => {
     meter.begin(bytes.length, stepsOfPass());
-    patterns.meter.begin(bytes.length * 32);
+    patterns.meter.begin(bytes.length * 64);
     if (!validate(parsePayload(bytes))) throw new Error(reasonOf(validate.errors?.at(-1)));
   };
   return {

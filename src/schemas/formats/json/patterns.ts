@@ -53,7 +53,7 @@ export class Patterns {
       new RegExp(source); // This throws for a pattern that is invalid in any engine.
       throw new Unenforceable(`RE2 does not support the pattern ${source}: ${(cause as Error).message}`, { cause });
     }
-    const stepsPerUnit = compiled.programSize() / 4;
+    const stepsPerUnit = compiled.programSize();
     return {
       test: (text) => {
         this.meter.spend(8 + text.length * stepsPerUnit);

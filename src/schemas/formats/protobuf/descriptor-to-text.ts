@@ -51,7 +51,9 @@ function optionsOf(schema: DescMessage, options: Message | undefined): string[] 
 }
 
 function optionLines(schema: DescMessage, options: Message | undefined): string[] {
-  return optionsOf(schema, options).map((option) => `option ${option};`);
+  return optionsOf(schema, options)
+    .map((option) => `option ${option};`)
+    .sort();
 }
 
 function bracketed(options: readonly string[]): string {

@@ -8,7 +8,7 @@ import { canonicalJson } from '../plain-json.js';
 const { FieldDescriptorProto_Type: Type, FieldDescriptorProto_Label: Label } = wkt;
 const SCALAR = /^(?:double|float|bool|string|bytes|(?:[us]?int|s?fixed)(?:32|64))$/;
 const STRING_OR_COMMENT = /("(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?)|\/\/.*|\/\*[\s\S]*?(?:\*\/|$)/g;
-const STATEMENTS_MAX = 3000;
+const STATEMENTS_MAX = 2000;
 
 export interface ParsedText {
   /** The names of its types are not resolved yet. */
@@ -25,6 +25,8 @@ export function parseProtoText(text: string): ParsedText {
   const code = text.replace(STRING_OR_COMMENT, (all, quoted?: string) => quoted ?? all.replace(/.+/g, ' '));
   if (code.split(/[;{]/).length > STATEMENTS_MAX) throw new Error(`the file has more than ${STATEMENTS_MAX} statements`);
   if (/^\s*edition\b/.test(code)) throw new Error('editions are supported only as a descriptor in base64');
+  const bare = code.replace(STRING_OR_COMMENT, '');
+  if (bare.split('{').length > bare.split('}').length) throw new Error('a closing brace is missing');
   // protobufjs would round a 64-bit default, so it gets such a number as a string.
   const parsed = protobuf.parse(code.replace(/([[,]\s*default\s*=\s*)(-?[1-9]\d{15,})(?=\s*[\],])/g, '$1"$2"'), { keepCase: true });
   const scope = parsed.package === undefined ? parsed.root : parsed.root.define(parsed.package);
