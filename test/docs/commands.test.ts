@@ -36,6 +36,7 @@ const ROWS: readonly (readonly string[])[] = [
     'README.md',
     'docs/clients.md',
     'docs/streams.md',
+    'docs/schemas.md',
     'docs/validation.md',
     'docs/sessions.md',
     'docs/topics.md',

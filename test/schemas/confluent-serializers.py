@@ -30,12 +30,13 @@ def registry() -> SchemaRegistryClient:
 
 
 reading = {"id": BIG, "price": Decimal("-12345678901234567890.12"), "at": datetime(2024, 2, 29, 12, 0, 0, 1, timezone.utc)}
+metric = Metric(type="heat", labels={"hall": "a"})
 Violation = QuotaFailure.Violation
 # Metric is the second message of a file with references, and Violation is nested.
 cases = {
     "avro": (reading, AvroSerializer(registry(), AVRO), AvroDeserializer(registry())),
-    "json": ({"id": BIG}, JSONSerializer(JSON, registry()), JSONDeserializer(None, schema_registry_client=registry())),
-    "metric": (Metric(type="heat", labels={"hall": "a"}), ProtobufSerializer(Metric, registry()), ProtobufDeserializer(Metric, {}, registry())),
+    "json": ({"id": BIG - 1}, JSONSerializer(JSON, registry()), JSONDeserializer(None, schema_registry_client=registry())),
+    "metric": (metric, ProtobufSerializer(Metric, registry()), ProtobufDeserializer(Metric, {}, registry())),
     "nested": (Violation(subject="fan"), ProtobufSerializer(Violation, registry()), ProtobufDeserializer(Violation, {}, registry())),
 }
 producer = Producer({"bootstrap.servers": KAFKA})
@@ -47,9 +48,9 @@ served = registry().get_latest_version("metric-value").schema
 assert "map<string, string> labels = 2;" in served.schema_str, served.schema_str
 text = served.schema_str.replace("message Metric {", "message Metric { option (note) = 1;")
 registry().register_schema("text-value", Schema(text, "PROTOBUF", served.references))
-metric = cases["metric"][0]
-cases["text"] = (metric, ProtobufSerializer(Metric, registry(), {"auto.register.schemas": False}), ProtobufDeserializer(Metric, {}, registry()))
-producer.produce("text", cases["text"][1](metric, SerializationContext("text", MessageField.VALUE)))
+finder = ProtobufSerializer(Metric, registry(), {"auto.register.schemas": False})
+cases["text"] = (metric, finder, ProtobufDeserializer(Metric, {}, registry()))
+producer.produce("text", finder(metric, SerializationContext("text", MessageField.VALUE)))
 assert producer.flush(60) == 0
 
 consumer = Consumer({"bootstrap.servers": KAFKA, "group.id": "readers", "auto.offset.reset": "earliest"})

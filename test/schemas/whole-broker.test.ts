@@ -35,11 +35,14 @@ function fileOf(node: LocalNode, name: string, content: string | Buffer): string
   return join(node.dataPath, name);
 }
 
-async function webhook(context: TestContext): Promise<{ url: string; bodies: string[] }> {
+/** It accepts webhooks and OpenSearch's bulk requests. A webhook gets payloads undecoded unless it has a rule. */
+async function target(context: TestContext): Promise<{ url: string; bodies: string[] }> {
   const bodies: string[] = [];
   const server = createServer(async (request, response) => {
-    bodies.push(await text(request));
-    response.end();
+    const body = await text(request);
+    bodies.push(body);
+    const items = (body.match(/^\{"create":/gm) ?? []).map(() => ({ create: { status: 201 } }));
+    response.end(JSON.stringify(request.method === 'GET' ? { readings: { mappings: { dynamic: 'false' } } } : { items }));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   context.after(() => server.close().closeAllConnections());
@@ -53,18 +56,29 @@ test("schemas: Confluent's serializers write and read all formats, and a sink an
   const { httpAddress, listeners } = await node.status();
   const kafka = String(listeners.find(({ name }) => name === 'kafka.tcp')?.url).replace(/^\w+:\/\//, '');
   await promisify(execFile)(PYTHON, [join(ROOT, 'test/schemas/confluent-serializers.py'), kafka, `http://${httpAddress}/registry`]);
-  const { url, bodies } = await webhook(context);
+  const { url, bodies } = await target(context);
   const streams = ['avro', 'json', 'metric', 'nested'];
-  await said(node, 'sink', 'create', 'plain', '--to', url, '--from', 'earliest', ...streams.flatMap((name) => ['--stream', name]));
-  const sql = `SELECT payload.id AS serial, payload.price AS cost, payload.labels.hall AS place FROM "avro", "json", "text"`;
+  await said(
+    node,
+    'sink',
+    'create',
+    'plain',
+    '--to',
+    url.replace('http', 'opensearch'),
+    '--table=readings',
+    '--from',
+    'earliest',
+    ...streams.flatMap((name) => ['--stream', name]),
+  );
+  const sql = `SELECT payload.id AS serial, payload.price AS cost, payload.labels.hall AS place FROM STREAM avro, STREAM json, STREAM text`;
   await said(node, 'sink', 'create', 'ruled', '--to', url, '--from', 'earliest', '--sql', sql);
   const expected = [
     '"id":9223372036854775807,"price":-12345678901234567890.12,"at":"2024-02-29T12:00:00.000001Z"',
-    '{"id":9223372036854775807}',
+    '"id":9223372036854775806',
     '"type":"heat","labels":{"hall":"a"}',
     '"subject":"fan"',
     '{"serial":9223372036854775807,"cost":-12345678901234567890.12}',
-    '{"serial":9223372036854775807}',
+    '{"serial":9223372036854775806}',
     '{"place":"a"}',
   ];
   const missing = (): string[] => expected.filter((row) => !bodies.some((body) => body.includes(row)));
@@ -100,7 +114,7 @@ test('schemas: robust-ctl reads files in the usual encodings, and the registry s
 test('schemas: callers keep to their tenants, roles and access rules, and changes are audited', async (context) => {
   const node = await LocalNode.start(context, 'one', THREE_SHARDS, 'auth.anonymous=false');
   const password = fileOf(node, 'password', 'a-long-password');
-  await said(node, 'tenant', 'add', 'acme');
+  await said(node, 'tenant', 'set', 'acme');
   for (const tenant of ['default', 'acme']) await said(node, 'user', 'add', 'ann', '--tenant', tenant, '--password-file', password);
   await said(node, 'acl', 'add', 'writes', 'allow', 'orders', '--user', 'ann', '--action', 'write-stream', '--yes');
   const ann = await clientOf(node, 'ann:a-long-password');

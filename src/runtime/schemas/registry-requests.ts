@@ -1,6 +1,7 @@
 import type { RegistryRequest, RegistryResponse } from '../../admin/ports.js';
 import { ConfluentCall } from '../../schemas/registry/confluent-call.js';
 import { findRoute } from '../../schemas/registry/confluent-routes.js';
+import { checkSubject } from '../../schemas/registry/registry.js';
 import { RegistryError } from '../../schemas/registry/registry-error.js';
 import type { Settings } from '../../settings/schema.js';
 import type { AuditTrail } from '../audit/audit-trail.js';
@@ -37,6 +38,7 @@ async function answerOf({ node, settings, audit }: RegistryParts, request: Regis
   const registry = registryOf(node, tenant);
   const { change } = route;
   if (change === null) return await route.answer(registry, call);
+  if (call.subject !== '') checkSubject(call.subject);
   const lack = await lackFor(change, call.subject, registry.schemas);
   // Serializers register their schema at each start. If the subject has it already, that is only a look-up.
   const known = lack !== null && change === 'schema-register' ? await registry.lookUp(call.subject, call.candidate()) : undefined;

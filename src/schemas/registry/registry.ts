@@ -209,7 +209,7 @@ export class Registry {
   }
 }
 
-function checkSubject(subject: string): void {
+export function checkSubject(subject: string): void {
   if (subject.length === 0 || subject.length > 255 || /[\p{Cc}\p{Cs}]/u.test(subject))
     throw new RegistryError('invalidSubject', 'A subject must have 1 to 255 characters and no control characters');
 }

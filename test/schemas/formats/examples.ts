@@ -63,7 +63,8 @@ export const EXAMPLES: readonly (readonly [SchemaSource, Value])[] = [
   [
     proto(`package plant; import "google/protobuf/timestamp.proto"; import "google/type/money.proto"; // A comment.
       message Reading { uint64 id = 1; float heat = 2; map<string, Part> by_name = 3; repeated sint32 steps = 4; optional bool ok = 5;
-        oneof source { string host = 6; Reading next = 7; } google.protobuf.Timestamp at = 8; google.type.Money price = 9; reserved 20 to 22;
+        oneof source { string host = 6; Reading next = 7; } google.protobuf.Timestamp at = 8; google.type.Money price = 9;
+        reserved 20 to 22;
         message Part { State state = 1 [deprecated = true]; } enum State { ON = 0; OFF = 1; } }
       service Plant { rpc Read(Reading) returns (stream Reading.Part); }`),
     {

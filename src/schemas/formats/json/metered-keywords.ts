@@ -22,7 +22,7 @@ const OVER_KEYS = new Set([
 ]);
 const OVER_TEXT = new Set(['minLength', 'maxLength']);
 /** A failed branch allocates an error, and listing the keys of a large object is slow too. */
-const SLOW = new Set(['anyOf', 'oneOf', 'contains', '$ref', ...OVER_KEYS]);
+const SLOW = new Set(['anyOf', 'oneOf', 'contains', ...OVER_KEYS]);
 const SLOW_STEPS = 4;
 
 /** @returns a function that gives the steps of one pass over the keywords that have been compiled. */
@@ -50,6 +50,7 @@ export function meterKeywords(ajv: Pick<Ajv, 'RULES'>, meter: WorkMeter): () => 
 
 function weightOf(keyword: string, value: unknown): number {
   if (keyword === 'enum' || keyword === 'const') return 1;
+  if (keyword === '$ref') return 3; // It may compile another function.
   if (!WITH_ENTRIES.has(keyword) || !isObject(value)) return Math.max(1, listOf(value).length);
   return Object.values(value).reduce<number>((sum, entry) => sum + 1 + listOf(entry).length, 1);
 }

@@ -57,7 +57,7 @@ export class Patterns {
     return {
       test: (text) => {
         this.meter.spend(8 + text.length * stepsPerUnit);
-        return compiled.test(text);
+        return compiled.matcher(text).find(); // `test` would keep up to 8 MB of states for each pattern.
       },
       toString: () => source,
     };

@@ -4,7 +4,6 @@ import {
   type DescField,
   type DescFile,
   type DescMessage,
-  type DescService,
   type Message,
   ScalarType,
 } from '@bufbuild/protobuf';
@@ -111,7 +110,7 @@ function extensionLines(extension: DescExtension): string[] {
   return block(`extend .${extension.extendee.typeName}`, fieldLines(extension));
 }
 
-function rpcLines({ name, proto }: DescService): string[] {
+function rpcLines({ name, proto }: DescFile['services'][number]): string[] {
   const side = (isStream: boolean, type: string): string => `(${isStream ? 'stream ' : ''}${type})`;
   const methods = proto.method.flatMap((one) => {
     const head = `rpc ${one.name}${side(one.clientStreaming, one.inputType)} returns ${side(one.serverStreaming, one.outputType)}`;

@@ -47,13 +47,15 @@ export function linkProto({ text, imports }: SchemaSource): LinkedFile {
     for (const name of file.dependency) {
       if (files.has(name)) continue;
       const found = imports.findLast((one) => one.name === name)?.text ?? BUILT_IN_IMPORTS.get(name);
-      if (found === undefined) throw new Error(`the import "${name}" is neither built in nor among the references`);
+      if (found === undefined) continue;
       const imported = typeof found === 'string' ? parse(found).file : clone(FileDescriptorProtoSchema, found);
       imported.name = name;
       files.set(name, imported);
       link(imported, depth + 1);
     }
     names.link(file);
+    const missing = file.dependency.find((name) => !files.has(name));
+    if (missing !== undefined) throw new Error(`the import "${missing}" is neither built in nor among the references`);
   };
   const { file: proto, customOptions } = parse(text);
   link(proto, 0);

@@ -8,7 +8,9 @@ import { canonicalJson } from '../plain-json.js';
 const { FieldDescriptorProto_Type: Type, FieldDescriptorProto_Label: Label } = wkt;
 const SCALAR = /^(?:double|float|bool|string|bytes|(?:[us]?int|s?fixed)(?:32|64))$/;
 const STRING_OR_COMMENT = /("(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?)|\/\/.*|\/\*[\s\S]*?(?:\*\/|$)/g;
+/** The parser's time grows with the square of these counts. */
 const STATEMENTS_MAX = 2000;
+const EXTENSIONS_MAX = 200;
 
 export interface ParsedText {
   /** The names of its types are not resolved yet. */
@@ -27,6 +29,8 @@ export function parseProtoText(text: string): ParsedText {
   if (/^\s*edition\b/.test(code)) throw new Error('editions are supported only as a descriptor in base64');
   const bare = code.replace(STRING_OR_COMMENT, '');
   if (bare.split('{').length > bare.split('}').length) throw new Error('a closing brace is missing');
+  const extensions = (bare.match(/\bextend\s+[\w.]+\s*\{[^}]*/g) ?? []).join().split(';').length - 1;
+  if (extensions > EXTENSIONS_MAX) throw new Error(`the file has more than ${EXTENSIONS_MAX} extension fields`);
   // protobufjs would round a 64-bit default, so it gets such a number as a string.
   const parsed = protobuf.parse(code.replace(/([[,]\s*default\s*=\s*)(-?[1-9]\d{15,})(?=\s*[\],])/g, '$1"$2"'), { keepCase: true });
   const scope = parsed.package === undefined ? parsed.root : parsed.root.define(parsed.package);
