@@ -153,3 +153,19 @@ test('schemas: concurrent registrations on two nodes give one version and id for
   assert.deepEqual(one.map(([, { id }]) => id).sort(), numbers);
   for (const call of calls) assert.deepEqual(await call('GET /subjects/a/versions'), [200, numbers]);
 });
+
+test('schemas: bound Avro and Protobuf streams store valid payloads and refuse others', async (context) => {
+  const node = await LocalNode.start(context, 'one', THREE_SHARDS);
+  // These encodings happen to be printable: "2" is the Avro int 25, and "01" is the Protobuf field 6 with the value 49.
+  const cases = [
+    ['avro', '"int"', '2', '22'],
+    ['protobuf', 'syntax = "proto3"; message A { int32 a = 6; }', '01', '0'],
+  ];
+  for (const [name, schema, good, bad] of cases) {
+    await said(node, 'schema', 'register', name, fileOf(node, 'schema.txt', schema), '--type', name);
+    await said(node, 'stream', 'create', name, '--filters', `${name}/#`);
+    await said(node, 'schema', 'bind', name, name, '--action', 'refuse');
+    await said(node, 'mqtt', 'publish', `${name}/1`, good, '--qos', '1');
+    assert.match((await run(node, 'mqtt', 'publish', `${name}/1`, bad, '--qos', '1')).err, /Avro datum|invalid Protobuf|schema/);
+  }
+});

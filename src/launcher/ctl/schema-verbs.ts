@@ -80,7 +80,7 @@ export const SCHEMA_VERBS: VerbGroup = {
   summary: 'Schemas: JSON Schema, Avro and Protobuf, with versions and compatibility',
   verbs: [
     questionVerb('schema list', SCHEMA_LIST, {
-      examples: ['schema list', 'schema list --prefix orders -o json'],
+      examples: ['schema list', 'schema list --prefix orders -o json', 'schema list --tenant plant'],
       columns: [
         'subject',
         'tenant',
@@ -94,7 +94,7 @@ export const SCHEMA_VERBS: VerbGroup = {
     }),
     questionVerb('schema show', SCHEMA_SHOW, {
       args: ['subject', 'version'],
-      examples: ['schema show readings', 'schema show readings 1 -o json'],
+      examples: ['schema show readings', 'schema show readings 1 -o json', 'schema show readings --tenant plant'],
       text: ({ schema }) => linesText(schema.trimEnd().split(/\r?\n/)),
     }),
     verb<SchemaFlags>({
@@ -102,7 +102,11 @@ export const SCHEMA_VERBS: VerbGroup = {
       summary: 'Register a file as the next version of a subject',
       args: ['<subject>', '<file>'],
       options: schemaOptions(),
-      examples: ['schema register readings reading.avsc', 'schema register orders-value order.proto --reference money.proto=money:1'],
+      examples: [
+        'schema register readings reading.avsc',
+        'schema register alarms alarm.json --tenant plant',
+        'schema register orders-value order.proto --reference money.proto=money:1',
+      ],
       covers: [SCHEMA_REGISTER],
       async run({ node, form, terminal }, args, flags) {
         const answer = await node.put(SCHEMA_REGISTER, askOf(args, flags));
@@ -115,7 +119,11 @@ export const SCHEMA_VERBS: VerbGroup = {
       summary: 'Test whether a file is compatible with a subject, without registering it',
       args: ['<subject>', '<file>'],
       options: schemaOptions(),
-      examples: ['schema test readings reading.avsc', 'schema test readings reading.txt --type json'],
+      examples: [
+        'schema test readings reading.avsc',
+        'schema test orders-value order.proto -o json',
+        'schema test readings reading.txt --type json',
+      ],
       covers: [SCHEMA_TEST],
       async run({ node, form, terminal }, args, flags) {
         const answer = await node.put(SCHEMA_TEST, askOf(args, flags));
@@ -136,11 +144,15 @@ export const SCHEMA_VERBS: VerbGroup = {
     }),
     questionVerb('schema configure', SCHEMA_CONFIGURE, {
       args: ['subject'],
-      examples: ['schema configure readings --compatibility full', 'schema configure --mode readonly'],
+      examples: [
+        'schema configure readings --compatibility full',
+        'schema configure --mode readonly',
+        'schema configure readings --compatibility inherit',
+      ],
     }),
     questionVerb('schema delete', SCHEMA_DELETE, {
       args: ['subject', 'version'],
-      examples: ['schema delete readings 1', 'schema delete readings --permanent --yes'],
+      examples: ['schema delete readings 1', 'schema delete readings', 'schema delete readings --permanent --yes'],
     }),
   ],
 };

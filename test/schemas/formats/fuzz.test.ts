@@ -48,16 +48,18 @@ function bounded(work: () => unknown): { outcome: string; ms: number } {
 
 test('fuzz: costly schemas and payloads end in bounded time', (context) => {
   const doubling = { ...keyed(40, (at) => ({ anyOf: times(2, () => ({ $ref: `#/$defs/a${at + 1}` })) })), a40: false };
-  const longKey = JSON.stringify({ ['/'.repeat(200_000)]: times(100_000, () => 1) });
+  const longKey = JSON.stringify({ ['/'.repeat(200_000)]: times(90_000, () => 1) });
   const noise = times(20_000, (at) => (at * 7919).toString(2)).join('');
   const empties = times(40, (at) => at).reduce((inner, at) => record(`R${at + 1}`, { a: inner, b: `R${at}` }), record('R0', {}));
   const cases: Record<string, [SchemaSource, string, RegExp]> = {
     doubling: [json({ $ref: '#/$defs/a0', $defs: doubling }), `"${'a'.repeat(100_000)}"`, /limit of work/],
+    values: [json({}), `[${'[{}],'.repeat(800_000)}1]`, /more than 100000 values/],
+    commas: [json({}), JSON.stringify('",'.repeat(300_000)), /passes/],
     loop: [json({ allOf: [{ $ref: '#' }] }), '1', /limit of work/],
-    unique: [json({ uniqueItems: true }), JSON.stringify(times(50_000, (at) => ({ at }))), /passes/],
-    errors: [json({ contains: { $ref: '#/$defs/a' }, $defs: { a: { type: 'null' } } }), `[${times(200_000, () => 1)}]`, /limit of work/],
+    unique: [json({ uniqueItems: true }), JSON.stringify(times(45_000, (at) => ({ at }))), /passes/],
+    errors: [json({ contains: { $ref: '#/$defs/a' }, $defs: { a: { type: 'null' } } }), `[${times(90_000, () => 1)}]`, /limit of work/],
     longKey: [json({ additionalProperties: { items: { $ref: '#' } } }), longKey, /passes/],
-    deep: [json({ items: { $ref: '#' } }), '['.repeat(200_000) + ']'.repeat(200_000), /stack/],
+    deep: [json({ items: { $ref: '#' } }), '['.repeat(90_000) + ']'.repeat(90_000), /stack/],
     backtracking: [json({ pattern: '^(a+)+$' }), `"${'a'.repeat(100_000)}!"`, /must match/],
     states: [json({ pattern: '1[01]{20}[^01]' }), `"${noise.slice(0, 70_000)}"`, /must match/],
     repeats: [json({ pattern: 'a{1000}'.repeat(5000) }), '""', /patterns expand/],

@@ -9,6 +9,8 @@ import { meterKeywords } from './metered-keywords.js';
 import { Patterns } from './patterns.js';
 
 const DECODER = new TextDecoder('utf-8', { fatal: true });
+const VALUES_MAX = 100_000;
+const [BACKSLASH, QUOTE, COMMA, BRACKET, BRACE] = Buffer.from('\\",[{');
 
 const OPTIONS: Options = {
   strict: false,
@@ -92,7 +94,21 @@ export function jsonCodec({ text, imports }: SchemaSource, tools: ValueTools): C
   };
 }
 
+/** `JSON.parse` cannot be interrupted, and its time follows the number of values. */
+function checkValueCount(bytes: Uint8Array): void {
+  let count = 0;
+  let isInString = false;
+  for (let at = 0; at < bytes.length && count <= VALUES_MAX; at += 1) {
+    const byte = bytes[at];
+    if (byte === BACKSLASH) at += 1;
+    else if (byte === QUOTE) isInString = !isInString;
+    else if (!isInString && (byte === COMMA || byte === BRACKET || byte === BRACE)) count += 1;
+  }
+  if (count > VALUES_MAX) throw new Error(`the payload has more than ${VALUES_MAX} values`);
+}
+
 function parsePayload(bytes: Uint8Array): unknown {
+  if (bytes.length > VALUES_MAX) checkValueCount(bytes);
   try {
     return JSON.parse(DECODER.decode(bytes));
   } catch (cause) {
