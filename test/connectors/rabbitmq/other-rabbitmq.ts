@@ -35,11 +35,12 @@ export function drain(server: OtherBroker, queue: string): Promise<Message[]> {
     const messages: Message[] = [];
     const { messageCount } = await channel.checkQueue(queue);
     const { consumerTag } = await channel.consume(queue, (message) => {
-      if (message !== null) messages.push(message);
+      if (message === null) return;
+      messages.push(message);
+      channel.ack(message); // A quorum queue sends at most 2,000 unacknowledged messages.
     });
     await eventually('the queue is read', () => messages.length >= messageCount, DEADLINE_MS);
     await channel.cancel(consumerTag);
-    if (messages.length > 0) channel.ack(messages[messages.length - 1], true);
     return messages;
   });
 }
