@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { eventually, pass } from '../../resilience/deadline.js';
 import { numbers, Receiver, SinkNode } from './sink-node.js';
 
-const MESSAGES = Number(process.env.SINK_MESSAGES ?? 4000);
-const KILLS = Number(process.env.SINK_BROKER_KILLS ?? 2);
+const MESSAGES = Number(process.env.REPUBLISH_MESSAGES ?? 9000);
+const KILLS = Number(process.env.REPUBLISH_KILLS ?? 3);
 
 test('republish: results and dead letters are stored exactly once, across kills', async (context) => {
   const sinks = await SinkNode.start(context);
