@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { ROUNDING_OPTION, type Rounding } from '../columns/rounding.js';
 import { TIME_UNIT_OPTION, type TimeUnit } from '../columns/times.js';
 import { schemesOf } from '../http/server-url.js';
 import { booleanOption, requiredOption } from '../options/forms.js';
@@ -8,6 +9,7 @@ import type { SinkType } from '../ports.js';
 export interface ClickHouseOptions extends TlsOptions {
   readonly table: string;
   readonly time_unit: TimeUnit;
+  readonly rounding: Rounding;
   readonly allow_duplicates: boolean;
 }
 
@@ -19,6 +21,7 @@ export const CLICKHOUSE_SINK: SinkType<ClickHouseOptions> = {
   options: z.strictObject({
     table: requiredOption("The table in the URL's database"),
     time_unit: TIME_UNIT_OPTION,
+    rounding: ROUNDING_OPTION,
     allow_duplicates: booleanOption(false, 'Accepts a table that does not recognize a repeated batch'),
     ...TLS_FORMS,
   }),

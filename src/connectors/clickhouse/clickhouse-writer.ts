@@ -80,7 +80,11 @@ export class ClickHouseWriter implements SinkWriter {
 
   async write({ name, rows }: Batch): Promise<readonly Refusal[]> {
     const columns = await this.#readTable(); // The binary format has no types, so an altered table must be noticed first.
-    await this.#insert(columns, name, Buffer.concat(convertRows(rows, rowEncoder(columns, this.#options.time_unit))));
+    await this.#insert(
+      columns,
+      name,
+      Buffer.concat(convertRows(rows, rowEncoder(columns, this.#options.time_unit, this.#options.rounding))),
+    );
     return [];
   }
 

@@ -1,4 +1,5 @@
 import { BadValue } from '../../base/values.js';
+import { type Rounding, withRounding } from '../columns/rounding.js';
 import { type Column, cellsReader } from '../columns/table-columns.js';
 import type { TimeUnit } from '../columns/times.js';
 import type { Row } from '../ports.js';
@@ -19,8 +20,8 @@ export function isWritable({ default_type: kind }: DescribedColumn): boolean {
 }
 
 /** The result writes a row of RowBinaryWithDefaults, where a byte before each cell says whether the default applies. It throws BadValue. */
-export function rowEncoder(columns: readonly DescribedColumn[], unit: TimeUnit): (row: Row) => Uint8Array {
-  const cellsOf = cellsReader(columns.map((column) => columnOf(column, unit)));
+export function rowEncoder(columns: readonly DescribedColumn[], unit: TimeUnit, rounding: Rounding = 'refuse'): (row: Row) => Uint8Array {
+  const cellsOf = cellsReader(columns.map((column) => columnOf(column, unit, rounding)));
   const nulls = columns.map(({ type }) => (NULLABLE.test(type) ? NULL_CELL : ONE));
   return (row) => {
     const pieces: Uint8Array[] = [];
@@ -34,7 +35,7 @@ export function rowEncoder(columns: readonly DescribedColumn[], unit: TimeUnit):
 }
 
 /** ClickHouse would store 0 for a missing number, so a column without a declared default is required. An empty list invents nothing. */
-function columnOf({ name, type, default_type: kind }: DescribedColumn, unit: TimeUnit): Column<Uint8Array> {
+function columnOf({ name, type, default_type: kind }: DescribedColumn, unit: TimeUnit, rounding: Rounding): Column<Uint8Array> {
   const isRequired = kind === '' && !NULLABLE.test(type) && !/^(?:Array|Map|JSON)\b/.test(type);
   const encode = encoderOf(type, unit);
   if (encode === null && isRequired)
@@ -42,7 +43,7 @@ function columnOf({ name, type, default_type: kind }: DescribedColumn, unit: Tim
   const refuse = (): never => {
     throw new BadValue(`the sink cannot write the type ${type}`);
   };
-  return { name, isRequired, isTime: type.startsWith('Date'), convert: encode ?? refuse };
+  return { name, isRequired, isTime: type.startsWith('Date'), convert: withRounding(encode ?? refuse, rounding) };
 }
 
 /** @returns the setting that says how many batches a table of this engine recognizes, or null if it recognizes none. */

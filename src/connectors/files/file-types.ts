@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { ROUNDING_OPTION, type Rounding } from '../columns/rounding.js';
 import { TIME_UNIT_OPTION, type TimeUnit } from '../columns/times.js';
 import { booleanOption, choiceOption, parsedOption, textOption } from '../options/forms.js';
 import { TLS_FORMS, TLS_SECRETS, type TlsOptions } from '../options/tls.js';
@@ -14,6 +15,7 @@ export interface FileOptions {
   readonly envelope: boolean;
   readonly columns: ReadonlyMap<string, ParquetType>;
   readonly time_unit: TimeUnit;
+  readonly rounding: Rounding;
 }
 
 export interface S3Options extends FileOptions, TlsOptions {
@@ -35,6 +37,7 @@ const FILE_FORMS = {
     () => `expected a list of NAME:TYPE with different names and the types ${PARQUET_TYPES.join(', ')}`,
   ),
   time_unit: TIME_UNIT_OPTION,
+  rounding: ROUNDING_OPTION,
 };
 
 const COLUMNS_NEED_PARQUET = { path: ['columns'], error: 'this option needs format=parquet' };

@@ -4,6 +4,7 @@ import { jsonOf } from '../../base/exact-json.js';
 import { BadValue, type Fields, ownField, type Value } from '../../base/values.js';
 import { inColumn } from '../columns/misfit.js';
 import { integerConversion, toFloat } from '../columns/numbers.js';
+import { withRounding } from '../columns/rounding.js';
 import { toBoolean, toBytes, toJson, toText } from '../columns/scalars.js';
 import { cellsReader } from '../columns/table-columns.js';
 import { type TimeUnit, toInstantOfRow } from '../columns/times.js';
@@ -84,7 +85,7 @@ function layoutOf(rows: readonly Row[], options: FileOptions): { columns: Column
   const unit = options.time_unit;
   if (options.columns.size > 0) {
     const columns = [...options.columns];
-    const converterOf = (type: ParquetType) => (value: Value, row: Row) => ENCODINGS[type].convert(value, row, unit);
+    const converterOf = (type: ParquetType) => withRounding((value, row) => ENCODINGS[type].convert(value, row, unit), options.rounding);
     const declared = columns.map(([name, type]) => ({ name, isRequired: false, isTime: type === 'timestamp', convert: converterOf(type) }));
     return { columns, cellsOf: cellsReader(declared) };
   }

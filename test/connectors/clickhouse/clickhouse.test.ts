@@ -43,6 +43,12 @@ test('ClickHouse: a value that its column would wrap, round or invent is refused
   assert.throws(() => rowEncoder([{ name: 'c', type: 'Point', default_type: '' }], 'ms'), /cannot write the type Point/);
 });
 
+test('ClickHouse: rounding happens only on request', () => {
+  const columns = [{ name: 'c', type: 'Decimal(9, 2)', default_type: '' }];
+  assert.throws(() => rowEncoder(columns, 'ms')(rowOf({ c: 0.126 })), /rounding=nearest/);
+  assert.deepEqual([...rowEncoder(columns, 'ms', 'nearest')(rowOf({ c: 0.126 }))], [0, 13, 0, 0, 0]);
+});
+
 test('ClickHouse, on its real engine', { skip: CLICKHOUSE_RIG.missing() ?? false }, async (context) => {
   const { port, query, close } = await startClickHouse();
   context.after(close);

@@ -63,6 +63,7 @@ test('files: pyarrow reads every type of column, and envelopes', {
   assert.deepEqual(await roundTrip({ columns, gzip: 'true' }, [{ i: 21.5 }, good, { f: 16777217 }]), [
     { ...good, time, l: 9223372036854775807n, j: '{"a":[1]}', y: "b'x'", none: null },
   ]);
+  assert.deepEqual(await roundTrip({ columns: 'f:float', rounding: 'nearest' }, [{ f: 16777217 }]), [{ f: 16777216 }]);
   const payloads = Array.from({ length: 500 }, (_, at) => `{ "a": ${at % 7} }`);
   assert.deepEqual(
     (await roundTrip({}, payloads)).map(({ topic, timestamp, offset, payload }) => [topic, timestamp, offset, payload]),
