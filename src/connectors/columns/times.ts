@@ -105,15 +105,24 @@ function instantOfNumber(value: Value, unit: TimeUnit): Instant {
   return { seconds: Number((total - nanos) / BILLION), nanos: Number(nanos) };
 }
 
+/** Readings come in the order of their times, so most are of the same minute as the one before. Parsing a Date is slow. */
+const lastMinute = { date: '', minute: '', seconds: 0 };
+
 function instantOfText(text: string): Instant {
   const match = ISO_8601.exec(text);
   if (match === null) throw misfit(text, 'is not a time such as 2026-01-31T12:00:00Z');
   const [, date, day, minute = '00:00', second = '00', fraction = '', sign, offsetHours = '0', offsetMinutes = '0'] = match;
-  const local = new Date(`${date}T${minute}:${second}Z`);
-  // Date turns February 30 into a day of March.
-  if (local.getUTCDate() !== Number(day)) throw misfit(text, 'is not in the calendar');
+  if (date !== lastMinute.date || minute !== lastMinute.minute) {
+    const local = new Date(`${date}T${minute}Z`);
+    // Date turns February 30 into a day of March.
+    if (local.getUTCDate() !== Number(day)) throw misfit(text, 'is not in the calendar');
+    lastMinute.date = date;
+    lastMinute.minute = minute;
+    lastMinute.seconds = local.getTime() / 1000;
+  }
+  if (Number(second) > 59) throw misfit(text, 'is not in the calendar');
   const offset = (Number(offsetHours) * 60 + Number(offsetMinutes)) * (sign === '-' ? -60 : 60);
-  return { seconds: local.getTime() / 1000 - offset, nanos: Number(fraction.padEnd(9, '0')) };
+  return { seconds: lastMinute.seconds + Number(second) - offset, nanos: Number(fraction) * STEP_NANOS[fraction.length] };
 }
 
 function outsideCalendar(value: Value, unit: TimeUnit): Error {
