@@ -194,7 +194,11 @@ try {
   const program = values.telegraf;
   if (wants('telegraf') && program === undefined) say('telegraf: skipped, because --telegraf does not name its program');
   if (wants('telegraf') && program !== undefined) {
-    const rate = await withBroker((stage) => drainByTelegraf(stage, program), `mqtt.inflight_max=${UNDELIVERED_MAX}`);
+    const rate = await withBroker(
+      (stage) => drainByTelegraf(stage, program),
+      `mqtt.inflight_max=${UNDELIVERED_MAX}`,
+      `mqtt.queue_messages_max=${ROWS}`,
+    );
     if (alone !== null) say(`the sink has ${(alone.rate / rate).toFixed(2)} times the rate of Telegraf`);
   }
   if (wants('latency')) await withBroker(measureLatency);

@@ -114,7 +114,7 @@ export class ReadServer {
   #pageOf(log: PartitionReader, from: Offset): Page {
     const { batches, next, isDamaged } = committedBatches(log, from, PAGE_BYTES);
     if (isDamaged) this.#context.log.warn('stream.unreadable', 'a damaged record of a stream was skipped', { offset: from });
-    return { batches, next, hasMore: next < log.stableEnd };
+    return { batches: batches.map((batch) => Buffer.from(batch)), next, hasMore: next < log.stableEnd };
   }
 
   /** Repeats `answer` until the records that it needs have come from the remote store. */
@@ -137,7 +137,7 @@ export function ledPartition(streams: Streams, { tenant, stream, streamId, parti
   return partitions === 'not-leader' ? null : partitions.open(target);
 }
 
-/** Copies the batches from an offset on. `isDamaged`: the record at that offset cannot be read. @throws StoreError busy. */
+/** Reads batches, whose bytes are valid within `Streams.lend`. `isDamaged`: the record at that offset cannot be read. @throws StoreError busy. */
 export function committedBatches(
   log: PartitionReader,
   from: Offset,
@@ -151,7 +151,7 @@ export function committedBatches(
     const status = log.read(from, bytesMax, (batch) => {
       hasReachedEnd = batch.baseOffset >= end;
       if (hasReachedEnd) return false;
-      if (!batch.isControl && !log.transactions.isAborted(batch)) batches.push(Buffer.from(batch.stored));
+      if (!batch.isControl && !log.transactions.isAborted(batch)) batches.push(batch.stored);
       next = batch.lastOffset + 1;
       return true;
     });

@@ -22,6 +22,7 @@ const EMPTY_MS = 500;
 /** A record keeps its whole page in memory, with the records that did not match. This limits that memory beyond the batch's own. */
 const PAGE_BYTES_MAX = 32 * 1024 * 1024;
 const VALUE_BYTES = 16;
+const NO_ROWS: readonly Row[] = [];
 
 /** A matching record, with what the rule made of it. */
 export interface Item {
@@ -142,7 +143,7 @@ export class Collector {
   #add(record: StoredRecord, offset: number): void {
     const { selection, memory, isRaw } = this.#parts;
     const { cursor, memory: page } = this.#reader;
-    let rows: readonly Row[] = [];
+    let rows = NO_ROWS;
     let fault: string | null = null;
     try {
       rows = selection.rowsOf(record, this.#parts, isRaw);

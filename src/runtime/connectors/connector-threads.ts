@@ -64,6 +64,12 @@ export class ConnectorThreads implements NodeConnectors {
     return [...this.#threads.values()].flatMap(({ reports }) => reports);
   }
 
+  get recordsPerSecond(): number {
+    let sum = 0;
+    for (const { recordsPerSecond } of this.#threads.values()) sum += recordsPerSecond;
+    return sum;
+  }
+
   types(): Promise<readonly TypeDescription[]> {
     return this.#call('types');
   }

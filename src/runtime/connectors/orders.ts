@@ -5,6 +5,8 @@ import type { Fault } from '../threads/fault.js';
 
 /* What the main thread and a connector thread tell each other. */
 
+export const REPORTS_EVERY_MS = 250;
+
 export interface ConnectorHandOver {
   /** Memory of ThreadCells. */
   readonly cells: SharedArrayBuffer;

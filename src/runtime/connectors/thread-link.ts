@@ -11,6 +11,7 @@ import { CONNECTOR_THREAD } from '../threads/thread-kinds.js';
 import type { ThreadNotice } from '../threads/worker.js';
 import { followWorker } from '../threads/worker.js';
 import type { ConnectorHandOver, ConnectorNotice, ConnectorOrder } from './orders.js';
+import { REPORTS_EVERY_MS } from './orders.js';
 
 const RULES: SupervisionRules = {
   servingSilenceMsMax: 60_000,
@@ -42,6 +43,8 @@ interface OpenCall {
 /** Main's end of one connector thread. It replaces a thread that dies or hangs. */
 export class ThreadLink {
   reports: readonly ConnectorReport[] = [];
+  /** An estimate from the last two reports. */
+  recordsPerSecond = 0;
   readonly #options: ThreadLinkOptions;
   readonly #thread: SupervisedThread<ConnectorOrder, ConnectorNotice>;
   readonly #calls = new Map<number, OpenCall>();
@@ -118,9 +121,15 @@ export class ThreadLink {
 
   #onNotice(notice: ConnectorNotice | ThreadNotice): void {
     this.#thread.becomeServing();
-    if (notice.kind === 'reports') this.reports = notice.reports;
+    if (notice.kind === 'reports') this.#takeReports(notice.reports);
     else if (notice.kind === 'answer') this.#take(notice.ticket)?.resolve(notice.answer);
     else if (notice.kind === 'refusal') this.#take(notice.ticket)?.reject(errorOf(notice.fault));
+  }
+
+  #takeReports(reports: readonly ConnectorReport[]): void {
+    const recordsIn = (all: readonly ConnectorReport[]): number => all.reduce((sum, { counts }) => sum + counts.records, 0);
+    this.recordsPerSecond = (Math.max(0, recordsIn(reports) - recordsIn(this.reports)) * 1000) / REPORTS_EVERY_MS;
+    this.reports = reports;
   }
 
   #take(ticket: number): OpenCall | undefined {

@@ -12,17 +12,15 @@ import { ThreadCells } from '../threads/thread-cells.js';
 import type { ThreadNotice } from '../threads/worker.js';
 import { Gateway } from './gateway.js';
 import type { ConnectorHandOver, ConnectorNotice, ConnectorOrder } from './orders.js';
-import { threadOfConnector } from './orders.js';
+import { REPORTS_EVERY_MS, threadOfConnector } from './orders.js';
 import { ThreadSite } from './thread-site.js';
-
-const TICK_MS = 250;
 
 /** Runs connectors on this thread until main ends it. */
 export async function runConnectors(handOver: ConnectorHandOver, port: MessagePort): Promise<void> {
   const thread = new ConnectorThread(handOver, (notice) => port.postMessage(notice));
   process.on('uncaughtException', (error) => thread.fail(error));
   port.on('message', (order: ConnectorOrder) => thread.onOrder(order));
-  setInterval(() => thread.onTick(), TICK_MS);
+  setInterval(() => thread.onTick(), REPORTS_EVERY_MS);
 }
 
 export function isConnectorHandOver(value: unknown): value is ConnectorHandOver {

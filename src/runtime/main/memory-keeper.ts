@@ -25,7 +25,7 @@ export class MemoryKeeper {
   #growthPercent = 0;
   #storeBytes = 0;
 
-  /** Called every 100 ms. @param messagesPerSecond the messages that the node receives. @param storeBytes all that it has read from a remote store. */
+  /** Called every 100 ms. @param messagesPerSecond the messages that the node receives or its sinks read. @param storeBytes all that it has read from a remote store. */
   onTick(messagesPerSecond: number, memoryMaxBytes: number, storeBytes = 0): void {
     this.#ticks += 1;
     const readsStore = storeBytes - this.#storeBytes >= BUSY_STORE_BYTES;

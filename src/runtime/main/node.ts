@@ -238,7 +238,11 @@ export class RunningNode {
     const { listeners, cells, log, shards, auth, watch, settings, membership } = this.#parts;
     this.#ticks += 1;
     if (this.#ticks % LOOK_TICKS === 0) listeners.certificates.look(Date.now());
-    this.#memory.onTick(watch.numbers.rates.messagesIn, memoryMaxBytes(settings.inForce), this.#parts.storage?.status.bytesDown);
+    this.#memory.onTick(
+      watch.numbers.rates.messagesIn + this.connectors.recordsPerSecond,
+      memoryMaxBytes(settings.inForce),
+      this.#parts.storage?.status.bytesDown,
+    );
     cells.logLevel = levelIndexOf(log);
     this.#watchDescriptors();
     shards.tick();

@@ -16,9 +16,12 @@ export type GatewayMessage = readonly [ticket: number, kind: keyof GatewayReques
 
 const PACKR = new Packr({ useRecords: false });
 
-export function postPacked(port: MessagePort, message: GatewayMessage): void {
+/** @returns the size of the message. */
+export function postPacked(port: MessagePort, message: GatewayMessage): number {
   const bytes = new Uint8Array(PACKR.pack(message));
+  const { length } = bytes;
   port.postMessage(bytes, [bytes.buffer]);
+  return length;
 }
 
 export function onPacked(port: MessagePort, take: (message: GatewayMessage) => void): void {

@@ -10,7 +10,14 @@ export const HUB_THREAD: ThreadKind = { entry: new URL('../../../workers/hub.js'
 
 export const STORAGE_THREAD: ThreadKind = { entry: new URL('../../../workers/storage.js', import.meta.url), name: 'storage' };
 
-export const CONNECTOR_THREAD: ThreadKind = { entry: new URL('../../../workers/connector.js', import.meta.url), name: 'connectors' };
+/** Each minor collection copies the batches that are under way, so it should be rare. V8 uses this much only while the thread is busy. */
+const CONNECTOR_YOUNG_GENERATION_MB = 96;
+
+export const CONNECTOR_THREAD: ThreadKind = {
+  entry: new URL('../../../workers/connector.js', import.meta.url),
+  name: 'connectors',
+  resourceLimits: { maxYoungGenerationSizeMb: CONNECTOR_YOUNG_GENERATION_MB },
+};
 
 /**
  * Three semi-spaces of 4 MiB: a shard makes little garbage, and with V8's own 16 MiB a storm of connections leaves memory behind that counts as
