@@ -216,6 +216,7 @@ test('ctl command line: help has defaults, but those that are nothing', () => {
 
 /** As a shell would cut the line, as far as the examples go. */
 function wordsOf(line: string): string[] {
-  const command = line.split(/ [|>] /)[0];
-  return [...command.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/g)].map(([, single, double, plain]) => single ?? double ?? plain);
+  const words = [...line.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/g)];
+  const end = words.findIndex(([word]) => word === '|' || word === '>');
+  return words.slice(0, end < 0 ? undefined : end).map(([, single, double, plain]) => single ?? double ?? plain);
 }

@@ -94,7 +94,9 @@ export function askOfCaller(question: string, ask: object, need: Need, caller: C
   const { tenant, name } = caller;
   if (tenant === null || need.tenant !== 'own') return ask;
   const isAboutStream = question.startsWith('stream-') || ('kind' in ask && ask.kind === 'stream');
-  if (isAboutStream && 'name' in ask && ask.name === RETAINED_STREAM) throw aboutAll(need.role, caller);
+  const namesRetained =
+    (isAboutStream && 'name' in ask && ask.name === RETAINED_STREAM) || ('stream' in ask && ask.stream === RETAINED_STREAM);
+  if (namesRetained) throw aboutAll(need.role, caller);
   const wanted = 'tenant' in ask ? ask.tenant : undefined;
   if (wanted !== undefined && wanted !== '' && wanted !== tenant)
     throw new BrokerError('RMQ-1040', `(${name} is restricted to tenant "${tenant}", and the request names another tenant)`, {

@@ -73,8 +73,13 @@ export async function recallBirthsOfSink(
   const memory = new TrackedMemory(isContinued ? progress.memory : []);
   const cursors = input.cursors.map((cursor) => ({ ...cursor, next: state.offsets[cursor.key] }));
   const endMs = performance.now() + SINK_SEARCH_MS;
-  await recallBirths({ ...input, cursors, wanted: null, isOver: () => stopping.aborted || performance.now() > endMs }, memory);
+  const isComplete = await recallBirths(
+    { ...input, cursors, wanted: null, isOver: () => stopping.aborted || performance.now() > endMs },
+    memory,
+  );
   stopping.throwIfAborted();
+  if (!isComplete)
+    input.site.log.warn('connector.births-missing', 'the search for earlier Sparkplug births reached its limit', { tenant: input.tenant });
 
   let bytes = 0;
   for (const [key, text] of [...forgotten, ...memory.takeChanges()]) {

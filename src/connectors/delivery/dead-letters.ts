@@ -9,7 +9,7 @@ import type { ConnectorSite, InputStream, SinkRecord } from './ports.js';
 
 export const DEAD_LETTERS_PREFIX = 'dead-letters.';
 /** Its value is JSON, and part of the data format. */
-const FACTS_HEADER = 'mq:dead-letter';
+export const FACTS_HEADER = 'mq:dead-letter';
 const REASON_LENGTH_MAX = 1000;
 
 type Facts = Pick<

@@ -137,6 +137,8 @@ test('roles: the stream with the retained messages of all tenants is not for an 
     assert.deepEqual(await ask({ ...asked, url: url.replace('/x', `/${RETAINED}`) }), [403, false], name);
     assert.deepEqual(await ask({ ...asked, url }), [200, true], name);
   }
+  const { url } = operations.find(({ name }) => name === 'sink-explain') ?? assert.fail('it is an operation');
+  assert.deepEqual(await ask({ method: 'GET', url: `${url}?stream=${RETAINED}`, headers: { cookie } }), [403, false]);
 });
 
 test('roles: who is deleted between the headers of a request and its body is refused', async () => {

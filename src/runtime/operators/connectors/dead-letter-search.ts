@@ -3,13 +3,13 @@ import type { ConnectorDetails } from '../../../admin/questions/connector-forms.
 import type { ExplainedRecord } from '../../../admin/questions/sink-explain.js';
 import { type RecordRow, STREAM_RECORDS } from '../../../admin/questions/stream-records.js';
 import type { ConnectorCalls } from '../../../connectors/control/ports.js';
+import { FACTS_HEADER } from '../../../connectors/delivery/dead-letters.js';
 import type { AskedNode } from '../answers/answerer.js';
 import { askIfThere } from '../answers/client-parts.js';
 import type { LetterSearch } from './sink-verdict.js';
 
 const PAGE_LENGTH = 200;
-/** The header of a dead letter that names its record: see connectors/delivery/dead-letters.ts. */
-const FACTS_HEADER = 'mq:dead-letter';
+/** The part of a dead letter's header that names its record. */
 const FACTS = z.object({ stream: z.string(), partition: z.number(), offset: z.number(), timestampMs: z.number() });
 
 type Facts = z.infer<typeof FACTS>;
