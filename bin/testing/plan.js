@@ -56,6 +56,7 @@ const SLOW = [
   'test/rules/real-sinks.test.ts',
   'test/connectors/delivery/republish.test.ts',
   'test/connectors/delivery/sinks.test.ts',
+  'test/connectors/delivery/threads.test.ts',
   'test/clients/bridge.test.ts',
   'test/clients/events.test.ts',
   'test/clients/long-texts.test.ts',

@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { eventually, pass } from '../../resilience/deadline.js';
 import { numbers, Receiver, SinkNode } from './sink-node.js';
@@ -117,4 +120,23 @@ test('sinks: retention waits across a crash, up to its limit, and a gap is count
   await fill('held', 300, 380);
   await sinks.ask('sink-delete', { name: 'held' });
   await eventually('the hold ends with its sink', async () => (await startOf('held')) > 300, 60_000);
+});
+
+test('sinks: the past comes from the remote store when it has left the disk', async (context) => {
+  const store = mkdtempSync(join(tmpdir(), 'robustmq-store-'));
+  const sinks = await SinkNode.start(context, 'journal.segment_bytes=1MiB', `storage.remote.url=file://${store}`);
+  context.after(() => rmSync(store, { recursive: true, force: true }));
+  const receiver = await Receiver.start(context);
+  for (const [at, tier] of ['behind', 'direct'].entries()) {
+    await sinks.node.ctl('stream', 'create', tier, '--filters', `old/${tier}/#`, '--partitions', '1', '--tier', tier);
+    for (const n of numbers(at * 4, at * 4 + 4))
+      await sinks.publish(`old/${tier}`, numbers(n * 20, n * 20 + 20), { padding: 'x'.repeat(50_000) });
+  }
+  await sinks.node.ctl('storage', 'upload', 'behind');
+  assert.match(await sinks.node.ctl('storage', 'evict', 'behind'), /evicted [\d.]+ [KM]iB/);
+  await sinks.node.stop();
+  await sinks.node.start();
+  await sinks.ask('sink-create', { name: 'old', url: receiver.url, filters: ['old/#'], from: '1d' });
+  await sinks.until('old', ({ counts }) => counts.rows === 160);
+  assert.deepEqual(receiver.taken, numbers(0, 160));
 });
