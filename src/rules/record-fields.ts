@@ -33,7 +33,8 @@ const MESSAGE_FIELDS = new Map<string, Evaluate>([
 ]);
 
 /** EMQX's other fields. An event may have them, and for a message they are missing. */
-const OTHER_NAMES = `node client_attrs listener metadata peername sockname mountpoint proto_name proto_ver keepalive clean_start expiry_interval
+const OTHER_NAMES =
+  `node client_attrs listener metadata peername sockname mountpoint proto_name proto_ver keepalive clean_start expiry_interval
   is_bridge receive_maximum connected_at disconnected_at reason reason_code conn_props disconn_props sub_props unsub_props`.split(/\s+/);
 
 export const FIELD_NAMES: ReadonlySet<string> = new Set([...MESSAGE_FIELDS.keys(), ...LOG_FIELDS.keys(), ...OTHER_NAMES]);

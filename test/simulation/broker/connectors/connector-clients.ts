@@ -123,7 +123,7 @@ class CountingSource {
         if (outcome !== 'saved') return;
         claim.count = count;
         connectors.saved = Math.max(connectors.saved, count);
-      this.#thread.after(PAUSE_MS, () => this.engine.context.later(() => this.#step()));
+        this.#thread.after(PAUSE_MS, () => this.engine.context.later(() => this.#step()));
       },
     );
   }

@@ -23,7 +23,7 @@ export const CONNECTOR_MUTANTS: readonly BrokerMutant[] = [
     find: 'epoch !== row.epoch',
     replace: 'false',
     faults: ['kill-shard'],
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'repeated save of a connector is applied again',
@@ -33,6 +33,6 @@ export const CONNECTOR_MUTANTS: readonly BrokerMutant[] = [
     find: 'serial > row.serial',
     replace: 'true',
     faults: ['kill-shard'],
-    seed: 1,
+    seed: 9,
   },
 ];
