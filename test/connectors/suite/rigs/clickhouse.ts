@@ -1,13 +1,12 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseJson } from '../../../../src/base/exact-json.js';
 import type { Fields } from '../../../../src/base/values.js';
 import { freePort } from '../../../resilience/free-port.js';
 import { ROOT } from '../../../source-files.js';
 import { askServer } from '../../http/receiver.js';
 import type { RigType, SinkRig } from '../rig.js';
 import { ServerProcess, serverFolder } from '../server-process.js';
-import { PASSWORD, readingOf } from '../stored-reading.js';
+import { PASSWORD, parseAnswer, readingOf } from '../stored-reading.js';
 
 /* CHDB_PYTHON names a Python with the package chdb-core. The engine is ClickHouse's; HTTP and the login are clickhouse-front.py. */
 
@@ -27,7 +26,7 @@ export async function startClickHouse(): Promise<ClickHouseRig> {
     writeFileSync(join(folder, 'login'), `sink:${isValid ? PASSWORD : 'another'}`);
   const query: ClickHouseRig['query'] = async (sql) => {
     const text = await askServer(port, 'POST', '/?database=fleet', sql);
-    return text === '' ? [] : (parseJson(text) as { data: Fields[] }).data;
+    return text === '' ? [] : (parseAnswer(text) as { data: Fields[] }).data;
   };
   await setPasswordValid(true);
   const args = [join(ROOT, 'test/connectors/suite/rigs/clickhouse-front.py'), folder, String(port)];

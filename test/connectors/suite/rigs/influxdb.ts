@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseJson } from '../../../../src/base/exact-json.js';
 import type { Fields, Value } from '../../../../src/base/values.js';
 import { programPath } from '../../../auth/sources/real-server.js';
 import { freePort } from '../../../resilience/free-port.js';
 import { askServer } from '../../http/receiver.js';
 import type { RigType, SinkRig } from '../rig.js';
 import { ServerProcess, serverFolder } from '../server-process.js';
-import { PASSWORD, readingOf } from '../stored-reading.js';
+import { PASSWORD, parseAnswer, readingOf } from '../stored-reading.js';
 
 /* InfluxDB 1: the program that INFLUXD names, or influxd in the path. Its OpenTSDB listener stands in for that server. */
 
@@ -47,7 +46,7 @@ bind-address = "127.0.0.1:${openTsdbPort}"
   writeFileSync(join(folder, 'config'), config);
   const query: InfluxRig['query'] = async (db, q) => {
     const text = await askServer(port, 'POST', `/query?${new URLSearchParams({ db, q, u: 'admin', p: 'admin', epoch: 'ns' })}`);
-    return (parseJson(text) as Results).results.flatMap(({ error, series = [] }) => {
+    return (parseAnswer(text) as Results).results.flatMap(({ error, series = [] }) => {
       assert.equal(error, undefined);
       return series.flatMap(({ columns, values = [] }) =>
         values.map((row) => Object.fromEntries(columns.map((name, at) => [name, row[at]]))),
