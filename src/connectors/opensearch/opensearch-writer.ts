@@ -22,11 +22,14 @@ export class OpenSearchWriter implements SinkWriter {
   readonly #endpoint: Endpoint;
   readonly #index: string;
   readonly #path: string;
+  /** Two sinks may write different rows of one record to the same index. */
+  readonly #idPrefix: string;
 
   constructor(target: Target<OpenSearchOptions>) {
     const { url, options } = target;
     const key = options.api_key.trim();
     this.#index = options.table;
+    this.#idPrefix = `${target.name}-`;
     this.#path = `${prefixOf(url)}/${encodeURIComponent(options.table)}`;
     this.#endpoint = new Endpoint(originOf(url, 9200), target, key === '' ? {} : { authorization: `ApiKey ${key}` });
   }
@@ -47,7 +50,7 @@ export class OpenSearchWriter implements SinkWriter {
     const lines = convertRows(rows, (row) => {
       const document = documents[next++];
       extended?.check(document);
-      return `{"create":{"_id":${JSON.stringify(keyOfRow(row))}}}\n${jsonOf(document)}\n`;
+      return `{"create":{"_id":${JSON.stringify(this.#idPrefix + keyOfRow(row))}}}\n${jsonOf(document)}\n`;
     });
     const body = Buffer.from(lines.join(''));
     const answer = await this.#endpoint.send({

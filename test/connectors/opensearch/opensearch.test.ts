@@ -22,6 +22,7 @@ test('OpenSearch: numbers are checked against the mapping, and each item of a 20
   const batch = batchOf(rowsOf([{ n: 1, f: 21.1 }, { h: [0, 21.1] }, { c: 19.99 }]));
   assert.deepEqual(await writer.write(batch), [{ row: 2, reason: 'kind: why' }]);
   assert.equal(receiver.last.headers.authorization, 'ApiKey a2V5');
+  assert.match(String(receiver.last.body), /^\{"create":\{"_id":"test-/, 'the ID names the sink');
   for (const bad of [{ n: [1, 21.5] }, { n: '21.5' }, { f: 16777217 }, { h: 2049 }, { c: 0.125 }]) {
     assert.match((await deliver(writer, rowsOf([bad])))[0], /not an integer|rounded/);
   }

@@ -9,6 +9,8 @@ import type { Owner } from '../../auth/sources/real-server.js';
 
 const START_MS_MAX = 240_000;
 
+process.setMaxListeners(0); // Each running server listens for the exit.
+
 export function serverFolder(owner?: Owner): string {
   const folder = mkdtempSync(join(tmpdir(), 'robustmq-sink-'));
   if (owner !== undefined) chownSync(folder, owner.uid, owner.gid);
