@@ -77,7 +77,7 @@ function outcomeOfError(text: string): Outcome {
 
 /** Each row has a connection of its own, because a rate holds back the later requests of a connection. */
 async function prepare(scene: Scene, name: string): ReturnType<Operation['prepare']> {
-  const fixture = await fixtureFor(scene, name);
+  const fixture = { ...(await fixtureFor(scene, name)), pollSeconds: /^(?:pop|Receive)/.test(name) ? 15 : 0 };
   if (/^[A-Z]/.test(name)) {
     const client = scene.grpc('user');
     await client.announce('PRODUCER', fixture.topic);

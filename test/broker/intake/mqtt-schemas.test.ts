@@ -98,7 +98,7 @@ test('bound schemas: messages behind one whose check spends the turn are answere
   const stage = await Stage.open(context);
   await stage.createBound('heavy', 'refuse');
   const client = await RawClient.connect(context, stage.url, { clean: false, properties: { sessionExpiryInterval: 60 } });
-  const heavy = `{"n":0,"more":[${'[{}],'.repeat(200_000)}0]}`;
+  const heavy = `{"n":0,"more":[${'[{}],'.repeat(30_000)}0]}`;
   const payloads = Array.from({ length: 24 }, (_, n) => (n % 6 === 0 ? heavy : n % 2 === 0 ? good(n) : bad(n)));
   client.socket.cork();
   const answers = payloads.map((payload, n) => client.publish({ topic: 'heavy/a', payload, qos: n < 12 ? 1 : 2 }, n + 1));

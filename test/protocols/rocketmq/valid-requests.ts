@@ -7,6 +7,8 @@ import { batchBody, type FrameFields, messagesOf, propertiesText, sentPosition }
 
 /** What requests can refer to. The group has leased a message of the topic, and a producer group of its name has prepared one. */
 export interface Fixture {
+  /** Lengthens the polls. A short one comes back empty on a busy machine, even if a message waits. */
+  readonly pollSeconds?: number;
   readonly topic: string;
   readonly group: string;
   readonly position: number;
@@ -45,7 +47,15 @@ export async function makeFixture(client: RemotingClient, topic: string, group: 
 }
 
 /** By the names of the broker's table of codes. A word behind the name tells variants apart. */
-export function remotingRequests({ topic, group, position, prepared, recallHandle, receiptHandle }: Fixture): Record<string, ValidRequest> {
+export function remotingRequests({
+  topic,
+  group,
+  position,
+  prepared,
+  recallHandle,
+  receiptHandle,
+  pollSeconds = 0,
+}: Fixture): Record<string, ValidRequest> {
   const [offset, pt, it] = receiptHandle.split(' ').map(Number);
   const queue = { topic, queueId: 0 };
   const consumed = { ...queue, consumerGroup: group };
@@ -67,7 +77,7 @@ export function remotingRequests({ topic, group, position, prepared, recallHandl
     ...consumed,
     maxMsgNums: 1,
     invisibleTime: 20,
-    pollTime: 9,
+    pollTime: 9 + pollSeconds * 1000,
     initMode: 0,
     order: false,
     attemptId: '',
@@ -146,7 +156,7 @@ export function grpcRequests(fixture: Fixture): Record<string, object> {
   const polling = {
     batchSize: 1,
     invisibleDuration: time,
-    longPollingTimeout: { seconds: 0, nanos: 1e7 },
+    longPollingTimeout: { seconds: fixture.pollSeconds ?? 0, nanos: 1e7 },
     autoRenew: false,
     attemptId: '',
   };
