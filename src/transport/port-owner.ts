@@ -58,11 +58,20 @@ function listenersAt(table: string, port: number): { address: string; inode: str
 function holdsSocket(process: string, inodes: ReadonlySet<string>): boolean {
   try {
     for (const descriptor of readdirSync(`/proc/${process}/fd`)) {
-      const target = readlinkSync(`/proc/${process}/fd/${descriptor}`);
+      const target = linkOf(`/proc/${process}/fd/${descriptor}`);
       if (target.startsWith('socket:[') && inodes.has(target.slice(8, -1))) return true;
     }
   } catch {
     // Another user's process, or one that ended meanwhile.
   }
   return false;
+}
+
+/** A descriptor may be closed by now. That is always so for the one with which this process has listed its own. */
+function linkOf(path: string): string {
+  try {
+    return readlinkSync(path);
+  } catch {
+    return '';
+  }
 }

@@ -36,14 +36,16 @@ export interface SinkExplanation extends Silence {
 export const SINK_EXPLAIN: Question<SinkExplainAsk, SinkExplanation> = {
   name: 'sink-explain',
   summary: 'Explains what each sink has done with a stored message',
-  asks: z.strictObject({
-    tenant: tenantAsk,
-    topic: z.string().min(1).max(65_535).optional().describe('Follow the newest stored message of this MQTT topic'),
-    stream: z.string().min(1).max(249).optional().describe('Follow a record of this stream into the sinks'),
-    partition: z.int().min(0).optional().describe('Partition of that record'),
-    offset: z.int().min(0).optional().describe('Offset of that record'),
-    sink: z.string().min(1).max(255).optional().describe('Only this sink'),
-  }),
+  asks: z
+    .strictObject({
+      tenant: tenantAsk,
+      topic: z.string().min(1).max(65_535).optional().describe('Follow the newest stored message of this MQTT topic'),
+      stream: z.string().min(1).max(249).optional().describe('Follow a record of this stream into the sinks'),
+      partition: z.int().min(0).optional().describe('Partition of that record'),
+      offset: z.int().min(0).optional().describe('Offset of that record'),
+      sink: z.string().min(1).max(255).optional().describe('Only this sink'),
+    })
+    .refine(({ topic, stream }) => topic !== undefined || stream !== undefined, 'give a topic or a stream'),
   answers: z.looseObject({
     record: z.looseObject({
       stream: z.string(),

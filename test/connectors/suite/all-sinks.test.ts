@@ -118,7 +118,7 @@ test(`sinks: ${NAMES.join(', ')}`, async (context) => {
         await cluster.startThree(undefined, () => settings);
         const scene = await Scene.open(cluster.members[0], subjects, 'nodes');
         for (const line of await killNodes(scene, cluster, Math.ceil(MESSAGES / 20), NODE_KILLS)) inner.diagnostic(line);
-        await scene.judge(inner);
+        await scene.judge(inner, true);
       }),
   );
 });

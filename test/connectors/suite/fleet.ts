@@ -16,7 +16,7 @@ export interface Message {
   isAcknowledged: boolean;
 }
 
-/** Makes and publishes the messages of one stream. It never sends one twice, so a repeated row is the fault of a sink. */
+/** Makes and publishes the messages of one stream. It never sends one twice. */
 export class Fleet {
   readonly stream: string;
   /** The index is `seq`. */

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import type { TestContext } from 'node:test';
-import { inspect } from 'node:util';
+import { fileURLToPath } from 'node:url';
+import { inspect, promisify } from 'node:util';
 import type { ConnectorDetails } from '../../../src/admin/questions/connector-forms.js';
 import { SINKS } from '../../../src/admin/questions/connectors.js';
 import type { Question } from '../../../src/admin/questions/question.js';
@@ -13,6 +15,7 @@ import type { Reading, RigType, SinkRig } from './rig.js';
 import { faultsOf } from './verdict.js';
 
 export const WAIT_MS_MAX: number = Number(process.env.SINK_WAIT_SECONDS ?? 300) * 1000;
+const CTL = fileURLToPath(new URL('../../../src/ctl.js', import.meta.url));
 const POLL_MS = 250;
 
 /** A running target. Its sink has the name of its type. */
@@ -97,8 +100,10 @@ export class Scene {
   }
 
   /** Runs one subtest for each target. */
-  async judge(context: TestContext): Promise<void> {
+  async judge(context: TestContext, hasLostLeaders = false): Promise<void> {
     await this.drain();
+    const stored = hasLostLeaders ? await this.#countStored() : null;
+    if (stored !== null) context.diagnostic(`the stream has ${stored.filter((count) => count > 1).length} messages more than once`);
     const { messages, stream } = this.fleet;
     for (const subject of this.subjects) {
       await context.test(subject.type.name, async (inner) => {
@@ -106,7 +111,7 @@ export class Scene {
         const rows = (this.#droppedRows.get(subject) ?? []).concat(await subject.rig.read(stream));
         const { items } = await this.#ask(SINKS.deadLetters, { name: subject.type.name, limit: 1000 });
         const letters = items.map(({ payload }) => Number(/"seq":(\d+)/.exec(payload)?.[1]));
-        const faults = Object.entries(faultsOf(subject.type, messages, rows, letters)).map(([kind, all]) => {
+        const faults = Object.entries(faultsOf(subject.type, messages, rows, letters, stored)).map(([kind, all]) => {
           const [first] = all;
           const example = [messages[first]?.reading, rows.find(({ seq }) => seq === first), items[letters.indexOf(first)]?.reason];
           return `${all.length} ${kind} (${all.slice(0, 10)}), such as ${inspect(example, { maxStringLength: 200 })}`;
@@ -122,6 +127,18 @@ export class Scene {
       });
     }
     this.#expectNoSecret(this.node.complaints);
+  }
+
+  /**
+   * Counts the records of each message. A QoS 1 publish that a dying leader has not answered goes to its successor again, so the stream
+   * itself may have it twice. A sink promises one row for each record.
+   */
+  async #countStored(): Promise<Uint32Array> {
+    const words = [CTL, 'stream', 'export', this.fleet.stream, '--data-path', this.node.dataPath];
+    const { stdout } = await promisify(execFile)(process.execPath, words, { maxBuffer: 2 ** 28 });
+    const counts = new Uint32Array(this.fleet.messages.length);
+    for (const [, seq] of stdout.matchAll(/"seq\\?":(\d+)/g)) counts[Number(seq)] += 1;
+    return counts;
   }
 
   async #ask<Ask extends object, Answer extends object>(question: Question<Ask, Answer>, ask: Record<string, unknown>): Promise<Answer> {

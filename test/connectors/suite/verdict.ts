@@ -9,6 +9,7 @@ export function faultsOf(
   messages: readonly Message[],
   rows: readonly Reading[],
   deadLetters: readonly number[],
+  stored: ArrayLike<number> | null = null,
 ): Record<string, number[]> {
   const faults: Record<string, number[]> = {};
   const add = (kind: string, seq: number): void => {
@@ -29,8 +30,8 @@ export function faultsOf(
     const isWanted = badFor === null && !isRefused;
     if (letters[seq] !== Number(isRefused)) add('wrongDeadLetters', seq);
     if (!isWanted && copies[seq] > 0) add('unwanted', seq);
-    if (isWanted && isAcknowledged && copies[seq] === 0) add('missing', seq);
-    if (type.promise === 'once' && copies[seq] > 1) add('doubled', seq);
+    if (isWanted && (isAcknowledged || (stored?.[seq] ?? 0) > 0) && copies[seq] === 0) add('missing', seq);
+    if (type.promise === 'once' && copies[seq] > (stored?.[seq] ?? 1)) add('doubled', seq);
   }
   return faults;
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { closeSync, openSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
@@ -64,9 +65,12 @@ test('node acceptor: two threads accept from one descriptor, every connection is
   for (const socket of sockets) socket.destroy();
 });
 
-test('node acceptor: a port in use is RMQ-1003 and names who has it', async () => {
+test('node acceptor: a port in use is RMQ-1003 and names who has it', async (context) => {
+  const earlier = openSync('/dev/null', 'r');
   const server = createServer().listen(0, '127.0.0.1');
+  context.after(() => server.close());
   await once(server, 'listening');
+  closeSync(earlier); // The search now lists a descriptor before the socket's that it cannot read.
   const address = server.address();
   assert.ok(address !== null && typeof address === 'object');
   const acceptor = new NodeAcceptor();
@@ -74,6 +78,5 @@ test('node acceptor: a port in use is RMQ-1003 and names who has it', async () =
     () => acceptor.listen('127.0.0.1', address.port, 0),
     (error) => error instanceof BrokerError && error.code === 'RMQ-1003' && error.message.includes(`${process.pid}`),
   );
-  server.close();
   acceptor.close();
 });
