@@ -36,6 +36,10 @@ const REPLACED = {
 exports.TEXTS = {
   name: 'texts',
   setup(build) {
+    // Zod exports its messages in all languages, which would be in nearly every bundle. The product uses only English.
+    build.onLoad({ filter: /node_modules\/zod\/v4\/locales\/index\.js$/, namespace: 'file' }, () => ({
+      contents: "export { default as en } from './en.js';",
+    }));
     build.onLoad({ filter: /\.ts$|node_modules\/(lmdb|msgpackr)\/.*\.js$/, namespace: 'file' }, ({ path: file }) => {
       // node_modules may be a link to another folder, which esbuild follows.
       const place = path.relative(ROOT, file).replace(/^\.\.\/.*?node_modules\//, 'node_modules/');

@@ -91,7 +91,7 @@ async function bundle() {
 async function writeOutput({ path: file, contents }) {
   if (!file.endsWith('.map')) return fs.promises.writeFile(file, contents);
   const gzip = require('node:util').promisify(require('node:zlib').gzip);
-  return fs.promises.writeFile(`${file}.gz`, await gzip(contents, { level: 3 }));
+  return fs.promises.writeFile(`${file}.gz`, await gzip(contents, { level: 6 }));
 }
 
 /** `bench/robust-bench/main.ts` is robust-bench. */
