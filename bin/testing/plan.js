@@ -183,6 +183,8 @@ const SLOW = [
 ];
 /** Each of these runs up to five brokers under load for minutes. They come last, one at a time, with nothing beside them. */
 const ALONE = SLOW.filter((test) => test.startsWith('test/cluster/faults/'));
+/** Each of these takes minutes, which would bring a shared process near its time limit. They have their own processes and start first. */
+const UNSHARED = ['test/connectors/suite/all-sinks.test.ts', 'test/dashboard/every-page.test.ts'];
 /** A change to one of them may reach everything. */
 const FOUNDATIONS = ['package-lock.json', 'tsconfig.json', 'bin/build.js', 'bin/bundle.js'];
 /** Looks at the text of all files. */
@@ -215,7 +217,8 @@ function testsOfChange(tests, graph) {
   @returns {{ name: string, files: string[], isAlone: boolean }[]} files in the order in which a process loads them.
 */
 function planJobs(chosen, graph) {
-  const tests = chosen.filter((test) => !ALONE.includes(test));
+  const tests = chosen.filter((test) => !ALONE.includes(test) && !UNSHARED.includes(test));
+  const unshared = chosen.filter((test) => UNSHARED.includes(test)).map((test) => [test]);
   const alone = chosen.filter((test) => ALONE.includes(test)).map((test) => [test]);
   const isWhole = (test) => graph.reachOf(test).has(BROKER);
   const isLong = (test) => Number(test.startsWith(LONGEST));
@@ -227,7 +230,7 @@ function planJobs(chosen, graph) {
     tests.filter((test) => !isWhole(test)),
     SHARING_MAX,
   );
-  return [...whole, ...parts, ...alone].map((files) => ({
+  return [...unshared, ...whole, ...parts, ...alone].map((files) => ({
     isAlone: alone.includes(files),
     name: nameOfAll(files),
     files: files.length > 1 ? [...SHARED.filter((shared) => files.some((file) => graph.reachOf(file).has(shared))), ...files] : files,

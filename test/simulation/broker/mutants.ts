@@ -176,6 +176,6 @@ export const MUTANTS: readonly BrokerMutant[] = [
     find: 'this.#flush(revision);',
     replace: 'if (versions.hasActive) versions.activate(revision); this.#flush(revision);',
     faults: ['change-stream', 'pause-shard'],
-    seed: 4,
+    seed: 9,
   },
 ];

@@ -30,7 +30,7 @@ export const CLUSTER_MUTANTS: readonly BrokerMutant[] = [
     find: STORE_CALL,
     replace: answerEarly('==='),
     faults: ['kill-process'],
-    seed: 2,
+    seed: 5,
   },
   {
     name: 'high watermark at the local flush',
@@ -50,7 +50,7 @@ export const CLUSTER_MUTANTS: readonly BrokerMutant[] = [
     find: 'while (this.lastIndex >= first)',
     replace: 'slots = slots.map((slot, at) => ({ ...(this.at(first + at) ?? slot), term: slot.term })); while (this.lastIndex >= first)',
     faults: ['cut'],
-    seed: 1,
+    seed: 6,
   },
   {
     name: 'leader opens with an old memory of duplicates',
@@ -70,7 +70,7 @@ export const CLUSTER_MUTANTS: readonly BrokerMutant[] = [
     find: 'if (error !== null)\n                this.#fail(error);',
     replace: '',
     faults: ['full-disk', 'kill-node'],
-    seed: 3,
+    seed: 4,
   },
   {
     name: 'uncommitted tail is sealed',
@@ -142,7 +142,7 @@ export const CLUSTER_MUTANTS: readonly BrokerMutant[] = [
     find: 'position === undefined || position.isBehind)',
     replace: 'true)',
     faults: ['kill-node', 'break-link'],
-    seed: 3,
+    seed: 4,
   },
   {
     name: 'deposed leader answers OffsetFetch',

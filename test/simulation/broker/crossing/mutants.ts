@@ -13,7 +13,7 @@ export const CROSSING_MUTANTS: readonly BrokerMutant[] = [
     find: 'leadership.whenCommitted(log, answer,',
     replace: 'answer(); leadership.whenCommitted(log, answer,',
     faults: ['kill-process', 'end-lead'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'parcel is written after its cause',

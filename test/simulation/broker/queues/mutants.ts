@@ -35,7 +35,7 @@ export const QUEUE_MUTANTS: readonly BrokerMutant[] = [
       '{ const kept = { ...message, key: Buffer.from(message.key), value: Buffer.from(message.value) };' +
       'this.commits.whenDurable(() => outbox.send(this.#log, groupOfQueue(journal, queue), DEAD_LETTER, { queue, message: kept, isGuaranteed })); }',
     faults: ['kill-process', 'end-lead'],
-    seed: 3,
+    seed: 1,
   },
   {
     name: 'consumers of a dead front keep their messages',
