@@ -137,6 +137,8 @@ export class History {
   /** The last answered save of the counting source, answered saves that a claim did not find, and what is stored at the end. */
   readonly connectors: { saved: number; readonly lost: number[]; final: { count: number; remembered: number; numbers: number[] } | null } =
     { saved: 0, lost: [], final: null };
+  /** The messages that a schema diverts, and the names that are stored at the end. */
+  readonly diverted: { published: readonly Message[]; stored: readonly string[] | null } = { published: [], stored: null };
   /** The number of answered changes of AMQP's topology, and the promises that were broken. */
   readonly topology: { changes: number; readonly faults: { kind: string; text: string }[] } = { changes: 0, faults: [] };
   /** The number of RocketMQ's messages, and the promises to its clients that were broken. */

@@ -3,7 +3,7 @@ import { STREAM_SCHEMA, type StreamChanges } from '../../../src/settings/journal
 import { Crowd } from './clients/crowd.js';
 import type { Stage } from './clients/stage.js';
 import { Cluster, FAIL_OVER_MS } from './cluster/cluster.js';
-import { COUNTED_STREAM, ConnectorCrowd } from './connectors/connector-clients.js';
+import { ConnectorCrowd } from './connectors/connector-clients.js';
 import { CrossingCrowd } from './crossing/crossing-clients.js';
 import { History } from './history.js';
 import { Machine } from './machine/machine.js';
@@ -54,16 +54,13 @@ export class World implements Stage {
     await this.machine.changeStreams((streams) => streams.create(STREAM_SCHEMA.parse(ORDERS)));
     const { machine } = this;
     const connectors = this.#connectors;
-    if (connectors !== null)
-      await machine.changeStreams(async (streams) => {
-        connectors.streamId = (await streams.create(STREAM_SCHEMA.parse({ name: COUNTED_STREAM, partitions: 1 }))).id;
-      });
+    if (connectors !== null) await connectors.start(this, director);
     const tiered = this.#tiered;
     if (tiered !== null) await tiered.tierStreams(machine);
     const rocketMq = this.#plan.setup.hasRocketMq === true ? simulatedLoad(this) : null;
     if (rocketMq !== null) await rocketMq.start();
-    // A cluster takes a while to form.
-    const startMs = machine instanceof Cluster ? director.nowMs : 0;
+    // A cluster takes a while to form, and connectors take a while to start.
+    const startMs = machine instanceof Cluster || connectors !== null ? director.nowMs : 0;
     const aftermathMs = machine instanceof Cluster ? FAIL_OVER_MS : 0;
     for (const step of this.#plan.steps) {
       await director.sleep(Math.max(0, startMs + step.atMs - director.nowMs));

@@ -5,6 +5,7 @@ import { checkCopies } from './copies.js';
 import { checkCrossing } from './crossing.js';
 import { checkDelays } from './delays.js';
 import { checkDelivery } from './delivery.js';
+import { checkDiverted } from './diverted.js';
 import { checkExactlyOnce } from './exactly-once.js';
 import type { Checker } from './finding.js';
 import { checkLive } from './live.js';
@@ -40,6 +41,7 @@ export const CHECKERS: readonly Checker[] = [
   checkCrossing,
   checkRocketMq,
   checkConnectors,
+  checkDiverted,
   checkTopology,
   checkRefusals,
   checkAnswers,

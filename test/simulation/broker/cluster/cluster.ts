@@ -55,7 +55,7 @@ export class Cluster {
       history,
       tiered,
       network: this.network,
-      catalogue: new StoredCatalogue(),
+      catalogue: new StoredCatalogue(setup),
       modeOf: (node) => this.#modeOf(node),
       hearsCatalogue: (node) => this.nodes.length < 2 || this.nodes.some(({ id }) => id !== node && !this.network.isCut(node, id)),
     };

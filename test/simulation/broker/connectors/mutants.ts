@@ -1,6 +1,6 @@
 import type { BrokerMutant } from '../mutants.js';
 
-/* Planted bugs of the homes of connectors. They are hunted with `--connectors`. */
+/* Planted bugs of the homes of connectors, of holds on retention and of diverted messages. They are hunted with `--connectors`. */
 
 const file = 'src/broker/connectors/connector-homes.js';
 
@@ -33,6 +33,26 @@ export const CONNECTOR_MUTANTS: readonly BrokerMutant[] = [
     find: 'serial > row.serial',
     replace: 'true',
     faults: ['kill-shard'],
-    seed: 9,
+    seed: 3,
+  },
+  {
+    name: 'retention ignores the holds of its group',
+    rule: 5,
+    breaks: 'a sink that is behind misses records',
+    file: 'src/journal/log/retention.js',
+    find: 'table.size === 0',
+    replace: 'true',
+    faults: ['kill-shard'],
+    seed: 1,
+  },
+  {
+    name: 'diverted message leaves no packet identifier',
+    rule: 2,
+    breaks: 'a repeated QoS 2 message is diverted twice',
+    file: 'src/broker/publish/group-appends.js',
+    find: 'this.#divert(pending, target, fault, id);',
+    replace: 'this.#divert(pending, target, fault, null);',
+    faults: ['kill-shard', 'kill-process'],
+    seed: 1,
   },
 ];

@@ -26,7 +26,7 @@ export class Machine {
   readonly #tiered: Surroundings['tiered'];
   readonly #disk: DiskState;
   readonly #lanes = new Map<string, MemoryDisk>();
-  readonly #catalogue = new StoredCatalogue();
+  readonly #catalogue: StoredCatalogue;
   #shape: JournalShape;
   #process: BrokerProcess;
   #shortages = 0;
@@ -35,6 +35,7 @@ export class Machine {
   constructor(scheduler: Scheduler, setup: Setup, history: History, tiered: Surroundings['tiered'] = null) {
     this.#actor = new Actor(scheduler, 'machine');
     this.#setup = setup;
+    this.#catalogue = new StoredCatalogue(setup);
     this.#history = history;
     this.#tiered = tiered;
     this.#disk = { space: 'free', flushMs: setup.flushMs };

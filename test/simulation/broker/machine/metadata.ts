@@ -7,6 +7,8 @@ import type { ShardMetadata } from '../../../../src/runtime/main/shard-set.js';
 import { firstCommands } from '../../../../src/runtime/metadata/first-commands.js';
 import { streamDefaults } from '../../../../src/runtime/operators/stream-catalogue.js';
 import { ThreadCatalogue } from '../../../../src/runtime/threads/thread-catalogue.js';
+import { REGISTER_SCHEMA } from '../connectors/invalid-publisher.js';
+import type { Setup } from '../plan.js';
 import { type Actor, Channel, EPOCH_MS } from '../scheduler.js';
 
 const UUID = '00000000-0000-4000-8000-000000000001';
@@ -20,7 +22,7 @@ export class StoredCatalogue {
   readonly #catalogue = new Catalogue({ onDelta: (delta) => this.#tell(encodeDelta(delta, null).slice()) });
   #index = 0;
 
-  constructor() {
+  constructor({ hasConnectors }: Setup) {
     const commands = firstCommands({
       clusterId: UUID,
       clusterName: 'simulated',
@@ -31,6 +33,7 @@ export class StoredCatalogue {
       streamDefaults: streamDefaults(),
     });
     this.commit(commands, EPOCH_MS);
+    if (hasConnectors === true) this.commit([REGISTER_SCHEMA], EPOCH_MS);
     this.#catalogue.isReporting = true;
   }
 
