@@ -86,6 +86,7 @@ const SLOW = [
   'test/cluster/outage.test.ts',
   'test/cluster/restore.test.ts',
   'test/cluster/rocketmq-leaders.test.ts',
+  'test/cluster/sources.test.ts',
   'test/connectors/kafka/kafka.test.ts',
   'test/connectors/kafka/leaders.test.ts',
   'test/connectors/messaging/sources.test.ts',
