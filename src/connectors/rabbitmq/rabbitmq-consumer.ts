@@ -8,6 +8,9 @@ import type { RabbitmqSourceOptions } from './rabbitmq-options.js';
 const LAG_PERIOD_MS = 2000;
 /** RabbitMQ limits the unacknowledged messages only by their number. */
 const WAITING_BYTES_MAX = 128 * 2 ** 20;
+/** This is the default priority, but RabbitMQ refuses the argument for a stream, whose reader would miss messages while it reconnects. */
+const NOT_A_STREAM = { 'x-priority': 0 };
+const STREAM_REFUSAL = /invalid arg 'x-priority'.*stream/;
 
 /** The reader of a RabbitMQ source. */
 export class RabbitmqConsumer implements SourceReader {
@@ -41,7 +44,9 @@ export class RabbitmqConsumer implements SourceReader {
     try {
       await this.#link.explained(() => this.#consume(inlet));
     } catch (error) {
-      if (!this.#isClosed) throw error;
+      if (this.#isClosed) return;
+      if (!STREAM_REFUSAL.test(String(error))) throw error;
+      throw new Error(`the queue ${this.#options.queue} is a stream; the source reads only classic and quorum queues`, { cause: error });
     } finally {
       clearInterval(ticks);
     }
@@ -59,7 +64,7 @@ export class RabbitmqConsumer implements SourceReader {
     channel.on('close', () => this.#wake());
     await channel.prefetch(prefetch);
     this.#link.expect(WAITING_BYTES_MAX);
-    await channel.consume(queue, (delivery) => this.#onDelivery(delivery));
+    await channel.consume(queue, (delivery) => this.#onDelivery(delivery), { arguments: NOT_A_STREAM });
     let lagDueMs = 0;
     while (!this.#isClosed) {
       if (this.#link.fault !== null) throw this.#link.fault;

@@ -104,6 +104,12 @@ describe('rabbitmq connectors', () => {
     assert.deepEqual(await drain(server, 'in'), []);
   });
 
+  test('source: a stream is a wrong setup', { skip: !process.env.RABBITMQ_BIN && 'RABBITMQ_BIN is not set' }, async (context) => {
+    await asAdmin(server, (channel) => channel.assertQueue('log', { arguments: { 'x-queue-type': 'stream' } }));
+    const reader = await openAt(context, RABBITMQ_SOURCE, url, { queue: 'log', to_stream: 's' });
+    await assert.rejects(reader.run(new MemoryInlet()), wrongSetup(/log is a stream/));
+  });
+
   test('source: a deleted queue is a wrong setup, and a dead server is an outage', async (context) => {
     const runUntil = async (queue: string, harm: () => Promise<unknown>): Promise<void> => {
       const inlet = new MemoryInlet();
