@@ -133,6 +133,15 @@ test('dashboard: the retention of a stream is changed, with a warning, and its o
   assert.deepEqual([settings, filters, partitions], [{ ...original, retention_time: 48 * HOUR_MS }, ['sensors/#'], 3]);
 });
 
+test('dashboard: a stream is made to store who published', IN_BROWSER, async (context) => {
+  await askOf(broker, STREAM_CREATE, { name: 'doors', partitions: 1, filters: ['doors/#'] });
+  const { page } = await openDashboard(context, broker);
+  await page.evaluate('location.hash = "#/streams/default/doors?tab=settings"');
+  await page.getByLabel('Store who published each message').check();
+  await page.getByRole('button', { name: 'Save' }).click();
+  await eventually('the setting is saved', async () => (await askOf(broker, STREAM_SHOW, { name: 'doors' })).settings.store_origin);
+});
+
 test('dashboard: a produced record is shown with its key and headers, and is readable on a phone', IN_BROWSER, async (context) => {
   await askOf(broker, STREAM_CREATE, { name: 'notes', partitions: 2 });
   await produceAged(kafka, 'notes', 0, 1, HOUR_MS);

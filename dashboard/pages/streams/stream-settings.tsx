@@ -126,6 +126,7 @@ function editedOf(fields: FormData, before: Editable): Editable {
     tombstone_time: amountOf(fields, 'tombstone_time') ?? 0,
     key: textOf(fields, 'key'),
     qos0: fields.has('qos0'),
+    store_origin: fields.has('store_origin'),
     flush: textOf(fields, 'flush') as Editable['flush'],
   };
 }
@@ -191,6 +192,7 @@ function SettingFields({ of, isInMemory }: { readonly of: Editable; readonly isI
       <FiltersField of={first.filters} />
       <Field name="key" label={words.key} hint={words.keyHint} defaultValue={first.key} maxLength={1024} />
       <Tick name="qos0" label={words.qos0} defaultChecked={first.qos0} />
+      <Tick name="store_origin" label={words.storeOrigin} defaultChecked={first.store_origin} />
     </>
   );
 }
@@ -234,6 +236,7 @@ function FixedSettings({ of: { origin, filters, settings } }: { readonly of: Str
           [words.filters, filters.length === 0 ? '–' : <ForeignText of={filters.join(', ')} />],
           [words.key, <ForeignText key="key" of={settings.key} />],
           [words.qos0, yesOrNo(settings.qos0)],
+          [words.storeOrigin, yesOrNo(settings.store_origin)],
         ]}
       />
     </Box>

@@ -88,6 +88,7 @@ export const STREAMS = {
     key: 'Record key for MQTT messages',
     keyHint: 'Text with {topic} and {level:N}. Records with the same key stay in order.',
     qos0: 'Store QoS 0 messages too',
+    storeOrigin: 'Store who published each message',
     flush: 'Acknowledge a write',
     flushes: { commit: 'After it is flushed to disk', interval: 'After it is appended', none: 'Immediately (memory only)' },
     ofFile: 'This stream is defined in the settings file. Change it there and reload the server.',
