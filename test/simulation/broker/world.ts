@@ -38,7 +38,7 @@ export class World implements Stage {
     this.#queues = plan.setup.hasQueues === true ? new QueueCrowd(this.history, plan.setup.nodes !== undefined) : null;
     this.#topology = plan.setup.hasTopology === true ? new TopologyCrowd(this.history, plan.setup.nodes !== undefined) : null;
     this.#crossing = plan.setup.hasCrossing === true ? new CrossingCrowd(this.history, plan.setup.nodes !== undefined) : null;
-    this.#connectors = plan.setup.hasConnectors === true ? new ConnectorCrowd(this.history, plan.setup.nodes !== undefined) : null;
+    this.#connectors = plan.setup.hasConnectors === true ? new ConnectorCrowd(this.history) : null;
     scheduler.protocolsOf = (thread) =>
       [this.#queues, this.#topology, this.#crossing, this.#connectors].flatMap((crowd) => crowd?.protocolsOf(thread) ?? []);
     this.machine = new (plan.setup.nodes === undefined ? Machine : Cluster)(scheduler, plan.setup, this.history, this.#tiered);

@@ -37,14 +37,12 @@ interface Places {
 
 export class ConnectorCrowd {
   readonly history: History;
-  readonly isCluster: boolean;
   /** The beginnings of the two streams that the audit reads. Null until the hold is placed. */
   places: Places | null = null;
   readonly #clients: CountingSource[] = [];
 
-  constructor(history: History, isCluster: boolean) {
+  constructor(history: History) {
     this.history = history;
-    this.isCluster = isCluster;
   }
 
   protocolsOf(thread: Actor): OpenProtocol[] {
@@ -138,8 +136,8 @@ class CountingSource {
 
   #step(): void {
     const { context, isDraining } = this.engine;
-    const { isCluster, places, history } = this.#crowd;
-    if (isDraining || context.unavailable !== null || (isCluster && (!context.peers.isClustered || context.led.size > 0))) return;
+    const { places, history } = this.#crowd;
+    if (isDraining || context.unavailable !== null || (context.peers.isClustered && context.led.size > 0)) return;
     this.servedMs = this.#thread.nowMs;
     if (this.#isWaiting || places === null || history.queues.isEnding) return;
     if (this.#claim !== null) this.#save(this.#claim);
