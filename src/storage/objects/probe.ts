@@ -19,7 +19,8 @@ type Finding = Pick<ProbeResult, 'outcome' | 'detail'>;
 const FOLDER = 'probe/';
 const OBJECT_BYTES = 256 * 1024;
 const RANGE: ByteRange = { offset: 70_001, length: 4099 };
-const RACERS = 8;
+/** SeaweedFS admits one waiting writer after each of its growing pauses, so more writers can outlast the probe's deadline. */
+const RACERS = 4;
 const LIST_PAGES_MAX = 100;
 /** Cleaning up has time of its own, so that a probe that ran out of time leaves nothing behind. */
 const CLEAN_UP_MS_MAX = 5000;
