@@ -19,7 +19,7 @@ type Finding = Pick<ProbeResult, 'outcome' | 'detail'>;
 const FOLDER = 'probe/';
 const OBJECT_BYTES = 256 * 1024;
 const RANGE: ByteRange = { offset: 70_001, length: 4099 };
-/** SeaweedFS admits one waiting writer after each of its growing pauses, so more writers can outlast the probe's deadline. */
+/** SeaweedFS may admit only one waiting writer after each of its growing pauses, so more writers can outlast the probe's deadline. */
 const RACERS = 4;
 const LIST_PAGES_MAX = 100;
 /** Cleaning up has time of its own, so that a probe that ran out of time leaves nothing behind. */
