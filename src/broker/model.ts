@@ -1,5 +1,6 @@
 import type { StreamIntake } from '../base/stream-intake.js';
 import type { GroupId, PartitionSettings, Sequence, StreamId } from '../journal/ports.js';
+import type { KeyTemplate } from './streams/key-template.js';
 
 /* The nouns that all rooms of the broker share. */
 
@@ -38,8 +39,10 @@ export interface LogTarget {
   readonly settings: PartitionSettings;
   /** Whether QoS 0 goes to the log too: it does where a stream was bound by name, not in the catch-all. */
   readonly takesQos0: boolean;
-  /** UTF-8. */
+  /** UTF-8. It is empty in a target that many topics share: there the key follows from the topic of each message. */
   readonly key: Uint8Array;
+  /** Builds the keys of such a shared target, unless they are the topics. */
+  readonly keyTemplate?: KeyTemplate;
   /** The key is the topic: the record need not say it again. */
   readonly keyIsTopic: boolean;
   /** Missing unless the stream stores origins or events, or has a schema. */

@@ -6,6 +6,7 @@ import { behindTopicOf, frameLength, topicBytesOf, topicOffsetOf } from '../../w
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import type { LogTarget } from '../model.js';
 import { markOpenBatch } from '../publish/trusted-batch.js';
+import { KeyBuilder } from '../streams/key-template.js';
 import { writeChecksum } from './delivery-headers.js';
 import { HEADER } from './header-names.js';
 import { RecordHeaders } from './record-headers.js';
@@ -23,6 +24,9 @@ const NO_HEADERS: Uint8Array = Uint8Array.of(0);
 let places = new Int32Array(512);
 const headers = new RecordHeaders();
 const view = new PublishView();
+/** The key of the records that are being appended. */
+const key = { bytes: NO_HEADERS, offset: 0, length: 0 };
+const builtKey = new KeyBuilder();
 
 /** What a record says of how it came. */
 export interface Arrival {
@@ -54,10 +58,12 @@ export function appendPlainRun(
 ): void {
   const first = bytes[offset];
   const qos = (first >> 1) & 3;
-  const { key } = target;
+  selectKey(target, bytes, offset);
   const { writer } = batch;
   const retain = first & 1;
-  let said = NO_HEADERS; // QoS 1 and nothing else to say, as most are.
+  let said = NO_HEADERS; // Most records have QoS 1 and need no header.
+  let saidAt = 0;
+  let saidLength = NO_HEADERS.length;
   let checksumAt = -1;
   if (qos !== 1 || retain === 1 || !target.keyIsTopic || arrival.own > 0 || arrival.orderUs > 0 || arrival.origin !== null) {
     headers.begin();
@@ -65,7 +71,9 @@ export function appendPlainRun(
     addOrigin(batch, arrival);
     checksumAt = headers.addWrote();
     headers.finish();
-    said = headers.bytes.subarray(headers.start, headers.end);
+    said = headers.bytes;
+    saidAt = headers.start;
+    saidLength = headers.end - saidAt;
   }
   let position = offset;
   const behindTopic = (qos > 0 ? 2 : 0) + (version === 5 ? 1 : 0); // Packet id; a properties length of 0.
@@ -79,21 +87,41 @@ export function appendPlainRun(
     places[2 * i + 1] = end - payload;
     position = end;
   }
-  if (checksumAt < 0) writer.appendRun(nowMs, key, said, bytes, places, count);
-  else {
+  if (checksumAt < 0 && count > 2) {
+    const keyBytes = key.bytes.subarray(key.offset, key.offset + key.length);
+    writer.appendRun(nowMs, keyBytes, said.subarray(saidAt, saidAt + saidLength), bytes, places, count);
+  } else {
     // Each record has its own checksum in the headers that the run shares otherwise.
-    const address = addressOf(target, bytes, offset);
+    const address = checksumAt < 0 ? 0 : addressOf(bytes, offset);
     for (let i = 0; i < count; i += 1) {
-      writeChecksum(headers.bytes, checksumAt, messageChecksum(address, bytes, places[2 * i], places[2 * i + 1]));
-      writer.append(nowMs, key, 0, key.length, bytes, places[2 * i], places[2 * i + 1], said, 0, said.length);
+      if (checksumAt >= 0) writeChecksum(said, checksumAt, messageChecksum(address, bytes, places[2 * i], places[2 * i + 1]));
+      writer.append(nowMs, key.bytes, key.offset, key.length, bytes, places[2 * i], places[2 * i + 1], said, saidAt, saidLength);
     }
   }
   batch.added(count);
 }
 
-/** The checksum of the topic and key with which the frame at `offset` is stored. */
-function addressOf({ key, keyIsTopic }: LogTarget, bytes: Uint8Array, offset: number): number {
-  return addressChecksum(keyIsTopic ? key : topicBytesOf(bytes, offset), key);
+/** Points `key` at the key with which the frame at `offset` is stored. */
+function selectKey(target: LogTarget, bytes: Uint8Array, offset: number): void {
+  const from = topicOffsetOf(bytes, offset);
+  const to = behindTopicOf(bytes, offset);
+  key.offset = target.keyIsTopic ? from : 0;
+  if (target.keyIsTopic) {
+    key.bytes = bytes;
+    key.length = to - from;
+  } else if (target.keyTemplate === undefined) {
+    key.bytes = target.key;
+    key.length = target.key.length;
+  } else {
+    builtKey.build(target.keyTemplate, bytes, from, to);
+    key.bytes = builtKey.bytes;
+    key.length = builtKey.length;
+  }
+}
+
+/** The checksum of the frame's topic and of the selected key. */
+function addressOf(bytes: Uint8Array, offset: number): number {
+  return addressChecksum(topicBytesOf(bytes, offset), key.bytes.subarray(key.offset, key.offset + key.length));
 }
 
 /** Appends one frame of MQTT 5 with whatever properties it has. */
@@ -108,23 +136,19 @@ export function appendFrame(
   arrival: Arrival = UNTOLD,
 ): void {
   decodePublishProperties(bytes, offset, length, version, view);
+  selectKey(target, bytes, offset);
   headers.begin();
   addFlags(view.qos, view.isRetained ? 1 : 0, target, bytes, offset, nowMs, arrival);
   addOrigin(batch, arrival);
   headers.addProperties(view, bytes, nowMs);
   const checksumAt = headers.addWrote();
   if (checksumAt >= 0)
-    writeChecksum(
-      headers.bytes,
-      checksumAt,
-      messageChecksum(addressOf(target, bytes, offset), bytes, view.payloadOffset, view.payloadLength),
-    );
+    writeChecksum(headers.bytes, checksumAt, messageChecksum(addressOf(bytes, offset), bytes, view.payloadOffset, view.payloadLength));
   headers.finish();
-  const { key } = target;
   batch.writer.append(
     nowMs,
-    key,
-    0,
+    key.bytes,
+    key.offset,
     key.length,
     bytes,
     view.payloadOffset,

@@ -2,8 +2,8 @@
   FNV-1a over UTF-16 code units. Two uses: the edge table of a level tree (seeded, so that a client cannot choose its
   collisions), and the owner of a name among the shards (not seeded: every shard must compute the same owner).
 */
-const FNV_OFFSET = 0x811c9dc5 | 0;
-const FNV_PRIME = 0x01000193;
+export const FNV_OFFSET: number = 0x811c9dc5 | 0;
+export const FNV_PRIME = 0x01000193;
 
 /** Hash of `text[start, end)`, a 32-bit integer. */
 export function levelHash(text: string, start: number, end: number, seed: number): number {

@@ -117,6 +117,22 @@ export class LevelTree<V> {
     }
   }
 
+  /** Like `child`, for a tree whose names have one code unit for each byte (byte-trie.ts). */
+  childOfBytes(parent: number, bytes: Uint8Array, start: number, end: number, hash: number): number {
+    const slots = this.#slots;
+    const mask = slots.length - 1;
+    for (let slot = slotOf(parent, hash) & mask; slots[slot] !== 0; slot = (slot + 1) & mask) {
+      const node = slots[slot];
+      if (this.#hashes[node] !== hash || this.#parents[node] !== parent || this.#lengths[node] !== end - start) continue;
+      const text = this.#texts[node];
+      const shift = this.#starts[node] - start;
+      let at = start;
+      while (at < end && text.charCodeAt(at + shift) === bytes[at]) at += 1;
+      if (at === end) return node;
+    }
+    return NO_NODE;
+  }
+
   /** The node of a whole name, NO_NODE if there is none. A node that is found may have no value. */
   find(name: string): number {
     let node = ROOT;

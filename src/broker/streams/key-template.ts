@@ -27,3 +27,49 @@ export function keyOf(template: string, topic: string): string {
     name === 'topic' ? topic : (levels[Number(name.slice('level:'.length)) - 1] ?? ''),
   );
 }
+
+/** A parsed template. A part is literal bytes, the number of a level, or 0 for the whole topic. */
+export type KeyTemplate = readonly (Uint8Array | number)[];
+
+export function parseTemplate(template: string): KeyTemplate {
+  return template.split(PART).map((part, at) => {
+    if (at % 2 === 0) return new TextEncoder().encode(part);
+    return part === 'topic' ? 0 : Number(part.slice('level:'.length));
+  });
+}
+
+const SLASH = 0x2f;
+
+/** Builds keys from the bytes of topics. A key is the first `length` of `bytes`, and is valid until the next call. */
+export class KeyBuilder {
+  bytes: Uint8Array = new Uint8Array(256);
+  length = 0;
+
+  build(template: KeyTemplate, topic: Uint8Array, from: number, to: number): void {
+    this.length = 0;
+    for (const part of template) {
+      if (typeof part !== 'number') this.#add(part, 0, part.length);
+      else if (part === 0) this.#add(topic, from, to);
+      else this.#addLevel(part, topic, from, to);
+    }
+  }
+
+  #addLevel(wanted: number, topic: Uint8Array, from: number, to: number): void {
+    let start = from;
+    for (let level = 1; level < wanted && start < to; start += 1) if (topic[start] === SLASH) level += 1;
+    let end = start;
+    while (end < to && topic[end] !== SLASH) end += 1;
+    this.#add(topic, start, end);
+  }
+
+  #add(source: Uint8Array, from: number, to: number): void {
+    const length = this.length + to - from;
+    if (length > this.bytes.length) {
+      const grown = new Uint8Array(2 * length);
+      grown.set(this.bytes);
+      this.bytes = grown;
+    }
+    for (let at = from; at < to; at += 1) this.bytes[this.length + at - from] = source[at];
+    this.length = length;
+  }
+}

@@ -5,8 +5,8 @@ import type { GroupId, StreamId } from '../../journal/ports.js';
 import type { LogTarget } from '../model.js';
 import { TopicTrie } from '../routes/topic-trie.js';
 import { CATCH_ALL, RETAINED, type StreamDefinition } from './definition.js';
-import { edgeNodeOf } from './edge-node.js';
-import { keyOf, WHOLE_TOPIC } from './key-template.js';
+import { KeyBuilder, keyOf, WHOLE_TOPIC } from './key-template.js';
+import { TopicLogs } from './topic-logs.js';
 import { dottedName } from './topic-name.js';
 
 /** Where partitions are; the same on every shard. */
@@ -38,7 +38,7 @@ export class StreamResolver {
     this.update(streams);
   }
 
-  /** Other streams from now on: routes must be compiled anew. */
+  /** Replaces the streams. */
   update(streams: readonly StreamDefinition[]): void {
     const byTenant = new Map<string, StreamDefinition[]>();
     for (const stream of streams) {
@@ -80,13 +80,21 @@ export class StreamResolver {
 
   /** The log of a topic; null while its tenant has none. */
   resolve(routing: string): LogTarget | null {
-    const streams = this.#tenants.get(tenantOf(routing));
+    const topic = Buffer.from(plainName(routing));
+    const shared = this.logOf(tenantOf(routing), topic, 0, topic.length);
+    if (shared === null) return null;
+    if (shared.keyTemplate === undefined) return { ...shared, key: new Uint8Array(topic) };
+    const { keyTemplate, ...target } = shared;
+    keys.build(keyTemplate, topic, 0, topic.length);
+    return { ...target, key: keys.bytes.slice(0, keys.length) };
+  }
+
+  /** Like `resolve`, from the bytes of a topic and without creating anything. The target has no `key`. */
+  logOf(tenant: string, topic: Uint8Array, from: number, to: number): LogTarget | null {
+    const streams = this.#tenants.get(tenant);
     if (streams === undefined) return null;
-    const topic = plainName(routing);
-    const bound = streams.boundTo(topic);
-    if (bound !== null) return this.#target(bound, keyOf(bound.key, topic), bound.key === WHOLE_TOPIC, bound.takesQos0);
-    const stream = streams.ofUnbound(topic);
-    return stream === undefined ? null : this.#target(stream, topic, true, stream.takesQos0);
+    streams.logs ??= this.#openLogs(streams);
+    return streams.logs.find(topic, from, to);
   }
 
   /** The log of a topic in a given partition, where earlier streams put it. Null if the stream no longer exists. */
@@ -120,7 +128,9 @@ export class StreamResolver {
 
   /** The log of the retained message of a topic. */
   retained(routing: string): LogTarget {
-    return this.#target(this.#retainedStream(), routing, tenantOf(routing) === DEFAULT_TENANT, false);
+    const stream = this.#retainedStream();
+    const key = new Uint8Array(Buffer.from(routing));
+    return this.#targetAt(stream, partitionOfKey(key, stream.partitions), key, tenantOf(routing) === DEFAULT_TENANT, false);
   }
 
   /** All logs of retained messages. Their keys are empty. */
@@ -135,12 +145,11 @@ export class StreamResolver {
     return stream;
   }
 
-  #target(stream: StreamDefinition, key: string, keyIsTopic: boolean, takesQos0: boolean): LogTarget {
-    const bytes = new TextEncoder().encode(key);
-    // Compaction needs all records of a key in one partition, also those of Kafka producers and of earlier versions.
-    const edgeNode = keyIsTopic && !stream.settings.isCompacted ? edgeNodeOf(key) : null;
-    const partition = partitionOfKey(edgeNode === null ? bytes : new TextEncoder().encode(edgeNode), stream.partitions);
-    return this.#targetAt(stream, partition, bytes, keyIsTopic, takesQos0);
+  #openLogs({ byName }: TenantStreams): TopicLogs {
+    return new TopicLogs([...byName.values()], (stream, partition, keyTemplate) => {
+      const target = this.#targetAt(stream, partition, NO_KEY, keyTemplate === undefined, stream.takesQos0);
+      return keyTemplate === undefined ? target : { ...target, keyTemplate };
+    });
   }
 
   #targetAt(stream: StreamDefinition, partition: number, key: Uint8Array, keyIsTopic: boolean, takesQos0: boolean): LogTarget {
@@ -163,6 +172,8 @@ class TenantStreams {
   readonly byName: ReadonlyMap<string, StreamDefinition>;
   readonly hasIntake: boolean;
   readonly storesEvents: boolean;
+  /** Built when the first topic is resolved. */
+  logs: TopicLogs | null = null;
   readonly #bindings: TopicTrie<Binding> = new TopicTrie(0);
 
   constructor(streams: readonly StreamDefinition[]) {
@@ -193,3 +204,4 @@ class TenantStreams {
 }
 
 const NO_KEY = new Uint8Array(0);
+const keys = new KeyBuilder();

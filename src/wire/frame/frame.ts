@@ -25,7 +25,7 @@ export function frameLength(bytes: Uint8Array, offset: number): number {
   for (;;) {
     const byte = bytes[position];
     position += 1;
-    value += (byte & 0x7f) * 2 ** shift;
+    value |= (byte & 0x7f) << shift;
     if (byte < 0x80) return position - offset + value;
     shift += 7;
     assert(shift <= 21, 'the transport checked the remaining length');
@@ -64,8 +64,7 @@ export function topicBytesOf(bytes: Uint8Array, offset: number): Uint8Array {
 }
 
 export function topicOfFrame(bytes: Uint8Array, offset: number): string {
-  const topic = topicOffsetOf(bytes, offset);
-  return Buffer.from(bytes.buffer, bytes.byteOffset + topic, behindTopicOf(bytes, offset) - topic).toString();
+  return textOfRange(bytes, topicOffsetOf(bytes, offset), behindTopicOf(bytes, offset));
 }
 
 /** Whether a frame of MQTT 5 has no properties. */
@@ -89,4 +88,9 @@ export function qosOf(firstByte: number): 0 | 1 | 2 {
 /** Hash of a frame's topic, as its publisher's shard has it from its plan. */
 export function topicHashOf(bytes: Uint8Array, offset: number): number {
   return hashOfBytes(bytes, topicOffsetOf(bytes, offset), behindTopicOf(bytes, offset));
+}
+
+/** Decodes a range of UTF-8 bytes, such as a topic. */
+export function textOfRange(bytes: Uint8Array, from: number, to: number): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset + from, to - from).toString();
 }
