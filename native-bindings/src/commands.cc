@@ -104,6 +104,8 @@ bool Reactor::runSendBlock(const int32_t* command) {
     output_.appendRaw(*connection, block.bytes, block.length);
   }
   connection->queuedMessages += block.count;
+  // The acknowledgements of a busy receiver open its window, so they must not wait in line behind thousands of publishers.
+  if (hasMoreReady_ && block.hasIds && connection->queuedMessages >= busyReceiverMessages && !connection->isVirtual) markReady(*connection);
   memory_.counters[COUNTER_FRAMES_OUT] += block.count;
   return true;
 }

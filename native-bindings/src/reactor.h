@@ -121,6 +121,7 @@ class Reactor {
     int32_t cells[ROW_INTS];
   };
   static constexpr uint32_t roundsMax = 8;
+  static constexpr uint32_t busyReceiverMessages = 64;
   static constexpr uint64_t turnNsMax = 2'000'000;
   static constexpr uint32_t longFrameBytes = 16 * 1024;
   static constexpr uint32_t hugeFrameBytes = 8 * 1024 * 1024;
@@ -219,6 +220,7 @@ class Reactor {
   uint32_t hugeFrameFrom_ = 0;
   std::vector<Connection*> ready_;  // Served in this round,
   std::vector<Connection*> later_;  // and in the next.
+  bool hasMoreReady_ = false;       // The last poll left ready sockets in the kernel.
   std::vector<Row> events_;         // Rows that arose outside the cutter; they go first in the next batch.
   std::vector<uint32_t> lingering_;
   std::vector<Connection*> linked_;  // Virtual connections with output to deliver.

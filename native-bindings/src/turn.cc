@@ -51,6 +51,7 @@ void Reactor::turn() {
 void Reactor::pollSockets() {
   epoll_event events[pollEventsMax];
   int count = epoll_wait(epoll_, events, pollEventsMax, 0);
+  hasMoreReady_ = count == pollEventsMax;
   for (int at = 0; at < count; at++) {
     Connection& connection = *connections_.find(events[at].data.u32);
     uint32_t what = events[at].events;

@@ -186,6 +186,8 @@ export interface Rights {
   /** There are rules about MQTT topics in its tenant or from its source. */
   readonly hasTopicRules: boolean;
   mayPublish(topic: string, qos: 0 | 1 | 2, isRetained: boolean): boolean;
+  /** A shortcut for `mayPublish` on the UTF-8 bytes of a topic. False decides nothing. */
+  allowsAtOnce?(topic: Uint8Array, from: number, to: number, qos: 0 | 1 | 2, isRetained: boolean): boolean;
   /** Whether topic rules allow all that the filters of a stream match, with QoS 1. Asked where no stream rule decides. */
   coversStream(action: TopicAction, filters: readonly string[]): boolean;
   /** The filter without `$share/group/`. */

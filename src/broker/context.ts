@@ -39,15 +39,15 @@ import { TurnedAwayClients } from './observe/turned-away.js';
 import { Outboxes } from './outbox/outboxes.js';
 import { Peers } from './peers/peers.js';
 import type { AppendLink, LinkThrottle } from './peers/run-ports.js';
-import { type Broker, type ForwardedRun, NO_GROUP, NO_PUBLISHER, NOT_LOGGED, type Route, type RunLinks } from './ports.js';
+import type { Broker, ForwardedRun, RunLinks } from './ports.js';
+import { newForwardedRun } from './ports.js';
 import { CommitTimes } from './publish/commit-times.js';
 import type { BatchRequest, RunAppends, StoredBatch, TopicFeed } from './publish/ports.js';
 import { Staging } from './publish/staging.js';
 import { ClientQuotas } from './quotas/client-quotas.js';
 import type { NodeQuotas } from './quotas/ports.js';
 import type { ReplayLogs } from './replay/ports.js';
-import { releasePlan } from './routes/plan.js';
-import { RouteCache } from './routes/route-cache.js';
+import type { Deliveries, Plans, ReceiverLag } from './routes/ports.js';
 import type { Holder } from './sessions/ports.js';
 import { setAside } from './sessions/set-aside.js';
 import { DoneLines } from './shared/done-lines.js';
@@ -117,7 +117,10 @@ export interface Extension {
 }
 
 /** The parts of the context that need the context themselves. The engine makes them. */
-export type ContextFeatures = Pick<ShardContext, 'homes' | 'holder' | 'led' | 'remoteAppends' | 'linkWaiters' | 'direct'>;
+export type ContextFeatures = Pick<
+  ShardContext,
+  'plans' | 'deliveries' | 'receiverLag' | 'homes' | 'holder' | 'led' | 'remoteAppends' | 'linkWaiters' | 'direct'
+>;
 
 /** The state of the broker of one shard, handed to each of its parts. Protocols have it too. */
 export class ShardContext {
@@ -151,10 +154,7 @@ export class ShardContext {
   /** Runs in the commits of this shard, and those that other shards append. */
   readonly pending: PendingRuns = new PendingRuns();
   readonly remoteAppends: AppendLink;
-  readonly forwardedRun: ForwardedRun = {
-    ...{ tenant: 0, sharedGroup: NO_GROUP, topic: 0, generation: 0, version: 4, count: 0, publisher: NO_PUBLISHER, publisherHash: 0 },
-    ...{ logGroup: NOT_LOGGED, sequence: 0, orderUs: 0, space: 0, bytes: new Uint8Array(0), offset: 0, length: 0 },
-  };
+  readonly forwardedRun: ForwardedRun = newForwardedRun();
   /** By number; null where there is none. */
   readonly connections: (Connection | null)[] = [];
   readonly sessions: Map<string, Session> = new Map();
@@ -179,11 +179,12 @@ export class ShardContext {
   /** What `$SYS` says now. */
   currentValues: CurrentValues = new Map();
   /** The tenants of the node. */
-  readonly tenants: Tenants<Session>;
+  readonly tenants: Tenants;
   readonly quotas: NodeQuotas;
   readonly clientQuotas: ClientQuotas = new ClientQuotas();
-  /** Raised when a session with subscriptions goes on line or changes how it is encoded: plans are made anew. */
-  sessionEpoch = 0;
+  readonly plans: Plans;
+  readonly deliveries: Deliveries;
+  readonly receiverLag: ReceiverLag;
   /** Milliseconds since the epoch as of the last tick or turn: exact enough for expiry. */
   nowMs: number;
   readonly run: RunView = new RunView();
@@ -262,11 +263,7 @@ export class ShardContext {
     this.accessEvents = parts.accessEvents ?? NO_ACCESS_EVENTS;
     this.quotas = parts.quotas;
     this.overload = new Overload(parts.overload, parts.clock.monotonicMs());
-    this.tenants = new Tenants(
-      parts.quotas,
-      (tenant) => this.newRouteCache(tenant),
-      () => this.nowMs,
-    );
+    this.tenants = new Tenants(parts.quotas, parts.transport.topicGenerations, () => this.nowMs);
     this.nowMs = parts.clock.nowMs();
     this.slow = parts.slow === null ? null : new SlowSubscriptions(parts.slow);
     this.delayed = parts.delayed;
@@ -288,6 +285,9 @@ export class ShardContext {
       setAside(this, 'message between log groups', `from group ${source}`, describeError(error));
     this.outbox = new Outboxes({ leads: this.leadership, peers: this.peers, journal, clock, random, onUnreadable });
     const features = openFeatures(this);
+    this.plans = features.plans;
+    this.deliveries = features.deliveries;
+    this.receiverLag = features.receiverLag;
     this.homes = features.homes;
     this.holder = features.holder;
     this.led = features.led;
@@ -297,11 +297,7 @@ export class ShardContext {
     this.streamChanges = new StreamChanges(this);
   }
 
-  newRouteCache(tenant: string): RouteCache<Session> {
-    return new RouteCache(this.broker, tenant, (route: Route<Session>) => releasePlan(route));
-  }
-
-  tenantOf(name: string): Tenant<Session> {
+  tenantOf(name: string): Tenant {
     return this.tenants.of(name);
   }
 

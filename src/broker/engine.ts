@@ -3,7 +3,7 @@ import { DEFAULT_TENANT, tenantOfFilter } from '../base/tenant-names.js';
 import type { CommitNumber, GroupLog } from '../journal/ports.js';
 import { CAUSE } from './cause.js';
 import type { Protocol } from './clients/protocol.js';
-import { type BrokerParts, type ContextFeatures, ShardContext } from './context.js';
+import { type BrokerParts, ShardContext } from './context.js';
 import { serveCursors } from './cursors/cursor-server.js';
 import { pullAfterGaps } from './cursors/push-gaps.js';
 import { serveReleases } from './cursors/received-ids.js';
@@ -11,7 +11,7 @@ import { serveRepeated } from './cursors/repeated-ids.js';
 import { writeLateProgress } from './cursors/turn.js';
 import { publishDue } from './delayed/publish-due.js';
 import { serveDelays } from './delayed/serve-delay.js';
-import { DirectLine } from './direct/direct-line.js';
+import { openFeatures } from './features.js';
 import { serveWatches } from './filters/serve-watches.js';
 import { ClusterStorage } from './flow/cluster-storage.js';
 import { countInTenant, countTenant, releaseTenants } from './flow/entry.js';
@@ -20,7 +20,6 @@ import { releaseMetered } from './flow/release.js';
 import { watchOverload } from './flow/shedding.js';
 import { measureStorage } from './flow/storage.js';
 import { releaseJournal, releaseStalled } from './flow/throttle.js';
-import { SessionHomes } from './homes/session-homes.js';
 import type { LogTarget, ShardId } from './model.js';
 import { currentValues } from './observe/current-values.js';
 import { passedOver } from './observe/drop-for.js';
@@ -39,16 +38,13 @@ import {
   showSession,
 } from './operator/inspection.js';
 import { answerOperator, type OperatorQuestionName } from './operator/questions.js';
-import { LinkWaiters } from './peers/link-waiters.js';
-import { RemoteAppends } from './peers/remote-appends.js';
 import { serveRoundTrips } from './peers/round-trip.js';
 import { onAppend } from './peers/serve-append.js';
 import type { AppendRequest, ForwardedRun } from './ports.js';
 import { onCommitted, takeLostRuns } from './publish/committed-runs.js';
-import { GroupAppends } from './publish/group-appends.js';
 import { gateOf } from './publish/hand-out-pace.js';
 import { releaseRuns } from './publish/held-runs.js';
-import { serveBatches, storeBatch } from './publish/publish-batch.js';
+import { serveBatches } from './publish/publish-batch.js';
 import { handlePublishes } from './publish/publish-in-group.js';
 import type { RemoteBatches } from './publish/remote-batches.js';
 import { handleCopies } from './publish/store-copy.js';
@@ -67,13 +63,11 @@ import { type BrokerRules, takeClientQuotas, takeRules } from './rules.js';
 import { endBanned, endExpired, endUnwelcome, onIdentityChanged } from './sessions/entry-checks.js';
 import { serveExclusive } from './sessions/exclusive.js';
 import { relocateFilters } from './sessions/follow.js';
-import { SessionHolder } from './sessions/holder.js';
 import { isKeptFrom, onRightsChanged } from './sessions/rights.js';
 import { onDeadline } from './sessions/session-end.js';
 import { serveHomes } from './sessions/take-over.js';
 import { SessionQueueHost } from './shared/queue-host.js';
 import { leadQueues } from './shared/taking.js';
-import { GroupPartitions } from './streams/group-partitions.js';
 import { changeTenants } from './tenants/change-tenants.js';
 import type { TenantFacts } from './tenants/tenants.js';
 
@@ -83,21 +77,6 @@ const SPARE_MS = 2;
 const TRIM_TICKS = 50;
 /** Rounds of giving and taking that one turn makes, where members need no acknowledgement. */
 const QUEUE_ROUNDS_MAX = 8;
-
-function openFeatures(context: ShardContext, { journal }: BrokerParts): ContextFeatures {
-  return {
-    homes: new SessionHomes(context),
-    holder: new SessionHolder(context),
-    remoteAppends: new RemoteAppends(context, (group) => journal.ownerOf(group)),
-    linkWaiters: new LinkWaiters(context),
-    direct: new DirectLine(context),
-    led: context.leadership.addLasting((log) => ({
-      appends: new GroupAppends(context, log),
-      storeBatch: (request, done) => storeBatch(context, log, request, done),
-      partitions: new GroupPartitions(context.leadership, log),
-    })),
-  };
-}
 
 /*
   The broker of one shard, as the runtime sees it: it owns the life of every message, whichever protocol brought it. All calls come on the shard's
@@ -121,7 +100,7 @@ export class BrokerEngine {
     const context: ShardContext = new ShardContext(
       parts,
       (session, message) => isKeptFrom(context, session, message),
-      (opening) => openFeatures(opening, parts),
+      (opening) => openFeatures(opening, (group) => parts.journal.ownerOf(group)),
     );
     this.context = context;
     this.#retained = parts.retained.targets;
@@ -217,7 +196,6 @@ export class BrokerEngine {
   listen(wants: EventWants): void {
     const { context } = this;
     context.live = wants.clients || wants.taps.length > 0 ? new LiveEvents(wants) : null;
-    context.sessionEpoch += 1; // Plans are made anew, and with them their taps.
   }
 
   takeEvents(): EventPart | null {
@@ -289,6 +267,7 @@ export class BrokerEngine {
     const { context } = this;
     context.nowMs = context.clock.nowMs(); // Also of turns without rows: records that other shards send get it.
     context.staging.beginTurn();
+    context.plans.releaseDropped();
   }
 
   /** At the end of a turn, before what it appended goes to the journal. */
@@ -305,13 +284,13 @@ export class BrokerEngine {
   }
 
   /** A run from another shard, in a registered space; valid until the `submit` that follows. */
-  onForwarded(from: ShardId, forwarded: ForwardedRun): void {
-    this.#forwarded.take(from, forwarded);
+  onForwarded(forwarded: ForwardedRun, batchEnd?: number): void {
+    this.#forwarded.take(forwarded, batchEnd);
   }
 
   /** A run of another shard's client for a log of this shard; likewise. Answered by `RunLinks.answerAppend`. */
-  onAppend(from: ShardId, request: AppendRequest): void {
-    onAppend(this.context, from, request);
+  onAppend(from: ShardId, request: AppendRequest, batchEnd?: number): void {
+    onAppend(this.context, from, request, batchEnd);
   }
 
   /** A commit of the journal is durable. */
@@ -346,7 +325,6 @@ export class BrokerEngine {
   onPeerReplaced(peer: ShardId, hasKeptMemory = false): void {
     const { context } = this;
     context.broker.retained.inFlight.forgetAsker(peer); // What follows must not answer the old link's questions on the new one.
-    this.#forwarded.onShardReplaced(peer);
     context.peers.onShardReplaced(peer, hasKeptMemory);
     context.remoteAppends.onShardReplaced(peer);
     if (context.peers.leadsGroups(peer)) relocateFilters(context);

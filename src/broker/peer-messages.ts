@@ -24,7 +24,12 @@ export type PeerMessage =
     }
   | { readonly kind: 'interest-remove'; readonly filter: string }
   /** Of groups by the receiver's number: how many members of the sender are free, and how many messages they have in hand. */
-  | { readonly kind: 'shared-loads'; readonly loads: readonly (readonly [group: number, free: number, load: number])[] }
+  | {
+      readonly kind: 'shared-loads';
+      readonly loads: readonly (readonly [group: number, free: number, load: number])[];
+      /** All filters whose receivers lag at the sender. It is not a kind of its own, because version 0.9 refuses unknown kinds. */
+      readonly lagging?: readonly string[];
+    }
   /** The sender has told all its interest from before: at its start, or to the successor of a shard. */
   | { readonly kind: 'interest-told' }
   | DurableInterestMessage

@@ -29,13 +29,22 @@ export interface SharedGroup<S> {
   numberOn(shard: ShardId): number;
 }
 
-/** The compiled match of one topic name. Good while `version` equals the broker's `subscriptionVersion`. */
+/** Who wants the messages of a topic. It depends only on the filters that match. */
+export interface Audience<S> extends Pick<Route<S>, 'receivers' | 'shards' | 'shared'> {
+  /** The matching filters that some log group of this shard may index. */
+  readonly indexed: readonly string[];
+  /** A log group may index the topic although `indexed` does not show it. */
+  readonly mayBeIndexed: boolean;
+  /** Most of the shards that want the topic have announced that its receivers lag (routes/lagging-receivers.ts). */
+  readonly isLagging: boolean;
+}
+
+/** Where the messages of one topic go at the moment. Routes are not kept: the publish path uses plans (routes/plans.ts). */
 export interface Route<S> {
   /** The routing name (tenant-names.ts), the topic as clients of the tenant know it, and the tenant. */
   readonly routing: string;
   readonly topic: string;
   readonly tenant: string;
-  readonly version: number;
   /** On this shard. */
   readonly receivers: readonly Receiver<S>[];
   /** Other shards with at least one matching subscription, ascending. */
@@ -52,19 +61,26 @@ export interface Route<S> {
   readonly log: LogTarget | null;
   /** Durable filters that match, if the log is of this shard: their indexes get every record. */
   readonly durable: readonly string[];
-  /** What a publish does, compiled from this route (routes/plan.ts); null until it is wanted, dropped with the route. */
-  plan: unknown;
 }
 
 export interface Broker<S> {
   readonly shard: ShardId;
   /** See `PeerLinks`. */
   readonly members: readonly ShardId[];
-  /** Raised by every change that can alter a route. */
-  readonly subscriptionVersion: number;
+  /** Random for each process, so that clients cannot choose names that collide in a hash table. */
+  readonly hashSeed: number;
+  /** Reports that the audience of a filter has changed. `exists` is false when nothing refers to the filter any more. */
+  onFilterChanged: (filter: string, exists: boolean) => void;
+  /** Reports that any audience may have changed. */
+  onAllFiltersChanged: () => void;
+  audienceOf(routing: string): Audience<S>;
+  /** Tells the other shards all filters whose receivers lag here. */
+  tellLagging(filters: readonly string[]): void;
+  /** Reports that some filter lags no longer on another shard. */
+  onLagEased: () => void;
   /** Whether somebody on any shard subscribes to it now. */
   isHeard(routing: string): boolean;
-  /** Compiles the route of a routing name. Callers cache it by topic number. */
+  /** Works out the route of a routing name without using a plan. */
   compileRoute(routing: string): Route<S>;
   /** Whose turn it is in a group of this shard, for a message that another shard sent to it by its number. Null if the last member left meanwhile. */
   sharedMember(group: number, choice: SharedChoice<S>): Receiver<S> | null;
@@ -147,7 +163,7 @@ export interface ForwardedRun {
   tenant: number;
   /** NO_GROUP for the receivers of the topic, else only for a member of that shared group of the receiving shard. */
   sharedGroup: number;
-  /** The sender's number of the topic: the receiver caches its route by them. */
+  /** The sender's number of the topic. Only nodes of version 0.9 read it, to cache their routes; outside a cluster it is 0. */
   topic: number;
   generation: number;
   version: 4 | 5;
@@ -174,8 +190,6 @@ export interface AppendRequest {
   ticket: number;
   /** As in ForwardedRun. */
   tenant: number;
-  topic: number;
-  generation: number;
   version: 4 | 5;
   count: number;
   /** The sender's connection. */
@@ -199,12 +213,56 @@ export interface AppendRequest {
   length: number;
 }
 
+export function newForwardedRun(): ForwardedRun {
+  return {
+    tenant: 0,
+    version: 4,
+    count: 0,
+    publisher: NO_PUBLISHER,
+    publisherHash: 0,
+    orderUs: 0,
+    space: 0,
+    bytes: new Uint8Array(0),
+    offset: 0,
+    length: 0,
+    topic: 0,
+    generation: 0,
+    sharedGroup: NO_GROUP,
+    logGroup: NOT_LOGGED,
+    sequence: 0,
+  };
+}
+
+export function newAppendRequest(): AppendRequest {
+  return {
+    tenant: 0,
+    version: 4,
+    count: 0,
+    publisher: NO_PUBLISHER,
+    publisherHash: 0,
+    orderUs: 0,
+    space: 0,
+    bytes: new Uint8Array(0),
+    offset: 0,
+    length: 0,
+    ticket: 0,
+    stream: 0,
+    partition: 0,
+    session: 0,
+    own: 0,
+    isForOwn: false,
+    noteLength: 0,
+  };
+}
+
 /** The hot crossing: runs of PUBLISH frames. The bytes are taken before the call returns. */
 export interface RunLinks {
   /** @returns false if the bytes were taken, but the link is congested: stop reading whoever feeds it until `onLinkRelieved`. */
   forward(to: ShardId, run: ForwardedRun): boolean;
   /** Likewise; answered by `onAppended`, unless `to` is replaced meanwhile. */
   append(to: ShardId, request: AppendRequest): boolean;
+  /** Makes the runs so far visible to their shards now. Otherwise that happens at the end of the turn. */
+  closeBatches?(): void;
   answerAppend(to: ShardId, ticket: number, outcome: Appended): void;
   /** False while a lane of a cluster has no leader that takes requests. What is sent to it then is certainly dropped. Absent: always true. */
   isLinked?(to: ShardId): boolean;

@@ -68,7 +68,7 @@ function countFrom(context: ShardContext, first: number): void {
     const { session, meter } = connection;
     if (session === null || session.isSpecial || meter?.limitsOutput !== true) continue;
     session.isSpecial = true; // Only messages that are delivered one by one are metered.
-    context.sessionEpoch += 1;
+    context.plans.onSessionChanged(session);
   }
   if (end < connections.length) context.later(() => countFrom(context, end));
 }

@@ -1,22 +1,22 @@
 import { assert } from '../base/assert.js';
 import { SILENT_LOGGER } from '../base/logger.js';
-import { plainName, tenantOf } from '../base/tenant-names.js';
 import { ShardFilters } from './filters/shard-filters.js';
 import type { LogTarget, Receiver, RetainedPlace, ShardId, StoredMessage, SubscribeRequest, SubscribeResult } from './model.js';
 import type { PeerMessage } from './peer-messages.js';
 import type { PeerRequestMessage } from './peers/ports.js';
-import type { Broker, PeerLinks, Route } from './ports.js';
+import type { Audience, Broker, PeerLinks, Route } from './ports.js';
 import type { RetainedLimits } from './retained/retained.js';
 import { RetainedMessages } from './retained/retained-messages.js';
 import { Announcements } from './routes/announcements.js';
 import { Interest } from './routes/interest.js';
+import { describeRoute } from './routes/route.js';
 import { BY_TURNS, SharedGroups } from './routes/shared-groups.js';
 import { NO_ANSWER, SubscribeOrder, SubscribeRounds } from './routes/subscribe-rounds.js';
 import type { Subscription } from './routes/subscription.js';
 import { Subscriptions } from './routes/subscriptions.js';
 import type { BrokerLimits, ShardBrokerOptions } from './shard-broker-options.js';
 import type { SharedChoice } from './shared/ports.js';
-import { isShared } from './shared/shared-keys.js';
+import { isShared, partsOfShared } from './shared/shared-keys.js';
 import { SharedQueues } from './shared/shared-queues.js';
 
 const NOTHING_RETAINED: readonly StoredMessage[] = [];
@@ -26,10 +26,14 @@ const NO_FILTERS: readonly string[] = [];
 /** One shard's broker: its own subscriptions, what its peers told it, and the conversations with them. No timers, no I/O. */
 export class ShardBroker<S> implements Broker<S> {
   readonly shard: ShardId;
+  readonly hashSeed: number;
   readonly filters: ShardFilters;
   readonly queues: SharedQueues;
   readonly retained: RetainedMessages;
   onSubscribed: Broker<S>['onSubscribed'] = () => {};
+  onFilterChanged: Broker<S>['onFilterChanged'] = () => {};
+  onAllFiltersChanged: () => void = () => {};
+  onLagEased: () => void = () => {};
   onRequestMessage: Broker<S>['onRequestMessage'] = () => assert(false, 'the engine sets it');
   readonly #links: PeerLinks;
   readonly #clock: ShardBrokerOptions['clock'];
@@ -37,9 +41,9 @@ export class ShardBroker<S> implements Broker<S> {
   readonly #subscriptions: Subscriptions<S>;
   readonly #announcements: Announcements<S>;
   readonly #interest: Interest;
+  readonly #lagging: Interest;
   readonly #rounds: SubscribeRounds;
   readonly #resolveLog: (topic: string) => LogTarget | null;
-  #version = 1;
   #lacksLiveInterest: boolean;
 
   constructor(options: ShardBrokerOptions) {
@@ -48,6 +52,7 @@ export class ShardBroker<S> implements Broker<S> {
     const members = (): readonly ShardId[] => links.members;
     assert(links.members.includes(self), 'a shard is a member of its links');
     this.shard = self;
+    this.hashSeed = hashSeed;
     this.#links = links;
     this.#clock = clock;
     this.#resolveLog = resolveLog;
@@ -56,6 +61,7 @@ export class ShardBroker<S> implements Broker<S> {
     this.#announcements = new Announcements(this.#subscriptions, this.#groups);
     this.#interest = new Interest(hashSeed, awaitsHolds ? links.members : null);
 
+    this.#lagging = new Interest(hashSeed);
     const post = (to: ShardId, message: PeerMessage): void => this.#post(to, message);
     const retainedLimitsOf = (tenant: string): RetainedLimits | null => {
       const own = options.retainedLimitsOf?.(tenant) ?? null;
@@ -69,11 +75,10 @@ export class ShardBroker<S> implements Broker<S> {
       announce: (filter, ticket) => this.#announcements.of(filter, ticket),
       retained: this.retained,
     });
-    const onChanged = (): void => {
-      this.#version += 1;
-    };
+    const onChanged = (filter: string): void => this.#changed(filter);
+    const onLoaded = (): void => this.onAllFiltersChanged();
     const isQueued = (group: number, filter: string): boolean => this.queues.isQueued(group, filter);
-    this.filters = new ShardFilters({ self, members, post, seed: hashSeed, onChanged, isQueued }, durableLogs);
+    this.filters = new ShardFilters({ self, members, post, seed: hashSeed, onChanged, onLoaded, isQueued }, durableLogs);
     const policies = options.sharedPolicies ?? BY_TURNS;
     this.queues = new SharedQueues({ log, seed: hashSeed, filters: this.filters, policies });
     this.#lacksLiveInterest = options.replacesDead === true;
@@ -90,10 +95,6 @@ export class ShardBroker<S> implements Broker<S> {
 
   get members(): readonly ShardId[] {
     return this.#links.members;
-  }
-
-  get subscriptionVersion(): number {
-    return this.#version;
   }
 
   get hasSubscribers(): boolean {
@@ -124,23 +125,23 @@ export class ShardBroker<S> implements Broker<S> {
 
   compileRoute(routing: string): Route<S> {
     const log = this.#resolveLog(routing);
+    const audience = this.audienceOf(routing);
+    const durable = log === null ? NO_FILTERS : this.filters.indexed.among(audience.indexed, log.group);
+    return describeRoute(this.filters, routing, audience, log, durable);
+  }
+
+  audienceOf(routing: string): Audience<S> {
+    const shared = this.#groups.groupsOf(routing);
     const receivers = this.#subscriptions.receiversOf(routing);
     const shards = this.#interest.shardsOf(routing);
-    const shared = this.#groups.groupsOf(routing);
-    const durable = log === null ? NO_FILTERS : this.filters.indexed.matching(log.group, routing);
-    // A queue tells its filter only after it has begun, which may be later than the SUBACK of its member.
-    const isIndexed = durable.length > 0 || !this.#interest.isComplete || shared.length > 0 || this.filters.interest.matches(routing);
     return {
-      routing,
-      ...{ topic: plainName(routing), tenant: tenantOf(routing), version: this.#version },
-      ...{ receivers, shards, shared },
-      // A session on its way to another front has no subscriptions for a moment, but its filters stay indexed.
-      isUnheard: receivers.length + shards.length === 0 && !isIndexed,
-      log,
-      isMoving: log !== null && this.filters.versions.isMoving(routing, log),
-      isIndexed,
-      durable,
-      plan: null,
+      receivers,
+      shards,
+      shared,
+      isLagging: this.#lagging.shardsOf(routing).length * 2 > shards.length + shared.length + Math.min(1, receivers.length),
+      indexed: this.filters.indexed.candidatesOf(routing),
+      // A queue tells its filter only after it has begun, which may be later than the SUBACK of its member.
+      mayBeIndexed: !this.#interest.isComplete || shared.length > 0 || this.filters.interest.matches(routing),
     };
   }
 
@@ -150,6 +151,10 @@ export class ShardBroker<S> implements Broker<S> {
    */
   sharedMember(number: number, choice: SharedChoice<S>): Receiver<S> | null {
     return this.#groups.memberFor(number, choice);
+  }
+
+  tellLagging(filters: readonly string[]): void {
+    this.#postToPeers({ kind: 'shared-loads', loads: [], lagging: filters });
   }
 
   tellSharedLoads(choice: SharedChoice<S>): void {
@@ -191,7 +196,6 @@ export class ShardBroker<S> implements Broker<S> {
   /** Topics may go to other logs from now on. */
   onStreamsChanged(revision: number): void {
     this.filters.versions.add(revision);
-    this.#version += 1;
     this.queues.onStreamsChanged();
   }
 
@@ -226,7 +230,7 @@ export class ShardBroker<S> implements Broker<S> {
       order.settle(index, 'quota-exceeded', true, NOTHING_RETAINED, NO_PLACES);
       return;
     } else this.onSubscribed(filter, 1);
-    this.#version += 1;
+    this.#changed(filter);
 
     // §3.3.1.3: 0 always, 1 if the subscription is new, 2 never; §4.8.2: none for shared subscriptions.
     const wantsRetained = !shared && (options.retainHandling === 0 || (options.retainHandling === 1 && isNew));
@@ -237,12 +241,23 @@ export class ShardBroker<S> implements Broker<S> {
     const filter = subscription.filter;
     this.#subscriptions.remove(subscription);
     this.onSubscribed(filter, -1);
-    this.#version += 1;
+    this.#changed(filter);
     if (this.#links.members.length === 1) return;
     // Others may still want it. Shared: then the peers hear how many are left.
     const announcement = this.#announcements.of(filter, NO_ANSWER);
     if (announcement === null) this.#postToPeers({ kind: 'interest-remove', filter });
     else if (isShared(filter)) this.#postToPeers(announcement);
+  }
+
+  #changed(subscribed: string): void {
+    const filter = isShared(subscribed) ? partsOfShared(subscribed).filter : subscribed;
+    const exists =
+      this.#subscriptions.hasFilter(filter) ||
+      this.#interest.has(filter) ||
+      this.#lagging.has(filter) ||
+      this.#groups.hasFilter(filter) ||
+      this.filters.has(filter);
+    this.onFilterChanged(filter, exists);
   }
 
   /** A message to this shard itself is handled at once. */
@@ -266,10 +281,11 @@ export class ShardBroker<S> implements Broker<S> {
       case 'interest-remove':
         if (isShared(message.filter)) this.#groups.setPeer(from, message.filter, 0, 0);
         else this.#interest.remove(from, message.filter);
-        this.#version += 1;
+        this.#changed(message.filter);
         return;
       case 'shared-loads':
         for (const [group, free, load] of message.loads) this.#groups.byNumber(group)?.onLoad(from, free, load);
+        if (message.lagging !== undefined) this.#onLagging(from, message.lagging);
         return;
       case 'interest-told':
         this.#onAllTold(from);
@@ -288,18 +304,28 @@ export class ShardBroker<S> implements Broker<S> {
     if (isShared(filter)) {
       assert(members > 0 && group > 0, 'an announced group has members and a number');
       this.#groups.setPeer(from, filter, members, group);
-      this.#version += 1;
+      this.#changed(filter);
     } else if (this.#interest.add(from, filter)) {
-      this.#version += 1;
+      this.#changed(filter);
     }
     if (ticket !== NO_ANSWER) this.#rounds.answer(from, message);
   }
 
+  #onLagging(from: ShardId, filters: readonly string[]): void {
+    const before = new Set(this.#lagging.forget(from));
+    for (const filter of filters) {
+      this.#lagging.add(from, filter);
+      if (!before.delete(filter)) this.#changed(filter);
+    }
+    for (const filter of before) this.#changed(filter);
+    if (before.size > 0) this.onLagEased();
+  }
+
   #onPeerReplaced(peer: ShardId): void {
     assert(peer !== this.shard, 'a shard does not see itself replaced');
-    this.#interest.forget(peer);
-    this.#groups.forgetPeer(peer);
-    this.#version += 1;
+    for (const filter of [...this.#interest.forget(peer), ...this.#groups.forgetPeer(peer)]) this.#changed(filter);
+    this.onAllFiltersChanged();
+    this.#onLagging(peer, []);
     this.retained.inFlight.forgetAsker(peer);
     const isMember = this.#links.members.includes(peer);
     if (isMember) this.#rounds.onPeerReplaced(peer, this.#announcements.filters());
@@ -311,7 +337,7 @@ export class ShardBroker<S> implements Broker<S> {
   }
 
   #onAllTold(peer: ShardId): void {
-    if (this.#interest.onAllTold(peer)) this.#version += 1;
+    if (this.#interest.onAllTold(peer)) this.onAllFiltersChanged();
     if (this.#interest.isComplete) this.#lacksLiveInterest = false;
   }
 }

@@ -75,19 +75,19 @@ test('shard broker: a limit refuses single requests of a subscribe and grants th
   assert.equal(node.brokers[1].subscriptionCount, 2);
 });
 
-test('shard broker: routes change only with a new version, and a version covers the peers’ changes too', () => {
+test('shard broker: a change on a peer is reported for its filter alone', () => {
   const node = new SimulatedNode(2, new SeededRandom(1));
-  const before = node.brokers[0].compileRoute('t');
-  assert.equal(before.version, node.brokers[0].subscriptionVersion);
+  const changes: string[] = [];
+  node.brokers[0].onFilterChanged = (filter, exists) => changes.push(`${filter} ${exists}`);
   const subscriber = new Subscriber('s', 1);
   subscribe(node, subscriber, 't');
   node.settle();
   const after = node.brokers[0].compileRoute('t');
-  assert.ok(after.version > before.version);
+  assert.deepEqual(changes, ['t true']);
   assert.deepEqual(after.shards, [1]);
   assert.deepEqual(node.brokers[1].unsubscribe(subscriber, ['t', 'u']), [true, false]);
   node.settle();
-  assert.ok(node.brokers[0].subscriptionVersion > after.version);
+  assert.deepEqual(changes, ['t true', 't false']);
   assert.deepEqual(node.brokers[0].compileRoute('t').shards, []);
 });
 

@@ -3,7 +3,10 @@ import type { Decision, Rights, Ruling, SubscribeAnswer } from '../ports.js';
 import type { NamedRights } from './named-rights.js';
 import type { ParsedRule } from './parsed-rule.js';
 import { answerTo } from './subscribe-answer.js';
-import { matchesTopic, parsePattern } from './topic-pattern.js';
+import { encodeLevels, matchesBytes, matchesTopic, parsePattern } from './topic-pattern.js';
+
+/** Matching more rules for each message would cost more than looking the answer up. */
+const RULES_AT_ONCE_MAX = 16;
 
 type Qos = 0 | 1 | 2;
 /** What is asked about, as explain() has it. */
@@ -25,6 +28,8 @@ export class ClientRights implements Rights {
   /** Rules that were left out, as the name of the client does not fit into them. */
   readonly #unfit: readonly ParsedRule[];
   readonly #named: NamedRights;
+  /** The patterns of the first rules in `publish`, encoded at the first publish. */
+  #encoded: readonly string[] | null = null;
 
   /** @param rules about topics, and so are those of `unfit`. */
   constructor(rules: readonly ParsedRule[], unfit: readonly ParsedRule[], named: NamedRights) {
@@ -36,6 +41,17 @@ export class ClientRights implements Rights {
 
   mayPublish(topic: string, qos: Qos, isRetained: boolean): boolean {
     return this.#ruleOfPublish(topic, qos, isRetained)?.isAllowing === true;
+  }
+
+  allowsAtOnce(topic: Uint8Array, from: number, to: number, qos: Qos, isRetained: boolean): boolean {
+    this.#encoded ??= this.#publish.slice(0, RULES_AT_ONCE_MAX).map(encodePatternOf);
+    const retainBit = isRetained ? 0b10 : 0b01;
+    for (let at = 0; at < this.#encoded.length; at += 1) {
+      const { qosBits, retainBits, pattern, isAllowing } = this.#publish[at];
+      if (((qosBits >> qos) & 1) === 0 || (retainBits & retainBit) === 0) continue;
+      if (matchesBytes(this.#encoded[at], pattern.isOpen, topic, from, to)) return isAllowing;
+    }
+    return false;
   }
 
   coversStream(action: TopicAction, filters: readonly string[]): boolean {
@@ -128,6 +144,10 @@ export class ClientRights implements Rights {
     }
     return denying;
   }
+}
+
+function encodePatternOf({ pattern }: ParsedRule): string {
+  return encodeLevels(pattern);
 }
 
 function sentenceOf({ name, isAllowing, filter }: ParsedRule): string {

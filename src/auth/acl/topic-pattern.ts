@@ -49,3 +49,29 @@ export function overlap(left: TopicPattern, right: TopicPattern): boolean {
     (level, depth) => matchesLevel(level, longer.levels[depth], depth) || matchesLevel(longer.levels[depth], level, depth),
   );
 }
+
+/* UTF-8 has neither of these bytes, so no name that fills a placeholder can be taken for a separator or a wildcard. */
+const ENCODED_SEPARATOR = 0xfe;
+const ENCODED_ANY = 0xff;
+const SLASH = 0x2f;
+
+/** Encodes the levels for `matchesBytes`, with one code unit for each UTF-8 byte. */
+export function encodeLevels({ levels }: TopicPattern): string {
+  const encode = (level: string): string =>
+    level === ANY_LEVEL ? String.fromCharCode(ENCODED_ANY) : Buffer.from(level).toString('latin1');
+  return levels.map(encode).join(String.fromCharCode(ENCODED_SEPARATOR));
+}
+
+/** Like `matchesTopic`, on the UTF-8 bytes of a topic. */
+export function matchesBytes(encoded: string, isOpen: boolean, topic: Uint8Array, from: number, to: number): boolean {
+  let at = from;
+  for (let index = 0; index < encoded.length; index += 1) {
+    const wanted = encoded.charCodeAt(index);
+    if (wanted === ENCODED_ANY) {
+      if (index === 0 && topic[from] === DOLLAR.charCodeAt(0)) return false;
+      while (at < to && topic[at] !== SLASH) at += 1;
+    } else if (at < to && wanted === (topic[at] === SLASH ? ENCODED_SEPARATOR : topic[at])) at += 1;
+    else return false;
+  }
+  return at === to || (isOpen && topic[at] === SLASH);
+}

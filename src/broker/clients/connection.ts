@@ -31,7 +31,7 @@ export abstract class Connection implements ObservedConnection {
   /** Who has logged in, if its protocol names the tenant after the credentials. `onChanged` follows a change of `identity`. */
   deferred: { account: Identity | null; onChanged: () => void } | null = null;
   /** Of its tenant; null before that is known. */
-  tenant: Tenant<Session> | null = null;
+  tenant: Tenant | null = null;
   /** How many reasons there are to leave its bytes in the kernel. */
   pauses = 0;
   isHeldByMeter = false;

@@ -1,6 +1,5 @@
 import { assert } from '../../base/assert.js';
 import type { CommitNumber, GroupLog, OpenBatch } from '../../journal/ports.js';
-import type { TopicId } from '../../transport/ports.js';
 import { CAUSE, type Cause } from '../cause.js';
 import type { RunNote } from '../intake/verdicts.js';
 import type { LogTarget } from '../model.js';
@@ -35,10 +34,10 @@ export class PendingRun {
   length = 0;
   count = 0;
   version: 4 | 5 = 4;
-  /** This shard's number of the topic; checked against its generation before use. */
-  topic: TopicId = -1;
-  generation = 0;
-  tenant: Tenant<Session> | null = null;
+  /** Read it through `Plans.ofPending`, which checks the version. */
+  plan: unknown = null;
+  planVersion = 0;
+  tenant: Tenant | null = null;
   target: LogTarget | null = null;
   /** Whose publish it is, if of this shard. It may have gone meanwhile. */
   connection: TopicConnection | null = null;
@@ -141,6 +140,7 @@ export class PendingRuns {
     run.batch = null;
     run.slab = null;
     run.target = null;
+    run.plan = null;
     run.tenant = null;
     run.connection = null;
     run.session = null;

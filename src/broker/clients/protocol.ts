@@ -9,16 +9,18 @@ export interface Protocol {
   readonly name: string;
   /** A session of one of its clients that an earlier process, or another shard, has kept. It is off line. */
   makeSession(key: string): Session;
-  /** What a publish to one topic does for its receivers. Made once for a topic, until sessions or subscriptions change. */
+  /** What a publish does for some receivers. It serves all topics of one plan, until their sessions or subscriptions change. */
   fanOut(receivers: readonly Receiver<Session>[]): FanOut;
   /** The same for one of them alone, such as a member of a shared subscription. */
   fanOutToOne(receiver: Receiver<Session>): FanOut;
 }
 
-/** Receivers of one topic, ready to be sent to. */
+/** Receivers of one plan, ready to be sent to. */
 export interface FanOut {
   /** The run in `context.run`, to all of them. */
   deliver(): void;
+  /** Delivers all runs of `context.deliveries` at once. Without this method, `deliver` is called for each of them. */
+  deliverBatch?(): void;
   /** It is not used any more. */
   release(): void;
 }

@@ -25,6 +25,14 @@ import type { TopicConnection } from './topic-connection.js';
 /** MQTT 5 §3.1.2.11.2: the session never expires. */
 export const EXPIRY_NEVER = 0xffffffff;
 
+/** See sessions/overflow.ts. */
+export interface Overflow {
+  /** Reads the next messages into the session's queue, if that is short. */
+  refill(): void;
+  /** Forgets the messages. */
+  end(): void;
+}
+
 /**
  * What a client and we owe each other (MQTT 5 §4.1). It outlives the connection if its expiry says so. Its subscriptions are kept by the
  * broker. Queues and in-flight state are made when first needed: an idle client costs this object alone.
@@ -70,6 +78,8 @@ export abstract class Session {
   holding: Holding<Session> | null = null;
   outbound: Outbound | null = null;
   queue: MessageQueue | null = null;
+  /** Messages that wait in the log behind the queue of a clean session; null if there are none. */
+  overflow: Overflow | null = null;
   /** Retained messages that are still to be asked for, and whether that is under way; null: none. */
   retainedReplays: RetainedReplay[] | null = null;
   isAskingRetained = false;
@@ -218,6 +228,6 @@ export abstract class Session {
   }
 
   updateReady(): void {
-    this.isReady = this.slot >= 0 && !this.isCongested && (this.queue === null || this.queue.isEmpty);
+    this.isReady = this.slot >= 0 && !this.isCongested && this.overflow === null && (this.queue === null || this.queue.isEmpty);
   }
 }

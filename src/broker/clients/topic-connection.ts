@@ -21,6 +21,8 @@ export abstract class TopicConnection extends Connection {
   /** The session this publisher waits for; null if none. */
   heldBy: Session | null = null;
   isHeldByLink = false;
+  /** Its receivers on other shards lag. */
+  isHeldByLag = false;
   isHeldByAnswers = false;
 
   /** Publishes that it may have unacknowledged. */

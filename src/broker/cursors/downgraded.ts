@@ -21,5 +21,6 @@ export function isOfDowngraded(context: ShardContext, session: Session, bytes: U
 /** Nothing is kept for them any more. */
 export function dropDowngraded(context: ShardContext, session: Session, durable: DurableSession): void {
   for (const filter of durable.downgraded ?? []) if (durable.filters.delete(filter)) noteRecord(context, session);
+  if (durable.downgraded !== null) context.plans.onSessionChanged(session);
   durable.downgraded = null;
 }

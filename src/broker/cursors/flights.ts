@@ -1,6 +1,6 @@
 import type { GroupId, Sequence } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
-import { frameLength, topicBytesOf } from '../../wire/frame/frame.js';
+import { frameLength } from '../../wire/frame/frame.js';
 import { encodeSubscriptionIdentifiers } from '../../wire/frame/properties.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
@@ -8,7 +8,6 @@ import { keptBytesMaxOf } from '../limits.js';
 import { storeRun } from '../messages/run-view.js';
 import type { Delivery } from '../messages/stored-run.js';
 import { dropFor } from '../observe/drop-for.js';
-import { routeOf } from '../publish/spread.js';
 import { wayOf } from '../routes/way.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import { AWAITS_PUBREC, type InFlight, Outbound } from '../sessions/outbound.js';
@@ -63,11 +62,8 @@ function collect(
   let offset = 0;
   for (const sequence of sequences) {
     const length = frameLength(frames, offset);
-    const topic = context.transport.internTopic(topicBytesOf(frames, offset));
-    const receiver =
-      topic < 0
-        ? undefined
-        : routeOf(context, context.tenantOf(session.tenant), topic).receivers.find(({ subscriber }) => subscriber === session);
+    const { receivers } = context.plans.ofFrame(context.tenantOf(session.tenant), frames, offset).audience;
+    const receiver = receivers.find(({ subscriber }) => subscriber === session);
     const options = receiver === undefined ? null : wayOf(receiver);
     const run = storeRun(frames, offset, length, 1, 5, context.nowMs);
     const retain = options?.retainAsPublished === 1 ? ((frames[offset] & 1) as 0 | 1) : 0;

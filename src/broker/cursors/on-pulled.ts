@@ -1,16 +1,16 @@
+import { routingName } from '../../base/tenant-names.js';
 import type { Sequence } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
-import { behindTopicOf, frameLength, topicOffsetOf } from '../../wire/frame/frame.js';
+import { behindTopicOf, frameLength, topicOfFrame, topicOffsetOf } from '../../wire/frame/frame.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { FrameMemory } from '../messages/frame-memory.js';
 import { describeRun } from '../messages/run-view.js';
-import type { Receiver } from '../model.js';
 import { dropFor } from '../observe/drop-for.js';
-import { routeOf } from '../publish/spread.js';
+import type { Plan } from '../routes/ports.js';
 import { type Way, wayOf } from '../routes/way.js';
 import type { DurableSession } from '../sessions/durable-session.js';
-import { mayReceive } from '../sessions/rights.js';
+import { mayReceive, mayReceiveFrame } from '../sessions/rights.js';
 import { isOfDowngraded } from './downgraded.js';
 import type { GroupCursor } from './group-cursor.js';
 import { mergeArrivals } from './merge.js';
@@ -61,8 +61,8 @@ class PulledRuns {
   readonly #orders: Float64Array;
   /** Frames that the session published itself and gets by some of its subscriptions. */
   readonly #own: ReadonlySet<number>;
-  /** How the session gets messages of a topic, by the topic's number; null: not at all. */
-  readonly #receivers = new Map<number, Way | null>();
+  /** How the session gets the messages of each plan; null: not at all. */
+  readonly #ways = new Map<Plan, Way | null>();
   #offset = 0;
   #index = 0;
   /** The topic of the frame that was looked at last, as it stands in the frames. */
@@ -151,10 +151,10 @@ class PulledRuns {
     const sequence = this.#sequences[this.#index];
     const isOwn = this.#own.has(this.#index);
     if (isOwn || sequence < this.#lateBelow) {
-      this.#receiver = this.#specialReceiverOf(cursor, topic, length, sequence, isOwn);
+      this.#receiver = this.#specialReceiverOf(cursor, offset, sequence, isOwn);
       this.#topicLength = -1;
     } else if (!this.#isLastTopic(topic, length)) {
-      this.#receiver = this.#receiverOf(topic, length);
+      this.#receiver = this.#receiverOf(offset);
       this.#topicOffset = topic;
       this.#topicLength = length;
     }
@@ -169,36 +169,29 @@ class PulledRuns {
     return true;
   }
 
-  #receiverOf(offset: number, length: number): Way | null {
-    const number = this.#context.transport.internTopic(this.#frames.subarray(offset, offset + length));
-    if (number < 0) return null;
-    let receiver = this.#receivers.get(number);
-    if (receiver === undefined) {
-      const route = routeOf(this.#context, this.#context.tenantOf(this.#session.tenant), number);
-      receiver = this.#wayOf(
-        route.receivers.find(({ subscriber }) => subscriber === this.#session),
-        route.topic,
-      );
-      this.#receivers.set(number, receiver);
+  #receiverOf(offset: number): Way | null {
+    const context = this.#context;
+    const session = this.#session;
+    const plan = context.plans.ofFrame(context.tenantOf(session.tenant), this.#frames, offset);
+    let way = this.#ways.get(plan);
+    if (way === undefined) {
+      const receiver = plan.audience.receivers.find(({ subscriber }) => subscriber === session);
+      way = receiver === undefined ? null : wayOf(receiver);
+      this.#ways.set(plan, way);
     }
-    return receiver;
+    return way !== null && mayReceiveFrame(context, session, this.#frames, offset) ? way : null;
   }
 
   /** Of a message that is older than some of the session's subscriptions, or that it published itself: not all of them are about it. */
-  #specialReceiverOf(cursor: GroupCursor, offset: number, length: number, sequence: Sequence, isOwn: boolean): Way | null {
-    const number = this.#context.transport.internTopic(this.#frames.subarray(offset, offset + length));
-    if (number < 0) return null;
-    const { routing, topic } = routeOf(this.#context, this.#context.tenantOf(this.#session.tenant), number);
+  #specialReceiverOf(cursor: GroupCursor, offset: number, sequence: Sequence, isOwn: boolean): Way | null {
+    const topic = topicOfFrame(this.#frames, offset);
+    const routing = routingName(this.#session.tenant, topic);
     const receiver = this.#context.broker.receiverOf(
       this.#session,
       routing,
       ({ filter, options }) => !(isOwn && options.noLocal) && this.#durable.isSince(filter, cursor.group, sequence),
     );
-    return this.#wayOf(receiver ?? undefined, topic);
-  }
-
-  #wayOf(receiver: Receiver<Session> | undefined, topic: string): Way | null {
-    return receiver === undefined || !mayReceive(this.#context, this.#session, topic) ? null : wayOf(receiver);
+    return receiver === null || !mayReceive(this.#context, this.#session, topic) ? null : wayOf(receiver);
   }
 }
 

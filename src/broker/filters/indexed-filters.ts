@@ -9,8 +9,10 @@ export interface IndexedFiltersParts {
   readonly seed: number;
   /** Whether a shared queue reads the filter's index in the group. */
   isQueued(group: GroupId, filter: string): boolean;
-  /** Routes must be compiled again. */
-  onChanged(): void;
+  /** The plans of the filter must be compiled again. */
+  onChanged(filter: string): void;
+  /** A group has loaded its rows, so all plans must be compiled again. */
+  onLoaded(): void;
 }
 
 /**
@@ -34,19 +36,30 @@ export class IndexedFilters {
 
   /** The filters whose indexes in a group get the records of a topic. None if another shard leads the group. */
   matching(group: GroupId, routing: string): readonly string[] {
-    if (this.#candidates.size === 0 || !this.#logs.has(group)) return NO_FILTERS;
+    return this.among(this.candidatesOf(routing), group);
+  }
+
+  /** The filters that match a topic, and that some group of this shard may index. */
+  candidatesOf(routing: string): readonly string[] {
     const filters: string[] = [];
-    this.#candidates.match(routing, (filter) => {
-      if (this.#isIndexed(group, filter)) filters.push(filter);
-    });
+    this.#candidates.match(routing, (filter) => filters.push(filter));
     return filters;
+  }
+
+  /** The candidates that a group does index. */
+  among(candidates: readonly string[], group: GroupId): readonly string[] {
+    return this.#logs.has(group) ? candidates.filter((filter) => this.#isIndexed(group, filter)) : NO_FILTERS;
+  }
+
+  isCandidate(filter: string): boolean {
+    return this.#candidates.get(filter) !== undefined;
   }
 
   /** The lead of a group begins. */
   load(log: GroupLog): void {
     this.#logs.set(log.id, log);
-    for (const [filter] of filterRows(log)) this.#candidates.set(filter, filter);
-    this.#parts.onChanged();
+    for (const [filter] of filterRows(log)) if (!this.isCandidate(filter)) this.onWanted(filter);
+    this.#parts.onLoaded();
   }
 
   /** Whether the group on disk, or its sibling, may have index entries of the filter. Data of format 8 and before has indexes without rows. */
@@ -65,14 +78,14 @@ export class IndexedFilters {
   /** A group has a new row or queue for the filter. */
   onWanted(filter: string): void {
     this.#candidates.set(filter, filter);
-    this.#parts.onChanged();
+    this.#parts.onChanged(filter);
   }
 
   /** These groups have lost a row or a queue for the filter. Its index ends where that was the last. */
   onUnwanted(logs: readonly GroupLog[], filter: string): void {
     for (const log of logs) if (!this.#isIndexed(log.id, filter)) log.dropIndex(filter);
     if (![...this.#logs.keys()].some((id) => this.#isIndexed(id, filter))) this.#candidates.delete(filter);
-    this.#parts.onChanged();
+    this.#parts.onChanged(filter);
   }
 
   /** Drops the indexes of format 8 and before that no home has claimed. Every home must have watched its filters by now. */

@@ -20,16 +20,17 @@ export class ShardFilters {
   readonly versions: StreamVersions;
   /** The groups of the node that have the rows of filters and of sessions. */
   readonly groupsOnDisk: readonly GroupId[];
-  /** Routes must be compiled again. */
-  readonly onChanged: () => void;
 
-  constructor(parts: DurableInterestParts & Pick<IndexedFiltersParts, 'isQueued'>, logs: DurableLogs = NO_LOGS) {
+  constructor(parts: DurableInterestParts & IndexedFiltersParts, logs: DurableLogs = NO_LOGS) {
     const { journal, resolver, revision } = logs;
-    this.onChanged = parts.onChanged;
     this.groupsOnDisk = journal.allGroups.filter((group) => !isMemoryGroup(group));
     this.indexed = new IndexedFilters(parts);
     this.interest = new DurableInterest(parts);
     this.versions = new StreamVersions(resolver, revision, { onDisk: this.groupsOnDisk, all: journal.allGroups });
+  }
+
+  has(filter: string): boolean {
+    return this.indexed.isCandidate(filter) || this.interest.has(filter);
   }
 
   get isEmpty(): boolean {

@@ -132,7 +132,6 @@ export class StreamChanges {
       if (versions.activate(revision)) {
         if (versions.isSettled) this.isStalled = false;
         for (const home of this.#homes) writeActive(home, revision);
-        broker.filters.onChanged();
         this.onActive();
         for (const run of this.#awaitingActive.splice(0)) run();
       }

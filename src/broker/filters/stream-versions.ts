@@ -25,14 +25,14 @@ interface Version {
  * disagree on its partition. stream-changes.ts says when a version becomes active.
  */
 export class StreamVersions {
-  readonly #resolver: StreamResolver;
+  readonly resolver: StreamResolver;
   readonly #groups: RecordGroups;
   /** Oldest first, and never empty. */
   #versions: Version[];
   #hasActive = false;
 
   constructor(resolver: StreamResolver, revision: number, groups: RecordGroups) {
-    this.#resolver = resolver;
+    this.resolver = resolver;
     this.#groups = groups;
     this.#versions = [{ revision, streams: resolver.snapshot() }];
   }
@@ -53,7 +53,7 @@ export class StreamVersions {
 
   /** The resolver has been updated. */
   add(revision: number): void {
-    this.#versions.push({ revision, streams: this.#resolver.snapshot() });
+    this.#versions.push({ revision, streams: this.resolver.snapshot() });
     if (this.#versions.length <= VERSIONS_MAX) return;
     this.#versions = this.#versions.slice(-2);
     this.#hasActive = false;
@@ -80,7 +80,7 @@ export class StreamVersions {
 
   /** The log for a late append, whose publisher knew older streams. Null if its stream has been deleted. */
   lateLog(routing: string, stream: StreamId, partition: number): LogTarget | null {
-    return this.#resolver.resolveIn(routing, stream, partition);
+    return this.resolver.resolveIn(routing, stream, partition);
   }
 
   /** The groups that may get messages for a filter, by any version. */

@@ -2,7 +2,6 @@ import type { Identity, Origin } from '../../auth/ports.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import { CAUSE, type Refusal } from '../cause.js';
 import type { Connection } from '../clients/connection.js';
-import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { GAUGE, METER, NO_ROW, type SharedLimits } from '../quotas/ports.js';
 import type { Tenant } from '../tenants/tenants.js';
@@ -22,7 +21,7 @@ export function enterByOrigin(context: ShardContext, connection: Connection, { a
 export function enterByIdentity(
   context: ShardContext,
   connection: Connection,
-  tenant: Tenant<Session>,
+  tenant: Tenant,
   { user, clientId }: Identity,
 ): Refusal | null {
   const { user: ofUser } = context.quotas;
@@ -63,13 +62,13 @@ export function leaveQuotas(context: ShardContext, connection: Connection): void
 }
 
 /** Whether one more session of the tenant may be opened. */
-export function mayOpenSession(context: ShardContext, { limits, quotaRow }: Tenant<Session>): boolean {
+export function mayOpenSession(context: ShardContext, { limits, quotaRow }: Tenant): boolean {
   if (limits === null || limits.sessions === 0 || quotaRow === NO_ROW) return true;
   return context.quotas.rows.sum(quotaRow, GAUGE.sessions) < limits.sessions;
 }
 
 /** How many more subscriptions the tenant may have. */
-export function subscriptionsLeft(context: ShardContext, { limits, quotaRow }: Tenant<Session>): number {
+export function subscriptionsLeft(context: ShardContext, { limits, quotaRow }: Tenant): number {
   if (limits === null || limits.subscriptions === 0 || quotaRow === NO_ROW) return Number.POSITIVE_INFINITY;
   return limits.subscriptions - context.quotas.rows.sum(quotaRow, GAUGE.subscriptions);
 }
@@ -81,7 +80,7 @@ export function countInTenant(context: ShardContext, tenant: string, gauge: 'ses
 }
 
 /** All that this shard has of a tenant, to or from its row. */
-export function countTenant(context: ShardContext, { name, quotaRow, storageKiB }: Tenant<Session>, sign: 1 | -1): void {
+export function countTenant(context: ShardContext, { name, quotaRow, storageKiB }: Tenant, sign: 1 | -1): void {
   const { rows } = context.quotas;
   rows.add(quotaRow, GAUGE.storage, sign * storageKiB);
   for (const session of context.sessions.values()) {

@@ -11,9 +11,15 @@ import type { ShardContext } from '../context.js';
   two ticks: its messages wait in its queue, up to the queue's limits.
 */
 
+/** Other shards hear of a session whose queue has reached this share of its limits. */
+const LAGGING_SHARE = 1 / 32;
+
 /** Stops reading a publisher until `session` has caught up, stalls or goes. */
 export function throttle(context: ShardContext, publisher: ConnectionId, session: Session): void {
-  if (publisher < 0) return;
+  if (publisher < 0) {
+    throttleRemote(context, session);
+    return;
+  }
   const connection = topicConnectionAt(context.connections, publisher);
   if (connection === null || connection.heldBy !== null) return;
   connection.heldBy = session;
@@ -25,12 +31,27 @@ export function throttle(context: ShardContext, publisher: ConnectionId, session
   pause(context, connection);
 }
 
+/** The publisher is on another shard, or is no client of MQTT. A persistent session leaves a long queue to the log instead. */
+function throttleRemote(context: ShardContext, session: Session): void {
+  const { queue, durable } = session;
+  const { queueMessagesMax, queueBytesMax } = context.limits;
+  if (queue === null || durable !== null) return;
+  if (queue.length < queueMessagesMax * LAGGING_SHARE && queue.bytes < queueBytesMax * LAGGING_SHARE) return;
+  if (session.waiters === null) {
+    session.waiters = [];
+    session.progress = Number.NaN; // It has a whole tick to show progress.
+    context.throttling.add(session);
+  }
+  context.receiverLag.onLagging(session);
+}
+
 /** Reads the publishers again that waited for this session. */
 export function releaseWaiters(context: ShardContext, session: Session): void {
   const waiters = session.waiters;
   if (waiters === null) return;
   session.waiters = null;
   context.throttling.delete(session);
+  context.receiverLag.onCaughtUp(session);
   for (const publisher of waiters) {
     const connection = topicConnectionAt(context.connections, publisher);
     if (connection === null || connection.heldBy !== session) continue;

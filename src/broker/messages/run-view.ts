@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.js';
 import type { ConnectionId, SpaceId } from '../../transport/ports.js';
+import { topicOfFrame } from '../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import { OWN_FRONT } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
@@ -29,13 +30,12 @@ export class RunView {
   publisher: number = NO_PUBLISHER;
   /** Of the publisher's client identifier, where `session` does not say; 0: nobody asked for it. */
   publisherHash = 0;
-  /** As the plan has it, while slow subscriptions are looked for; null: nobody said it. */
-  topicName: string | null = null;
   /** Where its records are: the group, and the sequence of the first. NOT_LOGGED and 0 if nowhere. */
   logGroup: number = NOT_LOGGED;
   sequence = 0;
   /** When it came; 0: it is in no log. */
   orderUs = 0;
+  #topic: string | null = null;
   #stored: StoredRun | null = null;
   #places: LogPlaces | null = null;
 
@@ -55,12 +55,41 @@ export class RunView {
     this.publisherFront = OWN_FRONT;
     this.publisher = NO_PUBLISHER;
     this.publisherHash = 0;
-    this.topicName = null;
     this.logGroup = NOT_LOGGED;
     this.sequence = 0;
     this.orderUs = 0;
+    this.#topic = null;
     this.#stored = null;
     this.#places = null;
+  }
+
+  /** Becomes the same run as another view. */
+  assign(other: RunView): void {
+    this.space = other.space;
+    this.bytes = other.bytes;
+    this.offset = other.offset;
+    this.length = other.length;
+    this.count = other.count;
+    this.version = other.version;
+    this.qos = other.qos;
+    this.retain = other.retain;
+    this.connection = other.connection;
+    this.session = other.session;
+    this.publisherFront = other.publisherFront;
+    this.publisher = other.publisher;
+    this.publisherHash = other.publisherHash;
+    this.logGroup = other.logGroup;
+    this.sequence = other.sequence;
+    this.orderUs = other.orderUs;
+    this.#topic = other.#topic;
+    this.#stored = other.#stored;
+    this.#places = other.#places;
+  }
+
+  /** The topic, decoded once for all who ask. */
+  get topic(): string {
+    this.#topic ??= topicOfFrame(this.bytes, this.offset);
+    return this.#topic;
   }
 
   /** A copy that lives on, made once for all who ask. */
@@ -72,9 +101,15 @@ export class RunView {
   /** Where its records are, made once; null if nowhere. */
   get places(): LogPlaces | null {
     if (this.logGroup < 0) return null;
-    this.#places ??= { group: this.logGroup, sequences: Float64Array.from({ length: this.count }, (_, i) => this.sequence + i) };
+    this.#places ??= { group: this.logGroup, sequences: sequencesFrom(this.sequence, this.count) };
     return this.#places;
   }
+}
+
+function sequencesFrom(first: number, count: number): Float64Array {
+  const sequences = new Float64Array(count);
+  for (let i = 0; i < count; i += 1) sequences[i] = first + i;
+  return sequences;
 }
 
 const view = new PublishView();

@@ -5,7 +5,7 @@ import type { ShardContext } from '../context.js';
 import { topicToAsk } from '../delayed/delayed-topic.js';
 import { SHED } from '../flow/overload.js';
 import type { Route } from '../ports.js';
-import { planOf } from '../routes/compile-plan.js';
+import { isSetApart } from '../publish/set-apart.js';
 import { rightsOf } from '../sessions/rights.js';
 
 /** Why the broker does not read what a client sends just now. */
@@ -60,16 +60,23 @@ export function explainPublisher(context: ShardContext, session: Session, route:
     }),
     pauses: connection === null ? [] : pausesOf(connection),
     waitsFor: connection?.heldBy?.clientId ?? null,
-    isReserved: topic === route.topic && planOf(context, route).isSetApart,
+    isReserved: topic === route.topic && isSetApart(topic),
     isStorageFull: context.tenantOf(session.tenant).isStorageFull,
     dropsQos0: context.overload.level >= SHED.qos0,
     isUnheard: route.isUnheard,
   };
 }
 
-function pausesOf({ heldBy, isHeldByJournal, isHeldByLink, isHeldByMeter, isHeldByAnswers }: TopicConnection): PublisherPause[] {
+function pausesOf({
+  heldBy,
+  isHeldByLag,
+  isHeldByJournal,
+  isHeldByLink,
+  isHeldByMeter,
+  isHeldByAnswers,
+}: TopicConnection): PublisherPause[] {
   const pauses: readonly (readonly [PublisherPause, boolean])[] = [
-    ['receivers', heldBy !== null],
+    ['receivers', heldBy !== null || isHeldByLag],
     ['disk', isHeldByJournal],
     ['shard', isHeldByLink],
     ['rate', isHeldByMeter],

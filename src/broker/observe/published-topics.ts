@@ -14,6 +14,13 @@ export interface PublishedTopic {
   readonly isRetained: boolean;
 }
 
+interface PublishedRun {
+  /** Read only for a new topic, because it has to be decoded. */
+  readonly topic: string;
+  readonly qos: number;
+  readonly retain: number;
+}
+
 /** A sample of the topics that one connection publishes to. It has all of them if there are at most eight. */
 export class PublishedTopics {
   /** The connection may have published to more topics than these. */
@@ -26,7 +33,7 @@ export class PublishedTopics {
   #quietUntilMs = 0;
 
   /** Takes the first run. Arrays that start with their element stay small, and most devices use one topic. */
-  constructor(topic: TopicId, name: string, qos: number, retain: number) {
+  constructor(topic: TopicId, { topic: name, qos, retain }: PublishedRun) {
     const isKept = name.length <= TOPIC_LENGTH_MAX;
     this.#lastKey = topic * WAYS + qos * 2 + retain;
     this.#keys = isKept ? [this.#lastKey] : [];
@@ -35,13 +42,13 @@ export class PublishedTopics {
   }
 
   /** Called for each run. */
-  note(topic: TopicId, name: string, qos: number, retain: number, nowMs: number): void {
-    const key = topic * WAYS + qos * 2 + retain;
+  note(topic: TopicId, run: PublishedRun, nowMs: number): void {
+    const key = topic * WAYS + run.qos * 2 + run.retain;
     if (key === this.#lastKey || nowMs < this.#quietUntilMs) return;
     this.#lastKey = key;
     const keys = this.#keys;
     for (let at = 0; at < keys.length; at += 1) if (keys[at] === key) return;
-    this.#add(key, name, nowMs);
+    this.#add(key, run.topic, nowMs);
   }
 
   list(): PublishedTopic[] {

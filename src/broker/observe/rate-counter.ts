@@ -1,6 +1,6 @@
-const WINDOW_MS = 5000;
+export const WINDOW_MS = 5000;
 /** A new counter divides by at least this time, so that its first message does not look like a burst. */
-const SPAN_MS_MIN = 1000;
+export const SPAN_MS_MIN = 1000;
 
 /**
  * Counts messages and bytes, and gives their rates over the last 5 to 10 seconds. It needs no timer: the windows move on when

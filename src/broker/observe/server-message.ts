@@ -2,8 +2,7 @@ import { isClusterFront } from '../../base/shard-numbers.js';
 import { routingName } from '../../base/tenant-names.js';
 import { buildPublish } from '../../wire/frame/build-frame.js';
 import type { ShardContext } from '../context.js';
-import { deliver, routeOf, spread, takeFrame } from '../publish/spread.js';
-import { planOf } from '../routes/compile-plan.js';
+import { spread, takeOwnFrame } from '../publish/spread.js';
 import { namesNoNode } from './system-topics.js';
 
 /** What the server itself says under `$SYS`: a topic and its text. */
@@ -20,11 +19,12 @@ const NO_PROPERTIES: Uint8Array = new Uint8Array(0);
  */
 export function publishServerMessage(context: ShardContext, tenant: string, topic: string, textOf: () => string): void {
   if (!context.broker.isHeard(routingName(tenant, topic))) return;
-  const topicBytes = Buffer.from(topic);
-  const number = takeFrame(context, null, topicBytes, frameOf(topicBytes, Buffer.from(textOf())), 5);
-  const route = routeOf(context, context.tenantOf(tenant), number);
-  if (namesNoNode(topic) && isClusterFront(context.peers.self)) deliver(context, planOf(context, route));
-  else spread(context, null, number, route);
+  const owner = context.tenantOf(tenant);
+  const frame = frameOf(Buffer.from(topic), Buffer.from(textOf()));
+  takeOwnFrame(context, owner, frame);
+  const plan = context.plans.ofFrame(owner, frame, 0);
+  if (namesNoNode(topic) && isClusterFront(context.peers.self)) context.deliveries.add(plan.fanOuts);
+  else spread(context, null, owner, plan);
 }
 
 /** Of QoS 0, for MQTT 5. */

@@ -7,8 +7,9 @@ import { faultOfFrame, isForgedEvent } from '../intake/frame-checks.js';
 import { intakeOn } from '../intake/ports.js';
 import { APPENDED } from '../publish/appended.js';
 import { logFrame } from '../publish/log-publish.js';
-import { retainLast, routeOf, spread, takeFrame } from '../publish/spread.js';
-import { planOf } from '../routes/compile-plan.js';
+import { isSetApart } from '../publish/set-apart.js';
+import { retainLast, spread, takeFrame } from '../publish/spread.js';
+import { logOfFrame, routeOf } from '../routes/route.js';
 import { isTopicName } from '../topics/topic-syntax.js';
 
 /* A message that an operator publishes: no session, no rights, no rate; from there on it goes the way of all. */
@@ -57,8 +58,9 @@ function takeMessage(context: ShardContext, message: OperatorMessage, done: Publ
   if (!isTopicName(message.topic) || isRoutingName(message.topic) || topic.length > FIELD_BYTES_MAX) return 'bad-topic';
   const frame = frameOf(message, topic);
   if (frame.length > context.limits.packetBytesMax) return 'too-large';
-  const route = routeOf(context, context.tenantOf(tenant), takeFrame(context, null, topic, frame, 5));
-  if (planOf(context, route).isSetApart) return 'reserved';
+  takeFrame(context, null, topic, frame, 5);
+  const route = routeOf(context, context.tenantOf(tenant), topic);
+  if (isSetApart(route.topic)) return 'reserved';
   const intake = route.log?.intake;
   if (intake !== undefined && isForgedEvent(intake, route.topic)) return 'reserved';
   if (intake !== undefined && faultOfFrame(context, intake, frame, 5) !== null) {
@@ -82,16 +84,15 @@ function spreadFrame(
 ): void {
   const ofTenant = context.tenantOf(tenant);
   const topic = takeFrame(context, null, topicBytes, frame, 5);
-  const route = routeOf(context, ofTenant, topic);
-  const { log } = route;
-  ofTenant.routes.count(topic, 1, frame.length, context.nowMs);
+  const log = logOfFrame(context, ofTenant, frame, 0);
+  ofTenant.traffic.add(topic, 1, frame.length, context.nowMs);
   if (log === null || (qos === 0 && !log.takesQos0)) {
-    const { isUnheard } = planOf(context, route);
-    spread(context, null, topic, route);
-    done(isUnheard ? 'unheard' : 'published', null);
+    const plan = context.plans.ofFrame(ofTenant, frame, 0);
+    spread(context, null, ofTenant, plan);
+    done(plan.hasSubscribers ? 'published' : 'unheard', null);
     return;
   }
-  logFrame(context, ofTenant, topic, log, (outcome, { batch, recordIndex }) => {
+  logFrame(context, ofTenant, log, (outcome, { batch, recordIndex }) => {
     if (outcome !== APPENDED.durable) {
       context.counts[DROP.notStored] += 1;
       done('not-stored', null);

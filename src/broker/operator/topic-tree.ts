@@ -42,9 +42,7 @@ export async function listTopicLevel(context: ShardContext, ask: TopicLevelAsk):
     const name = nodeNameOf(topic, prefix, match);
     if (name !== null) addNode(nodes, name, { messagesRate, bytesRate, lastAtMs, isTopic: name === topic, hasChildren: name !== topic });
   };
-  await forEachRecentTopic(context, tenant, (topic, lastAtMs, traffic) =>
-    add(topic, traffic?.messagesRate(context.nowMs) ?? 0, traffic?.bytesRate(context.nowMs) ?? 0, lastAtMs),
-  );
+  await forEachRecentTopic(context, tenant, (topic, lastAtMs, rates) => add(topic, rates.messages, rates.bytes, lastAtMs));
   await forEachConnection(context, ANY_CLIENT, ({ connection, identity }) => {
     if (identity.tenant !== tenant) return;
     for (const [name, { traffic }] of connection.activity?.usesOf('write-stream') ?? [])
@@ -100,8 +98,8 @@ export async function describeTopic(context: ShardContext, { tenant, topic, stre
     rates.bytesRate += bytesRate;
     rates.lastAtMs = Math.max(rates.lastAtMs, lastAtMs);
   };
-  await forEachRecentTopic(context, tenant, (name, lastAtMs, traffic) => {
-    if (name === topic) add(traffic?.messagesRate(context.nowMs) ?? 0, traffic?.bytesRate(context.nowMs) ?? 0, lastAtMs);
+  await forEachRecentTopic(context, tenant, (name, lastAtMs, rates) => {
+    if (name === topic) add(rates.messages, rates.bytes, lastAtMs);
   });
   const writers: TopicClient[] = [];
   const readers: TopicClient[] = [];

@@ -1,12 +1,12 @@
 import { matchesFilter } from '../../base/filter-match.js';
 import { MS_PER_TICK } from '../clients/keep-alive.js';
 import type { ShardContext } from '../context.js';
-import type { RateCounter } from '../observe/rate-counter.js';
+import type { TopicRates } from '../observe/topic-traffic.js';
 import { FirstKeys } from './first-keys.js';
 
 /*
   Topics that are in use, also those that nothing is stored of. Nobody notes them for that: the transport keeps the topics that it meets in a table of fixed
-  size, with the time of each, and the routes of a tenant say which of them are its own. Of a name that several tenants use the time is that of the last of them.
+  size, with the time of each, and the traffic of a tenant says which of them are its own. Of a name that several tenants use the time is that of the last of them.
 */
 
 /** As long as people mean by lately, and longer than most devices are silent. */
@@ -41,23 +41,23 @@ export async function listTopics(
   return { topics: first.keys.map((topic) => ({ topic, lastAtMs: times.get(topic) ?? 0 })), isCut: first.isCut };
 }
 
-/** Visits the tenant's topics that had a message lately, in several turns if there are many. `traffic` is null if no client here published it. */
+/** Visits the tenant's topics that had a message lately, in several turns if there are many. */
 export async function forEachRecentTopic(
   context: ShardContext,
   tenant: string,
-  visit: (topic: string, lastAtMs: number, traffic: RateCounter | null) => void,
+  visit: (topic: string, lastAtMs: number, rates: TopicRates) => void,
 ): Promise<void> {
   const { transport } = context;
-  const routes = [...context.tenants.all()].find(({ name }) => name === tenant)?.routes;
-  if (routes === undefined) return; // No client of it was here.
+  const traffic = [...context.tenants.all()].find(({ name }) => name === tenant)?.traffic;
+  if (traffic === undefined) return; // No client of it was here.
   const ticks = new Int32Array(TOPICS_STEP);
   const look = (from: number): number => {
     const count = transport.topicTicks(from, ticks);
     const now = transport.now();
     for (let topic = from; topic < Math.min(from + TOPICS_STEP, count); topic += 1) {
       const agoMs = (now - ticks[topic - from]) * MS_PER_TICK;
-      const name = agoMs > LATELY_MS ? null : routes.nameOf(topic, transport.topicGenerations[topic]);
-      if (name !== null) visit(name, context.nowMs - agoMs, routes.trafficOf(topic));
+      const rates = agoMs > LATELY_MS ? null : traffic.ratesOf(topic, context.nowMs);
+      if (rates !== null) visit(transport.topicName(topic), context.nowMs - agoMs, rates);
     }
     return count;
   };

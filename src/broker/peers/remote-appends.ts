@@ -7,7 +7,8 @@ import type { ShardContext } from '../context.js';
 import { findRepeated } from '../cursors/repeated-ids.js';
 import { withNote } from '../intake/run-note.js';
 import type { LogTarget, ShardId } from '../model.js';
-import { type AppendRequest, NO_PUBLISHER } from '../ports.js';
+import type { AppendRequest } from '../ports.js';
+import { newAppendRequest } from '../ports.js';
 import { APPENDED, type Appended } from '../publish/appended.js';
 import { holdRun, openLine, releaseLine } from '../publish/held-runs.js';
 import { appendRun } from '../publish/log-publish.js';
@@ -16,25 +17,22 @@ import { tellAppended } from '../publish/tell-appended.js';
 import { NO_NUMBER } from '../tenants/tenants.js';
 import { afterHomeHasAnswered } from './round-trip.js';
 import type { AppendLink } from './run-ports.js';
+import { UnansweredRuns } from './unanswered-runs.js';
 
 /** Sends runs to the log groups that other shards lead. They have a link of their own, because a request would be encoded. */
 export class RemoteAppends implements AppendLink {
   readonly #context: ShardContext;
   readonly #ownerOf: (group: GroupId) => ShardId;
-  /** By ticket, oldest first. */
-  readonly #unanswered = new Map<number, PendingRun>();
+  readonly #unanswered: UnansweredRuns;
   /** QoS 2 runs of persistent sessions that a dead leader may have stored. */
   readonly #doubtful = new Set<PendingRun>();
   /** Runs that were dropped because their lane had no leader, so that they are certainly in no log. */
   readonly #unsent = new Set<PendingRun>();
-  readonly #request: AppendRequest = {
-    ...{ ticket: 0, tenant: 0, topic: 0, generation: 0, version: 4, count: 0, publisher: NO_PUBLISHER, publisherHash: 0 },
-    ...{ stream: 0, partition: 0, session: 0, own: 0, isForOwn: false, noteLength: 0, orderUs: 0 },
-    ...{ space: 0, bytes: new Uint8Array(0), offset: 0, length: 0 },
-  };
+  readonly #request: AppendRequest = newAppendRequest();
 
   constructor(context: ShardContext, ownerOf: (group: GroupId) => ShardId) {
     this.#context = context;
+    this.#unanswered = new UnansweredRuns(context);
     this.#ownerOf = ownerOf;
   }
 
@@ -46,9 +44,8 @@ export class RemoteAppends implements AppendLink {
   }
 
   onAnswer(ticket: number, outcome: Appended): void {
-    const pending = this.#unanswered.get(ticket);
-    if (pending === undefined) return; // Its leader died and was given up.
-    this.#unanswered.delete(ticket);
+    const pending = this.#unanswered.take(ticket);
+    if (pending === null) return; // Its leader died and was given up.
     const isDoubtful = this.#doubtful.size > 0 && this.#doubtful.delete(pending);
     if (isDoubtful && outcome !== APPENDED.durable) this.#settleUnlessStored(pending, outcome);
     else this.#settle(pending, outcome);
@@ -61,10 +58,10 @@ export class RemoteAppends implements AppendLink {
   onShardReplaced(shard: ShardId): void {
     const context = this.#context;
     const publishers = new Set<TopicConnection>();
-    for (const [ticket, pending] of [...this.#unanswered]) {
+    for (const pending of this.#unanswered.list()) {
       const { target, connection } = pending;
       if (target === null || this.#ownerOf(target.group) !== shard) continue;
-      this.#unanswered.delete(ticket);
+      this.#unanswered.take(pending.ticket);
       const mayRepeat = this.#unsent.delete(pending) || !(pending.isPassing || (pending.ackQos === 2 && pending.sessionUid === 0));
       if (!mayRepeat) finish(context, pending, APPENDED.failed);
       else if (connection !== null && context.peers.isClustered) {
@@ -114,13 +111,9 @@ export class RemoteAppends implements AppendLink {
     const request = this.#request;
     const { slab } = pending;
     assert(slab !== null, 'the frames are staged');
-    const ticket = context.takeTicket();
-    pending.ticket = ticket;
-    this.#unanswered.set(ticket, pending);
-    request.ticket = ticket;
+    this.#unanswered.add(pending);
+    request.ticket = pending.ticket;
     request.tenant = pending.tenant?.number ?? NO_NUMBER;
-    request.topic = pending.topic;
-    request.generation = pending.generation;
     request.version = pending.version;
     request.count = pending.count;
     request.publisher = pending.connection === null ? -1 : pending.connection.id;

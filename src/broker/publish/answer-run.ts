@@ -60,13 +60,21 @@ function line(
 }
 
 /** Frames of `context.run` wait with it. */
-export function stage(context: ShardContext, pending: PendingRun, offset: number, length: number, count: number, isDirect = false): void {
+export function stage(
+  context: ShardContext,
+  pending: PendingRun,
+  offset: number,
+  length: number,
+  count: number,
+  isDirect = false,
+  orderUs: number = context.arrivals.next(),
+): void {
   const run = context.run;
   const slab = context.staging.take(run.bytes, offset, length, isDirect);
   pending.slab = slab;
-  pending.offset = slab.filled - length;
+  pending.offset = context.staging.offset;
   pending.length = length;
   pending.count = count;
   pending.version = run.version;
-  pending.orderUs = context.arrivals.next();
+  pending.orderUs = orderUs;
 }

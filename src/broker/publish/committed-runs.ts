@@ -1,23 +1,26 @@
 import { assert } from '../../base/assert.js';
 import type { GroupLog } from '../../journal/ports.js';
 import { HISTOGRAM } from '../../telemetry/metrics/histogram.js';
-import { topicBytesOf } from '../../wire/frame/frame.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { ShardContext } from '../context.js';
 import { APPENDED } from './appended.js';
-import { noteLateRun } from './late-appends.js';
 import { finish } from './settle.js';
-import { routeOf, spread } from './spread.js';
+import { spread } from './spread.js';
 
 /* What becomes of the runs that wait for a commit. */
 
 /** Some groups have made the commit durable: their runs are delivered and acknowledged, in order. */
 export function onCommitted(context: ShardContext, commit: number): void {
-  for (let next = context.pending.takeDurable(commit); next !== null; ) {
+  const first = context.pending.takeDurable(commit);
+  context.deliveries.open();
+  for (let pending = first; pending !== null; pending = pending.next) if (pending.slab !== null) deliverPending(context, pending);
+  context.deliveries.close();
+  // A publisher that has its acknowledgement may send a message that must not overtake these.
+  context.runLinks.closeBatches?.();
+  for (let next = first; next !== null; ) {
     const pending: PendingRun = next;
     next = pending.next;
     pending.next = null;
-    if (pending.slab !== null) deliverPending(context, pending);
     finish(context, pending, APPENDED.durable);
   }
   const latencyMs = context.commitTimes.take(commit);
@@ -44,11 +47,6 @@ export function takeLostRuns(context: ShardContext, log: GroupLog, why: 'full' |
 export function deliverPending(context: ShardContext, pending: PendingRun): void {
   const { slab, batch, from, publisher, tenant } = pending;
   assert(slab !== null && tenant !== null, 'what is delivered is staged, and has a tenant');
-  let { topic } = pending;
-  if (context.transport.topicGenerations[topic] !== pending.generation) {
-    // The topic's number was given to another one meanwhile.
-    topic = context.transport.internTopic(topicBytesOf(slab.bytes, pending.offset));
-  }
   const run = context.run;
   run.set(slab.space, slab.bytes, pending.offset, pending.length, pending.count, pending.version);
   if (batch !== null) {
@@ -67,7 +65,5 @@ export function deliverPending(context: ShardContext, pending: PendingRun): void
     run.publisherFront = from;
     run.publisher = publisher;
   }
-  const route = routeOf(context, tenant, topic);
-  if (batch !== null && route.isIndexed && route.log?.group !== run.logGroup) noteLateRun(context, route);
-  spread(context, isHere ? connection : null, topic, route);
+  spread(context, isHere ? connection : null, tenant, context.plans.ofPending(pending));
 }

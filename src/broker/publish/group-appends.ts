@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.js';
 import type { GroupLog, OpenBatch } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { PUBLISH_RETAIN } from '../../wire/frame/constants.js';
-import { packetIdOf, qosOf, topicBytesOf } from '../../wire/frame/frame.js';
+import { packetIdOf, qosOf, topicOfFrame } from '../../wire/frame/frame.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { ShardContext } from '../context.js';
 import { answerRepetition, isReceived, type ReceivedId, receive } from '../cursors/received-ids.js';
@@ -17,11 +17,9 @@ import type { LogTarget } from '../model.js';
 import { APPENDED } from './appended.js';
 import { deliverPending } from './committed-runs.js';
 import { isOfCopies } from './copies.js';
-import { filtersIn } from './late-appends.js';
 import type { RunAppends, TopicFeed } from './ports.js';
 import { retainPassing, retainWithRun } from './retain-with-run.js';
 import { drop, finish, settle } from './settle.js';
-import { routeOf } from './spread.js';
 
 const NO_FILTERS: readonly string[] = [];
 /** Describes the run that is being appended. It is reused for every run. */
@@ -55,7 +53,7 @@ export class GroupAppends implements RunAppends {
       if (sessionUid === 0) finish(context, pending, APPENDED.full);
       else direct.follow(target, length, () => this.#take(pending, target, hasProperties, 'refused'));
     } else if (!isDirect(target) || mayBeInvalid(pending.note) || (qosOf(slab.bytes[offset]) === 0 && !target.takesQos0)) {
-      direct.follow(target, length, () => this.#take(withCurrentTopic(context, pending), target, hasProperties, null));
+      direct.follow(target, length, () => this.#take(pending, target, hasProperties, null));
     } else {
       const isShared = sessionUid === 0 && (slab.bytes[offset] & PUBLISH_RETAIN) === 0;
       const last = isShared ? direct.lastOf(target) : null;
@@ -71,7 +69,7 @@ export class GroupAppends implements RunAppends {
   readonly #onUploaded = (run: HeldRun): void => {
     const { uploaded } = run.batch;
     const isStored = uploaded !== null && this.#log.directUploads.isKept(uploaded);
-    this.#take(withCurrentTopic(this.#context, run.pending), run.target, false, isStored ? run : 'refused');
+    this.#take(run.pending, run.target, false, isStored ? run : 'refused');
   };
 
   /** @param held where its records are in the remote store, or that they have not got there. Null if they go to the log itself. */
@@ -166,9 +164,10 @@ export class GroupAppends implements RunAppends {
   }
 
   /** The filters that index the run. QoS 0 messages are not indexed, so that they cannot push QoS 1 and 2 messages out of a queue. */
-  #filtersOf({ tenant, topic, slab, offset }: PendingRun, target: LogTarget): readonly string[] {
+  #filtersOf(pending: PendingRun, target: LogTarget): readonly string[] {
+    const { tenant, slab, offset } = pending;
     if (tenant === null || slab === null || qosOf(slab.bytes[offset]) === 0) return NO_FILTERS;
-    return filtersIn(this.#context, routeOf(this.#context, tenant, topic), target.group);
+    return this.#context.plans.ofPending(pending).indexesIn(target.group);
   }
 
   #write(sink: RecordSink, pending: PendingRun, target: LogTarget, hasProperties: boolean, isIndexed: boolean): void {
@@ -184,9 +183,13 @@ export class GroupAppends implements RunAppends {
   }
 
   /** A copy was fed when its record was handed out. */
-  #feed(feed: TopicFeed, { tenant, topic, slab, offset, count, version }: PendingRun, target: LogTarget): void {
-    if (tenant === null || slab === null || isOfCopies(target.partition)) return;
-    feed.takeLogged(this.#log, routeOf(this.#context, tenant, topic), { bytes: slab.bytes, offset, count, version });
+  #feed(feed: TopicFeed, { tenant, slab, offset, count, version }: PendingRun, target: LogTarget): void {
+    if (tenant === null || slab === null || isOfCopies(target.partition) || !feed.wants(tenant.name, null)) return;
+    feed.takeLogged(
+      this.#log,
+      { tenant: tenant.name, topic: topicOfFrame(slab.bytes, offset) },
+      { bytes: slab.bytes, offset, count, version },
+    );
   }
 
   /** The run's records are in the batch, from `pending.recordIndex` on. */
@@ -207,12 +210,4 @@ export class GroupAppends implements RunAppends {
     if (pending.connection !== null && journal.pendingBytes > context.limits.journalPendingBytesMax)
       throttleByJournal(context, pending.connection);
   }
-}
-
-/** The number of the run's topic may have been given to another topic while the run was held. */
-function withCurrentTopic({ transport }: ShardContext, pending: PendingRun): PendingRun {
-  if (pending.slab === null || transport.topicGenerations[pending.topic] === pending.generation) return pending;
-  pending.topic = transport.internTopic(topicBytesOf(pending.slab.bytes, pending.offset));
-  pending.generation = transport.topicGenerations[pending.topic];
-  return pending;
 }

@@ -3,6 +3,7 @@ import { eachRecord } from '../../journal/batch/each-record.js';
 import { CODEC } from '../../journal/batch/layout.js';
 import type { GroupLog, OpenBatch, RecordBatch } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
+import { FIELD_BYTES_MAX } from '../../wire/frame/constants.js';
 import { qosOf } from '../../wire/frame/frame.js';
 import { isTopicNameBytes } from '../../wire/frame/properties.js';
 import type { Session } from '../clients/session.js';
@@ -12,12 +13,12 @@ import { clearsRetained, isTooLong, messageOf, orderOf, topicOf } from '../messa
 import type { LogTarget, StoredMessage } from '../model.js';
 import type { Route } from '../ports.js';
 import { retainedOf, retainFrom } from '../retained/retain.js';
-import { planOf } from '../routes/compile-plan.js';
+import { routeOf } from '../routes/route.js';
 import type { Tenant } from '../tenants/tenants.js';
 import { stage } from './answer-run.js';
 import type { AwaitMore } from './await-all.js';
 import type { BatchRequest, RecordSource } from './ports.js';
-import { routeOf, spreadWhenCommitted, takeFrame } from './spread.js';
+import { spreadWhenCommitted, takeOwnFrame } from './spread.js';
 import { OutgoingCopies } from './store-copy.js';
 
 /*
@@ -30,8 +31,6 @@ import { OutgoingCopies } from './store-copy.js';
 
 interface Taken {
   readonly route: Route<Session>;
-  /** This shard's number of the topic. */
-  readonly topic: number;
   /** It is in `context.run`, too. */
   readonly frame: Uint8Array;
   /** Whoever reads the record again finds the same message. Never of the stream's own topic: its records keep their order by all going one way. */
@@ -61,8 +60,7 @@ export function mayBeHeard(context: ShardContext, { tenant, topics, madeFor }: R
   if (feedsRelays(madeFor) && context.feed?.wants(tenant, topics.hasOthers ? null : topics.own) === true) return true;
   const isAnyHeard = context.broker.hasSubscribers || context.live?.hasTaps === true;
   if (!isAnyHeard || topics.own === null || topics.hasOthers) return isAnyHeard;
-  const topic = context.transport.internTopic(Buffer.from(topics.own));
-  return topic >= 0 && isWanted(context, routeOf(context, context.tenantOf(tenant), topic));
+  return isWanted(context, routeOf(context, context.tenantOf(tenant), Buffer.from(topics.own)));
 }
 
 /** Hands out records of one partition with the open entry of a log group. Nobody sees anything of it before that entry is committed. */
@@ -70,7 +68,7 @@ export class HandOut {
   readonly #context: ShardContext;
   readonly #log: GroupLog;
   readonly #source: RecordSource;
-  readonly #tenant: Tenant<Session>;
+  readonly #tenant: Tenant;
   readonly #ownTopic: Buffer | null;
   readonly #awaitMore: AwaitMore;
   readonly #copies: OutgoingCopies;
@@ -103,7 +101,7 @@ export class HandOut {
       const isIndexed = isAtHome && qosOf(taken.frame[0]) > 0;
       if (isIndexed) for (const filter of route.durable) batch.partition.group.openIndex(filter).add(batch, view.index, 1);
       if (!isAtHome && route.log !== null && needsCopy(context, route)) this.#copies.add(route.log, taken.frame);
-      else if (isWanted(context, route)) this.#deliverWhenDurable(target, batch, view, taken);
+      else if (isWanted(context, route)) this.#deliverWhenDurable(target, batch, view);
       return true;
     });
   }
@@ -124,14 +122,12 @@ export class HandOut {
     spreadWhenCommitted(this.#context, this.#log, this.#source.tenant, this.#unindexed);
   }
 
-  #deliverWhenDurable(target: LogTarget, batch: OpenBatch, view: RecordBatch, { topic }: Taken): void {
+  #deliverWhenDurable(target: LogTarget, batch: OpenBatch, view: RecordBatch): void {
     const context = this.#context;
     const pending = context.pending.take();
     stage(context, pending, context.run.offset, context.run.length, 1);
     pending.batch = batch;
     pending.recordIndex = view.index;
-    pending.topic = topic;
-    pending.generation = context.transport.topicGenerations[topic];
     pending.tenant = this.#tenant;
     pending.target = target;
     pending.orderUs = orderOf(view);
@@ -159,12 +155,12 @@ export class HandOut {
       if (clearsRetained(view)) this.#retain(routingName(this.#source.tenant, Buffer.from(topicBytes).toString()), null);
       return null;
     }
-    const topic = takeFrame(context, null, topicBytes, message.frame, 5);
-    const route = routeOf(context, this.#tenant, topic);
+    takeOwnFrame(context, this.#tenant, message.frame);
+    const route = routeOf(context, this.#tenant, topicBytes);
     if (message.retain === 1) this.#retain(route.routing, retainedOf(route.routing, context.run, context.nowMs));
     if (feedsRelays(madeFor)) context.feed?.takeLogged(this.#log, route, { bytes: message.frame, offset: 0, count: 1, version: 5 });
     // Headers of No Local that a processor has passed on are not about its record: a copy is without them.
-    return { route, topic, frame: message.frame, isNamed: isNamed && message.notFor + message.own === 0 };
+    return { route, frame: message.frame, isNamed: isNamed && message.notFor + message.own === 0 };
   }
 
   #retain(topic: string, message: StoredMessage | null): void {
@@ -172,14 +168,17 @@ export class HandOut {
   }
 
   #isInStream(topicBytes: Uint8Array): boolean {
-    const context = this.#context;
-    const topic = isTopicNameBytes(topicBytes, 0, topicBytes.length) ? context.transport.internTopic(topicBytes) : -1;
-    return topic >= 0 && routeOf(context, this.#tenant, topic).log?.stream === this.#source.target.stream;
+    if (!isTopicNameBytes(topicBytes, 0, topicBytes.length)) return false;
+    const { resolver } = this.#context.broker.filters.versions;
+    return (
+      topicBytes.length <= FIELD_BYTES_MAX &&
+      resolver.logOf(this.#tenant.name, topicBytes, 0, topicBytes.length)?.stream === this.#source.target.stream
+    );
   }
 }
 
 function isWanted(context: ShardContext, route: Route<Session>): boolean {
-  return !route.isUnheard || route.isIndexed || route.isMoving || planOf(context, route).taps !== null;
+  return !route.isUnheard || route.isIndexed || route.isMoving || (context.live?.tapsOf(route.tenant, route.topic) ?? null) !== null;
 }
 
 /** Only the shard that has a topic's log knows exactly who reads it by an index, and not even that one while the topic moves. */

@@ -8,10 +8,10 @@ import { pause, resume } from '../flow/throttle.js';
 import { checkHeldRun } from '../intake/split-run.js';
 import { mayBeInvalid } from '../intake/verdicts.js';
 import type { LogTarget } from '../model.js';
+import { routeOf } from '../routes/route.js';
 import { isTurnSpent } from '../turn-budget.js';
 import { APPENDED } from './appended.js';
 import { drop, finish } from './settle.js';
-import { routeOf } from './spread.js';
 
 /**
  * Why a run is held:
@@ -101,9 +101,7 @@ function releaseSoon(context: ShardContext, connection: TopicConnection | null):
 function maybeRelease(context: ShardContext, pending: PendingRun, reason: HoldReason, isStored: boolean, append: Append): boolean {
   const { connection, tenant, slab, sessionUid } = pending;
   assert(slab !== null && tenant !== null, 'a held run is staged and has a tenant');
-  pending.topic = context.transport.internTopic(topicBytesOf(slab.bytes, pending.offset));
-  pending.generation = context.transport.topicGenerations[pending.topic];
-  const { log, isMoving } = routeOf(context, tenant, pending.topic);
+  const { log, isMoving } = routeOf(context, tenant, topicBytesOf(slab.bytes, pending.offset));
   // The client sends an unanswered message again, and may have finished it on another connection by now.
   const isAbandoned = (sessionUid !== 0 || reason === 'unanswered') && connection?.phase !== 'connected';
   if (isStored) finish(context, pending, APPENDED.durable);

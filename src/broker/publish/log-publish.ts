@@ -1,7 +1,6 @@
 import { assert } from '../../base/assert.js';
-import type { TopicId } from '../../transport/ports.js';
 import { PUBLISH_DUPLICATE } from '../../wire/frame/constants.js';
-import { frameLength, packetIdOf } from '../../wire/frame/frame.js';
+import { frameLength, packetIdOf, topicOfFrame } from '../../wire/frame/frame.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
@@ -9,8 +8,7 @@ import type { ShardContext } from '../context.js';
 import { isDirect } from '../direct/ports.js';
 import type { RunNote } from '../intake/verdicts.js';
 import type { LogTarget } from '../model.js';
-import type { Route } from '../ports.js';
-import { planOf } from '../routes/compile-plan.js';
+import { isFrameMoving } from '../routes/route.js';
 import { publisherHashOf } from '../shared/member-choice.js';
 import type { Tenant } from '../tenants/tenants.js';
 import { acknowledgeRepeated, stage } from './answer-run.js';
@@ -18,7 +16,6 @@ import type { Appended } from './appended.js';
 import { holdRun, isHeld } from './held-runs.js';
 import { beginPassing, noteGroup } from './passing-runs.js';
 import { drop } from './settle.js';
-import { routeOf } from './spread.js';
 
 /*
   Publishes that go to the log. Nothing is delivered or acknowledged before the commit that holds it is durable: what a subscriber saw
@@ -32,31 +29,30 @@ import { routeOf } from './spread.js';
 export function logRun(
   context: ShardContext,
   connection: TopicConnection | null,
-  topic: TopicId,
-  route: Route<Session>,
+  tenant: Tenant,
   target: LogTarget,
   hasProperties: boolean,
   note: RunNote | null,
 ): void {
   const run = context.run;
   if (run.qos === 2 && connection !== null) {
-    logQos2(context, connection, topic, route, target, hasProperties, note);
+    logQos2(context, connection, tenant, target, hasProperties, note);
     return;
   }
-  logStretch(context, connection, topic, route, target, run.offset, run.length, run.count, hasProperties, note);
+  logStretch(context, connection, tenant, target, run.offset, run.length, run.count, hasProperties, note);
 }
 
 /** Logs the one frame in `context.run`, which no client waits for. `done` is called when it is durable or lost. */
 export function logFrame(
   context: ShardContext,
-  tenant: Tenant<Session>,
-  topic: TopicId,
+  tenant: Tenant,
   target: LogTarget,
   done: (outcome: Appended, run: PendingRun) => void,
 ): void {
-  const pending = stageFrame(context, tenant, topic, target);
+  const pending = stageFrame(context, tenant, target);
   pending.onOutcome = done;
-  if (routeOf(context, tenant, topic).isMoving || isHeld(context, null)) holdRun(context, pending, 'moving', appendRun);
+  if (isFrameMoving(context, tenant, context.run.bytes, context.run.offset, target) || isHeld(context, null))
+    holdRun(context, pending, 'moving', appendRun);
   else appendRun(context, pending, target, true);
   drop(context, pending);
 }
@@ -65,27 +61,19 @@ export function logFrame(
  * Appends the one frame in `context.run` to the open entry of a group of this shard, and delivers it when that is committed. The caller has
  * made sure that the journal takes it, and sees to its retained message.
  */
-export function appendTaken(
-  context: ShardContext,
-  tenant: Tenant<Session>,
-  topic: TopicId,
-  target: LogTarget,
-  origin: Uint8Array | null = null,
-): void {
+export function appendTaken(context: ShardContext, tenant: Tenant, target: LogTarget, origin: Uint8Array | null = null): void {
   const group = context.led.get(target.group);
   assert(group !== undefined, 'this shard leads the group');
-  const pending = stageFrame(context, tenant, topic, target);
+  const pending = stageFrame(context, tenant, target);
   if (origin !== null) pending.note = { origin, fault: null, isUnchecked: false };
   group.appends.append(pending, target, true);
 }
 
 /** @returns a run with one user. */
-function stageFrame(context: ShardContext, tenant: Tenant<Session>, topic: TopicId, target: LogTarget): PendingRun {
+function stageFrame(context: ShardContext, tenant: Tenant, target: LogTarget): PendingRun {
   const { offset, length } = context.run;
   const pending = context.pending.take();
   stage(context, pending, offset, length, 1);
-  pending.topic = topic;
-  pending.generation = context.transport.topicGenerations[topic];
   pending.target = target;
   pending.tenant = tenant;
   pending.waits = 1;
@@ -97,8 +85,7 @@ function stageFrame(context: ShardContext, tenant: Tenant<Session>, topic: Topic
 function logQos2(
   context: ShardContext,
   connection: TopicConnection,
-  topic: TopicId,
-  route: Route<Session>,
+  tenant: Tenant,
   target: LogTarget,
   hasProperties: boolean,
   note: RunNote | null,
@@ -108,7 +95,7 @@ function logQos2(
   const { offset, count } = context.run;
   const received = session.openReceived();
   if (session.durable !== null) {
-    logDurableQos2(context, connection, session, topic, route, target, hasProperties, note);
+    logDurableQos2(context, connection, session, tenant, target, hasProperties, note);
     return;
   }
   let position = offset;
@@ -119,16 +106,14 @@ function logQos2(
     if (received.add(packetIdOf(context.run.bytes, position))) {
       stretchCount += 1;
     } else {
-      if (stretchCount > 0)
-        logStretch(context, connection, topic, route, target, stretch, position - stretch, stretchCount, hasProperties, note);
+      if (stretchCount > 0) logStretch(context, connection, tenant, target, stretch, position - stretch, stretchCount, hasProperties, note);
       acknowledgeRepeated(context, connection, session, position, length);
       stretch = position + length;
       stretchCount = 0;
     }
     position += length;
   }
-  if (stretchCount > 0)
-    logStretch(context, connection, topic, route, target, stretch, position - stretch, stretchCount, hasProperties, note);
+  if (stretchCount > 0) logStretch(context, connection, tenant, target, stretch, position - stretch, stretchCount, hasProperties, note);
 }
 
 /** The owner of the log knows, message by message, what it has of the session: also what an earlier process took. */
@@ -136,8 +121,7 @@ function logDurableQos2(
   context: ShardContext,
   connection: TopicConnection,
   session: Session,
-  topic: TopicId,
-  route: Route<Session>,
+  tenant: Tenant,
   target: LogTarget,
   hasProperties: boolean,
   note: RunNote | null,
@@ -150,7 +134,7 @@ function logDurableQos2(
     const isNew = session.openReceived().add(packetId);
     const isRepeated = !isNew || (bytes[position] & PUBLISH_DUPLICATE) !== 0;
     session.durable?.noteReceived(packetId, target.group, isRepeated);
-    logStretch(context, connection, topic, route, target, position, length, 1, hasProperties, note, isRepeated);
+    logStretch(context, connection, tenant, target, position, length, 1, hasProperties, note, isRepeated);
     position += length;
   }
   context.run.set(space, bytes, offset, runLength, count, version);
@@ -159,8 +143,7 @@ function logDurableQos2(
 function logStretch(
   context: ShardContext,
   connection: TopicConnection | null,
-  topic: TopicId,
-  route: Route<Session>,
+  tenant: Tenant,
   target: LogTarget,
   offset: number,
   length: number,
@@ -172,18 +155,17 @@ function logStretch(
   const run = context.run;
   const pending = context.pending.take();
   stage(context, pending, offset, length, count, isDirect(target));
-  pending.topic = topic;
-  pending.generation = context.transport.topicGenerations[topic];
-  pending.tenant = context.tenantOf(route.tenant);
+  pending.tenant = tenant;
+  const plan = context.plans.ofPending(pending);
   pending.target = target;
   pending.connection = connection;
   pending.note = note;
   pending.session = connection === null ? null : connection.session;
   pending.waits = 1;
   pending.users = 1; // This call.
-  if (route.shared.length > 0 && pending.session !== null) pending.publisherHash = publisherHashOf(pending.session);
+  if (plan.shared.length > 0 && pending.session !== null) pending.publisherHash = publisherHashOf(pending.session);
   if (run.qos === 2) pending.sessionUid = pending.session?.durable?.uid ?? 0;
-  const isForOwn = pending.session === null ? undefined : planOf(context, route).own?.get(pending.session);
+  const isForOwn = pending.session === null ? undefined : plan.own?.get(pending.session);
   if (isForOwn !== undefined) {
     pending.own = pending.session?.durable?.uid ?? 0;
     pending.isForOwn = isForOwn;
@@ -192,13 +174,16 @@ function logStretch(
   if (connection !== null && run.qos === 0 && !target.takesQos0) beginPassing(context, connection, pending);
   else if (connection !== null && run.qos > 0) {
     pending.ackQos = run.qos;
-    pending.isUnheard = route.isUnheard && context.feed?.wants(route.tenant, route.topic) !== true;
+    pending.isUnheard =
+      run.version === 5 && plan.isUnheardIn(target) && context.feed?.wants(tenant.name, topicOfFrame(run.bytes, offset)) !== true;
     pending.users += 1;
     connection.unacknowledged.push(pending);
+    if (plan.audience.isLagging) context.receiverLag.hold(connection);
     if (run.qos === 2 && pending.session !== null) pending.session.pendingQos2 += 1;
   }
   if (isRepeated) holdRun(context, pending, 'repeated', appendRun);
-  else if (route.isMoving || note?.isUnchecked === true || isHeld(context, connection)) holdRun(context, pending, 'moving', appendRun);
+  else if (isFrameMoving(context, tenant, run.bytes, offset, target) || note?.isUnchecked === true || isHeld(context, connection))
+    holdRun(context, pending, 'moving', appendRun);
   else appendRun(context, pending, target, hasProperties);
   drop(context, pending);
 }

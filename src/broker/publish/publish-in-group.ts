@@ -5,10 +5,10 @@ import type { ShardContext } from '../context.js';
 import { admitInGroup } from '../intake/frame-checks.js';
 import type { OutboxKind } from '../outbox/ports.js';
 import { retainedOf, retainFrom } from '../retained/retain.js';
-import { isOfMovingTopic } from './late-appends.js';
+import { isOfMovingTopic, routeOf } from '../routes/route.js';
 import { appendTaken } from './log-publish.js';
 import { mayAppend } from './source-group.js';
-import { routeOf, spreadWhenCommitted, takeFrame } from './spread.js';
+import { spreadWhenCommitted, takeOwnFrame } from './spread.js';
 
 /*
   Publishes that no client waits for and that nobody can repeat: wills, and delayed messages that are due. They are caused by an entry of
@@ -33,7 +33,7 @@ export function handlePublishes(context: ShardContext): void {
 /** Returns the group on the disk that takes the messages of a topic, or null if its tenant is gone. */
 export function groupOfTopic(context: ShardContext, tenant: string, topicBytes: Uint8Array): GroupId | null {
   const topic = context.transport.internTopic(topicBytes);
-  const log = topic < 0 ? null : routeOf(context, context.tenantOf(tenant), topic).log;
+  const log = topic < 0 ? null : routeOf(context, context.tenantOf(tenant), topicBytes).log;
   return log === null ? null : durableSiblingOf(log.group);
 }
 
@@ -45,8 +45,8 @@ export function groupOfTopic(context: ShardContext, tenant: string, topicBytes: 
 export function publishInGroup(context: ShardContext, log: GroupLog, message: GroupPublish, isPaced = false): void {
   const [name, frame, willOf] = message;
   const tenant = context.tenantOf(name);
-  const topic = takeFrame(context, null, topicBytesOf(frame, 0), frame, 5);
-  const { log: target, routing, isMoving, topic: plainTopic } = routeOf(context, tenant, topic);
+  takeOwnFrame(context, tenant, frame);
+  const { log: target, routing, isMoving, topic: plainTopic } = routeOf(context, tenant, topicBytesOf(frame, 0));
   if (target === null) return; // The tenant was deleted, with all its sessions.
   const isLogged = qosOf(frame[0]) > 0 || target.takesQos0;
   const needsPacing = !isPaced && (target.intake?.binding ?? null) !== null;
@@ -60,7 +60,7 @@ export function publishInGroup(context: ShardContext, log: GroupLog, message: Gr
     const change = { topic: routing, message: retainedOf(routing, context.run, context.nowMs), orderUs: context.arrivals.next() };
     retainFrom(context, log, change, () => {}, willOf !== null);
   }
-  if (isLogged) appendTaken(context, tenant, topic, target, origin);
+  if (isLogged) appendTaken(context, tenant, target, origin);
   else {
     context.feed?.takeLogged(log, { tenant: name, topic: plainTopic }, { bytes: frame, offset: 0, count: 1, version: 5 });
     spreadWhenCommitted(context, log, name, [frame]);

@@ -5,8 +5,8 @@ import type { PendingRun } from '../clients/pending-runs.js';
 import type { ShardContext } from '../context.js';
 import { mayRetainFrom, retainDirectly, retainedOf, retainFrom } from '../retained/retain.js';
 import type { RetainedChange } from '../retained/retained-group.js';
+import { routingOfFrame } from '../routes/route.js';
 import { drop, settle } from './settle.js';
-import { routeOf } from './spread.js';
 
 /**
  * Retains the last message of a run that is about to be appended, in the same entry. Its acknowledgement waits for the store.
@@ -37,6 +37,6 @@ export function retainPassing(context: ShardContext, pending: PendingRun): void 
 function changeOf(context: ShardContext, pending: PendingRun): RetainedChange {
   const { slab, tenant, offset, length, count, version, orderUs } = pending;
   assert(slab !== null && tenant !== null, 'a run for a log is staged, and has a tenant');
-  const { routing: topic } = routeOf(context, tenant, pending.topic);
+  const topic = routingOfFrame(tenant, slab.bytes, offset);
   return { topic, message: retainedOf(topic, { bytes: slab.bytes, offset, length, count, version }, context.nowMs), orderUs };
 }

@@ -2,58 +2,50 @@ import { assert } from '../../base/assert.js';
 import type { GroupLog } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import type { TopicId } from '../../transport/ports.js';
-import { frameLength, topicBytesOf } from '../../wire/frame/frame.js';
-import type { Session } from '../clients/session.js';
+import { frameLength, topicBytesOf, topicHashOf } from '../../wire/frame/frame.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
+import type { RunView } from '../messages/run-view.js';
 import type { ShardId } from '../model.js';
-import { NO_GROUP, NO_PUBLISHER, NOT_LOGGED, type Route } from '../ports.js';
+import { NO_GROUP, NO_PUBLISHER, NOT_LOGGED } from '../ports.js';
 import { retainDirectly, retainedOf } from '../retained/retain.js';
-import { planOf } from '../routes/compile-plan.js';
-import type { Plan } from '../routes/plan.js';
-import { mayReceive } from '../sessions/rights.js';
+import type { Plan } from '../routes/ports.js';
+import { mayReceiveFrame } from '../sessions/rights.js';
 import { publisherHashOf } from '../shared/member-choice.js';
 import type { Tenant } from '../tenants/tenants.js';
-
-/** The route of a tenant's topic interned on this shard. */
-export function routeOf(context: ShardContext, { routes }: Tenant<Session>, topic: TopicId): Route<Session> {
-  const generation = context.transport.topicGenerations[topic];
-  return (
-    routes.find(topic, generation) ??
-    routes.compile(topic, generation, routes.nameOf(topic, generation) ?? context.transport.topicName(topic))
-  );
-}
 
 /**
  * The run in `context.run` to everybody: receivers of this shard, then the other shards that have some.
  * @param connection who published, to be held back if a link is congested; null if nobody of this shard.
  * @param isFed the feed has had the run, or is not to get it. That is so for every logged run.
  */
-export function spread(
-  context: ShardContext,
-  connection: TopicConnection | null,
-  topic: TopicId,
-  route: Route<Session>,
-  isFed = false,
-): void {
-  const plan = planOf(context, route);
-  deliver(context, plan);
-  if (plan.taps !== null) context.live?.onRun(plan.taps, plan.topic, context.run, context.nowMs);
-  if (context.run.logGroup === NOT_LOGGED) {
-    const isRelayed = context.feed !== null && !isFed && context.feed.takeUnlogged(route, context.run);
-    if (plan.isUnheard && !isRelayed) context.counts[DROP.noSubscriber] += context.run.count;
+export function spread(context: ShardContext, connection: TopicConnection | null, tenant: Tenant, plan: Plan, isFed = false): void {
+  const { run, feed } = context;
+  context.deliveries.add(plan.fanOuts);
+  if (context.live !== null) tellTaps(context, tenant);
+  if (run.logGroup === NOT_LOGGED) {
+    const mayBeRelayed = feed !== null && !isFed && feed.wants(tenant.name, null);
+    const isRelayed = mayBeRelayed && feed.takeUnlogged({ tenant: tenant.name, topic: run.topic }, run);
+    if (!plan.hasSubscribers && !isRelayed) context.counts[DROP.noSubscriber] += run.count;
   }
-  for (const shard of route.shards) forwardRun(context, connection, plan.tenantNumber, shard, NO_GROUP, topic);
-  if (plan.queues.length > 0 && context.run.logGroup >= 0 && context.run.qos > 0) noteQueues(context, plan);
-  if (plan.shared.length > 0) spreadShared(context, connection, topic, route, plan);
+  for (const shard of plan.audience.shards) forwardRun(context, connection, tenant.number, shard, NO_GROUP);
+  if (plan.queues.length > 0 && run.logGroup >= 0 && run.qos > 0) noteQueues(context, plan);
+  if (plan.shared.length > 0 && !isLeftToQueues(run, plan)) spreadShared(context, connection, tenant, plan);
 }
 
-/** The run in `context.run` to its receivers on this shard. Each receiver's share is independent: a slow one costs its own budget. */
-export function deliver(context: ShardContext, { topic, denied, fanOuts }: Plan): void {
-  const { run } = context;
-  if (context.slow !== null) run.topicName = topic;
-  if (denied > 0) context.counts[DROP.receiverDenied] += denied * run.count;
-  for (const fanOut of fanOuts) fanOut.deliver();
+/** Shows the run in `context.run` to the operators who watch its topic. */
+export function tellTaps({ live, run, nowMs }: ShardContext, tenant: Tenant): void {
+  if (live === null || !live.hasTaps) return;
+  const topic = run.topic;
+  const taps = live.tapsOf(tenant.name, topic);
+  if (taps !== null) live.onRun(taps, topic, run, nowMs);
+}
+
+/** Whether every shared subscription gets the whole run through its queue. */
+function isLeftToQueues({ qos, logGroup, sequence }: RunView, { shared }: Plan): boolean {
+  if (qos === 0 || logGroup < 0) return false;
+  for (const { queue } of shared) if (queue === null || !queue.takes(logGroup, sequence)) return false;
+  return true;
 }
 
 /** The run is durable, and in the indexes of the queues. */
@@ -63,16 +55,17 @@ function noteQueues({ run }: ShardContext, { queues }: Plan): void {
 }
 
 /** Shared subscriptions take turns message by message, so the run is taken apart. */
-function spreadShared(
-  context: ShardContext,
-  connection: TopicConnection | null,
-  topic: TopicId,
-  route: Route<Session>,
-  { shared, topicHash, tenantNumber }: Plan,
-): void {
+function spreadShared(context: ShardContext, connection: TopicConnection | null, tenant: Tenant, { shared }: Plan): void {
   const run = context.run;
   const choice = context.memberChoice;
-  choice.ask(route.topic, topicHash, run.session === null ? run.publisherHash : publisherHashOf(run.session), run.qos);
+  context.deliveries.flush(); // A member may also have an ordinary subscription, whose messages must not be overtaken.
+  choice.askForFrame(
+    run.bytes,
+    run.offset,
+    topicHashOf(run.bytes, run.offset),
+    run.session === null ? run.publisherHash : publisherHashOf(run.session),
+    run.qos,
+  );
   const { space, bytes, offset, length, count, version, connection: publisher, session, publisherFront, publisher: remote } = run;
   const { logGroup, sequence, qos, orderUs } = run;
   const restore = (): void => {
@@ -90,8 +83,8 @@ function spreadShared(
     for (const { group, queue, members } of shared) {
       if (queue !== null && qos > 0 && logGroup >= 0 && queue.takes(logGroup, sequence + i)) continue;
       const turn = group.next(choice);
-      if (turn < 0) forwardRun(context, connection, tenantNumber, ~turn, group.numberOn(~turn), topic);
-      else if (mayReceive(context, group.members[turn].subscriber, route.topic)) members[turn].deliver();
+      if (turn < 0) forwardRun(context, connection, tenant.number, ~turn, group.numberOn(~turn));
+      else if (mayReceiveFrame(context, group.members[turn].subscriber, bytes, position)) members[turn].deliver();
     }
     position += frame;
   }
@@ -99,20 +92,15 @@ function spreadShared(
   restore();
 }
 
-function forwardRun(
-  context: ShardContext,
-  connection: TopicConnection | null,
-  tenant: number,
-  shard: ShardId,
-  group: number,
-  topic: TopicId,
-): void {
+function forwardRun(context: ShardContext, connection: TopicConnection | null, tenant: number, shard: ShardId, group: number): void {
   const run = context.run;
   const forwarded = context.forwardedRun;
   forwarded.tenant = tenant;
   forwarded.sharedGroup = group;
-  forwarded.topic = topic;
-  forwarded.generation = context.transport.topicGenerations[topic];
+  if (context.peers.isClustered) {
+    forwarded.topic = context.transport.internTopic(topicBytesOf(run.bytes, run.offset));
+    forwarded.generation = context.transport.topicGenerations[forwarded.topic];
+  }
   forwarded.version = run.version;
   forwarded.count = run.count;
   forwarded.publisher = run.publisherFront === shard ? run.publisher : NO_PUBLISHER;
@@ -155,7 +143,7 @@ export function takeFrames(
   const slab = context.staging.take(frames, 0, frames.length);
   context.staging.release(slab);
   const run = context.run;
-  run.set(slab.space, slab.bytes, slab.filled - frames.length, frames.length, count, version);
+  run.set(slab.space, slab.bytes, context.staging.offset, frames.length, count, version);
   if (connection !== null) {
     run.connection = connection.id;
     run.session = connection.session;
@@ -163,10 +151,16 @@ export function takeFrames(
   return topic;
 }
 
+/** Puts a PUBLISH of MQTT 5 that no client of this shard has sent into `context.run`, and lists its topic as in use. */
+export function takeOwnFrame(context: ShardContext, tenant: Tenant, frame: Uint8Array): void {
+  tenant.traffic.add(takeFrame(context, null, topicBytesOf(frame, 0), frame, 5), 0, 0, context.nowMs);
+}
+
 /** Delivers a PUBLISH of MQTT 5 that no client of this shard has sent, and that no index has. */
 export function spreadFrame(context: ShardContext, tenant: string, frame: Uint8Array, isFed = false): void {
-  const topic = takeFrame(context, null, topicBytesOf(frame, 0), frame, 5);
-  spread(context, null, topic, routeOf(context, context.tenantOf(tenant), topic), isFed);
+  const owner = context.tenantOf(tenant);
+  takeOwnFrame(context, owner, frame);
+  spread(context, null, owner, context.plans.ofFrame(owner, frame, 0), isFed);
 }
 
 /**

@@ -24,6 +24,8 @@ export class StagingSlab {
  * its runs is done with and the transport has executed the commands that point into it: not before the next turn.
  */
 export class Staging {
+  /** Where the frames of the last `take` begin in its slab. */
+  offset = 0;
   readonly #transport: Transport;
   readonly #spare: StagingSlab[] = [];
   /** Done with in this turn. */
@@ -35,6 +37,13 @@ export class Staging {
   readonly #slabs: Map<SpaceId, StagingSlab> = new Map();
   /** Bytes of all slabs in use. */
   #bytes = 0;
+  /** The memory and the end of the frames that `expect` has announced. */
+  #source: Uint8Array | null = null;
+  #sourceEnd = 0;
+  /** The copy of those frames from `sourceStart` on, and the distance from a position in the source to that in the copy. */
+  #copy: StagingSlab | null = null;
+  #sourceStart = 0;
+  #shift = 0;
 
   constructor(transport: Transport) {
     this.#transport = transport;
@@ -49,8 +58,37 @@ export class Staging {
     return this.#slabs.get(space)?.bytes ?? null;
   }
 
-  /** Copies frames. They begin at `slab.filled - length` of the slab that is returned; `release` it once. */
+  /** Announces that the runs up to `end` will be taken, so that the first of them copies all. The bytes must stay until `endExpected`. */
+  expect(bytes: Uint8Array, end: number): void {
+    if (bytes === this.#source && end === this.#sourceEnd) return;
+    this.endExpected();
+    this.#source = bytes;
+    this.#sourceEnd = end;
+  }
+
+  endExpected(): void {
+    if (this.#copy !== null) this.release(this.#copy);
+    this.#copy = null;
+    this.#source = null;
+  }
+
+  /** Copies frames. They begin at `this.offset` of the slab that is returned; `release` it once. */
   take(bytes: Uint8Array, offset: number, length: number, isDirect = false): StagingSlab {
+    if (isDirect || bytes !== this.#source || offset + length > this.#sourceEnd) return this.#copyIn(bytes, offset, length, isDirect);
+    if (this.#copy === null) {
+      // V8 copies from shared memory byte by byte, unless both sides are aligned alike.
+      if (this.#current !== null && bytes.buffer instanceof SharedArrayBuffer) this.#current.filled += (offset - this.#current.filled) & 7;
+      this.#copy = this.#copyIn(bytes, offset, this.#sourceEnd - offset, false);
+      this.#sourceStart = offset;
+      this.#shift = this.offset - offset;
+    }
+    if (offset < this.#sourceStart) return this.#copyIn(bytes, offset, length, false);
+    this.#copy.users += 1;
+    this.offset = offset + this.#shift;
+    return this.#copy;
+  }
+
+  #copyIn(bytes: Uint8Array, offset: number, length: number, isDirect: boolean): StagingSlab {
     let slab = isDirect ? this.#currentForDirect : this.#current;
     if (slab === null || slab.filled + length > slab.bytes.length) {
       if (slab?.users === 0) this.#cooling.push(slab);
@@ -59,6 +97,7 @@ export class Staging {
       else this.#current = slab;
     }
     slab.bytes.set(bytes.subarray(offset, offset + length), slab.filled);
+    this.offset = slab.filled;
     slab.filled += length;
     slab.users += 1;
     return slab;

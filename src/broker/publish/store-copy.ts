@@ -4,11 +4,11 @@ import { topicBytesOf } from '../../wire/frame/frame.js';
 import type { ShardContext } from '../context.js';
 import type { LogTarget } from '../model.js';
 import type { OutboxKind } from '../outbox/ports.js';
+import { isOfMovingTopic, routeOf } from '../routes/route.js';
 import type { AwaitMore } from './await-all.js';
 import { copyTarget } from './copies.js';
-import { isOfMovingTopic } from './late-appends.js';
 import { appendTaken } from './log-publish.js';
-import { routeOf, spreadWhenCommitted, takeFrame } from './spread.js';
+import { spreadWhenCommitted, takeOwnFrame } from './spread.js';
 
 /* Copies of records (copies.ts) reach the log group of their topic through the outbox of the group that has the records. */
 
@@ -71,12 +71,12 @@ function storeCopies(context: ShardContext, log: GroupLog, name: string, frames:
   const unindexed: Uint8Array[] = [];
   for (const frame of frames) {
     const topicBytes = topicBytesOf(frame, 0);
-    const topic = takeFrame(context, null, topicBytes, frame, 5);
-    const { log: target, durable } = routeOf(context, tenant, topic);
+    takeOwnFrame(context, tenant, frame);
+    const { log: target, durable } = routeOf(context, tenant, topicBytes);
     if (target === null) continue; // The tenant was deleted, with all its sessions.
     if (durableSiblingOf(target.group) !== log.id) moved.add(target, frame);
     else if (durable.length === 0) unindexed.push(frame);
-    else appendTaken(context, tenant, topic, copyTarget(context.journal, target, topicBytes));
+    else appendTaken(context, tenant, copyTarget(context.journal, target, topicBytes));
   }
   moved.flush();
   spreadWhenCommitted(context, log, name, unindexed);

@@ -1,14 +1,14 @@
+import { routingName } from '../../base/tenant-names.js';
 import type { GroupId } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
-import { topicBytesOf } from '../../wire/frame/frame.js';
+import { topicBytesOf, topicOfFrame } from '../../wire/frame/frame.js';
 import { CAUSE } from '../cause.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { Receiver } from '../model.js';
-import type { Route } from '../ports.js';
-import { routeOf, takeFrame } from '../publish/spread.js';
-import { compileFanOuts, planOf } from '../routes/compile-plan.js';
-import type { SplitPlan } from '../routes/plan.js';
+import { takeFrame } from '../publish/spread.js';
+import { compileFanOuts } from '../routes/fan-outs.js';
+import type { Plan, SplitPlan } from '../routes/ports.js';
 import { isShared } from '../shared/shared-keys.js';
 
 /* Deliveries while a front catches up with a log group. Here, a session is clean if it has no position of its own in the logs. */
@@ -17,32 +17,30 @@ const TOO_FAR_BEHIND = 'the broker fell too far behind to deliver all messages o
 const MAY_BE_OWN = 'the broker cannot tell which of the messages that it recovered are excluded by No Local';
 
 /** Delivers the pushed run in `context.run` to persistent sessions. The others get it from the log, or not at all if it has no record. */
-export function deliverToPersistent(context: ShardContext, route: Route<Session>): void {
+export function deliverToPersistent(context: ShardContext, plan: Plan): void {
   const { run } = context;
-  const { persistent, cleanCount } = splitOf(context, route);
+  const { persistent, cleanCount } = splitOf(context, plan);
   if (run.logGroup < 0 && cleanCount > 0) context.counts[DROP.linkFull] += run.count;
-  run.topicName = route.topic;
-  for (const fanOut of persistent) fanOut.deliver();
+  context.deliveries.add(persistent);
 }
 
 /** Delivers a record that was not pushed to the clean sessions that had subscribed when it was published. */
 export function deliverMissed(context: ShardContext, tenant: string, frame: Uint8Array, publishedMs: number): void {
-  const route = routeOf(context, context.tenantOf(tenant), takeFrame(context, null, topicBytesOf(frame, 0), frame, 5));
-  const { clean, latestSinceMs, hasNoLocal } = splitOf(context, route);
-  context.run.topicName = route.topic;
+  takeFrame(context, null, topicBytesOf(frame, 0), frame, 5);
+  const plan = context.plans.ofFrame(context.tenantOf(tenant), frame, 0);
+  const routing = routingName(tenant, topicOfFrame(frame, 0));
+  const { clean, latestSinceMs, hasNoLocal } = splitOf(context, plan);
   if (latestSinceMs <= publishedMs && !hasNoLocal) {
     for (const fanOut of clean) fanOut.deliver();
     return;
   }
   const nowMs = context.clock.nowMs();
-  const receivers = route.receivers.filter(isClean).flatMap(
+  const receivers = plan.audience.receivers.filter(isClean).flatMap(
     // A subscription from the future was made before the clock was set back.
-    ({ subscriber }) =>
-      context.broker.receiverOf(subscriber, route.routing, ({ sinceMs }) => sinceMs <= publishedMs || sinceMs > nowMs) ?? [],
+    ({ subscriber }) => context.broker.receiverOf(subscriber, routing, ({ sinceMs }) => sinceMs <= publishedMs || sinceMs > nowMs) ?? [],
   );
-  const { fanOuts } = compileFanOuts(
+  const fanOuts = compileFanOuts(
     context,
-    route,
     receivers.filter((receiver) => !mayBePublisher(receiver)),
   );
   for (const fanOut of fanOuts) {
@@ -66,20 +64,21 @@ export function endReceiversOf(context: ShardContext, group: GroupId): number {
   return ended.length;
 }
 
-function splitOf(context: ShardContext, route: Route<Session>): SplitPlan {
-  const plan = planOf(context, route);
+/** The plan is that of the run in `context.run`. */
+function splitOf(context: ShardContext, plan: Plan): SplitPlan {
   if (plan.split !== null) return plan.split;
-  const clean = route.receivers.filter(isClean);
-  const persistent = route.receivers.filter((receiver) => !isClean(receiver));
+  const clean = plan.audience.receivers.filter(isClean);
+  const persistent = plan.audience.receivers.filter((receiver) => !isClean(receiver));
+  const topic = context.run.topic;
   let latestSinceMs = 0;
   for (const { subscriber } of clean)
-    context.broker.receiverOf(subscriber, route.routing, ({ sinceMs }) => {
+    context.broker.receiverOf(subscriber, routingName(subscriber.tenant, topic), ({ sinceMs }) => {
       latestSinceMs = Math.max(latestSinceMs, sinceMs);
       return false;
     });
   plan.split = {
-    persistent: compileFanOuts(context, route, persistent).fanOuts,
-    clean: compileFanOuts(context, route, clean).fanOuts,
+    persistent: compileFanOuts(context, persistent),
+    clean: compileFanOuts(context, clean),
     cleanCount: clean.length,
     latestSinceMs,
     hasNoLocal: clean.some(({ noLocal }) => noLocal),

@@ -1,14 +1,8 @@
 import { DROP } from '../../telemetry/metrics/drops.js';
-import { topicHashOf, topicOfFrame } from '../../wire/frame/frame.js';
-import type { Session } from '../clients/session.js';
+import { topicHashOf } from '../../wire/frame/frame.js';
 import { topicConnectionAt } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
-import type { ShardId } from '../model.js';
 import { type ForwardedRun, NO_GROUP } from '../ports.js';
-import { deliver } from '../publish/spread.js';
-import { planOf } from '../routes/compile-plan.js';
-import type { RouteCache } from '../routes/route-cache.js';
-import type { Tenant } from '../tenants/tenants.js';
 import { deliverToPersistent } from './deliver-missed.js';
 import type { LivePushes } from './live-pushes.js';
 
@@ -16,17 +10,24 @@ import type { LivePushes } from './live-pushes.js';
 export class ForwardedRuns {
   readonly #context: ShardContext;
   readonly #pushes: LivePushes;
-  /** For each shard and tenant, the routes by that shard's topic numbers. */
-  readonly #routes = new Map<ShardId, WeakMap<Tenant<Session>, RouteCache<Session>>>();
 
   constructor(context: ShardContext, pushes: LivePushes) {
     this.#context = context;
     this.#pushes = pushes;
   }
 
-  take(from: ShardId, forwarded: ForwardedRun): void {
+  /** @param batchEnd where the frames of the batch end, if the run came in one. */
+  take(forwarded: ForwardedRun, batchEnd = 0): void {
+    const { deliveries } = this.#context;
+    const isLast = forwarded.offset + forwarded.length >= batchEnd;
+    if (!isLast) deliveries.open();
+    this.#deliver(forwarded);
+    if (isLast) deliveries.close();
+  }
+
+  #deliver(forwarded: ForwardedRun): void {
     const context = this.#context;
-    const { sharedGroup, topic, generation, bytes, offset, publisher } = forwarded;
+    const { sharedGroup, bytes, offset, publisher } = forwarded;
     const run = context.run;
     run.set(forwarded.space, bytes, offset, forwarded.length, forwarded.count, forwarded.version);
     run.logGroup = forwarded.logGroup;
@@ -39,6 +40,7 @@ export class ForwardedRuns {
     }
     // Peers forward to us what they have receivers for here; what reached us goes no further.
     if (sharedGroup !== NO_GROUP) {
+      context.deliveries.flush();
       const choice = context.memberChoice;
       choice.askForFrame(bytes, offset, topicHashOf(bytes, offset), forwarded.publisherHash, run.qos);
       const member = context.broker.sharedMember(sharedGroup, choice);
@@ -49,22 +51,8 @@ export class ForwardedRuns {
     }
     const tenant = context.tenants.ofNumber(forwarded.tenant);
     if (tenant === null) return; // Nobody of it was ever here.
-    const routes = this.#routes.get(from)?.get(tenant) ?? this.#addRoutes(from, tenant);
-    const route =
-      routes.find(topic, generation) ?? routes.compile(topic, generation, routes.nameOf(topic, generation) ?? topicOfFrame(bytes, offset));
-    if (this.#pushes.admit(route)) deliver(context, planOf(context, route));
-    else deliverToPersistent(context, route);
-  }
-
-  /** The topic numbers of a dead shard mean nothing any more. */
-  onShardReplaced(shard: ShardId): void {
-    for (const tenant of this.#context.tenants.all()) this.#routes.get(shard)?.get(tenant)?.clear();
-    this.#routes.delete(shard);
-  }
-
-  #addRoutes(shard: ShardId, tenant: Tenant<Session>): RouteCache<Session> {
-    const routes = this.#context.newRouteCache(tenant.name);
-    this.#routes.set(shard, (this.#routes.get(shard) ?? new WeakMap()).set(tenant, routes));
-    return routes;
+    const plan = context.plans.ofFrame(tenant, bytes, offset);
+    if (this.#pushes.admit(tenant)) context.deliveries.add(plan.fanOuts);
+    else deliverToPersistent(context, plan);
   }
 }

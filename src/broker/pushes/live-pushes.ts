@@ -1,8 +1,8 @@
 import type { GroupId } from '../../journal/ports.js';
 import { frameLength } from '../../wire/frame/frame.js';
-import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import type { Route } from '../ports.js';
+import { logOfFrame } from '../routes/route.js';
+import type { Tenant } from '../tenants/tenants.js';
 import { deliverMissed, endReceiversOf } from './deliver-missed.js';
 import { AWAIT_CATCH_UP, type MissedPage, PUSH_MARKS, type PushMarks, READ_MISSED } from './ports.js';
 import { PushPosition } from './push-position.js';
@@ -51,9 +51,12 @@ export class LivePushes {
   }
 
   /** Notes the pushed run in `context.run`. @returns false if it would overtake missed records, so that only persistent sessions may get it. */
-  admit(route: Route<Session>): boolean {
-    const { logGroup, sequence, count, qos } = this.#context.run;
-    if (logGroup < 0) return this.#behind.size === 0 || qos > 0 || route.log === null || !this.#behind.has(route.log.group);
+  admit(tenant: Tenant): boolean {
+    const { logGroup, sequence, count, qos, bytes, offset } = this.#context.run;
+    if (logGroup < 0) {
+      const log = this.#behind.size === 0 || qos > 0 ? null : logOfFrame(this.#context, tenant, bytes, offset);
+      return log === null || !this.#behind.has(log.group);
+    }
     const position = this.#positions.get(logGroup);
     if (position === undefined) return true;
     if (position.isBehind) return false;

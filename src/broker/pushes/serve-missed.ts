@@ -2,6 +2,7 @@ import { CODEC } from '../../journal/batch/layout.js';
 import { partitionOf, streamOf } from '../../journal/partition-key.js';
 import type { GroupLog, PartitionKey, RecordBatch, Sequence, StreamId } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
+import { FIELD_BYTES_MAX } from '../../wire/frame/constants.js';
 import { FrameSink } from '../../wire/frame/frame-sink.js';
 import { isTopicNameBytes } from '../../wire/frame/properties.js';
 import type { Session } from '../clients/session.js';
@@ -12,7 +13,7 @@ import type { Front } from '../peers/ports.js';
 import type { Route } from '../ports.js';
 import { needsCopy } from '../publish/hand-out.js';
 import { BATCH_RECORDS_MAX } from '../publish/hand-out-pace.js';
-import { routeOf } from '../publish/spread.js';
+import { routeOf } from '../routes/route.js';
 import { RETAINED, type StreamDefinition } from '../streams/definition.js';
 import { ownTopicOf } from '../streams/held-topics.js';
 import { type MissedPage, READ_MISSED } from './ports.js';
@@ -99,8 +100,8 @@ class PageReader {
 
   #routeOf({ tenant }: StreamDefinition, topic: Uint8Array | null): Route<Session> | null {
     const context = this.#context;
-    const id = topic !== null && isTopicNameBytes(topic, 0, topic.length) ? context.transport.internTopic(topic) : -1;
-    return id < 0 ? null : routeOf(context, context.tenantOf(tenant), id);
+    const isTopic = topic !== null && topic.length <= FIELD_BYTES_MAX && isTopicNameBytes(topic, 0, topic.length);
+    return isTopic ? routeOf(context, context.tenantOf(tenant), topic) : null;
   }
 
   /** Outboxes and delayed messages are in streams that the catalogue does not have. */

@@ -1,12 +1,13 @@
 import type { Identity } from '../../auth/ports.js';
 import { partitionOfKey } from '../../base/murmur2.js';
+import { routingName } from '../../base/tenant-names.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { intakeOn } from '../intake/ports.js';
 import { withOrigin } from '../messages/origin.js';
 import type { Route } from '../ports.js';
 import { APPENDED } from '../publish/appended.js';
-import { routeOf } from '../publish/spread.js';
+import { routeOf } from '../routes/route.js';
 import type { Streams } from '../streams/ports.js';
 import type { StreamResolver } from '../streams/stream-resolver.js';
 import { isStreamName } from '../streams/topic-name.js';
@@ -28,14 +29,14 @@ const PRODUCER = { isOpen: true, phase: 'connected' } as const;
 export class ShardRecords implements Records {
   readonly #context: ShardContext;
   readonly #streams: Streams;
-  readonly #resolver: Pick<StreamResolver, 'streamOf'>;
+  readonly #resolver: Pick<StreamResolver, 'streamOf' | 'resolve'>;
   readonly #batches: OpenBatches<(outcome: AppendOutcome) => void>;
   readonly #readers = new Set<StreamReader>();
   readonly #grants = new WeakMap<Identity, Grants>();
   /** The records that wait for their checks. Later ones wait behind them, so that unbinding a schema keeps the order. */
   #unchecked = 0;
 
-  constructor(context: ShardContext, streams: Streams, resolver: Pick<StreamResolver, 'streamOf'>) {
+  constructor(context: ShardContext, streams: Streams, resolver: Pick<StreamResolver, 'streamOf' | 'resolve'>) {
     this.#context = context;
     this.#streams = streams;
     this.#resolver = resolver;
@@ -162,7 +163,7 @@ export class ShardRecords implements Records {
   placeOf(tenant: string, { kind, name }: Destination, key: Uint8Array | null): Place | null {
     if (kind === 'topic') {
       const topic = Buffer.from(name);
-      const target = this.#routeOf(tenant, topic)?.log ?? null;
+      const target = this.#context.transport.internTopic(topic) < 0 ? null : this.#resolver.resolve(routingName(tenant, name));
       return target === null ? null : { tenant, kind, target, topics: OF_TOPICS, topic };
     }
     const stream = this.#streams.find(tenant, name);
@@ -174,6 +175,6 @@ export class ShardRecords implements Records {
   #routeOf(tenant: string, topicBytes: Uint8Array): Route<Session> | null {
     const context = this.#context;
     const topic = context.transport.internTopic(topicBytes);
-    return topic < 0 ? null : routeOf(context, context.tenantOf(tenant), topic);
+    return topic < 0 ? null : routeOf(context, context.tenantOf(tenant), topicBytes);
   }
 }

@@ -1,3 +1,4 @@
+import { routingName } from '../../base/tenant-names.js';
 import type { FanOut } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
@@ -81,7 +82,7 @@ export class RetainedDelivery implements OpenRetained<Session> {
     return live === undefined || live.number <= (this.#since.get(filter) ?? 0) ? message : live.retained;
   }
 
-  fanOut(receiver: Receiver<Session>, topic: string): FanOut {
+  fanOut(receiver: Receiver<Session>): FanOut {
     this.isInPlan = true;
     const session = this.#session;
     const { run } = this.#context;
@@ -90,7 +91,7 @@ export class RetainedDelivery implements OpenRetained<Session> {
     const deliver = (): void => {
       const isQos0 = Math.min(run.qos, receiver.qos) === 0;
       const isMissed = (receiver.noLocal && run.session === session) || (isQos0 && (session.slot < 0 || session.isCongested));
-      if (this.isReading && (run.retain === 1 || !isMissed)) this.#note(topic);
+      if (this.isReading && (run.retain === 1 || !isMissed)) this.#note(routingName(session.tenant, run.topic));
       if (isQos0 && session.queue?.isEmpty === false) queued.deliver();
       else direct.deliver();
     };

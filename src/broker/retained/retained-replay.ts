@@ -87,7 +87,7 @@ function maybeEndDelivery(context: ShardContext, session: Session): void {
   // Live messages of QoS 0 may wait in the queue, and later ones must stay behind them.
   if (delivery.isInPlan && session.queue?.isEmpty === false) return;
   session.retainedDelivery = null;
-  if (delivery.isInPlan) context.sessionEpoch += 1;
+  if (delivery.isInPlan) context.plans.onSessionChanged(session);
 }
 
 export function replayRetained(context: ShardContext, session: Session, request: SubscribeRequest, result: SubscribeResult): void {

@@ -11,5 +11,5 @@ export interface OpenRetained<Subscriber> {
   /** The filters that a restart has to read again. They are in the session's row. */
   readonly unfinished: ReadonlySet<string>;
   /** Makes the way of a topic's live messages to the session. @param topic the routing name. */
-  fanOut(receiver: Receiver<Subscriber>, topic: string): { deliver(): void; release(): void };
+  fanOut(receiver: Receiver<Subscriber>): { deliver(): void; release(): void };
 }

@@ -14,8 +14,8 @@ export interface DurableInterestParts {
   members(): readonly ShardId[];
   /** A message to this shard itself is handled within the call. */
   post(to: ShardId, message: DurableInterestMessage): void;
-  /** Routes must be compiled again. */
-  onChanged(): void;
+  /** The plans of the filter must be compiled again. */
+  onChanged(filter: string): void;
 }
 
 /**
@@ -35,6 +35,10 @@ export class DurableInterest {
 
   get isEmpty(): boolean {
     return this.#all.filterCount === 0;
+  }
+
+  has(filter: string): boolean {
+    return this.#all.has(filter);
   }
 
   matches(routing: string): boolean {
@@ -61,11 +65,11 @@ export class DurableInterest {
   onMessage(from: ShardId, { filter, isWanted }: DurableInterestMessage): void {
     if (isWanted) this.#all.add(from, filter);
     else this.#all.remove(from, filter);
-    this.#parts.onChanged();
+    this.#parts.onChanged(filter);
   }
 
   onPeerReplaced(peer: ShardId): void {
-    this.#all.forget(peer);
+    for (const filter of this.#all.forget(peer)) this.#parts.onChanged(filter);
     if (!this.#parts.members().includes(peer)) return;
     for (const filter of this.#own.keys()) this.#parts.post(peer, { kind: 'durable-interest', filter, isWanted: true });
   }

@@ -39,6 +39,10 @@ export class Interest {
     return this.#trie.size;
   }
 
+  has(filter: string): boolean {
+    return this.#trie.get(filter) !== undefined;
+  }
+
   /** False if it was known. */
   add(shard: ShardId, filter: string): boolean {
     const shards = this.#trie.get(filter) ?? NO_SHARDS;
@@ -57,11 +61,12 @@ export class Interest {
     return true;
   }
 
-  /** Takes away all that a shard told us: it was replaced, and its successor tells anew. */
-  forget(shard: ShardId): void {
+  /** Takes away all that a shard told us, because it was replaced. @returns its filters. */
+  forget(shard: ShardId): string[] {
     this.#untold?.add(shard);
-    this.#trie.rewrite((shards) => (shards.includes(shard) ? this.#without(shards, shard) : shards));
+    const filters = this.#trie.rewrite((shards) => (shards.includes(shard) ? this.#without(shards, shard) : shards));
     this.#alone.delete(shard);
+    return filters;
   }
 
   /** The shards that have a matching filter, ascending. */

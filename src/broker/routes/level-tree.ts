@@ -97,6 +97,14 @@ export class LevelTree<V> {
     return this.#parents[node];
   }
 
+  /** Joins the levels from the root to a node. */
+  nameOf(node: number): string {
+    const levels: string[] = [];
+    for (let at = node; at !== ROOT; at = this.#parents[at])
+      levels.push(this.#texts[at].slice(this.#starts[at], this.#starts[at] + this.#lengths[at]));
+    return levels.reverse().join('/');
+  }
+
   /** First code unit of the node's level, -1 if the level is empty. */
   firstUnitOf(node: number): number {
     return this.#lengths[node] === 0 ? -1 : this.#texts[node].charCodeAt(this.#starts[node]);

@@ -1,67 +1,66 @@
+import type { GroupId } from '../../journal/ports.js';
 import type { FanOut } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
-import type { OpenTap } from '../observe/live-events.js';
-import type { Route, SharedGroup } from '../ports.js';
+import type { ShardContext } from '../context.js';
+import type { LogTarget } from '../model.js';
+import type { Audience } from '../ports.js';
 import type { QueuedGroup } from '../shared/ports.js';
+import { compileFanOuts } from './fan-outs.js';
+import type { Plan, SharedMembers, SplitPlan } from './ports.js';
 
-/** What a publish to one topic does, compiled. */
-export interface Plan {
-  /** `context.sessionEpoch` when it was made: online sessions and how they are encoded were these. */
-  readonly epoch: number;
-  /** Of the route's tenant, for other shards. */
-  readonly tenantNumber: number;
-  /** Of the route, as clients know it. */
-  readonly topic: string;
-  /** The receivers of this shard, by protocol. */
+const NO_FILTERS: readonly string[] = [];
+
+export class CompiledPlan implements Plan {
+  readonly audience: Audience<Session>;
   readonly fanOuts: readonly FanOut[];
-  /** Shared subscriptions: one of the members each, message by message. */
   readonly shared: readonly SharedMembers[];
-  /** Those whose messages are kept, if this shard has the log. */
   readonly queues: readonly QueuedGroup[];
-  /** For those that choose by topic. */
-  readonly topicHash: number;
-  /** Receivers of this shard whom the rules keep the topic from. */
-  readonly denied: number;
-  /** Nobody on any shard is subscribed. */
-  readonly isUnheard: boolean;
-  /** A topic that clients do not publish to as to others: it is reserved for the server, delayed, or has a non-character. */
-  readonly isSetApart: boolean;
-  /**
-   * Subscribers of this shard with No Local, to whom their own publishes are not as those of others; null: there are none. True: they have other
-   * subscriptions too, by which these are kept for them.
-   */
-  readonly own: ReadonlyMap<Session, boolean> | null;
-  /** Operators who look at its messages; null: there are none. */
-  readonly taps: readonly OpenTap[] | null;
-  /** Made when the shard first has to catch up on the topic (pushes/deliver-missed.ts). */
-  split: SplitPlan | null;
-}
+  readonly own: Map<Session, boolean> | null = null;
+  split: SplitPlan | null = null;
+  readonly #context: ShardContext;
+  #indexes: Map<GroupId, readonly string[]> | null = null;
 
-/** The receivers of this shard, by how they get what was not pushed to them. */
-export interface SplitPlan {
-  /** Persistent sessions, which pull it. */
-  readonly persistent: readonly FanOut[];
-  /** Clean sessions, which get it from the front. */
-  readonly clean: readonly FanOut[];
-  readonly cleanCount: number;
-  /** When the latest subscription of a clean session was made, in milliseconds since the epoch. */
-  readonly latestSinceMs: number;
-  readonly hasNoLocal: boolean;
-}
+  constructor(context: ShardContext, audience: Audience<Session>) {
+    const { queues } = context.broker;
+    this.#context = context;
+    this.audience = audience;
+    this.fanOuts = compileFanOuts(context, audience.receivers);
+    this.shared = audience.shared.map((group) => ({
+      group,
+      queue: queues.find(group.key),
+      members: group.members.map((member) => member.subscriber.protocol.fanOutToOne(member)),
+    }));
+    this.queues = audience.indexed.flatMap((filter) => queues.ofFilter(filter));
+    for (const receiver of audience.receivers) {
+      if (!receiver.noLocal && receiver.own === null) continue;
+      this.own ??= new Map();
+      this.own.set(receiver.subscriber, receiver.own !== null && receiver.own.qos > 0);
+    }
+  }
 
-/** The members of a shared subscription on this shard, each alone, in the order of `group.members`. */
-export interface SharedMembers {
-  readonly group: SharedGroup<Session>;
-  /** What this shard's logs have is given by it and not from here; null: nothing is kept. */
-  readonly queue: QueuedGroup | null;
-  readonly members: readonly FanOut[];
-}
+  get hasSubscribers(): boolean {
+    const { receivers, shards, shared } = this.audience;
+    return receivers.length + shards.length + shared.length > 0;
+  }
 
-/** The route is given up or compiled anew. */
-export function releasePlan(route: Route<Session>): void {
-  const plan = route.plan as Plan | null;
-  route.plan = null;
-  if (plan === null) return;
-  for (const fanOut of plan.fanOuts) fanOut.release();
-  if (plan.split !== null) for (const fanOut of [...plan.split.persistent, ...plan.split.clean]) fanOut.release();
+  indexesIn(group: GroupId): readonly string[] {
+    const { indexed } = this.audience;
+    if (indexed.length === 0) return NO_FILTERS;
+    this.#indexes ??= new Map();
+    let filters = this.#indexes.get(group);
+    if (filters === undefined) {
+      filters = this.#context.broker.filters.indexed.among(indexed, group);
+      this.#indexes.set(group, filters);
+    }
+    return filters;
+  }
+
+  isUnheardIn(log: LogTarget | null): boolean {
+    return !this.hasSubscribers && !this.audience.mayBeIndexed && (log === null || this.indexesIn(log.group).length === 0);
+  }
+
+  release(): void {
+    for (const fanOut of this.fanOuts) fanOut.release();
+    if (this.split !== null) for (const fanOut of [...this.split.persistent, ...this.split.clean]) fanOut.release();
+  }
 }

@@ -65,6 +65,11 @@ export class SharedGroups<S> {
     return this.#byKey.get(key);
   }
 
+  /** Whether some shared subscription has this inner filter. */
+  hasFilter(filter: string): boolean {
+    return this.#byFilter.get(filter) !== undefined;
+  }
+
   byNumber(number: number): SharedGroup<S> | undefined {
     return this.#byNumber.get(number);
   }
@@ -89,9 +94,11 @@ export class SharedGroups<S> {
     if (group.isEmpty) this.#drop(group);
   }
 
-  /** A peer is gone, and its members with it. */
-  forgetPeer(shard: ShardId): void {
-    for (const key of [...this.#byKey.keys()]) this.setPeer(shard, key, 0, 0);
+  /** A peer is gone, and its members with it. @returns the keys of the shared subscriptions that there were. */
+  forgetPeer(shard: ShardId): string[] {
+    const keys = [...this.#byKey.keys()];
+    for (const key of keys) this.setPeer(shard, key, 0, 0);
+    return keys;
   }
 
   /** What is to be told to the shards that have members of the same groups. Many groups take several ticks. */

@@ -61,17 +61,23 @@ export class TopicTrie<V> {
     }
   }
 
-  /** Gives every filter the value that `change` returns for its present one; undefined takes the filter away. */
-  rewrite(change: (value: V) => V | undefined): void {
+  /**
+   * Gives every filter the value that `change` returns for its present one; undefined takes the filter away.
+   * @returns the filters whose values changed.
+   */
+  rewrite(change: (value: V) => V | undefined): string[] {
+    const filters: string[] = [];
     assert(!this.#isMatching, 'a trie does not change during a match');
     const tree = this.#tree;
     for (let node = ROOT + 1; node < tree.nodeLimit; node += 1) {
       const value = tree.valueOf(node);
       if (value === undefined) continue;
       const changed = change(value);
+      if (changed !== value) filters.push(tree.nameOf(node));
       if (changed === undefined) tree.deleteAt(node);
       else if (changed !== value) tree.replaceAt(node, changed);
     }
+    return filters;
   }
 
   /**

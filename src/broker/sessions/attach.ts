@@ -133,6 +133,8 @@ export function detachSession(context: ShardContext, connection: TopicConnection
   session.connection = null;
   endReplays(context, session);
   session.slot = -1;
+  session.overflow?.end();
+  context.plans.onSessionChanged(session);
   session.isCongested = false;
   session.updateReady();
   releaseWaiters(context, session);

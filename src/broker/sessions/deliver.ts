@@ -1,4 +1,5 @@
 import { DROP } from '../../telemetry/metrics/drops.js';
+import { frameLength, isPlainFrame } from '../../wire/frame/frame.js';
 import type { FanOut } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
@@ -8,8 +9,10 @@ import type { RunView } from '../messages/run-view.js';
 import type { Delivery } from '../messages/stored-run.js';
 import type { Receiver } from '../model.js';
 import { dropFor } from '../observe/drop-for.js';
+import type { RunBatchView } from '../routes/ports.js';
 import { type Way, wayOf } from '../routes/way.js';
 import { enqueuePublished } from './enqueue.js';
+import { nextPacketIdAfter, type Outbound } from './outbound.js';
 
 /** Whether the run is one that the session published itself, and therefore does not get (MQTT-3.8.3-3). */
 export function isOwn(context: ShardContext, session: Session, run: RunView): boolean {
@@ -75,4 +78,56 @@ export class FanOutByQueue implements FanOut {
   }
 
   release(): void {}
+}
+
+/** Whether a session can have the whole batch in flight at once. Otherwise it gets the runs one by one, and may queue or pull them. */
+export function takesBatch(context: ShardContext, session: Session, { runs, size, whole }: RunBatchView): boolean {
+  const { durable } = session;
+  if (!session.isReady || durable?.isLive === false || session.openOutbound(context.limits).room(whole.count) < whole.count) return false;
+  if (durable === null) return true;
+  for (let at = 0; at < size; at += 1) {
+    const cursor = durable.cursors.get(runs[at].logGroup);
+    if (cursor === undefined || !cursor.isLive || runs[at].sequence < cursor.next) return false;
+  }
+  return true;
+}
+
+/** Copies a batch for sessions that may have to send it again. @returns a delivery for each run; runs without properties share one. */
+export function keptDeliveriesOf({ nowMs }: ShardContext, { runs, size, whole }: RunBatchView, qos: 1 | 2, way: Way): Delivery[] {
+  const retain = way.retainAsPublished === 1 ? whole.retain : 0;
+  const all: Delivery = { run: whole.stored(nowMs), qos, retain, identifiers: way.identifiers, log: null };
+  const deliveries = new Array<Delivery>(size).fill(all);
+  for (let at = 0; at < size && whole.version === 5; at += 1) {
+    // The properties may have an expiry interval, which counts down for each message by itself.
+    if (!isPlainFrame(whole.bytes, runs[at].offset))
+      deliveries[at] = { run: runs[at].stored(nowMs), qos, retain, identifiers: way.identifiers, log: null };
+  }
+  return deliveries;
+}
+
+/** Keeps the messages of a batch under the packet ids that were just opened, and moves the session's cursors past them. */
+export function keepBatch(
+  { durable }: Session,
+  outbound: Outbound,
+  batch: RunBatchView,
+  deliveries: readonly Delivery[],
+  firstId: number,
+): void {
+  const { runs, size, whole } = batch;
+  let packetId = firstId;
+  for (let at = 0; at < size; at += 1) {
+    const { logGroup, sequence, count, offset } = runs[at];
+    const delivery = deliveries[at];
+    const cursor = durable?.cursors.get(logGroup);
+    let position = delivery.run.count === whole.count ? offset - whole.offset : 0;
+    for (let i = 0; i < count; i += 1) {
+      outbound.keep(packetId, delivery, position);
+      if (cursor !== undefined) {
+        cursor.take(sequence + i);
+        outbound.place(packetId, logGroup, sequence + i);
+      }
+      position += frameLength(delivery.run.bytes, position);
+      packetId = nextPacketIdAfter(packetId);
+    }
+  }
 }

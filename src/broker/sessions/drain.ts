@@ -47,6 +47,7 @@ export function drainSession(context: ShardContext, session: Session): void {
     // The socket may take all of it, and no acknowledgement need follow: QoS 0 has none, and a client may wait for its window to fill.
     if (budget <= 0 && queue.peek() !== undefined) context.later(() => session.drain());
   }
+  session.overflow?.refill();
   session.updateReady();
   const { durable } = session;
   if (durable !== null) {

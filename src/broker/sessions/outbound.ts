@@ -166,11 +166,15 @@ export class Outbound {
   placeRun(firstPacketId: number, log: LogPlaces, count: number, frame = 0): void {
     let packetId = firstPacketId;
     for (let i = 0; i < count; i += 1) {
-      const slot = this.#slotOf(packetId);
-      assert(slot >= 0, 'placeRun follows open');
-      this.#setPlace(slot, log.group, log.sequences[frame + i]);
+      this.place(packetId, log.group, log.sequences[frame + i]);
       packetId = nextPacketIdAfter(packetId);
     }
+  }
+
+  place(packetId: number, group: number, sequence: number): void {
+    const slot = this.#slotOf(packetId);
+    assert(slot >= 0, 'place follows open');
+    this.#setPlace(slot, group, sequence);
   }
 
   /** Takes deliveries of QoS 1 back, as if they had not been begun. `visit` is told where they are from. */

@@ -2,7 +2,7 @@ import { ANONYMOUS, type Identity } from '../../auth/ports.js';
 import { plainFilter } from '../../base/tenant-names.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import type { TopicId } from '../../transport/ports.js';
-import { topicOfFrame } from '../../wire/frame/frame.js';
+import { behindTopicOf, topicOfFrame, topicOffsetOf } from '../../wire/frame/frame.js';
 import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
@@ -10,7 +10,6 @@ import { topicToAsk } from '../delayed/delayed-topic.js';
 import type { RunView } from '../messages/run-view.js';
 import type { Delivery } from '../messages/stored-run.js';
 import { dropFor } from '../observe/drop-for.js';
-import type { Route } from '../ports.js';
 import { isShared } from '../shared/places.js';
 import { filterToMatch } from '../topics/topic-syntax.js';
 import { AWAITS_PUBCOMP } from './outbound.js';
@@ -20,8 +19,8 @@ import type { Will } from './will.js';
 /*
   What a client may do is decided by compiled rules (auth/ports.ts) and remembered where it is asked often:
 
-    publish     by topic number, for each of the six ways (QoS 0 to 2, with RETAIN or without)
-    receive     when the plan of a route is made: who may not receive the topic is not in it
+    publish     a few topic rules are matched on the topic's bytes; other answers are remembered by topic number, QoS and RETAIN
+    receive     only for guarded sessions, by their fan-out (routes/fan-outs.ts)
     subscribe   once, at SUBSCRIBE; what is only partly allowed is granted and makes the session guarded
 
   Rules that change make all of it stale at once: the version of the book is compared wherever something remembered is used.
@@ -38,7 +37,7 @@ export function takeIdentity(context: ShardContext, connection: Connection, sess
   session.rightsVersion = RIGHTS_STALE;
   connection.expiresAtMs = identity.expiresAtMs;
   context.authenticator.keep(connection.id, identity);
-  context.sessionEpoch += 1;
+  context.plans.onSessionChanged(session);
 }
 
 /** Makes the rights of a session those of the rules as they are now. */
@@ -84,17 +83,21 @@ export function rightsOf(context: ShardContext, session: Session): Session['righ
 }
 
 /** Whether the client may publish the run to its topic. */
-export function mayPublish(context: ShardContext, session: Session, topic: TopicId, route: Route<Session>, run: RunView): boolean {
+export function mayPublish(context: ShardContext, session: Session, topic: TopicId, run: RunView): boolean {
   const rights = rightsOf(context, session);
   if (rights.isUnlimited) return true;
+  const { bytes, offset } = run;
+  if (rights.allowsAtOnce?.(bytes, topicOffsetOf(bytes, offset), behindTopicOf(bytes, offset), run.qos, run.retain === 1) === true)
+    return true;
   const generation = context.transport.topicGenerations[topic];
   const way = run.qos * 2 + run.retain;
   session.publishMemory ??= new PublishMemory();
   const known = session.publishMemory.recall(topic, generation, way);
   if (known >= 0) return known === 1;
-  const isAllowed = rights.mayPublish(route.topic, run.qos, run.retain === 1);
+  const name = topicOfFrame(bytes, offset);
+  const isAllowed = rights.mayPublish(name, run.qos, run.retain === 1);
   session.publishMemory.note(topic, generation, way, isAllowed);
-  if (!isAllowed) noteDenied(context, session, 'publish', route.topic); // Once for each topic that is remembered.
+  if (!isAllowed) noteDenied(context, session, 'publish', name); // Once for each topic that is remembered.
   return isAllowed;
 }
 
@@ -131,6 +134,13 @@ export function mayReceive(context: ShardContext, session: Session, topic: strin
   return false;
 }
 
+/** Like `mayReceive`. The frame's topic is decoded only for a guarded session. */
+export function mayReceiveFrame(context: ShardContext, session: Session, bytes: Uint8Array, offset: number): boolean {
+  if (session.slot < 0) return true;
+  rightsOf(context, session);
+  return !session.isGuarded || mayReceive(context, session, topicOfFrame(bytes, offset));
+}
+
 /** The client is back: what waited for it, and was in flight, goes to it as far as it may have it now. */
 export function dropForbidden(context: ShardContext, session: Session): void {
   rightsOf(context, session);
@@ -146,5 +156,5 @@ export function dropForbidden(context: ShardContext, session: Session): void {
 
 /** Rules changed: what was compiled with the old ones is made anew when it is needed next. */
 export function onRightsChanged(context: ShardContext): void {
-  context.sessionEpoch += 1;
+  context.plans.clear();
 }

@@ -68,6 +68,7 @@ export function endSession(context: ShardContext, session: Session): void {
   session.chargeTo(null);
   context.deadlines.delete(session);
   releaseWaiters(context, session);
+  session.overflow?.end();
   // What moves to another shard is not lost, and what is durable was counted when it was passed over.
   if (!session.isMoving) context.counts[DROP.sessionEnded] += session.queue?.length ?? 0;
   endShared(context, session);

@@ -14,7 +14,7 @@ export function changeTenants(context: ShardContext, tenants: ReadonlyMap<string
   const haveLimitsChanged = [...context.tenants.facts].some(([name, { limits }]) => !isSame(limits, tenants.get(name)?.limits ?? null));
   const isFirst = context.tenants.facts.size === 0;
   context.tenants.update(tenants);
-  context.sessionEpoch += 1;
+  context.plans.clear();
   for (const session of [...context.sessions.values()])
     if (deleted.has(session.tenant) || !tenants.has(session.tenant)) endByTenant(context, session);
   if (deleted.size > 0) endConnectionsOf(context, deleted);

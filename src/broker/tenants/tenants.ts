@@ -1,21 +1,21 @@
+import { routingName } from '../../base/tenant-names.js';
 import { tickOf } from '../flow/meter.js';
+import { TopicTraffic } from '../observe/topic-traffic.js';
 import { NO_ROW, type NodeQuotas, type TenantLimits } from '../quotas/ports.js';
 import type { RewriteRules } from '../rewrite/rewrite-rules.js';
-import type { RouteCache } from '../routes/route-cache.js';
 
 /** The number of a tenant that has no log yet: nothing of it crosses to another shard. */
 export const NO_NUMBER = 0;
 
-/*
-  What one tenant's topics go by on this shard. The transport numbers topics by their bytes, whoever says them; the routes by those numbers are
-  kept for each tenant apart, so that a publish finds its route without looking at names.
-*/
-export interface Tenant<S> {
+/** The state of one tenant on this shard. */
+export interface Tenant {
   readonly name: string;
   /** By which shards name it to each other: the number of its catch-all stream, the same everywhere and never used again. */
   number: number;
-  /** By the topic numbers of this shard's transport. */
-  readonly routes: RouteCache<S>;
+  /** The bytes that turn a topic into its routing name (base/tenant-names.ts), and those for a topic that begins with `$`. */
+  readonly prefix: Uint8Array;
+  readonly dollarPrefix: Uint8Array;
+  readonly traffic: TopicTraffic;
   /** What becomes of topics that its clients publish to; null: nothing. */
   rewrites: RewriteRules | null;
   /** Null: nothing of the tenant is limited. */
@@ -35,20 +35,20 @@ export interface TenantFacts {
 }
 
 /** The tenants that there are, and those of them that this shard has met. */
-export class Tenants<S> {
+export class Tenants {
   /** Counts what this shard has of a tenant to its row, that is new, or from it, before it is given up. Set once by the engine. */
-  recount: (tenant: Tenant<S>, sign: 1 | -1) => void = () => {};
+  recount: (tenant: Tenant, sign: 1 | -1) => void = () => {};
   readonly #quotas: NodeQuotas;
-  readonly #makeRoutes: (tenant: string) => RouteCache<S>;
+  readonly #topicGenerations: Int32Array;
   readonly #nowMs: () => number;
-  readonly #met: Map<string, Tenant<S>> = new Map();
-  readonly #byNumber: Map<number, Tenant<S>> = new Map();
+  readonly #met: Map<string, Tenant> = new Map();
+  readonly #byNumber: Map<number, Tenant> = new Map();
   #facts: ReadonlyMap<string, TenantFacts> = new Map();
   #rewrites: ReadonlyMap<string, RewriteRules> = new Map();
 
-  constructor(quotas: NodeQuotas, makeRoutes: (tenant: string) => RouteCache<S>, nowMs: () => number) {
+  constructor(quotas: NodeQuotas, topicGenerations: Int32Array, nowMs: () => number) {
     this.#quotas = quotas;
-    this.#makeRoutes = makeRoutes;
+    this.#topicGenerations = topicGenerations;
     this.#nowMs = nowMs;
   }
 
@@ -57,17 +57,19 @@ export class Tenants<S> {
     return this.#facts;
   }
 
-  all(): Iterable<Tenant<S>> {
+  all(): Iterable<Tenant> {
     return this.#met.values();
   }
 
-  of(name: string): Tenant<S> {
+  of(name: string): Tenant {
     const known = this.#met.get(name);
     if (known !== undefined) return known;
     const tenant = {
       name,
       number: NO_NUMBER,
-      routes: this.#makeRoutes(name),
+      prefix: new TextEncoder().encode(routingName(name, '')),
+      dollarPrefix: new TextEncoder().encode(routingName(name, '$').slice(0, -1)),
+      traffic: new TopicTraffic(this.#topicGenerations),
       rewrites: this.#publishRewritesOf(name),
       limits: null,
       quotaRow: NO_ROW,
@@ -80,7 +82,7 @@ export class Tenants<S> {
   }
 
   /** Null: this shard has not heard of the tenant yet, or not any more. */
-  ofNumber(number: number): Tenant<S> | null {
+  ofNumber(number: number): Tenant | null {
     const known = this.#byNumber.get(number);
     if (known !== undefined) return known;
     for (const [tenant, facts] of this.#facts) if (facts.number === number) return this.of(tenant);
@@ -108,7 +110,7 @@ export class Tenants<S> {
     return rules?.hasPublish ? rules : null;
   }
 
-  #learn(tenant: Tenant<S>): void {
+  #learn(tenant: Tenant): void {
     const facts = this.#facts.get(tenant.name);
     tenant.number = facts?.number ?? NO_NUMBER;
     tenant.limits = facts?.limits ?? null;

@@ -1,11 +1,13 @@
 import type { Session } from '../../broker/clients/session.js';
 import { keepArrival, PUSH, takePush } from '../../broker/cursors/pull.js';
+import { holdPublishes } from '../../broker/cursors/turn.js';
 import { mayDeliver } from '../../broker/flow/output.js';
 import { throttle } from '../../broker/flow/throttle.js';
 import { NO_SPACE, type RunView } from '../../broker/messages/run-view.js';
 import type { Delivery } from '../../broker/messages/stored-run.js';
 import { dropFor } from '../../broker/observe/drop-for.js';
-import { deliverByQueue, deliveryOf, isOwn } from '../../broker/sessions/deliver.js';
+import type { RunBatchView } from '../../broker/routes/ports.js';
+import { deliverByQueue, deliveryOf, isOwn, keepBatch, keptDeliveriesOf, takesBatch } from '../../broker/sessions/deliver.js';
 import { enqueuePublished } from '../../broker/sessions/enqueue.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
@@ -29,6 +31,55 @@ export function deliverToAll(context: MqttContext, plan: MqttFanOut): void {
     for (const group of plan.zero) deliverQos0(context, group, run);
     for (const group of plan.acknowledged) deliverAcknowledged(context, group, run);
   }
+  deliverToSpecial(context, plan);
+}
+
+/** Like `deliverToAll`, with one block for all runs of a batch wherever a receiver can take that. */
+export function deliverBatchToAll(context: MqttContext, plan: MqttFanOut, batch: RunBatchView): void {
+  const { whole } = batch;
+  for (const group of whole.qos === 0 ? plan.all : plan.zero) {
+    if (group.noLocal) batch.eachRun(() => deliverQos0(context, group, context.run));
+    else deliverQos0(context, group, whole);
+  }
+  for (const group of whole.qos === 0 ? [] : plan.acknowledged) {
+    const rest = group.noLocal ? group.sessions : sendBatch(context, group, batch);
+    if (rest.length > 0) batch.eachRun(() => deliverAcknowledged(context, group, context.run, rest));
+  }
+  if (plan.special.length > 0) batch.eachRun(() => deliverToSpecial(context, plan));
+}
+
+/** @returns the sessions that cannot take the batch as a whole. */
+function sendBatch(context: MqttContext, group: Group, batch: RunBatchView): MqttSession[] {
+  const { shard } = context;
+  const { whole } = batch;
+  const qos = Math.min(whole.qos, group.qos) as 1 | 2;
+  const rest: MqttSession[] = [];
+  let block: BlockId = NO_BLOCK;
+  let kept: Delivery[] | null = null;
+  for (const session of group.sessions) {
+    if (!takesBatch(shard, session, batch)) {
+      rest.push(session);
+      continue;
+    }
+    const outbound = session.openOutbound(context.limits);
+    const first = outbound.open(whole.count, qos);
+    if (outbound.inFlight === whole.count) session.silentSinceMs = shard.nowMs;
+    if (outbound.keepsMessages) {
+      kept ??= keptDeliveriesOf(shard, batch, qos, group);
+      keepBatch(session, outbound, batch, kept, first);
+    }
+    if (session.durable !== null && (qos === 2 || session.durable.isHolding)) holdPublishes(shard, session, first, whole.count);
+    else {
+      if (block === NO_BLOCK) block = buildBlock(context, group, whole, qos);
+      context.commands.sendBlock(session.slot, block, first);
+      context.counts[COUNT.messagesSent + qos] += whole.count;
+    }
+  }
+  return rest;
+}
+
+function deliverToSpecial(context: MqttContext, plan: MqttFanOut): void {
+  const run = context.run;
   for (const { group, own } of plan.special) {
     const session = group.sessions[0];
     if (group.noLocal && isOwn(context.shard, session, run)) continue;
@@ -70,9 +121,8 @@ function deliverQos0(context: MqttContext, group: Group, run: RunView): void {
   }
 }
 
-function deliverAcknowledged(context: MqttContext, group: Group, run: RunView): void {
+function deliverAcknowledged(context: MqttContext, group: Group, run: RunView, sessions: MqttSession[] = group.sessions): void {
   const commands = context.commands;
-  const sessions = group.sessions;
   const count = run.count;
   const qos = Math.min(run.qos, group.qos) as 1 | 2;
   let block: BlockId = NO_BLOCK;
@@ -104,14 +154,7 @@ function deliverAcknowledged(context: MqttContext, group: Group, run: RunView): 
         }
         commands.sendBlock(session.slot, block, first);
         context.shard.follows?.onSent(session, run.bytes, run.offset, count, run.version, first);
-        context.shard.slow?.onSent(
-          session,
-          first,
-          count,
-          context.shard.nowMs,
-          context.shard.nowMs,
-          run.topicName ?? run.stored(context.shard.nowMs),
-        );
+        context.shard.slow?.onSent(session, first, count, context.shard.nowMs, context.shard.nowMs, run.topic);
         sent += count;
         continue;
       }
@@ -128,7 +171,7 @@ function deliverAcknowledged(context: MqttContext, group: Group, run: RunView): 
   }
   context.counts[COUNT.messagesSent + qos] += sent;
   // Where most receivers lag, the publisher is too fast: it waits for the last of them. A few slow ones slow nobody down.
-  if (heldBy !== null && held * 2 > sessions.length) throttle(context.shard, run.connection, heldBy);
+  if (heldBy !== null && held * 2 > group.sessions.length) throttle(context.shard, run.connection, heldBy);
 }
 
 function buildBlock(context: MqttContext, group: Group, run: RunView, qos: 0 | 1 | 2): BlockId {

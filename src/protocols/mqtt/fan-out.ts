@@ -4,7 +4,7 @@ import type { Session } from '../../broker/clients/session.js';
 import type { Receiver } from '../../broker/model.js';
 import type { ListId } from '../../transport/ports.js';
 import type { MqttContext } from './context.js';
-import { deliverToAll, deliverToOne } from './deliver.js';
+import { deliverBatchToAll, deliverToAll, deliverToOne } from './deliver.js';
 import { type Group, groupOfOne } from './group.js';
 import { MqttSession } from './session.js';
 
@@ -18,7 +18,7 @@ export interface SpecialReceiver {
 }
 
 /*
-  What a publish to one topic does for MQTT clients, compiled:
+  What a publish does for MQTT clients, compiled:
 
     QoS 0 publish       --> all            every receiver, QoS 0, by list
     QoS 1 or 2 publish  --> zero           those granted QoS 0, by list
@@ -62,6 +62,10 @@ export class MqttFanOut implements FanOut {
 
   deliver(): void {
     deliverToAll(this.#context, this);
+  }
+
+  deliverBatch(): void {
+    deliverBatchToAll(this.#context, this, this.#context.shard.deliveries);
   }
 
   release(): void {

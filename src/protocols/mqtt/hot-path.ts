@@ -21,13 +21,48 @@ import { onClosed, onCongested, onEarly, onFault, onFrame, onPing, onRelieved } 
 import { breachReceiveMaximum } from './receive-maximum.js';
 
 /*
-  The way of a batch. What is common is handled here with integers alone: a run of QoS 0 or 1 publishes costs one look-up of its
-  route, one block and one command per group of receivers, one command for its acknowledgements. Everything else goes to the verb
-  that owns it.
+  The way of a turn's rows. Common packets are handled here with integers alone; everything else goes to the verb that owns it. Consecutive
+  publishes of any connections and topics are staged with one copy, and those that need no commit are delivered as one block.
 */
+
+/** Staging runs together saves nothing if they are longer. */
+const SHORT_RUN_BYTES = 2048;
+const QOS_BITS = 0b110;
 
 /** Rows `from` to `to - 1` of the transport, all of MQTT connections. `connected` is not among them: the broker opens no connections. */
 export function onRows(context: MqttContext, from: number, to: number): void {
+  const { rows, arena } = context.transport;
+  const { staging, deliveries } = context.shard;
+  for (let row = from; row < to; ) {
+    const end = endOfPublishes(rows, row, to);
+    if (end === row + 1) dispatch(context, row, end);
+    else {
+      const last = (end - 1) * ROW_INTS;
+      staging.expect(arena, rows[last + ROW_OFFSET] + rows[last + ROW_LENGTH]);
+      deliveries.open();
+      dispatch(context, row, end);
+      deliveries.close();
+      staging.endExpected();
+    }
+    row = end;
+  }
+}
+
+/** Returns the end of the short publishes from `first` on that are adjacent in the arena and have one QoS. It is at least `first + 1`. */
+function endOfPublishes(rows: Int32Array, first: number, to: number): number {
+  const qos = rows[first * ROW_INTS + ROW_EXTRA] & QOS_BITS;
+  let offset = rows[first * ROW_INTS + ROW_OFFSET];
+  let row = first;
+  for (; row < to; row += 1) {
+    const at = row * ROW_INTS;
+    if (rows[at + ROW_KIND] !== EVENT.publish && rows[at + ROW_KIND] !== EVENT.publishProperties) break;
+    if (rows[at + ROW_OFFSET] !== offset || rows[at + ROW_LENGTH] > SHORT_RUN_BYTES || (rows[at + ROW_EXTRA] & QOS_BITS) !== qos) break;
+    offset += rows[at + ROW_LENGTH];
+  }
+  return Math.max(row, first + 1);
+}
+
+function dispatch(context: MqttContext, from: number, to: number): void {
   const rows = context.transport.rows;
   const connections = context.connections;
   for (let row = from; row < to; row += 1) {

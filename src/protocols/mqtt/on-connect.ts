@@ -213,7 +213,6 @@ function welcome(
       done();
     });
   whenReady(context.shard, connection, session, prepare, () => {
-    if (isPresent || then !== null) context.shard.sessionEpoch += 1; // Routes that name this session were planned for its absence or its earlier connection.
     admit(context, connection, session, packet, isPresent, entrant);
     if (connection.session === session) then?.();
   });
@@ -249,6 +248,7 @@ function admit(
   connection.stranger = null;
   connection.attempt = null;
   session.slot = connection.id;
+  context.shard.plans.onSessionChanged(session);
   connection.terms = context.terms; // As CONNACK says them.
   const properties = connackProperties(context, session, packet, keepAliveSeconds, entrant);
   const maxBytes = connection.packetBytesMax;

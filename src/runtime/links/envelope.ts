@@ -10,18 +10,20 @@ import type { PeerMessage } from '../../broker/peer-messages.js';
             a head of seventeen words (RUN_*), `shift` bytes, then the frames to the end of the record
             shift (0 to 3) gives the frames the same place modulo 4 as where they came from, so that they copy by words
   APPEND    frames for the log of another shard, in the same form (APPEND_*)
-  APPENDED  the answers to APPENDs of one turn: pairs of ticket and outcome, to the end of the record
+  RUNS, APPENDS
+              the short RUNs or APPENDs of one turn in one record (frames-batch.ts)
+    APPENDED  the answers to APPENDs of one turn: pairs of ticket and outcome, to the end of the record
   CONTROL   one PeerMessage, by msgpackr; bytes of clients stay binary inside it
   BULK      a CONTROL with Kafka records or queue messages, which the receiver reads into a buffer of its pool
   ACCEPTED  from the main thread: +0 listener tag  +4... accepted descriptors, to the end of the record
   PART      a piece of a RUN, APPEND, CONTROL or BULK that is longer than a record of its ring; pieces of one envelope follow one another:
             +0 type of the whole  +4 bytes of the whole  +8 the piece, to the end of the record
 */
-export const ENVELOPE = { run: 1, control: 2, accepted: 3, part: 4, append: 5, appended: 6, bulk: 7 } as const;
+export const ENVELOPE = { run: 1, control: 2, accepted: 3, part: 4, append: 5, appended: 6, bulk: 7, runs: 8, appends: 9 } as const;
 
 /** Words of the head of RUN and APPEND; they begin alike. */
-export const HEAD_TOPIC = 0;
-export const HEAD_GENERATION = 1;
+export const RUN_TOPIC = 0;
+export const RUN_GENERATION = 1;
 export const HEAD_COUNT = 2;
 /** version | shift << 8 */
 export const HEAD_VERSION = 3;

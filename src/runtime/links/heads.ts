@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.js';
-import { type AppendRequest, type ForwardedRun, NO_GROUP, NO_PUBLISHER, NOT_LOGGED } from '../../broker/ports.js';
+import type { AppendRequest, ForwardedRun } from '../../broker/ports.js';
+import { newAppendRequest, newForwardedRun } from '../../broker/ports.js';
 import type { SpaceId } from '../../transport/ports.js';
 import {
   APPEND_IS_FOR_OWN,
@@ -10,18 +11,18 @@ import {
   APPEND_TICKET,
   HEAD_BYTES,
   HEAD_COUNT,
-  HEAD_GENERATION,
   HEAD_ORDER,
   HEAD_PUBLISHER,
   HEAD_PUBLISHER_HASH,
   HEAD_TENANT,
-  HEAD_TOPIC,
   HEAD_VERSION,
   headVersionWord,
   longAt,
+  RUN_GENERATION,
   RUN_LOG_GROUP,
   RUN_SEQUENCE,
   RUN_SHARED_GROUP,
+  RUN_TOPIC,
   setLong,
   shiftOfHead,
   versionOfHead,
@@ -33,6 +34,8 @@ type Frames = Pick<ForwardedRun, keyof ForwardedRun & keyof AppendRequest>;
 
 export function writeRunHead(head: Int32Array, run: ForwardedRun): void {
   writeFramesHead(head, run);
+  head[RUN_TOPIC] = run.topic;
+  head[RUN_GENERATION] = run.generation;
   head[RUN_SHARED_GROUP] = run.sharedGroup;
   head[RUN_LOG_GROUP] = run.logGroup;
   setLong(head, RUN_SEQUENCE, run.sequence);
@@ -49,8 +52,6 @@ export function writeAppendHead(head: Int32Array, request: AppendRequest): void 
 }
 
 function writeFramesHead(head: Int32Array, frames: Frames): void {
-  head[HEAD_TOPIC] = frames.topic;
-  head[HEAD_GENERATION] = frames.generation;
   head[HEAD_COUNT] = frames.count;
   head[HEAD_VERSION] = headVersionWord(frames.version, 0);
   head[HEAD_PUBLISHER] = frames.publisher;
@@ -61,22 +62,15 @@ function writeFramesHead(head: Int32Array, frames: Frames): void {
 
 /** One object serves all runs, and one all appends: a result is good until the next call. `offset` and `length` include the head. */
 export class HeadReader {
-  readonly #run: ForwardedRun = { ...newFrames(), sharedGroup: NO_GROUP, logGroup: NOT_LOGGED, sequence: 0 };
-  readonly #request: AppendRequest = {
-    ...newFrames(),
-    ticket: 0,
-    stream: 0,
-    partition: 0,
-    session: 0,
-    own: 0,
-    isForOwn: false,
-    noteLength: 0,
-  };
+  readonly #run: ForwardedRun = newForwardedRun();
+  readonly #request: AppendRequest = newAppendRequest();
 
   readRun(words: Int32Array, offset: number, length: number, space: SpaceId, bytes: Uint8Array): ForwardedRun {
     const run = this.#run;
     const word = offset >> 2;
     readFrames(run, words, offset, length, space, bytes);
+    run.topic = words[word + RUN_TOPIC];
+    run.generation = words[word + RUN_GENERATION];
     run.sharedGroup = words[word + RUN_SHARED_GROUP];
     run.logGroup = words[word + RUN_LOG_GROUP];
     run.sequence = longAt(words, word + RUN_SEQUENCE);
@@ -103,8 +97,6 @@ function readFrames(target: Frames, words: Int32Array, offset: number, length: n
   const word = offset >> 2;
   const versionWord = words[word + HEAD_VERSION];
   const head = HEAD_BYTES + shiftOfHead(versionWord);
-  target.topic = words[word + HEAD_TOPIC];
-  target.generation = words[word + HEAD_GENERATION];
   target.count = words[word + HEAD_COUNT];
   target.version = versionOfHead(versionWord);
   target.publisher = words[word + HEAD_PUBLISHER];
@@ -115,21 +107,4 @@ function readFrames(target: Frames, words: Int32Array, offset: number, length: n
   target.bytes = bytes;
   target.offset = offset + head;
   target.length = length - head;
-}
-
-function newFrames(): Frames {
-  return {
-    topic: 0,
-    generation: 0,
-    version: 4,
-    count: 0,
-    publisher: NO_PUBLISHER,
-    publisherHash: 0,
-    tenant: 0,
-    orderUs: 0,
-    space: 0,
-    bytes: new Uint8Array(0),
-    offset: 0,
-    length: 0,
-  };
 }

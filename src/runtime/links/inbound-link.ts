@@ -15,6 +15,7 @@ import {
   PART_TOTAL,
   PART_TYPE,
 } from './envelope.js';
+import { BATCH_HEAD_BYTES, BATCH_ROW_BYTES } from './frames-batch.js';
 import { HeadReader } from './heads.js';
 
 /** Makes memory addressable in the transport's commands. */
@@ -27,9 +28,12 @@ export interface Spaces {
 export interface EnvelopeSink {
   /** Gives the memory for bulk messages. */
   readonly buffers: BufferPool;
-  /** The frames stay where they are until `release`; the object is good during the call. */
-  onRun(from: number, run: ForwardedRun): void;
-  onAppend(from: number, request: AppendRequest): void;
+  /**
+   * The frames stay where they are until `release`; the object is good during the call.
+   * @param batchEnd where the frames of the batch end, if the run is part of one. Its other runs follow at once.
+   */
+  onRun(from: number, run: ForwardedRun, batchEnd?: number): void;
+  onAppend(from: number, request: AppendRequest, batchEnd?: number): void;
   onAppended(from: number, ticket: number, outcome: Appended): void;
   /** @param bytes a copy that the receiver owns. */
   onControl(from: number, bytes: Uint8Array): void;
@@ -128,6 +132,10 @@ export class InboundLink {
       case ENVELOPE.append:
         this.#dispatchFrames(type, words, offset, length, this.#space, bytes);
         return;
+      case ENVELOPE.runs:
+      case ENVELOPE.appends:
+        this.#dispatchBatch(type, offset, offset + length);
+        return;
       case ENVELOPE.appended:
         for (let at = offset >> 2; at < (offset + length) >> 2; at += 2)
           this.#sink.onAppended(this.peer, words[at], words[at + 1] as Appended);
@@ -144,6 +152,25 @@ export class InboundLink {
       default:
         assert(type === ENVELOPE.part, 'the catalogue of envelopes is closed');
         this.#takePart(offset, length);
+    }
+  }
+
+  #dispatchBatch(type: number, offset: number, end: number): void {
+    const { words, bytes } = this.#ring;
+    const rowsEnd = offset + BATCH_HEAD_BYTES + words[offset >> 2] * BATCH_ROW_BYTES;
+    let frames = rowsEnd;
+    for (let row = offset + BATCH_HEAD_BYTES; row < rowsEnd; row += BATCH_ROW_BYTES) {
+      const length = words[(row + HEAD_BYTES) >> 2];
+      if (type === ENVELOPE.runs) {
+        const run = this.#heads.readRun(words, row, HEAD_BYTES + length, this.#space, bytes);
+        run.offset = frames;
+        this.#sink.onRun(this.peer, run, end);
+      } else {
+        const request = this.#heads.readAppend(words, row, HEAD_BYTES + length, this.#space, bytes);
+        request.offset = frames;
+        this.#sink.onAppend(this.peer, request, end);
+      }
+      frames += length;
     }
   }
 

@@ -30,8 +30,6 @@ export interface LinksOptions {
   readonly fromMain: SharedArrayBuffer;
   readonly cells: ThreadCells;
   readonly spaces: Spaces;
-  /** The memory most forwarded runs come from. */
-  readonly arena: Uint8Array;
   readonly limits?: LinkLimits;
   readonly waits?: CellWaits;
 }
@@ -83,6 +81,7 @@ export class Links implements ShardLinks {
   /** Answers to APPENDs that wait for the end of the turn, by shard. */
   readonly #answers: { pairs: Int32Array; count: number }[];
   #droppedByReplaced = 0;
+  #hasBatches = false;
 
   constructor(options: LinksOptions) {
     this.self = options.self;
@@ -96,8 +95,8 @@ export class Links implements ShardLinks {
     this.#answers = Array.from({ length: this.shardCount }, () => ({ pairs: new Int32Array(128), count: 0 }));
     this.#sink = {
       buffers: this.buffers,
-      onRun: (from, run) => this.onRun(from, run),
-      onAppend: (from, request) => this.onAppend(from, request),
+      onRun: (from, run, batchEnd) => this.onRun(from, run, batchEnd),
+      onAppend: (from, request, batchEnd) => this.onAppend(from, request, batchEnd),
       onAppended: (from, ticket, outcome) => this.onAppended(from, ticket, outcome),
       onControl: (from, bytes) => this.onMessage(from, decodeControl(bytes)),
       onAccepted: (tag, descriptors) => this.onAccepted(tag, descriptors),
@@ -125,6 +124,7 @@ export class Links implements ShardLinks {
   }
 
   send(to: ShardId, message: PeerMessage): void {
+    this.closeBatches();
     const link = this.#outboundTo(to);
     if (message.kind === 'response') this.#knowsOfDrops[to] = 0;
     if (link.sendControl(isBulk(message) ? ENVELOPE.bulk : ENVELOPE.control, encodeControl(message)) || this.#isStuck[to] === 1) return;
@@ -154,6 +154,17 @@ export class Links implements ShardLinks {
     // What did not leave is not in the log: its publisher hears so.
     if (link.droppedMessages !== dropped) this.onAppended(to, request.ticket, APPENDED.full);
     return isFree;
+  }
+
+  /**
+   * Sends the batches of all links. That comes before any other record, and the runs come before the appends, because a run must be
+   * visible before anything that can lead to a later message (causal-order.ts).
+   */
+  closeBatches(): void {
+    if (!this.#hasBatches) return;
+    this.#hasBatches = false;
+    for (const link of this.#outbound) link?.sendBatch(link.runs);
+    for (const link of this.#outbound) link?.sendBatch(link.appends);
   }
 
   isFull(to: ShardId): boolean {
@@ -206,6 +217,7 @@ export class Links implements ShardLinks {
 
   /** End of a turn: moves on what waits, wakes the peers that have something new, tells publishers that were held back. */
   flush(): void {
+    this.closeBatches();
     for (let peer = 0; peer < this.shardCount; peer += 1) {
       const link = this.#outbound[peer];
       if (link === null) continue;
@@ -226,7 +238,7 @@ export class Links implements ShardLinks {
 
   /** True if `receive` or `flush` would get on. The doorbell asks this before it sleeps. */
   get hasWork(): boolean {
-    if (this.#fromMain.hasRecords) return true;
+    if (this.#hasBatches || this.#fromMain.hasRecords) return true;
     for (let peer = 0; peer < this.shardCount; peer += 1) {
       if (this.#inbound[peer]?.hasRecords || this.#outbound[peer]?.mayPump) return true;
     }
@@ -246,6 +258,7 @@ export class Links implements ShardLinks {
       submit();
       inbound.release();
     }
+    this.closeBatches();
     this.#stamps.endTurn();
     inbound.close();
     this.#droppedByReplaced += this.#outboundTo(peer).droppedMessages;
@@ -264,13 +277,22 @@ export class Links implements ShardLinks {
   }
 
   #sendFrames(to: ShardId, type: number, frames: ForwardedRun | AppendRequest): boolean {
-    const isFree = this.#outboundTo(to).sendFrames(type, this.#head, frames.bytes, frames.offset, frames.length);
+    const link = this.#outboundTo(to);
+    const { bytes, offset, length } = frames;
+    const batch = type === ENVELOPE.run ? link.runs : link.appends;
+    const mayBatch = link.mayBatch(length);
+    if (!mayBatch || !batch.hasRoomFor(length)) this.closeBatches();
+    if (mayBatch) {
+      batch.add(this.#head, bytes, offset, length);
+      this.#hasBatches = true;
+    }
+    const isFree = mayBatch ? !link.isCongested : link.sendFrames(type, this.#head, bytes, offset, length);
     if (!isFree) this.#isHeldBack[to] = 1;
     return isFree;
   }
 
   #openOutbound(memory: SharedArrayBuffer): OutboundLink {
-    return new OutboundLink(memory, this.#options.arena, this.#options.limits ?? LINK_LIMITS_DEFAULT, this.#stamps);
+    return new OutboundLink(memory, this.#options.limits ?? LINK_LIMITS_DEFAULT, this.#stamps);
   }
 
   #outboundTo(peer: ShardId): OutboundLink {

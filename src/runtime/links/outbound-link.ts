@@ -1,6 +1,5 @@
 import { assert } from '../../base/assert.js';
 import { copyPieces, lengthOf } from '../../base/byte-pieces.js';
-import { COPY_BY_WORDS_BYTES_MAX, copyByWords } from '../../ring/copy.js';
 import { NO_SPACE, RingProducer } from '../../ring/ring-producer.js';
 import type { SendStamps } from './causal-order.js';
 import {
@@ -14,6 +13,7 @@ import {
   PART_TOTAL,
   PART_TYPE,
 } from './envelope.js';
+import { FramesBatch } from './frames-batch.js';
 import { Outbox } from './outbox.js';
 
 export interface LinkLimits {
@@ -29,32 +29,36 @@ export interface LinkLimits {
 
 export const LINK_LIMITS_DEFAULT: LinkLimits = { runBytesMax: 256 * 1024 * 1024, bytesMax: 320 * 1024 * 1024 };
 
+const BATCH_BYTES_MAX = 64 * 1024;
+/** A run that takes more of a batch gets a record of its own, which saves a copy. */
+const BATCHED_SHARE_MAX = 1 / 32;
+
 /** What a shard sends to one other: first the ring, behind it the outbox. First in, first out over both and over all types. */
 export class OutboundLink {
   /** Messages of runs that were dropped because the peer did not keep up. */
   droppedMessages = 0;
+  readonly runs: FramesBatch;
+  readonly appends: FramesBatch;
+  readonly #batchedBytesMax: number;
   readonly #ring: RingProducer;
   readonly #outbox = new Outbox();
   readonly #limits: LinkLimits;
   readonly #stamps: SendStamps;
-  readonly #source: Uint8Array;
-  readonly #sourceWords: Int32Array;
   /** Where the record claimed last is filled in. */
   #bytes: Uint8Array;
   #words: Int32Array;
   #isInRing = true;
   /** Something was published since the last `takePublished`. */
   #hasPublished = false;
-
-  /** @param source the memory most runs come from (the arena): small ones from there are copied faster. */
-  constructor(memory: SharedArrayBuffer, source: Uint8Array, limits: LinkLimits, stamps: SendStamps) {
+  constructor(memory: SharedArrayBuffer, limits: LinkLimits, stamps: SendStamps) {
     this.#stamps = stamps;
     assert(limits.bytesMax >= limits.runBytesMax, 'control messages may use what runs may not');
     this.#ring = new RingProducer(memory);
     this.#limits = limits;
-    this.#source = source;
-    const isAligned = source.byteOffset % 4 === 0;
-    this.#sourceWords = isAligned ? new Int32Array(source.buffer, source.byteOffset, source.byteLength >> 2) : new Int32Array(0);
+    const batchBytes = Math.min(BATCH_BYTES_MAX, this.#ring.payloadBytesMax);
+    this.runs = new FramesBatch(ENVELOPE.runs, batchBytes);
+    this.appends = new FramesBatch(ENVELOPE.appends, batchBytes);
+    this.#batchedBytesMax = batchBytes * BATCHED_SHARE_MAX;
     this.#bytes = this.#ring.bytes;
     this.#words = this.#ring.words;
   }
@@ -77,6 +81,18 @@ export class OutboundLink {
   /** True if the peer released space since we asked for it: `pump` may get on. */
   get mayPump(): boolean {
     return !this.#outbox.isEmpty && this.#ring.spaceWasReleased;
+  }
+
+  /** Whether a run may join a batch. Near the limit of the outbox, `sendFrames` decides about each run. */
+  mayBatch(length: number): boolean {
+    return length <= this.#batchedBytesMax && !this.isFull;
+  }
+
+  sendBatch(batch: FramesBatch): void {
+    if (batch.count === 0) return;
+    const at = this.#claim(batch.type, batch.byteLength);
+    batch.moveTo(this.#bytes, this.#words, at);
+    this.#commit();
   }
 
   /**
@@ -102,11 +118,7 @@ export class OutboundLink {
     for (let index = 0; index < HEAD_WORDS; index += 1) words[word + index] = head[index];
     words[word + HEAD_VERSION] |= shift << 8;
     const to = at + HEAD_BYTES + shift;
-    if (length <= COPY_BY_WORDS_BYTES_MAX && bytes === this.#source && this.#sourceWords.length > 0) {
-      copyByWords(this.#bytes, words, to, bytes, this.#sourceWords, offset, length);
-    } else {
-      this.#bytes.set(bytes.subarray(offset, offset + length), to);
-    }
+    this.#bytes.set(bytes.subarray(offset, offset + length), to);
     this.#commit();
     return this.#outbox.isEmpty;
   }

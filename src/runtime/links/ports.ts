@@ -12,8 +12,8 @@ export interface ShardLinks extends PeerLinks, RunLinks {
   readonly droppedMessages: number;
   /** @param hasKeptMemory the link has begun again, to the same incarnation of a lane. */
   onPeerReplaced: (peer: ShardId, hasKeptMemory?: boolean) => void;
-  onRun: (from: ShardId, run: ForwardedRun) => void;
-  onAppend: (from: ShardId, request: AppendRequest) => void;
+  onRun: (from: ShardId, run: ForwardedRun, batchEnd?: number) => void;
+  onAppend: (from: ShardId, request: AppendRequest, batchEnd?: number) => void;
   onRunDropped: (count: number) => void;
   /** Ends a turn. */
   flush(): void;

@@ -271,8 +271,8 @@ function wire({ rings, links, directory, journal, engine, metrics, log }: ShardP
     tellBroker(peer);
     engine.onSessionsReturned(peer);
   };
-  links.onRun = (from, run) => engine.onForwarded(from, run);
-  links.onAppend = (from, request) => engine.onAppend(from, request);
+  links.onRun = (_from, run, batchEnd) => engine.onForwarded(run, batchEnd);
+  links.onAppend = (from, request, batchEnd) => engine.onAppend(from, request, batchEnd);
   links.onRunDropped = (count) => {
     metrics.counts[DROP.linkFull] += count;
   };
@@ -285,7 +285,7 @@ function openRings(handOver: ShardHandOver, platform: ShardPlatform, cells: Thre
   const { shard, peers, fromMain } = handOver;
   const { waits, linkLimits: limits } = platform;
   const place = hasPeers ? { self: shard, peers } : { self: 0, peers: [null] };
-  return new Links({ ...place, fromMain, cells, spaces: transport, arena: transport.arena, waits, limits });
+  return new Links({ ...place, fromMain, cells, spaces: transport, waits, limits });
 }
 
 /** The shard of a lane has no connections, but uses a transport's topics and memory. */

@@ -66,6 +66,7 @@ export class Turns {
     const { transport, links, engine, journal } = this.#parts;
     engine.beginTurn();
     work();
+    links.closeBatches?.();
     transport.submit();
     engine.endTurn();
     links.flush();
@@ -81,6 +82,7 @@ export class Turns {
     spareTime.noteSteps(1);
     engine.beginTurn();
     rings?.receive();
+    rings?.closeBatches();
     transport.submit();
     rings?.release();
     engine.endTurn();
@@ -100,6 +102,7 @@ export class Turns {
     engine.onTick(nowMs);
     auth.onTick();
     broker.onTick(nowMs);
+    links.closeBatches?.();
     transport.submit();
     journal.onTick(nowMs);
     engine.endTurn();

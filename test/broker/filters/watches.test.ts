@@ -49,7 +49,7 @@ class FilterRig {
     const { journal } = this.rig;
     const allGroups = journal.groups.map(({ id }) => id);
     this.#resolver = new StreamResolver(journal, streams);
-    const parts = { self: 0, members: () => [0], seed: 1, post: () => {}, onChanged: () => {}, isQueued: () => false };
+    const parts = { self: 0, members: () => [0], seed: 1, post: () => {}, onLoaded: () => {}, onChanged: () => {}, isQueued: () => false };
     this.filters = new ShardFilters(parts, { journal: { allGroups }, resolver: this.#resolver, revision: streams.length });
     let ticket = 0;
     const peers: Peers = new Peers({

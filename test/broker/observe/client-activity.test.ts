@@ -40,11 +40,11 @@ test('client activity: a connection remembers 256 streams, counts the records of
 });
 
 test('published topics: up to eight topics are all known with their QoS, and more are sampled', () => {
-  const published = new PublishedTopics(0, 't0', 1, 1);
-  for (let run = 0; run < 100; run += 1) published.note(run % 8, `t${run % 8}`, 1, 1, START_MS);
+  const published = new PublishedTopics(0, { topic: 't0', qos: 1, retain: 1 });
+  for (let run = 0; run < 100; run += 1) published.note(run % 8, { topic: `t${run % 8}`, qos: 1, retain: 1 }, START_MS);
   assert.deepEqual([published.list().length, published.isCut, published.list()[7]], [8, false, { topic: 't7', qos: 1, isRetained: true }]);
-  for (let topic = 8; topic < 1000; topic += 1) published.note(topic, `t${topic}`, 0, 0, START_MS);
+  for (let topic = 8; topic < 1000; topic += 1) published.note(topic, { topic: `t${topic}`, qos: 0, retain: 0 }, START_MS);
   assert.deepEqual([published.list().length, published.isCut, published.has('t8'), published.has('t9')], [8, true, true, false]);
-  published.note(9, 't9', 0, 0, START_MS + 1000);
+  published.note(9, { topic: 't9', qos: 0, retain: 0 }, START_MS + 1000);
   assert.ok(published.has('t9'));
 });

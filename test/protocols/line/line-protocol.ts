@@ -13,8 +13,9 @@ import type { Receiver } from '../../../src/broker/model.js';
 import { APPENDED } from '../../../src/broker/publish/appended.js';
 import { publishRun } from '../../../src/broker/publish/publish.js';
 import { publishBatch } from '../../../src/broker/publish/publish-batch.js';
-import { routeOf, takeFrame } from '../../../src/broker/publish/spread.js';
+import { takeFrame } from '../../../src/broker/publish/spread.js';
 import { replayRetained } from '../../../src/broker/retained/retained-replay.js';
+import { routeOf } from '../../../src/broker/routes/route.js';
 import { attachSession, bringOnline, claimSession, detachSession, whenReady } from '../../../src/broker/sessions/attach.js';
 import { FanOutByQueue } from '../../../src/broker/sessions/deliver.js';
 import { drainSession } from '../../../src/broker/sessions/drain.js';
@@ -247,7 +248,7 @@ export class LineEngine implements ProtocolEngine, Protocol {
       whenReady(context, connection, session, nothingMore, () => {
         connection.phase = 'connected';
         session.slot = connection.id;
-        context.sessionEpoch += 1;
+        context.plans.onSessionChanged(session);
         connection.say('ok');
         const again = (): void => session.outbound?.forEach((id) => void session.resend(id));
         bringOnline(context, session, known === undefined ? null : again);
@@ -274,7 +275,7 @@ export class LineEngine implements ProtocolEngine, Protocol {
   }
 
   #onBatch(connection: LineConnection, topic: string, bytes: Uint8Array): void {
-    const { log } = routeOf(this.#context, this.#context.tenantOf(DEFAULT_TENANT), this.#context.transport.internTopic(Buffer.from(topic)));
+    const { log } = routeOf(this.#context, this.#context.tenantOf(DEFAULT_TENANT), Buffer.from(topic));
     if (log === null) {
       connection.refuseRun(CAUSE.topicInvalid);
       return;

@@ -31,7 +31,7 @@ interface End {
 function openEnd(self: number, peers: (PeerRings | null)[], cells: ThreadCells, limits?: LinkLimits): End {
   const spaces = new FakeSpaces();
   const arena = Uint8Array.from({ length: 65_536 }, (_, index) => (index * 7) & 0xff);
-  const links = new Links({ self, peers, fromMain: createRing(1024), cells, spaces, arena, ...(limits === undefined ? {} : { limits }) });
+  const links = new Links({ self, peers, fromMain: createRing(1024), cells, spaces, ...(limits === undefined ? {} : { limits }) });
   const end: End = {
     links,
     spaces,
