@@ -4,7 +4,20 @@ import { checksum } from '../storage/checksum.js';
 
 /** The part that covers topic and key. The records of a run share it. */
 export function addressChecksum(topic: Uint8Array, key: Uint8Array): number {
-  return checksum(key, 0, key.length, checksum(topic, 0, topic.length, topic.length * 0x1_0000 + (key.length & 0xffff)));
+  return addressChecksumAt(topic, 0, topic.length, key, 0, key.length);
+}
+
+/** Computes `addressChecksum` over ranges of bytes, so that the caller needs no views. */
+export function addressChecksumAt(
+  topic: Uint8Array,
+  topicOffset: number,
+  topicLength: number,
+  key: Uint8Array,
+  keyOffset: number,
+  keyLength: number,
+): number {
+  const ofTopic = checksum(topic, topicOffset, topicOffset + topicLength, topicLength * 0x1_0000 + (keyLength & 0xffff));
+  return checksum(key, keyOffset, keyOffset + keyLength, ofTopic);
 }
 
 /** Continues the checksum of the address over the value. */

@@ -190,9 +190,9 @@ function addFlags(
   { orderUs, own, isForOwn }: Arrival,
 ): void {
   if (orderUs > 0) headers.addOrder(orderUs - nowMs * 1000); // First: `isPlainRecord` looks for it there.
-  if (qos !== 1) headers.addText(HEADER.qos, String(qos));
+  if (qos !== 1) headers.addNumber(HEADER.qos, qos);
   if (retain === 1) headers.addText(HEADER.retain, '1');
-  if (own > 0) headers.addText(isForOwn ? HEADER.own : HEADER.notFor, String(own));
+  if (own > 0) headers.addNumber(isForOwn ? HEADER.own : HEADER.notFor, own);
   if (target.keyIsTopic) return;
   const topic = topicOffsetOf(bytes, offset);
   headers.add(HEADER.topic, bytes, topic, behindTopicOf(bytes, offset) - topic);

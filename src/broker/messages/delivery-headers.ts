@@ -31,6 +31,11 @@ export function isDeliveryHeader(name: string): boolean {
   return SEEDS.has(name);
 }
 
+/** Returns the checksum with which the fingerprint of a delivery header begins, or null for any other name. */
+export function fingerprintSeedOf(name: string): number | null {
+  return SEEDS.get(name) ?? null;
+}
+
 export function fingerprintOf(name: string, value: Uint8Array, offset: number, length: number): number {
   return crc32c(value, offset, offset + length, SEEDS.get(name));
 }

@@ -1,8 +1,10 @@
 import { assert } from '../../base/assert.js';
+import { crc32c } from '../../wire/crc32c.js';
 import { PROPERTY } from '../../wire/frame/constants.js';
 import type { PublishView } from '../../wire/frame/frame-view.js';
-import { CHECKSUM_DIGITS, fingerprintOf, isDeliveryHeader, writeChecksum } from './delivery-headers.js';
+import { CHECKSUM_DIGITS, writeChecksum } from './delivery-headers.js';
 import { HEADER } from './header-names.js';
+import { type HeaderName, headerNameOf, isReservedNameAt, RESERVED_PREFIXES } from './known-headers.js';
 
 /*
   Headers are encoded as in a Kafka record: count, then name length, name, value length, value; numbers are zig-zag varints, so that lengths
@@ -11,31 +13,31 @@ import { HEADER } from './header-names.js';
 
 export const USER_PREFIX = 'mq:user:';
 const USER_PREFIX_BYTES: Uint8Array = new TextEncoder().encode(USER_PREFIX);
-const RESERVED = /^(?:mqtt:|amqp:|rmq:|mq:|content-type$)/;
 /** The longest packet has 53 million user properties: 5 bytes each. */
 const COUNT_BYTES_MAX = 4;
-const WROTE_NAME: Uint8Array = Buffer.from(HEADER.wrote);
-const ORDER_NAME: Uint8Array = Buffer.from(HEADER.order);
+const WROTE: HeaderName = headerNameOf(HEADER.wrote);
+const ORDER: HeaderName = headerNameOf(HEADER.order);
+const PAYLOAD_FORMAT: HeaderName = headerNameOf(HEADER.payloadFormat);
+const EXPIRES_AT: HeaderName = headerNameOf(HEADER.expiresAt);
+const CONTENT_TYPE: HeaderName = headerNameOf(HEADER.contentType);
+const RESPONSE_TOPIC: HeaderName = headerNameOf(HEADER.responseTopic);
+const CORRELATION_DATA: HeaderName = headerNameOf(HEADER.correlationData);
+const ORDER_NAME: Uint8Array = ORDER.bytes;
 /** Length of the name, the name, length of the value (one byte: it has few digits). */
 const ORDER_HEAD_BYTES: number = 1 + ORDER_NAME.length + 1;
-/** A safe integer with its sign. */
-const ORDER_BYTES_MAX = 17;
+/** The two lengths of a header take at most five bytes each. */
+const LENGTHS_BYTES_MAX = 10;
 const MINUS = 0x2d;
 const ZERO = 0x30;
 const START_BYTES = 1024;
 
-/** The first letters of names that are not a client's; most user properties begin with others, or are told apart by the text. */
-const LETTERS = new Set(['m', 'a', 'r', 'c'].map((letter) => letter.charCodeAt(0)));
-
 /** The name at that place if it is reserved; empty: it is a user property. */
 export function reservedHeader(bytes: Uint8Array, at: number, length: number): string {
-  if (length === 0 || !LETTERS.has(bytes[at])) return '';
-  const name = Buffer.from(bytes.buffer, bytes.byteOffset + at, length).toString();
-  return RESERVED.test(name) ? name : '';
+  return isReservedNameAt(bytes, at, length) ? Buffer.from(bytes.buffer, bytes.byteOffset + at, length).toString() : '';
 }
 
 export function isReservedName(name: string): boolean {
-  return RESERVED.test(name);
+  return name === HEADER.contentType || RESERVED_PREFIXES.some((prefix) => name.startsWith(prefix));
 }
 
 /** Builds the header block of one record. Reused: what it gives is good until the next `begin`. */
@@ -45,53 +47,40 @@ export class RecordHeaders {
   start = 0;
   end: number = COUNT_BYTES_MAX;
   #count = 0;
-  /** Fingerprints of the delivery headers that were added. */
+  /** Fingerprints of the delivery headers that were added. The array never shrinks, because growing it again would allocate. */
   readonly #fingerprints: number[] = [];
+  #fingerprintCount = 0;
 
   begin(): void {
     this.end = COUNT_BYTES_MAX;
     this.#count = 0;
-    this.#fingerprints.length = 0;
+    this.#fingerprintCount = 0;
   }
 
   addText(name: string, value: string): void {
-    const bytes = Buffer.from(value);
-    this.add(name, bytes, 0, bytes.length);
+    if (!isAscii(value)) {
+      const encoded = Buffer.from(value);
+      this.add(name, encoded, 0, encoded.length);
+      return;
+    }
+    const header = headerNameOf(name);
+    const at = this.#open(header, value.length);
+    for (let i = 0; i < value.length; i += 1) this.bytes[at + i] = value.charCodeAt(i);
+    this.#close(header, at, value.length);
   }
 
-  /** When the message came, from the timestamp of its record on. Without any string: each run that somebody may wait for has it. */
+  /** Writes the same bytes as `addText(name, String(value))`. An integer needs no string. */
+  addNumber(name: string, value: number): void {
+    this.#addNumber(headerNameOf(name), value);
+  }
+
+  /** Adds the time of arrival, in whole microseconds after the timestamp of the record. */
   addOrder(microseconds: number): void {
-    this.#reserve(ORDER_HEAD_BYTES + ORDER_BYTES_MAX);
-    const { bytes } = this;
-    bytes[this.end] = ORDER_NAME.length * 2;
-    bytes.set(ORDER_NAME, this.end + 1);
-    const lengthAt = this.end + ORDER_HEAD_BYTES - 1;
-    let at = lengthAt + 1;
-    let rest = Math.abs(microseconds);
-    if (microseconds < 0) {
-      bytes[at] = MINUS;
-      at += 1;
-    }
-    let digits = 1;
-    for (let power = 10; power <= rest; power *= 10) digits += 1;
-    for (let place = at + digits - 1; place >= at; place -= 1) {
-      bytes[place] = ZERO + (rest % 10);
-      rest = Math.floor(rest / 10);
-    }
-    this.end = at + digits;
-    bytes[lengthAt] = (this.end - lengthAt - 1) * 2;
-    this.#count += 1;
+    this.#addInteger(ORDER, microseconds);
   }
 
   add(name: string, value: Uint8Array, offset: number, length: number): void {
-    const nameBytes = Buffer.from(name);
-    this.#reserve(nameBytes.length + length + 10);
-    this.#writeLength(nameBytes.length);
-    this.#copy(nameBytes, 0, nameBytes.length);
-    this.#writeLength(length);
-    this.#copy(value, offset, length);
-    this.#count += 1;
-    if (isDeliveryHeader(name)) this.#fingerprints.push(fingerprintOf(name, value, offset, length));
+    this.#addBytes(headerNameOf(name), value, offset, length);
   }
 
   /**
@@ -100,34 +89,30 @@ export class RecordHeaders {
    */
   addWrote(): number {
     const fingerprints = this.#fingerprints;
-    if (fingerprints.length === 0) return -1;
-    const length = (1 + fingerprints.length) * CHECKSUM_DIGITS;
-    this.#reserve(WROTE_NAME.length + length + 10);
-    this.#writeLength(WROTE_NAME.length);
-    this.#copy(WROTE_NAME, 0, WROTE_NAME.length);
-    this.#writeLength(length);
-    const checksumAt = this.end;
-    for (let i = 0; i < fingerprints.length; i += 1) writeChecksum(this.bytes, checksumAt + (1 + i) * CHECKSUM_DIGITS, fingerprints[i]);
-    this.end += length;
-    this.#count += 1;
+    const count = this.#fingerprintCount;
+    if (count === 0) return -1;
+    const length = (1 + count) * CHECKSUM_DIGITS;
+    const checksumAt = this.#open(WROTE, length);
+    for (let i = 0; i < count; i += 1) writeChecksum(this.bytes, checksumAt + (1 + i) * CHECKSUM_DIGITS, fingerprints[i]);
+    this.#close(WROTE, checksumAt, length);
     return checksumAt;
   }
 
   /** The properties of a PUBLISH that was read into `view` from `bytes`. Its topic alias and the expiry interval stay behind: neither is of the message. */
   addProperties(view: PublishView, bytes: Uint8Array, nowMs: number): void {
     if (view.propertiesLength === 0) return;
-    if (view.payloadFormat >= 0) this.addText(HEADER.payloadFormat, String(view.payloadFormat));
-    if (view.expirySeconds >= 0) this.addText(HEADER.expiresAt, String(nowMs + view.expirySeconds * 1000));
-    this.#addValue(HEADER.contentType, view, bytes, PROPERTY.contentType);
-    this.#addValue(HEADER.responseTopic, view, bytes, PROPERTY.responseTopic);
-    this.#addValue(HEADER.correlationData, view, bytes, PROPERTY.correlationData);
+    if (view.payloadFormat >= 0) this.#addInteger(PAYLOAD_FORMAT, view.payloadFormat);
+    if (view.expirySeconds >= 0) this.#addNumber(EXPIRES_AT, nowMs + view.expirySeconds * 1000);
+    this.#addValue(CONTENT_TYPE, view, bytes, PROPERTY.contentType);
+    this.#addValue(RESPONSE_TOPIC, view, bytes, PROPERTY.responseTopic);
+    this.#addValue(CORRELATION_DATA, view, bytes, PROPERTY.correlationData);
     forEachUserProperty(bytes, view.propertiesOffset, view.propertiesOffset + view.propertiesLength, this.#addUserProperty);
   }
 
   /** There may be hundreds of thousands in a packet: nothing is made for each. */
   readonly #addUserProperty = (bytes: Uint8Array, nameAt: number, nameLength: number, valueAt: number, valueLength: number): void => {
-    const isTaken = reservedHeader(bytes, nameAt, nameLength) !== '';
-    this.#reserve(USER_PREFIX.length + nameLength + valueLength + 10);
+    const isTaken = isReservedNameAt(bytes, nameAt, nameLength);
+    this.#reserve(USER_PREFIX.length + nameLength + valueLength + LENGTHS_BYTES_MAX);
     this.#writeLength((isTaken ? USER_PREFIX.length : 0) + nameLength);
     if (isTaken) this.#copy(USER_PREFIX_BYTES, 0, USER_PREFIX_BYTES.length);
     this.#copy(bytes, nameAt, nameLength);
@@ -145,9 +130,48 @@ export class RecordHeaders {
     writeVarint(this.bytes, this.start, double);
   }
 
-  #addValue(name: string, view: PublishView, bytes: Uint8Array, property: number): void {
+  #addValue(name: HeaderName, view: PublishView, bytes: Uint8Array, property: number): void {
     const offset = view.properties.offsetOf(property);
-    if (offset >= 0) this.add(name, bytes, offset, view.properties.lengthOf(property));
+    if (offset >= 0) this.#addBytes(name, bytes, offset, view.properties.lengthOf(property));
+  }
+
+  #addBytes(name: HeaderName, value: Uint8Array, offset: number, length: number): void {
+    const at = this.#open(name, length);
+    this.#copy(value, offset, length);
+    this.#close(name, at, length);
+  }
+
+  #addNumber(name: HeaderName, value: number): void {
+    if (Number.isSafeInteger(value)) this.#addInteger(name, value);
+    else this.addText(name.text, String(value));
+  }
+
+  #addInteger(name: HeaderName, value: number): void {
+    const magnitude = Math.abs(value);
+    let length = value < 0 ? 2 : 1;
+    for (let power = 10; power <= magnitude; power *= 10) length += 1;
+    const at = this.#open(name, length);
+    writeDigits(this.bytes, at, length, magnitude);
+    if (value < 0) this.bytes[at] = MINUS;
+    this.#close(name, at, length);
+  }
+
+  /** Writes a header up to its value, and makes room for the value. @returns the offset of the value. */
+  #open({ bytes: name }: HeaderName, valueLength: number): number {
+    this.#reserve(name.length + valueLength + LENGTHS_BYTES_MAX);
+    const nameAt = writeVarint(this.bytes, this.end, name.length * 2);
+    this.bytes.set(name, nameAt);
+    this.end = writeVarint(this.bytes, nameAt + name.length, valueLength * 2);
+    return this.end;
+  }
+
+  /** Completes a header whose value has been written. */
+  #close({ seed }: HeaderName, valueAt: number, valueLength: number): void {
+    this.end = valueAt + valueLength;
+    this.#count += 1;
+    if (seed === null) return;
+    this.#fingerprints[this.#fingerprintCount] = crc32c(this.bytes, valueAt, this.end, seed);
+    this.#fingerprintCount += 1;
   }
 
   #copy(source: Uint8Array, offset: number, length: number): void {
@@ -190,6 +214,27 @@ export function readOrder(bytes: Uint8Array, at: number): number {
   return isNegative ? -value : value;
 }
 
+function isAscii(text: string): boolean {
+  for (let i = 0; i < text.length; i += 1) if (text.charCodeAt(i) >= 0x80) return false;
+  return true;
+}
+
+/** Writes `length` decimal digits. It takes nine at a time, because 32-bit division is much faster than that of floats. */
+function writeDigits(bytes: Uint8Array, at: number, length: number, value: number): void {
+  const high = Math.floor(value / 1e9);
+  let rest = (value - high * 1e9) | 0;
+  for (let digit = 0; digit < length; digit += 1) {
+    if (digit === 9) rest = high | 0;
+    const next = (rest / 10) | 0;
+    bytes[at + length - 1 - digit] = ZERO + rest - next * 10;
+    rest = next;
+  }
+}
+
+function readU16(bytes: Uint8Array, at: number): number {
+  return (bytes[at] << 8) | bytes[at + 1];
+}
+
 /** @returns where the next byte goes. */
 function writeVarint(bytes: Uint8Array, at: number, value: number): number {
   let position = at;
@@ -211,7 +256,6 @@ export function forEachUserProperty(
   visit: (bytes: Uint8Array, nameAt: number, nameLength: number, valueAt: number, valueLength: number) => void,
 ): void {
   let at = from;
-  const u16 = (position: number): number => (bytes[position] << 8) | bytes[position + 1];
   while (at < to) {
     const identifier = bytes[at];
     at += 1;
@@ -226,10 +270,10 @@ export function forEachUserProperty(
         at += 2;
         break;
       case PROPERTY.userProperty: {
-        const nameLength = u16(at);
+        const nameLength = readU16(bytes, at);
         const value = at + 2 + nameLength;
-        visit(bytes, at + 2, nameLength, value + 2, u16(value));
-        at = value + 2 + u16(value);
+        visit(bytes, at + 2, nameLength, value + 2, readU16(bytes, value));
+        at = value + 2 + readU16(bytes, value);
         break;
       }
       default:
@@ -237,7 +281,7 @@ export function forEachUserProperty(
           identifier === PROPERTY.contentType || identifier === PROPERTY.responseTopic || identifier === PROPERTY.correlationData,
           'the properties of a PUBLISH were checked',
         );
-        at += 2 + u16(at);
+        at += 2 + readU16(bytes, at);
     }
   }
 }
