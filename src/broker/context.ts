@@ -15,6 +15,7 @@ import { PendingRuns } from './clients/pending-runs.js';
 import { DEFAULT_PROTOCOL, type Protocol } from './clients/protocol.js';
 import type { Session } from './clients/session.js';
 import type { TopicConnection } from './clients/topic-connection.js';
+import { LateProgress } from './cursors/late-progress.js';
 import { Pulls } from './cursors/pulls.js';
 import { BacklogSurvey } from './cursors/survey.js';
 import type { Delayed } from './delayed/ports.js';
@@ -208,7 +209,7 @@ export class ShardContext {
   /** Connections held back until the journal has caught up. */
   readonly journalWaiters: ConnectionId[] = [];
   /** Sessions whose progress is written now and then. */
-  readonly lateProgress: Set<Session> = new Set();
+  readonly lateProgress: LateProgress = new LateProgress();
   /** Answers to clients that wait for the disk, the oldest first. */
   readonly lateAnswers: Set<PatientAnswer> = new Set();
   /** The groups that this shard leads, requests to the leader of any group, and the way from one group into another. */

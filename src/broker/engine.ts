@@ -8,7 +8,6 @@ import { serveCursors } from './cursors/cursor-server.js';
 import { pullAfterGaps } from './cursors/push-gaps.js';
 import { serveReleases } from './cursors/received-ids.js';
 import { serveRepeated } from './cursors/repeated-ids.js';
-import { writeLateProgress } from './cursors/turn.js';
 import { publishDue } from './delayed/publish-due.js';
 import { serveDelays } from './delayed/serve-delay.js';
 import { openFeatures } from './features.js';
@@ -353,7 +352,7 @@ export class BrokerEngine {
     endExpired(context);
     answerLate(context);
     releaseMetered(context);
-    writeLateProgress(context);
+    context.lateProgress.onTick(context.holder.saves);
     this.#pushes.onTick();
     this.#marks.onTick();
     context.outbox.onTick();

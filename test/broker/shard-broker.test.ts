@@ -333,3 +333,24 @@ test('shard broker: a subscription that waits for a shard that dies is answered 
   assert.equal(results.length, 1);
   assert.deepEqual(node.brokers[1].compileRoute('t').shards, [2]);
 });
+
+test('shard broker: a topic is lagging while most of the shards that want it say so, and no longer when one is replaced', () => {
+  const node = new SimulatedNode(3, new SeededRandom(1));
+  const lagging = (): boolean[] => {
+    node.settle();
+    return ['t/1', 'u'].map((topic) => node.brokers[0].audienceOf(topic).isLagging);
+  };
+  let eased = 0;
+  node.brokers[0].onLagEased = () => {
+    eased += 1;
+  };
+  for (const shard of [1, 2]) subscribe(node, new Subscriber('s', shard), 't/#');
+  node.brokers[1].tellLagging(['t/#']);
+  assert.deepEqual(lagging(), [false, false]);
+  node.brokers[2].tellLagging(['t/#']);
+  assert.deepEqual([lagging(), eased], [[true, false], 0]);
+  node.brokers[1].tellLagging([]);
+  assert.deepEqual([lagging(), eased], [[false, false], 1]);
+  node.replace(2);
+  assert.deepEqual([lagging(), eased], [[false, false], 2]);
+});

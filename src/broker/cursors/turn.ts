@@ -51,12 +51,6 @@ export function takeHeld(session: Session, durable: DurableSession): (() => void
   return () => sendHeld(session, connection, publishes, releases);
 }
 
-/** Progress that nobody waits for: written now and then, so that a thousand acknowledgements cost one row. */
-export function writeLateProgress({ lateProgress, holder }: ShardContext): void {
-  for (const session of lateProgress) if (session.durable?.isProgressDirty === true) holder.saves.noteChanged(session);
-  lateProgress.clear();
-}
-
 /** @param connection the session's connection when the packets were held. */
 function sendHeld(session: Session, connection: number, publishes: readonly number[], releases: readonly number[]): void {
   if (session.durable !== null) session.durable.heldCommits -= 1;

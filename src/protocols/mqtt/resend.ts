@@ -10,8 +10,30 @@ import type { MqttContext } from './context.js';
 import { sendFrames } from './send-frames.js';
 import type { MqttSession } from './session.js';
 
+/** Sends kept messages for the first time. Those with consecutive packet ids that are adjacent in one delivery leave as one block. */
+export function sendHeldPublishes(context: MqttContext, session: MqttSession, packetIds: readonly number[]): void {
+  for (let at = 0, count = 1; at < packetIds.length; at += count, count = 1) {
+    const first = packetIds[at];
+    const kept = session.outbound?.keptOf(first) ?? null;
+    if (kept === null || session.isSpecial || kept.delivery.run.expiryOffset >= 0) {
+      sendKept(context, session, first, 0);
+      continue;
+    }
+    const { delivery, offset } = kept;
+    const { bytes } = delivery.run;
+    let end = offset + frameLength(bytes, offset);
+    for (; at + count < packetIds.length && packetIds[at + count] === first + count; count += 1) {
+      const next = session.outbound?.keptOf(first + count);
+      if (next?.delivery !== delivery || next.offset !== end) break;
+      end += frameLength(bytes, end);
+    }
+    sendFrames(context, session, delivery, bytes, offset, end - offset, count, first, 0);
+    context.counts[COUNT.messagesSent + delivery.qos] += count;
+  }
+}
+
 /** One message that is in flight and kept, with the packet id it has. */
-export function sendKept(context: MqttContext, session: MqttSession, packetId: number, duplicate: 0 | 1): void {
+function sendKept(context: MqttContext, session: MqttSession, packetId: number, duplicate: 0 | 1): void {
   const kept = session.outbound?.keptOf(packetId) ?? null;
   if (kept === null) return;
   const { delivery, offset } = kept;

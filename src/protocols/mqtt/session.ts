@@ -6,7 +6,7 @@ import { drainSession } from '../../broker/sessions/drain.js';
 import type { MqttConnection } from './connection.js';
 import { FIRST_BYTE } from './constants.js';
 import type { MqttContext } from './context.js';
-import { sendKept } from './resend.js';
+import { sendHeldPublishes } from './resend.js';
 import { sendFrames } from './send-frames.js';
 
 /** What an MQTT client and we owe each other (MQTT 5 §4.1). */
@@ -33,7 +33,7 @@ export class MqttSession extends Session {
 
   sendHeld(publishes: readonly number[], releases: readonly number[]): void {
     for (const packetId of releases) this.#context.commands.ack(this.slot, FIRST_BYTE.pubrel, packetId);
-    for (const packetId of publishes) sendKept(this.#context, this, packetId, 0);
+    sendHeldPublishes(this.#context, this, publishes);
   }
 
   onReceivedReleased(packetId: number): void {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import fc from 'fast-check';
 import { murmur2, partitionOfKey } from '../../../src/base/murmur2.js';
 import { routingName } from '../../../src/base/tenant-names.js';
 import type { LogTarget } from '../../../src/broker/model.js';
@@ -7,6 +8,7 @@ import type { StreamDefinition } from '../../../src/broker/streams/definition.js
 import { faultOfTemplate, keyOf } from '../../../src/broker/streams/key-template.js';
 import { StreamResolver } from '../../../src/broker/streams/stream-resolver.js';
 import { dottedName, isStreamName } from '../../../src/broker/streams/topic-name.js';
+import { randomRuns, topicArbitrary } from '../naive-matcher.js';
 
 const PLACEMENT = { groupOf: (stream: number, partition: number) => stream * 100 + partition };
 
@@ -115,4 +117,16 @@ test('streams: dotted names are legal and of one topic only', () => {
   const topics = ['a/b', 'a.b', 'a_2Eb', 'a/_b', 'a//b'];
   assert.equal(new Set(topics.map(dottedName)).size, topics.length);
   assert.ok(!isStreamName('..') && !isStreamName('') && !isStreamName('a/b') && isStreamName('a.b'));
+});
+
+test('streams: the bytes of a topic give the same stream, key and partition as its text', () => {
+  const bound = stream(3, 'bound', { filters: ['b/#', '+/ü'], key: 'ü{level:3}-{topic}{level:1}' });
+  const resolver = new StreamResolver(PLACEMENT, [...SYSTEM, bound, stream(4, 'a.b'), stream(5, 'ab'), stream(6, '_C3_BC.a')]);
+  const property = fc.property(topicArbitrary, (topic) => {
+    const expected = resolver.streamOf('default', topic);
+    const key = new TextEncoder().encode(expected === bound ? keyOf(bound.key, topic) : topic);
+    const log = resolve(resolver, topic);
+    assert.deepEqual([log.stream, log.key, log.partition], [expected?.id, key, partitionOfKey(key, 4)]);
+  });
+  fc.assert(property, randomRuns(2000));
 });

@@ -283,3 +283,24 @@ test('links: a message is not overtaken by one that it led to on another shard, 
     Array.from({ length: 40 }, (_, number) => numbered(number)),
   );
 });
+
+test('links: the short runs of a turn take one record, and a control message stays between its neighbours', () => {
+  const cells = ThreadCells.create(2);
+  const [ab, ba] = [createRing(), createRing()];
+  const a = openEnd(0, [null, { incoming: ba, outgoing: ab }], cells);
+  const b = openEnd(1, [{ incoming: ab, outgoing: ba }, null], cells);
+  const sent: Got['what'][] = [];
+  for (let topic = 0; topic < 200; topic += 1) {
+    forward(a.links, 1, 0, topic, 1, 4, 1, a.arena, topic, topic + 2);
+    sent.push({ kind: 'run', group: 0, topic, generation: 1, version: 4, count: 1, bytes: [...a.arena.subarray(topic, 2 * topic + 2)] });
+    if (topic !== 99) continue;
+    a.links.send(1, { kind: 'interest-told' });
+    sent.push({ kind: 'interest-told' });
+  }
+  settle(a, b);
+  assert.deepEqual(
+    b.got.map(({ what }) => what),
+    sent,
+  );
+  assert.equal(b.links.traffic.records, 3);
+});
