@@ -1,8 +1,8 @@
 import { loadavg } from 'node:os';
+import { BrokerUnderTest } from '../robust-bench/broker-under-test.js';
 import { faultsOf, type LoadOutcome } from '../robust-bench/load-outcome.js';
 import { medianOf, metricsOf } from '../robust-bench/metrics.js';
 import { runLoad } from '../robust-bench/run-load.js';
-import { BrokerUnderTest } from './broker-under-test.js';
 import type { MacroScenario } from './scenarios.js';
 
 interface Measured {

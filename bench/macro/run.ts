@@ -1,8 +1,8 @@
+import { BrokerUnderTest } from '../robust-bench/broker-under-test.js';
 import { faultsOf, type LoadOutcome } from '../robust-bench/load-outcome.js';
 import { describeMachine } from '../robust-bench/machine.js';
 import { medianOf, metricsOf } from '../robust-bench/metrics.js';
 import { runLoad } from '../robust-bench/run-load.js';
-import { BrokerUnderTest } from './broker-under-test.js';
 import { compareCarriers } from './carriers.js';
 import { CARRIER_SCENARIOS, MACRO_SCENARIOS, smallOf } from './scenarios.js';
 

@@ -1,9 +1,9 @@
 import { parseArgs } from 'node:util';
+import { BrokerUnderTest } from '../robust-bench/broker-under-test.js';
 import { faultsOf, type LoadOutcome } from '../robust-bench/load-outcome.js';
 import type { LoadPlan } from '../robust-bench/load-plan.js';
 import { medianOf, metricsOf } from '../robust-bench/metrics.js';
 import { runLoad } from '../robust-bench/run-load.js';
-import { BrokerUnderTest } from './broker-under-test.js';
 import { type Broker, parsePeer, printRow } from './peer-table.js';
 import { MACRO_SCENARIOS } from './scenarios.js';
 

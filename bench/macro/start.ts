@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { FREE_PORTS } from './free-ports.js';
+import { FREE_PORTS } from '../robust-bench/free-ports.js';
 
 /*
   What a start costs: CPU of the whole process until it is ready, time and memory. Each program is started with a fresh data directory, and again with the

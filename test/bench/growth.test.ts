@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BrokerUnderTest } from '../../bench/macro/broker-under-test.js';
 import { measureCosts } from '../../bench/macro/growth/costs.js';
 import { GROWTH_LOADS } from '../../bench/macro/growth/loads.js';
+import { BrokerUnderTest } from '../../bench/robust-bench/broker-under-test.js';
 
 test('growth bench: MQTT and Kafka messages on three shards cost CPU, flushes and ring records', async (context) => {
   const broker = await BrokerUnderTest.start('runtime.shards=3');

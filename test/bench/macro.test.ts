@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { BrokerUnderTest } from '../../bench/macro/broker-under-test.js';
 import { compareCarriers, runOn } from '../../bench/macro/carriers.js';
 import { CARRIER_SCENARIOS, MACRO_SCENARIOS, smallOf } from '../../bench/macro/scenarios.js';
+import { BrokerUnderTest } from '../../bench/robust-bench/broker-under-test.js';
 import { faultsOf, type LoadOutcome } from '../../bench/robust-bench/load-outcome.js';
 import { type LoadPlan, planOfScenario } from '../../bench/robust-bench/load-plan.js';
 import { LoadFailure, runLoad } from '../../bench/robust-bench/run-load.js';

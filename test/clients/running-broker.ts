@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
-import { FREE_PORTS } from '../../bench/macro/free-ports.js';
+import { FREE_PORTS } from '../../bench/robust-bench/free-ports.js';
 import { SILENT_LOGGER } from '../../src/base/logger.js';
 import type { RunningNode } from '../../src/launcher/ports.js';
 import { startNode } from '../../src/runtime/main/node.js';

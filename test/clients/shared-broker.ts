@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
-import { FREE_PORTS } from '../../bench/macro/free-ports.js';
+import { FREE_PORTS } from '../../bench/robust-bench/free-ports.js';
 import { DELAYED_CLEAR } from '../../src/admin/questions/mqtt-delayed.js';
 import { RETAINED_CLEAR } from '../../src/admin/questions/mqtt-retained.js';
 import { SESSION_DELETE, SESSIONS } from '../../src/admin/questions/mqtt-sessions.js';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
-import { BrokerUnderTest } from '../../bench/macro/broker-under-test.js';
+import { BrokerUnderTest } from '../../bench/robust-bench/broker-under-test.js';
 import { OVERVIEW } from '../../src/admin/questions/overview.js';
 import { THREE_SHARDS } from '../clients/three-shards.js';
 import type { KafkaClient } from '../protocols/kafka/kafka-client.js';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
-import { FREE_PORTS } from '../../bench/macro/free-ports.js';
+import { FREE_PORTS } from '../../bench/robust-bench/free-ports.js';
 import { askControl } from '../../src/launcher/control-client.js';
 import { THREE_SHARDS } from '../clients/three-shards.js';
 

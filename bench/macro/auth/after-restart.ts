@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { BrokerUnderTest } from '../broker-under-test.js';
+import { BrokerUnderTest } from '../../robust-bench/broker-under-test.js';
 import { type Account, AS_CLIENTS_DO, comeBack } from './fleet.js';
 
 /*

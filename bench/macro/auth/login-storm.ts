@@ -2,7 +2,7 @@ import { fork } from 'node:child_process';
 import { Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import mqtt, { type MqttClient } from 'mqtt';
-import { BrokerUnderTest } from '../broker-under-test.js';
+import { BrokerUnderTest } from '../../robust-bench/broker-under-test.js';
 
 /*
   What a storm of bad logins does to a client that behaves: the round trip of its QoS 1 messages, without and with 1,000 bad logins a second, in turns.

@@ -1,8 +1,8 @@
+import { BrokerUnderTest } from '../../robust-bench/broker-under-test.js';
 import { faultsOf, type LoadOutcome } from '../../robust-bench/load-outcome.js';
 import type { LoadPlan } from '../../robust-bench/load-plan.js';
 import { type Metric, medianOf, metricsOf } from '../../robust-bench/metrics.js';
 import { runLoad } from '../../robust-bench/run-load.js';
-import { BrokerUnderTest } from '../broker-under-test.js';
 import { MACRO_SCENARIOS, smallOf } from '../scenarios.js';
 
 /*

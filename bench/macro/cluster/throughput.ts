@@ -1,8 +1,8 @@
 import { parseArgs } from 'node:util';
+import { BrokerUnderTest } from '../../robust-bench/broker-under-test.js';
 import { faultsOf } from '../../robust-bench/load-outcome.js';
 import { type LoadPlan, planOfScenario, type Target } from '../../robust-bench/load-plan.js';
 import { runLoad } from '../../robust-bench/run-load.js';
-import { BrokerUnderTest } from '../broker-under-test.js';
 import { LocalCluster } from './local-cluster.js';
 
 /*

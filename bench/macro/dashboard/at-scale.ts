@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { BrokerUnderTest } from '../../robust-bench/broker-under-test.js';
 import { planOfScenario } from '../../robust-bench/load-plan.js';
 import { runLoad } from '../../robust-bench/run-load.js';
-import { BrokerUnderTest } from '../broker-under-test.js';
 import { PlainClient, publishAll } from '../journal/plain-client.js';
 import { launchChromium, Tab } from './open-pages.js';
 

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { type Browser, type CDPSession, chromium, type Page } from 'playwright-core';
-import type { BrokerUnderTest } from '../broker-under-test.js';
+import type { BrokerUnderTest } from '../../robust-bench/broker-under-test.js';
 
 /** Notes in `longestMs` how long the page's thread was busy at a time. */
 const WATCH_TASKS = `

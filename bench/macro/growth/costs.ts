@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { BrokerProcess } from '../../robust-bench/broker-process.js';
-import type { BrokerUnderTest } from '../broker-under-test.js';
+import type { BrokerUnderTest } from '../../robust-bench/broker-under-test.js';
 import type { GrowthLoad } from './loads.js';
 
 /** The load goes on for so much longer than it is measured, because its beginning is noticed late. */

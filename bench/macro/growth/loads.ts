@@ -1,8 +1,8 @@
+import type { BrokerUnderTest } from '../../robust-bench/broker-under-test.js';
 import { measureKafka } from '../../robust-bench/kafka/run-kafka.js';
 import { faultsOf } from '../../robust-bench/load-outcome.js';
 import { type LoadPlan, planOfScenario } from '../../robust-bench/load-plan.js';
 import { runLoad } from '../../robust-bench/run-load.js';
-import type { BrokerUnderTest } from '../broker-under-test.js';
 
 export interface GrowthLoad {
   readonly name: string;

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 import { BrokerProcess } from '../../robust-bench/broker-process.js';
-import { BrokerUnderTest } from '../broker-under-test.js';
+import { BrokerUnderTest } from '../../robust-bench/broker-under-test.js';
 import { measureCosts } from './costs.js';
 import { GROWTH_LOADS } from './loads.js';
 

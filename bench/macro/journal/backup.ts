@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import mqtt, { type MqttClient } from 'mqtt';
-import { BrokerUnderTest } from '../broker-under-test.js';
+import { BrokerUnderTest } from '../../robust-bench/broker-under-test.js';
 import { median } from './bench-journal.js';
 
 /*

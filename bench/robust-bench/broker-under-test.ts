@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import type { CarrierChoice, Target } from '../robust-bench/load-plan.js';
 import { FREE_PORTS } from './free-ports.js';
+import type { CarrierChoice, Target } from './load-plan.js';
 
 const MAIN = fileURLToPath(new URL('../../src/main.js', import.meta.url));
 const READY_MS_MAX = 60_000;
