@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -9,6 +9,7 @@ import { FREE_PORTS } from './free-ports.js';
 import type { CarrierChoice, Target } from './load-plan.js';
 
 const MAIN = fileURLToPath(new URL('../../src/main.js', import.meta.url));
+const SERVER = fileURLToPath(new URL('../../../bin/robust-server', import.meta.url));
 const READY_MS_MAX = 60_000;
 const STOP_MS_MAX = 10_000;
 /** It writes JSON lines, as nobody watches: each listener with its URL, then that it is ready. */
@@ -25,8 +26,8 @@ export class BrokerUnderTest {
   readonly #urls: readonly URL[];
   readonly #child: ChildProcess;
   readonly #dataPath: string;
-  /** The directory is ours, and goes with the broker. */
-  readonly #isFresh: boolean;
+  /** The directory that is deleted when the broker stops, or null. */
+  readonly #temporaryPath: string | null;
 
   /** @param assignments settings beside the defaults; a data_path among them stays. @throws with what the broker wrote if it does not get ready. */
   static async start(...assignments: readonly string[]): Promise<BrokerUnderTest> {
@@ -34,6 +35,22 @@ export class BrokerUnderTest {
     const dataPath = given ?? mkdtempSync(join(tmpdir(), 'robust-bench-'));
     const settings = [...FREE_PORTS, `data_path=${dataPath}`, ...assignments].flatMap((setting) => ['--set', setting]);
     const child = spawn(process.execPath, [MAIN, 'start', '--foreground', ...settings], { stdio: ['ignore', 'pipe', 'pipe'] });
+    return BrokerUnderTest.#whenReady(child, dataPath, given === undefined ? dataPath : null);
+  }
+
+  /** Ignores the machine's settings file and the environment, which could make the broker join a cluster or write to a remote store. */
+  static async startIsolated(shards: number): Promise<BrokerUnderTest> {
+    const folder = mkdtempSync(join(tmpdir(), 'robust-bench-'));
+    const dataPath = join(folder, 'data');
+    const configPath = join(folder, 'server.toml');
+    writeFileSync(configPath, `[runtime]\nshards = ${shards}\n`);
+    const settings = [...FREE_PORTS, `data_path=${dataPath}`].flatMap((setting) => ['--set', setting]);
+    const args = [SERVER, 'start', '--foreground', configPath, ...settings];
+    const child = spawn(process.execPath, args, { env: {}, stdio: ['ignore', 'pipe', 'pipe'] });
+    return BrokerUnderTest.#whenReady(child, dataPath, folder);
+  }
+
+  static async #whenReady(child: ChildProcess, dataPath: string, temporaryPath: string | null): Promise<BrokerUnderTest> {
     let text = '';
     const listening = new Promise<URL[]>((resolve, reject) => {
       const deadline = setTimeout(() => reject(new Error(`the broker was not ready in ${READY_MS_MAX} ms: ${text}`)), READY_MS_MAX);
@@ -43,24 +60,24 @@ export class BrokerUnderTest {
         clearTimeout(deadline);
         resolve(Array.from(text.matchAll(LISTENING), ([, url]) => new URL(url)));
       };
-      child.stdout.on('data', read);
-      child.stderr.on('data', read);
+      child.stdout?.on('data', read);
+      child.stderr?.on('data', read);
       child.once('exit', (code) => {
         clearTimeout(deadline);
         reject(new Error(`the broker ended with ${code}: ${text}`));
       });
     });
     try {
-      return new BrokerUnderTest(child, dataPath, given === undefined, await listening);
+      return new BrokerUnderTest(child, dataPath, temporaryPath, await listening);
     } catch (error) {
       child.kill('SIGKILL');
-      if (given === undefined) rmSync(dataPath, { recursive: true, force: true });
+      if (temporaryPath !== null) rmSync(temporaryPath, { recursive: true, force: true });
       throw error;
     }
   }
 
-  private constructor(child: ChildProcess, dataPath: string, isFresh: boolean, urls: readonly URL[]) {
-    this.#isFresh = isFresh;
+  private constructor(child: ChildProcess, dataPath: string, temporaryPath: string | null, urls: readonly URL[]) {
+    this.#temporaryPath = temporaryPath;
     this.#child = child;
     this.#dataPath = dataPath;
     this.#urls = urls;
@@ -115,7 +132,7 @@ export class BrokerUnderTest {
       await exit;
       clearTimeout(kill);
     }
-    if (this.#isFresh) rmSync(this.#dataPath, { recursive: true, force: true });
+    if (this.#temporaryPath !== null) rmSync(this.#temporaryPath, { recursive: true, force: true });
     return child.exitCode;
   }
 }

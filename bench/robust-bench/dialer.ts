@@ -2,9 +2,10 @@ import { getSystemErrorName } from 'node:util';
 import { assert } from '../../src/base/assert.js';
 import { type ConnectionId, type ConnectionOptions, FRAMING, type Transport } from '../../src/transport/ports.js';
 import { CarriedClients } from './carried-clients.js';
+import { fleetFilterOf } from './fleet-frames.js';
 import { topicOf } from './frame-batch.js';
 import { decodeConnack, decodeSuback, encodeConnect, encodeSubscribe, PINGREQ } from './handshake.js';
-import type { Endpoint, LoadPlan, Target } from './load-plan.js';
+import { type Endpoint, type LoadPlan, subscribersOfThread, type Target } from './load-plan.js';
 import { TALLY, type Tally } from './tally.js';
 
 /** Enough for what the broker's own packets carry beside our payload. */
@@ -86,7 +87,7 @@ export class Dialer {
       outputBytesMax: 64 * 1024 * 1024,
     };
     const share = (total: number): number => Math.max(0, Math.ceil((total - thread) / plan.threads));
-    this.counts = { subscribers: share(plan.subscribers), publishers: share(plan.publishers), idle: share(plan.idle) };
+    this.counts = { subscribers: subscribersOfThread(plan, thread), publishers: share(plan.publishers), idle: share(plan.idle) };
     this.clients = this.counts.subscribers + this.counts.publishers + this.counts.idle;
     this.#state = new Uint8Array(this.clients);
     this.#connection = new Int32Array(this.clients).fill(-1);
@@ -139,7 +140,8 @@ export class Dialer {
     }
     this.#state[client] = STATE.connack;
     this.#transport.commands.admit(connection, this.#plan.version, this.#options.frameBytesMax);
-    this.#transport.commands.sendCopy(connection, encodeConnect(this.#plan, this.#clientIdOf(client)));
+    const isPersistent = client < this.counts.subscribers && this.#plan.fleet?.isPersistent === true;
+    this.#transport.commands.sendCopy(connection, encodeConnect(this.#plan, this.#clientIdOf(client), isPersistent));
   }
 
   /** CONNACK or SUBACK. Other frames are not for the dialer. */
@@ -231,13 +233,14 @@ export class Dialer {
       this.#pingEveryUs[client] = answer.keepAliveSeconds * 500_000;
       this.#pingAtUs[client] = nowUs + this.#pingEveryUs[client];
     }
-    if (client >= this.counts.subscribers) {
+    if (client >= this.counts.subscribers || this.#plan.isCleanup) {
       this.#becomeReady(client, nowUs);
       return;
     }
     this.#state[client] = STATE.suback;
     const topic = (this.#thread + client * this.#plan.threads) % this.#plan.topics;
-    const filter = topicOf(this.#plan.topicPrefix, topic, this.#plan.topics);
+    const { fleet, topicPrefix, topics } = this.#plan;
+    const filter = fleet === undefined ? topicOf(topicPrefix, topic, topics) : fleetFilterOf(topicPrefix, fleet, topic);
     this.#transport.commands.sendCopy(this.#connection[client], encodeSubscribe(this.#plan, filter));
   }
 

@@ -3,6 +3,7 @@ import { isIPv4 } from 'node:net';
 import { InvalidArgumentError } from 'commander';
 import { textOf } from '../../src/base/file-text.js';
 import { faultOfHost, plainHost } from '../../src/settings/hosts.js';
+import { SHARDS_MAX } from '../../src/settings/shards-default.js';
 import { ambiguityOfDuration } from '../../src/settings/units.js';
 import type { CarrierChoice, Endpoint } from './load-plan.js';
 
@@ -14,6 +15,11 @@ export function countOf(min: number, max: number): (text: string) => number {
     if (!(value >= min && value <= max)) throw new InvalidArgumentError(`Give a whole number from ${min} to ${max}.`);
     return value;
   };
+}
+
+/** Parses a list such as "1,4,15". */
+export function shardCountsOf(text: string): number[] {
+  return text.split(',').map(countOf(1, SHARDS_MAX));
 }
 
 const MS_BY_UNIT: ReadonlyMap<string, number> = new Map([

@@ -34,6 +34,14 @@ export function topicOf(prefix: string, topic: number, topics: number): string {
   return `${prefix}/${String(topic).padStart(String(topics - 1).length, '0')}`;
 }
 
+/** Returns how many frames of this length one turn may send. */
+export function slotsFor(frameBytes: number): number {
+  return Math.max(SLOTS_MIN, Math.min(SLOTS_MAX, Math.floor(SPACE_BYTES / frameBytes)));
+}
+
+/** The part of a frame builder that publishers use. */
+export type PublishFrames = Pick<FrameBatch, 'bytes' | 'frameBytes' | 'attach' | 'free' | 'reset' | 'send'>;
+
 export class FrameBatch {
   /** The space's bytes: register them with the transport and give the number to `attach`. */
   readonly bytes: Uint8Array;
@@ -56,7 +64,7 @@ export class FrameBatch {
     const remaining = 2 + this.#topicBytes + (plan.qos > 0 ? 2 : 0) + (plan.version === 5 ? 1 : 0) + plan.size;
     const lengthBytes = remaining < 128 ? 1 : remaining < 16_384 ? 2 : remaining < 2_097_152 ? 3 : 4;
     this.frameBytes = 1 + lengthBytes + remaining;
-    this.slots = Math.max(SLOTS_MIN, Math.min(SLOTS_MAX, Math.floor(SPACE_BYTES / this.frameBytes)));
+    this.slots = slotsFor(this.frameBytes);
     this.#topicAt = 1 + lengthBytes + 2;
     this.#payloadAt = this.frameBytes - plan.size;
 

@@ -6,22 +6,29 @@ import type { LoadPlan } from './load-plan.js';
 export const PINGREQ: Uint8Array = Uint8Array.of(0xc0, 0);
 export const DISCONNECT: Uint8Array = Uint8Array.of(0xe0, 0);
 
-export function encodeConnect(plan: LoadPlan, clientId: string): Uint8Array {
+const SESSION_EXPIRY_SECONDS = 3_600;
+
+export function encodeConnect(plan: LoadPlan, clientId: string, isPersistent = false): Uint8Array {
   const packet: IConnectPacket = {
     cmd: 'connect',
     protocolId: 'MQTT',
     protocolVersion: plan.version,
-    clean: true,
+    clean: !isPersistent,
     clientId,
     keepalive: plan.keepAliveSeconds,
+    ...(isPersistent ? { properties: { sessionExpiryInterval: SESSION_EXPIRY_SECONDS } } : {}),
     ...(plan.username === '' ? {} : { username: plan.username }),
     ...(plan.password === '' ? {} : { password: Buffer.from(plan.password) }),
   };
   return generate(packet, { protocolVersion: plan.version });
 }
 
-export function encodeSubscribe(plan: LoadPlan, filter: string): Uint8Array {
-  return generate({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: filter, qos: plan.qos }] }, { protocolVersion: plan.version });
+export function encodeSubscribe(plan: LoadPlan, filter: string, messageId = 1): Uint8Array {
+  return generate({ cmd: 'subscribe', messageId, subscriptions: [{ topic: filter, qos: plan.qos }] }, { protocolVersion: plan.version });
+}
+
+export function encodeUnsubscribe(plan: LoadPlan, filter: string, messageId: number): Uint8Array {
+  return generate({ cmd: 'unsubscribe', messageId, unsubscriptions: [filter] }, { protocolVersion: plan.version });
 }
 
 export interface ConnectAnswer {

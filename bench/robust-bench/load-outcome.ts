@@ -35,6 +35,16 @@ export interface LoadOutcome {
   readonly generatorCores: number;
   /** Null without --pid. */
   readonly broker: BrokerUse | null;
+  /** Present only in the `fleet` scenario. */
+  readonly fleet?: FleetOutcome;
+}
+
+export interface FleetOutcome {
+  /** Subscription changes that the broker acknowledged. */
+  readonly churnPerSecond: number;
+  readonly churnRefused: number;
+  /** The reason why the load's sessions or retained messages could not be deleted, or null. */
+  readonly cleanupFailure: string | null;
 }
 
 export interface BrokerUse {
@@ -60,6 +70,7 @@ export function faultsOf(outcome: LoadOutcome, plan: LoadPlan): string[] {
   note(outcome.dropped, 'connections were ended by the broker');
   note(outcome.reordered, 'messages came out of order');
   note(outcome.downgraded, 'subscriptions were granted a lower QoS');
+  note(outcome.fleet?.churnRefused ?? 0, 'subscription changes were refused');
   if (qos === 0) return faults;
   note(outcome.lost, 'messages were lost');
   note(outcome.sent - outcome.acked, 'messages were not acknowledged');

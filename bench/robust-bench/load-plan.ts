@@ -1,4 +1,4 @@
-export type ScenarioName = 'conn' | 'pub' | 'sub' | 'fanout' | 'fanin' | 'p2p';
+export type ScenarioName = 'conn' | 'pub' | 'sub' | 'fanout' | 'fanin' | 'p2p' | 'fleet';
 export type TransportChoice = 'auto' | 'native' | 'node';
 
 /** One load, ready to run: what the command line asked for, with nothing left to decide. Crosses to the load threads as it is. */
@@ -35,6 +35,27 @@ export interface LoadPlan {
   readonly username: string;
   readonly password: string;
   readonly transport: TransportChoice;
+  /** Present only in the `fleet` scenario, where `topics` counts the distinct filters of the subscribers. */
+  readonly fleet?: Fleet;
+  /** Marks the pass after a fleet's load: subscribers only connect, and publishers send one message to each of their topics. */
+  readonly isCleanup?: boolean;
+}
+
+/** Devices that have topics of their own. */
+export interface Fleet {
+  /** The name of the load, for the report. */
+  readonly load: string;
+  /** Either the devices publish and the subscribers receive from all of them, or one publisher sends to each device in turn. */
+  readonly direction: 'from-devices' | 'to-devices';
+  readonly devices: number;
+  readonly topicsPerDevice: number;
+  /** SUBSCRIBE and UNSUBSCRIBE packets per second, over all publishers. */
+  readonly churnPerSecond: number;
+  readonly isRetained: boolean;
+  /** The subscribers are members of one shared subscription. */
+  readonly isShared: boolean;
+  /** The subscribers have persistent sessions. */
+  readonly isPersistent: boolean;
 }
 
 /** What carries MQTT to a broker that is not spoken to over plain TCP. */
@@ -63,9 +84,14 @@ export interface Target extends Endpoint {
   readonly subscribersTo?: Endpoint | null;
   /** Process of the broker, to read its CPU time and memory from /proc; 0 if unknown. */
   readonly pid: number;
+  /** The broker and its data are discarded after the load, so nothing has to be cleaned up. */
+  readonly isTemporary?: boolean;
 }
 
 export const PAYLOAD_BYTES_MIN = 16;
+export const CLIENTS_MAX = 1_000_000;
+/** Subscription changes of one thread that may be unacknowledged. Beyond this the churn slows down, which its reported rate shows. */
+export const CHURN_IN_FLIGHT_MAX = 100;
 export const WINDOW_MAX = 16_384;
 /** Publisher-subscriber pairs whose order is followed: 3 numbers of 4 bytes each. */
 const STREAMS_MAX = 32_000_000;
@@ -85,6 +111,7 @@ export const SCENARIOS: Readonly<Record<ScenarioName, ScenarioDefaults>> = {
   fanout: { publishers: 1, subscribers: 1000, topics: 1, idle: 0, summary: 'few publishers, many subscribers of one topic' },
   fanin: { publishers: 100, subscribers: 1, topics: 1, idle: 0, summary: 'many publishers, one subscriber' },
   p2p: { publishers: 50, subscribers: 50, topics: 50, idle: 0, summary: 'pairs of one publisher and one subscriber' },
+  fleet: { publishers: 100, subscribers: 1, topics: 1, idle: 0, summary: 'devices with many topics, and subscriptions that change' },
 };
 
 /** What a load is unless its scenario or the command line says otherwise. */
@@ -115,13 +142,30 @@ export function planOfScenario(scenario: ScenarioName, changes: Partial<LoadPlan
   return { ...PLAN_DEFAULTS, scenario, publishers, subscribers, topics, idle, ...changes };
 }
 
+/** Counts the message sequences whose order is checked: one for each publisher, or in a fleet one for each topic. */
+export function sourcesOf({ fleet, publishers }: LoadPlan): number {
+  return fleet === undefined ? publishers : fleet.devices * fleet.topicsPerDevice;
+}
+
+/** All members of a shared subscription are on the first thread, so that a message that reaches two of them is noticed. */
+export function subscribersOfThread(plan: LoadPlan, thread: number): number {
+  if (plan.fleet?.isShared) return thread === 0 ? plan.subscribers : 0;
+  return Math.max(0, Math.ceil((plan.subscribers - thread) / plan.threads));
+}
+
 /** Publishers of one topic: the most that a subscriber hears. */
 export function publishersPerTopic(plan: LoadPlan): number {
-  return Math.ceil(plan.publishers / plan.topics);
+  return Math.ceil(sourcesOf(plan) / plan.topics);
+}
+
+/** Counts the sequences that some subscribers follow. The members of a shared subscription follow theirs together. */
+export function streamsOf(plan: LoadPlan, subscribers: number): number {
+  return (plan.fleet?.isShared ? 1 : subscribers) * publishersPerTopic(plan);
 }
 
 /** Subscribers of a topic: how many deliveries each of its messages owes. */
 export function subscribersOfTopic(plan: LoadPlan, topic: number): number {
+  if (plan.fleet?.isShared) return 1;
   return topic >= plan.subscribers ? 0 : Math.ceil((plan.subscribers - topic) / plan.topics);
 }
 
@@ -130,7 +174,10 @@ export function faultOfPlan(plan: LoadPlan): string {
   if (plan.size < PAYLOAD_BYTES_MIN && plan.publishers > 0)
     return `--size is at least ${PAYLOAD_BYTES_MIN}: the payload carries publisher, sequence and time`;
   if (plan.window > WINDOW_MAX) return `--window is at most ${WINDOW_MAX}`;
-  if (plan.subscribers * publishersPerTopic(plan) > STREAMS_MAX) return 'too many publisher-subscriber pairs to follow: use more --topics';
+  if (streamsOf(plan, plan.subscribers) > STREAMS_MAX) {
+    if (plan.fleet === undefined) return 'too many publisher-subscriber pairs to follow: use more --topics';
+    return 'too many topic-subscriber pairs to follow: lower --devices, --topics-per-device or --subscribers';
+  }
   if (plan.publishers + plan.subscribers + plan.idle === 0) return 'nothing to do: give --publishers, --subscribers or --connections';
   if (plan.threads > plan.publishers + plan.subscribers + plan.idle) return '--threads is more than there are connections';
   if (plan.topicPrefix.length === 0 || /[+#\0]/.test(plan.topicPrefix)) return '--topic-prefix is a topic name without wildcards';

@@ -20,12 +20,15 @@ import type { LoadPlan, Target } from './load-plan.js';
 import type { MonotonicMicros } from './monotonic-micros.js';
 import { PublisherSet, type Window } from './publisher-set.js';
 import { SubscriberSet } from './subscriber-set.js';
+import { SubscriptionChurn } from './subscription-churn.js';
 import { TALLY, type Tally } from './tally.js';
 
 const PUBACK = 0x40;
 const PUBREC = 0x50;
 const PUBREL = 0x62;
 const PUBCOMP = 0x70;
+const SUBACK = 0x90;
+const UNSUBACK = 0xb0;
 
 const TICK_MS = 5;
 /** Handshake timeouts and keep-alive are looked at this often. */
@@ -64,6 +67,7 @@ export class LoadThread {
   readonly #dialer: Dialer;
   readonly #publishers: PublisherSet | null;
   readonly #subscribers: SubscriberSet | null;
+  readonly #churn: SubscriptionChurn | null;
   readonly #space: SpaceId;
   #phase: 'dialing' | 'waiting' | 'running' | 'closing' | 'ended' = 'dialing';
   #startUs = 0; // Of the load, on the clock of all threads.
@@ -87,6 +91,7 @@ export class LoadThread {
     const { publishers, subscribers } = this.#dialer.counts;
     this.#publishers = publishers > 0 ? new PublisherSet(plan, run, thread, window, tally) : null;
     this.#subscribers = subscribers > 0 ? new SubscriberSet(plan, run, thread, window, tally) : null;
+    this.#churn = this.#publishers === null ? null : new SubscriptionChurn(plan, this.#publishers, window, tally);
     this.#space = this.#publishers === null ? -1 : transport.registerSpace(this.#publishers.batch.bytes);
     this.#publishers?.batch.attach(this.#space);
   }
@@ -217,7 +222,11 @@ export class LoadThread {
   /** What has no row of its own: answers to CONNECT and SUBSCRIBE, and acknowledgements with a reason code. */
   #onFrame(client: number, connection: ConnectionId, frame: Uint8Array, nowUs: number, loadUs: number): void {
     const type = frame[0] & 0xf0;
-    if (type === 0x20 || type === 0x90) {
+    if ((type === SUBACK || type === UNSUBACK) && this.#dialer.isReady(client)) {
+      this.#churn?.onAcknowledged(frame, loadUs);
+      return;
+    }
+    if (type === 0x20 || type === SUBACK) {
       this.#dialer.onFrame(client, frame, nowUs);
       return;
     }
@@ -248,6 +257,7 @@ export class LoadThread {
   #onTick(): void {
     const nowUs = this.#clock.now();
     if (this.#phase === 'dialing') this.#dialMore(nowUs);
+    if (this.#phase === 'running') this.#churn?.pump(nowUs - this.#startUs, this.#transport.commands);
     if (++this.#ticks % TICKS_PER_SWEEP === 0 && this.#phase !== 'closing') this.#dialer.onTick(nowUs);
     this.#transport.submit();
   }

@@ -12,7 +12,7 @@ export interface Metric {
   readonly read: (outcome: LoadOutcome) => number | null;
 }
 
-type Role = 'always' | 'connections' | 'publishers' | 'acknowledged' | 'subscribers' | 'both' | 'paced' | 'resident';
+type Role = 'always' | 'connections' | 'publishers' | 'acknowledged' | 'subscribers' | 'both' | 'paced' | 'resident' | 'churn';
 
 const METRICS: readonly (readonly [Role, Metric])[] = [
   ['always', { key: 'connected', label: 'connected', unit: '', better: 'neither', read: (o) => o.connected }],
@@ -26,6 +26,10 @@ const METRICS: readonly (readonly [Role, Metric])[] = [
   [
     'subscribers',
     { key: 'received_mib_per_second', label: 'received', unit: 'MiB/s', better: 'more', read: (o) => o.receivedMibPerSecond },
+  ],
+  [
+    'churn',
+    { key: 'churn_per_second', label: 'subscription changes', unit: '/s', better: 'neither', read: (o) => o.fleet?.churnPerSecond ?? null },
   ],
   ['both', { key: 'latency_p50_us', label: 'latency p50', unit: 'us', better: 'less', read: (o) => o.deliver.p50 }],
   ['both', { key: 'latency_p90_us', label: 'latency p90', unit: 'us', better: 'less', read: (o) => o.deliver.p90 }],
@@ -80,6 +84,7 @@ export function metricsOf(plan: LoadPlan): Metric[] {
     subscribers: hasSubscribers,
     both: hasPublishers && hasSubscribers,
     paced: hasPublishers && plan.rate > 0,
+    churn: (plan.fleet?.churnPerSecond ?? 0) > 0,
     resident: plan.idle > 0, // Otherwise the buffers of the traffic are most of it.
   };
   return METRICS.filter(([role]) => applies[role]).map(([, metric]) => metric);

@@ -19,8 +19,9 @@ export function nativeFault(): string | null {
 /** The socket layer of one load thread. */
 export function openTransport(plan: LoadPlan): Transport {
   const clients = plan.publishers + plan.subscribers + plan.idle;
+  const sharedMembers = plan.fleet?.isShared ? plan.subscribers : 0; // They are all on one thread.
   const options = {
-    connectionsMax: Math.ceil(clients / plan.threads) + CONNECTIONS_SPARE,
+    connectionsMax: Math.ceil(clients / plan.threads) + sharedMembers + CONNECTIONS_SPARE,
     topicsMax: Math.max(TOPICS_MIN, 2 * plan.topics),
     frameBytesMax: frameBytesMaxOf(plan),
   };

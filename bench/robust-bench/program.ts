@@ -11,14 +11,17 @@ import {
   passwordIn,
   processOf,
   qosOf,
+  shardCountsOf,
   sizeOf,
   trusting,
   urlOf,
   versionOf,
 } from './flags.js';
+import { addFleetFlags, applyFleetLoad, type FleetFields } from './fleet-flags.js';
 import { addKafka } from './kafka/kafka-command.js';
 import type { KafkaRequest } from './kafka/run-kafka.js';
 import {
+  CLIENTS_MAX,
   type Endpoint,
   faultOfPlan,
   type LoadPlan,
@@ -36,8 +39,10 @@ import type { SeriesRequest } from './run-series.js';
 /** One source address has about 28,000 ports to connect from; near that we spread over several, where loopback gives us more. */
 const CONNECTIONS_PER_ADDRESS = 20_000;
 const LOOPBACK_SPREAD = '127.0.0.2-17';
-const CLIENTS_MAX = 1_000_000;
 const ROUNDS_WHEN_COMPARING = 3;
+const FLEET_WARMUP_MS = 5_000;
+/** Each shard compiles its own code, so more shards take longer to reach their speed. */
+const WARMUP_MS_PER_SHARD = 1_000;
 
 /** What commander collects; every value went through the parser of its option. */
 interface Flags {
@@ -77,6 +82,7 @@ interface Flags {
   readonly against?: Endpoint;
   readonly againstPid?: number;
   readonly rounds?: number;
+  readonly shards?: number[];
 }
 
 const EXAMPLES: Readonly<Record<ScenarioName, readonly [string, string, string]>> = {
@@ -110,6 +116,11 @@ const EXAMPLES: Readonly<Record<ScenarioName, readonly [string, string, string]>
     'robust-bench mqtt p2p --publishers 200 --subscribers 200 --topics 200 --qos 1 --rate 20000',
     'robust-bench mqtt p2p --version 5 --against 127.0.0.1:1884 --pid 4711 --against-pid 4712',
   ],
+  fleet: [
+    'robust-bench mqtt fleet churn',
+    'robust-bench mqtt fleet workers --devices 500 --topics-per-device 20 --size 1KiB --churn 100',
+    'robust-bench mqtt fleet gateways --shards 1,4,15 --threads 4',
+  ],
 };
 
 /** The command line. The callbacks get what the user asked for, checked. */
@@ -126,6 +137,7 @@ export function createProgram(
     'after',
     `
 Examples:
+  $ robust-bench mqtt fleet churn                  100 gateways with 50 topics each, while subscriptions change
   $ robust-bench mqtt fanout                       1 publisher, 1000 subscribers
   $ robust-bench mqtt p2p --qos 1 --rate 20000     latency at a given rate
   $ robust-bench mqtt fanin --against 10.0.0.5:1883  the same load on two brokers in turn
@@ -136,18 +148,24 @@ Examples:
 Exit codes: 0 sound, 1 messages lost, out of order or connections dropped, 2 wrong usage, 3 broker unreachable, 4 refused by the broker.`,
   );
   const mqtt = program.command('mqtt').description('load an MQTT broker');
-  for (const scenario of ['conn', 'pub', 'sub', 'fanout', 'fanin', 'p2p'] as const) {
+  for (const scenario of ['conn', 'pub', 'sub', 'fanout', 'fanin', 'p2p', 'fleet'] as const) {
     const command = mqtt.command(scenario).description(SCENARIOS[scenario].summary);
-    addFlags(command, scenario);
+    addClientFlags(command, scenario);
+    addRunFlags(command, scenario);
+    if (scenario === 'fleet') addFleetFlags(command);
     command.addHelpText('after', `\nExamples:\n${EXAMPLES[scenario].map((example) => `  $ ${example}`).join('\n')}`);
     command.action(async () => {
+      const fleet = scenario === 'fleet' ? applyFleetLoad(command) : null;
       const flags = command.opts<Flags>();
-      const plan = planOf(scenario, flags);
+      const isWarmupGiven = command.getOptionValueSource('warmup') === 'cli';
+      const furtherShards = isWarmupGiven || flags.shards === undefined ? 0 : Math.max(...flags.shards) - 1;
+      const plan = planOf(scenario, { ...flags, warmup: flags.warmup + furtherShards * WARMUP_MS_PER_SHARD }, fleet);
       const fault = faultOfPlan(plan);
       if (fault !== '') command.error(`error: ${fault}`, { exitCode: 2 });
       await onRequest({
         plan,
         targets: targetsOf(flags),
+        ...(flags.shards === undefined ? {} : { shards: flags.shards }),
         rounds: flags.rounds ?? (flags.against === undefined ? 1 : ROUNDS_WHEN_COMPARING),
         output: flags.output,
       });
@@ -166,7 +184,7 @@ Exit codes: 0 sound, 1 messages lost, out of order or connections dropped, 2 wro
   return program;
 }
 
-function addFlags(command: Command, scenario: ScenarioName): void {
+function addClientFlags(command: Command, scenario: ScenarioName): void {
   const defaults = SCENARIOS[scenario];
   command
     .option('--host <host>', 'broker to load', hostOf, '127.0.0.1')
@@ -181,17 +199,21 @@ function addFlags(command: Command, scenario: ScenarioName): void {
     .addOption(new Option('--version <version>', 'MQTT version: 3 or 5').argParser(versionOf).default(PLAN_DEFAULTS.version, '3'));
   if (scenario === 'conn') command.option('--connections <n>', `connections to open (default: ${defaults.idle})`, countOf(1, CLIENTS_MAX));
   else command.option('--idle <n>', 'further connections that only stay (default: 0)', countOf(0, CLIENTS_MAX));
-  if (defaults.publishers > 0)
+  if (defaults.publishers > 0 && scenario !== 'fleet')
     command.option('--publishers <n>', `publishing clients (default: ${defaults.publishers})`, countOf(0, CLIENTS_MAX));
-  if (defaults.subscribers > 0)
+  if (defaults.subscribers > 0 && scenario !== 'fleet')
     command.option('--subscribers <n>', `subscribing clients (default: ${defaults.subscribers})`, countOf(0, CLIENTS_MAX));
   if (defaults.subscribers > 0 && defaults.publishers > 0)
     command.option('--subscribers-url <url>', 'where subscribers connect to, if elsewhere than publishers', urlOf);
-  if (scenario !== 'conn') {
+  if (scenario !== 'conn' && scenario !== 'fleet') {
     command
       .option('--topics <n>', `topics; client i takes topic i mod n (default: ${defaults.topics})`, countOf(1, CLIENTS_MAX))
       .option('--topic-prefix <prefix>', 'topics are <prefix>/<number> (default: bench, with a random part where both ends are ours)');
   }
+}
+
+function addRunFlags(command: Command, scenario: ScenarioName): void {
+  const warmupMs = scenario === 'fleet' ? FLEET_WARMUP_MS : PLAN_DEFAULTS.warmupMs;
   command
     .option('--qos <qos>', 'quality of service, both ways', qosOf, PLAN_DEFAULTS.qos)
     .option('--size <bytes>', 'payload size', sizeOf, PLAN_DEFAULTS.size)
@@ -202,7 +224,9 @@ function addFlags(command: Command, scenario: ScenarioName): void {
       new Option('--duration <time>', 'measured time').argParser(durationOf(100, 1_800_000)).default(PLAN_DEFAULTS.durationMs, '10s'),
     )
     .addOption(
-      new Option('--warmup <time>', 'load before measuring begins').argParser(durationOf(0, 600_000)).default(PLAN_DEFAULTS.warmupMs, '1s'),
+      new Option('--warmup <time>', 'load before measuring begins')
+        .argParser(durationOf(0, 600_000))
+        .default(warmupMs, `${warmupMs / 1_000}s`),
     )
     .addOption(
       new Option('--drain <time>', 'how long the rest may take to arrive')
@@ -235,13 +259,18 @@ function addFlags(command: Command, scenario: ScenarioName): void {
     .option('--pid <pid>', "broker's process, to report its CPU and memory", processOf)
     .option('--against <host:port>', 'run the same load on a second broker, in turn', endpointOf)
     .option('--against-pid <pid>', "the second broker's process", processOf)
+    .addOption(
+      new Option('--shards <counts>', 'start a temporary RobustMQ broker for each shard count, such as 1,4,15, and compare them')
+        .argParser(shardCountsOf)
+        .conflicts(['host', 'port', 'url', 'subscribersUrl', 'pid', 'against', 'againstPid']),
+    )
     .option('--rounds <n>', `repeat and report medians (default: 1, with --against ${ROUNDS_WHEN_COMPARING})`, countOf(1, 100));
 }
 
-function planOf(scenario: ScenarioName, flags: Flags): LoadPlan {
+function planOf(scenario: ScenarioName, flags: Flags, fleet: FleetFields | null): LoadPlan {
   const defaults = SCENARIOS[scenario];
-  const publishers = flags.publishers ?? defaults.publishers;
-  const subscribers = flags.subscribers ?? defaults.subscribers;
+  const publishers = fleet?.publishers ?? flags.publishers ?? defaults.publishers;
+  const subscribers = fleet?.subscribers ?? flags.subscribers ?? defaults.subscribers;
   const idle = flags.connections ?? flags.idle ?? defaults.idle;
   const clients = publishers + subscribers + idle;
   const host = flags.url?.host ?? flags.host;
@@ -276,6 +305,7 @@ function planOf(scenario: ScenarioName, flags: Flags): LoadPlan {
     username: flags.username,
     password: flags.passwordFile ?? flags.password,
     transport: flags.transport,
+    ...fleet,
   };
 }
 

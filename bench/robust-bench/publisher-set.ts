@@ -1,7 +1,8 @@
 import { assert } from '../../src/base/assert.js';
 import type { CommandSink, ConnectionId } from '../../src/transport/ports.js';
-import { FrameBatch } from './frame-batch.js';
-import { type LoadPlan, subscribersOfTopic } from './load-plan.js';
+import { FleetFrames } from './fleet-frames.js';
+import { FrameBatch, type PublishFrames } from './frame-batch.js';
+import { CHURN_IN_FLIGHT_MAX, type LoadPlan, sourcesOf, subscribersOfTopic } from './load-plan.js';
 import { TALLY, type Tally } from './tally.js';
 
 /** An unlimited publisher always owes this many. */
@@ -22,9 +23,10 @@ export interface Window {
  */
 export class PublisherSet {
   readonly count: number;
-  readonly batch: FrameBatch;
+  readonly batch: PublishFrames;
   readonly #tally: Tally;
   readonly #qos: number;
+  readonly #messagesMax: number; // The messages that one publisher sends when there is no rate.
   readonly #framesPerTurn: number; // Of one publisher. Enough that the cost of a command is spread, few enough that publishers take turns.
   readonly #window: Window;
   readonly #publishersAll: number;
@@ -53,7 +55,8 @@ export class PublisherSet {
   constructor(plan: LoadPlan, run: number, thread: number, window: Window, tally: Tally) {
     this.count = Math.ceil((plan.publishers - thread) / plan.threads);
     assert(this.count > 0, 'the thread has publishers');
-    this.batch = new FrameBatch(plan, run);
+    this.batch = plan.fleet === undefined ? new FrameBatch(plan, run) : new FleetFrames(plan, plan.fleet, run);
+    this.#messagesMax = plan.isCleanup ? sourcesOf(plan) / plan.publishers : UNLIMITED;
     this.#tally = tally;
     this.#qos = plan.qos;
     this.#framesPerTurn = plan.batch;
@@ -71,9 +74,11 @@ export class PublisherSet {
     this.#inflightMax = new Int32Array(count).fill(plan.qos === 0 ? UNLIMITED : plan.window);
     this.#owed = new Int32Array(count);
     this.#congested = new Uint8Array(count);
-    this.#receivers = Int32Array.from({ length: count }, (_, local) => subscribersOfTopic(plan, this.#idOf(local) % plan.topics));
+    this.#receivers = Int32Array.from({ length: count }, (_, local) => subscribersOfTopic(plan, this.idOf(local) % plan.topics));
     // One more than the window: packet id 0 is skipped, so ids in flight may span window + 1 numbers.
-    this.#sentSlots = plan.qos === 0 ? 1 : 2 ** Math.ceil(Math.log2(plan.window + 1));
+    // Subscription changes take their ids from the same sequence.
+    const churnIds = (plan.fleet?.churnPerSecond ?? 0) > 0 && plan.window > 1 ? CHURN_IN_FLIGHT_MAX : 0;
+    this.#sentSlots = plan.qos === 0 ? 1 : 2 ** Math.ceil(Math.log2(plan.window + 1 + churnIds));
     this.#sentAt = new Uint32Array(plan.qos === 0 ? 1 : count * this.#sentSlots);
     this.#ring = new Int32Array(count);
     this.#queued = new Uint8Array(count);
@@ -93,7 +98,7 @@ export class PublisherSet {
     if (this.#intervalUs > 0) return;
     for (let local = 0; local < this.count; local++) {
       if (this.#connection[local] < 0) continue;
-      this.#owed[local] = UNLIMITED;
+      this.#owed[local] = this.#messagesMax;
       this.#enqueue(local);
     }
   }
@@ -118,7 +123,7 @@ export class PublisherSet {
   /** Microseconds since the load began at which the next message is due; Infinity if none will be. */
   nextDueUs(): number {
     if (!this.#isAccruing || this.#intervalUs === 0) return Number.POSITIVE_INFINITY;
-    return (this.#dueRound * this.#publishersAll + this.#idOf(this.#duePublisher)) * this.#intervalUs;
+    return (this.#dueRound * this.#publishersAll + this.idOf(this.#duePublisher)) * this.#intervalUs;
   }
 
   /** Appends sends for what is owed. The batch must have been reset. @returns true if there is more to send at once. */
@@ -187,7 +192,20 @@ export class PublisherSet {
     this.#owed[local] = 0;
   }
 
-  #idOf(local: number): number {
+  /** Returns -1 if the publisher is not connected. */
+  connectionOf(local: number): ConnectionId {
+    return this.#connection[local];
+  }
+
+  /** Reserves a packet id for a SUBSCRIBE or UNSUBSCRIBE, which must not use that of a message in flight (MQTT 5 §2.2.1). */
+  takePacketId(local: number): number {
+    const packetId = this.#packetId[local];
+    this.#packetId[local] = packetId === 0xffff ? 1 : packetId + 1;
+    return packetId;
+  }
+
+  /** Returns the publisher's number among those of all threads. */
+  idOf(local: number): number {
     return this.#thread + local * this.#threads;
   }
 
@@ -197,7 +215,7 @@ export class PublisherSet {
   }
 
   #sendRun(local: number, count: number, nowUs: number, commands: CommandSink): void {
-    const id = this.#idOf(local);
+    const id = this.idOf(local);
     const sequence = this.#sequence[local];
     const firstPacketId = this.#packetId[local];
     const isPaced = this.#intervalUs > 0;
@@ -216,8 +234,8 @@ export class PublisherSet {
       this.#packetId[local] = packetId;
       this.#inflight[local] += count;
     }
+    if (isPaced || this.#messagesMax !== UNLIMITED) this.#owed[local] -= count;
     if (isPaced) {
-      this.#owed[local] -= count;
       for (let i = 0; i < count; i++) this.#tally.lag.record((nowUs - sentUs - i * stepUs) | 0, 1);
     }
     this.#sequence[local] = sequence + count;

@@ -1,7 +1,7 @@
 import Table from 'cli-table3';
 import colors from 'picocolors';
 import { faultsOf, type LoadOutcome } from './load-outcome.js';
-import type { LoadPlan, Target } from './load-plan.js';
+import { type LoadPlan, sourcesOf, type Target } from './load-plan.js';
 import { describeMachine } from './machine.js';
 import { type Metric, medianOf, metricsOf } from './metrics.js';
 import { TALLY, type Tally, totalOf } from './tally.js';
@@ -9,19 +9,25 @@ import { TALLY, type Tally, totalOf } from './tally.js';
 /** All rounds of one load on one broker. */
 export interface Series {
   readonly target: Target;
+  /** Present when shard counts are compared. */
+  readonly shards?: number;
   readonly rounds: readonly LoadOutcome[];
 }
 
 /** Sending later than this is seen in the latencies. */
 const LAG_US_MAX = 1_000;
 
+/** A comparison of shard counts also shows these metrics relative to the first count. */
+const GROWTH_METRICS: readonly string[] = ['received_per_second', 'broker_cpu_us_per_message'];
+
 /** Rows stand close together: a report fits on a screen. */
 const NO_LINES = { mid: '', 'left-mid': '', 'mid-mid': '', 'right-mid': '' } as const;
 
 /** For people: one row per metric, one column per broker. */
 export function formatTable(plan: LoadPlan, series: readonly Series[]): string {
-  const [ours, other] = series;
-  const head = ['', ...series.map((each) => `${each.target.host}:${each.target.port}`), ...(other === undefined ? [] : ['ratio'])];
+  const [ours] = series;
+  const other = ours.shards === undefined ? series.at(1) : undefined;
+  const head = ['', ...series.map(nameOf), ...(other === undefined ? [] : ['ratio'])];
   const table = new Table({
     head,
     chars: NO_LINES,
@@ -33,12 +39,16 @@ export function formatTable(plan: LoadPlan, series: readonly Series[]): string {
     if (medians.every((median) => median === null)) continue;
     const label = metric.unit === '' ? metric.label : `${metric.label} (${metric.unit})`;
     table.push([label, ...medians.map(formatNumber), ...(other === undefined ? [] : [formatRatio(metric, medians[0], medians[1])])]);
+    if (ours.shards !== undefined && series.length > 1 && GROWTH_METRICS.includes(metric.key))
+      table.push([`  relative to ${nameOf(ours)}`, ...medians.map((median) => formatRatio(metric, median, medians[0]))]);
   }
   const lines = [headline(plan), table.toString()];
   if (ours.rounds.length > 1)
     lines.push(`Medians of ${ours.rounds.length} rounds${other === undefined ? '' : ', brokers in turn; ratio = first / second'}.`);
   const machine = describeMachine();
   lines.push(`${machine.cpu}, ${machine.cores} cores, Linux ${machine.kernel}, Node ${machine.node}`);
+  if (series.some(({ shards }) => shards !== undefined && shards + plan.threads > machine.cores))
+    lines.push(colors.yellow('Shards and generator threads outnumber the cores, so the rates do not show how the broker scales.'));
   for (const each of series) lines.push(...verdictLines(plan, each));
   return lines.join('\n');
 }
@@ -49,7 +59,7 @@ export function formatJson(plan: LoadPlan, series: readonly Series[]): string {
   const medians = (each: Series): Record<string, number | null> =>
     Object.fromEntries(metrics.map((metric) => [metric.key, medianOf(metric, each.rounds)]));
   const ratios =
-    series.length < 2
+    series.length < 2 || series[0].shards !== undefined
       ? {}
       : {
           ratios: Object.fromEntries(
@@ -63,6 +73,7 @@ export function formatJson(plan: LoadPlan, series: readonly Series[]): string {
     plan: shown,
     brokers: series.map((each) => ({
       ...each.target,
+      shards: each.shards,
       median: medians(each),
       faults: each.rounds.flatMap((round) => faultsOf(round, plan)),
       rounds: each.rounds,
@@ -96,21 +107,35 @@ export function formatSecond(second: number, phase: string, tallies: readonly Ta
   return parts.filter((part) => part !== '').join('  ');
 }
 
+function nameOf({ target, shards }: Series): string {
+  if (shards === undefined) return `${target.host}:${target.port}`;
+  return shards === 1 ? '1 shard' : `${shards} shards`;
+}
+
 function headline(plan: LoadPlan): string {
+  const { fleet } = plan;
+  const name = fleet === undefined ? plan.scenario : `${plan.scenario} ${fleet.load}`;
   const clients = [
     plan.publishers > 0 ? `${plan.publishers} publishers` : '',
     plan.subscribers > 0 ? `${plan.subscribers} subscribers` : '',
     plan.idle > 0 ? `${plan.idle} idle` : '',
+    fleet === undefined ? '' : `${formatNumber(sourcesOf(plan))} topics`,
+    fleet?.isShared ? 'shared' : '',
+    fleet?.isPersistent ? 'persistent' : '',
+    fleet?.isRetained ? 'retained' : '',
   ].filter((part) => part !== '');
   const pace = plan.publishers === 0 ? '' : plan.rate === 0 ? ', as fast as it goes' : `, ${formatNumber(plan.rate)} messages/s`;
   const messages = plan.publishers + plan.subscribers === 0 ? '' : `, QoS ${plan.qos}, ${plan.size} B${pace}`;
-  return colors.bold(`${plan.scenario}: ${clients.join(', ')}${messages}, ${plan.durationMs / 1_000} s`);
+  return colors.bold(`${name}: ${clients.join(', ')}${messages}, ${plan.durationMs / 1_000} s`);
 }
 
 function verdictLines(plan: LoadPlan, series: Series): string[] {
-  const name = `${series.target.host}:${series.target.port}`;
+  const name = nameOf(series);
   const faults = series.rounds.flatMap((round) => faultsOf(round, plan));
   const lines = faults.map((fault) => colors.red(`${name}: ${fault}`));
+  for (const { fleet } of series.rounds) {
+    if (fleet?.cleanupFailure) lines.push(colors.yellow(`${name}: sessions or retained messages may remain: ${fleet.cleanupFailure}`));
+  }
   // With a rate the generator spins until the next message is due: being busy says nothing, being late does.
   if (plan.rate > 0 && series.rounds.some((round) => round.lag.p99 > LAG_US_MAX)) {
     lines.push(colors.yellow(`${name}: messages left late; part of the latency is the generator's. Try --threads, or a quieter machine.`));

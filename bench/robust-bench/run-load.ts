@@ -7,7 +7,7 @@ import type { DialFailure } from './dialer.js';
 import { summarizeLatency } from './latency-cells.js';
 import type { FromLoadThread, LoadHandOver, ToLoadThread } from './load-messages.js';
 import type { BrokerUse, LoadOutcome } from './load-outcome.js';
-import type { LoadPlan, Target } from './load-plan.js';
+import { type LoadPlan, sourcesOf, type Target } from './load-plan.js';
 import { MonotonicMicros } from './monotonic-micros.js';
 import { createTallyMemory, TALLY, Tally, totalOf } from './tally.js';
 
@@ -19,6 +19,7 @@ const DRAIN_QUIET_MS: Readonly<Record<0 | 1 | 2, number>> = { 0: 400, 1: 3_000, 
 /** At QoS 0 and full speed the sockets between hold what the broker may take minutes to get through: nobody waits for that. */
 const DRAIN_FLOOD_MS_MAX = 2_000;
 const ENDING_MS_MAX = 5_000;
+const CLEANUP_MS_MAX = 120_000;
 
 /** The load could not begin: the broker cannot be reached or refuses. */
 export class LoadFailure extends Error {
@@ -52,9 +53,46 @@ export async function runLoad(plan: LoadPlan, target: Target, onSecond: OnSecond
     subscribersTo:
       subscribersTo === null || subscribersTo === undefined ? null : { ...subscribersTo, host: await addressOf(subscribersTo.host) },
   };
-  const run = new LoadRun(plan, resolved, onSecond, signal);
+  // 31 bits are plenty to tell runs apart.
+  const runId = Math.floor(Math.random() * 2 ** 31);
+  const run = new LoadRun(plan, resolved, runId, onSecond, signal);
+  let outcome: LoadOutcome;
+  let cleanupFailure: string | null = null;
   try {
-    return await run.measure();
+    outcome = await run.measure();
+  } finally {
+    await run.end();
+    if (run.total(TALLY.ready) > 0 && !target.isTemporary) cleanupFailure = await cleanUpFleet(plan, resolved, runId);
+  }
+  if (plan.fleet === undefined) return outcome;
+  const churnPerSecond = run.total(TALLY.windowChurn) / (plan.durationMs / 1_000);
+  return { ...outcome, fleet: { churnPerSecond, churnRefused: run.total(TALLY.churnRefused), cleanupFailure } };
+}
+
+/**
+ * Deletes what a fleet would leave on the broker: a clean connect with the same client id discards a session, and an empty payload
+ * deletes a retained message. @returns the reason of a failure, or null.
+ */
+async function cleanUpFleet(plan: LoadPlan, target: Target, runId: number): Promise<string | null> {
+  const { fleet } = plan;
+  if (fleet === undefined || !(fleet.isPersistent || fleet.isRetained)) return null;
+  const cleanup: LoadPlan = {
+    ...plan,
+    isCleanup: true,
+    fleet: { ...fleet, isPersistent: false, churnPerSecond: 0 },
+    publishers: fleet.isRetained ? plan.publishers : 0,
+    idle: 0,
+    qos: 1,
+    size: 0,
+    rate: 0,
+    durationMs: CLEANUP_MS_MAX,
+  };
+  const run = new LoadRun(cleanup, target, runId, () => undefined, new AbortController().signal);
+  try {
+    await run.sendAll(fleet.isRetained ? sourcesOf(plan) : 0);
+    return null;
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
   } finally {
     await run.end();
   }
@@ -72,6 +110,7 @@ async function addressOf(host: string): Promise<string> {
 class LoadRun {
   readonly #plan: LoadPlan;
   readonly #target: Target;
+  readonly #runId: number;
   readonly #onSecond: OnSecond;
   readonly #stopped: AbortSignal; // The user interrupts, or a thread died.
   readonly #clock = new MonotonicMicros();
@@ -82,9 +121,10 @@ class LoadRun {
   readonly #crash = new AbortController(); // A load thread died: its error is the reason.
   #phase: Parameters<OnSecond>[2] = 'connecting';
 
-  constructor(plan: LoadPlan, target: Target, onSecond: OnSecond, signal: AbortSignal) {
+  constructor(plan: LoadPlan, target: Target, runId: number, onSecond: OnSecond, signal: AbortSignal) {
     this.#plan = plan;
     this.#target = target;
+    this.#runId = runId;
     this.#onSecond = onSecond;
     this.#stopped = AbortSignal.any([signal, this.#crash.signal]);
     this.#broker = target.pid === 0 ? null : new BrokerProcess(target.pid);
@@ -99,11 +139,24 @@ class LoadRun {
       const kibConnected = this.#broker?.residentKib() ?? 0;
       const [from, to] = await this.#load();
       await this.#drain();
-      const clients = this.#total(TALLY.ready);
+      const clients = this.total(TALLY.ready);
       return this.#outcome(from, to, connectSeconds, clients === 0 ? 0 : (kibConnected - kibBefore) / clients);
     } finally {
       stopLive();
     }
+  }
+
+  /** Connects the clients and waits until this number of messages is acknowledged, without measuring. */
+  async sendAll(messages: number): Promise<void> {
+    await this.#connectAll(this.#clock.now());
+    const startUs = this.#clock.now();
+    this.#tell({ kind: 'begin', startUs });
+    while (this.total(TALLY.acked) < messages) {
+      if (this.total(TALLY.dropped) > 0) throw new Error('the broker closed a connection');
+      if (this.#clock.now() - startUs > this.#plan.durationMs * 1_000) throw new Error('the broker did not acknowledge in time');
+      await this.#sleepUntil(this.#clock.now() + DRAIN_POLL_MS * 1_000);
+    }
+    if (this.total(TALLY.refused) > 0) throw new Error('the broker refused a message');
   }
 
   /** Ends the threads; those that do not say goodbye in time are cut off. */
@@ -117,13 +170,11 @@ class LoadRun {
   }
 
   async #connectAll(fromUs: number): Promise<number> {
-    // 31 bits are plenty to tell runs apart.
-    const run = Math.floor(Math.random() * 2 ** 31);
-    for (let thread = 0; thread < this.#plan.threads; thread++) this.#startThread(run, thread);
+    for (let thread = 0; thread < this.#plan.threads; thread++) this.#startThread(this.#runId, thread);
     const failures = await this.#unlessStopped(Promise.all(this.#dialed));
     const failure = failures.find((each) => each !== null) ?? null;
     // A load with half of its clients would measure something else; counting connections goes on with those that are there.
-    if (failure !== null && (this.#plan.scenario !== 'conn' || this.#total(TALLY.ready) === 0)) throw new LoadFailure(failure);
+    if (failure !== null && (this.#plan.scenario !== 'conn' || this.total(TALLY.ready) === 0)) throw new LoadFailure(failure);
     return (this.#clock.now() - fromUs) / 1e6;
   }
 
@@ -165,10 +216,10 @@ class LoadRun {
     let progress = -1;
     let quietSinceUs = this.#clock.now();
     while (this.#clock.now() < endUs) {
-      const arrived = this.#total(TALLY.received) - this.#total(TALLY.duplicates);
-      const isAcked = qos === 0 || this.#total(TALLY.acked) >= this.#total(TALLY.sent);
-      if (isAcked && arrived >= this.#total(TALLY.expected)) return;
-      const moved = arrived + this.#total(TALLY.acked) + this.#total(TALLY.sent);
+      const arrived = this.total(TALLY.received) - this.total(TALLY.duplicates);
+      const isAcked = qos === 0 || this.total(TALLY.acked) >= this.total(TALLY.sent);
+      if (isAcked && arrived >= this.total(TALLY.expected)) return;
+      const moved = arrived + this.total(TALLY.acked) + this.total(TALLY.sent);
       if (moved !== progress) quietSinceUs = this.#clock.now();
       else if (this.#clock.now() - quietSinceUs > DRAIN_QUIET_MS[qos] * 1_000) return;
       progress = moved;
@@ -179,7 +230,7 @@ class LoadRun {
   #outcome(from: Snapshot, to: Snapshot, connectSeconds: number, kibPerConnection: number): LoadOutcome {
     const seconds = this.#plan.durationMs / 1_000;
     const sampledSeconds = (to.atUs - from.atUs) / 1e6;
-    const total = (counter: number): number => this.#total(counter);
+    const total = (counter: number): number => this.total(counter);
     const unique = total(TALLY.received) - total(TALLY.duplicates);
     const latency = (part: 'connectLatency' | 'deliverLatency' | 'acknowledgeLatency' | 'lag') =>
       summarizeLatency(this.#tallies.map((tally) => tally[part]));
@@ -237,13 +288,13 @@ class LoadRun {
       atUs: this.#clock.now(),
       brokerCpuSeconds: this.#broker?.cpuSeconds() ?? 0,
       ownCpuSeconds: (own.user + own.system) / 1e6,
-      sent: this.#total(TALLY.sent),
-      received: this.#total(TALLY.received) + this.#total(TALLY.foreign),
-      bytesReceived: this.#total(TALLY.bytesReceived),
+      sent: this.total(TALLY.sent),
+      received: this.total(TALLY.received) + this.total(TALLY.foreign),
+      bytesReceived: this.total(TALLY.bytesReceived),
     };
   }
 
-  #total(counter: number): number {
+  total(counter: number): number {
     return totalOf(this.#tallies, counter);
   }
 

@@ -1,4 +1,5 @@
-import { faultsOf } from './load-outcome.js';
+import { BrokerUnderTest } from './broker-under-test.js';
+import { faultsOf, type LoadOutcome } from './load-outcome.js';
 import type { LoadPlan, Target } from './load-plan.js';
 import { formatJson, formatSecond, formatTable, type Series } from './report.js';
 import { runLoad } from './run-load.js';
@@ -9,6 +10,8 @@ export interface SeriesRequest {
   readonly plan: LoadPlan;
   /** The broker under test, and perhaps one to compare it with. */
   readonly targets: readonly Target[];
+  /** Shard counts to compare on temporary brokers. The first target then only chooses between TCP and WebSocket. */
+  readonly shards?: readonly number[];
   readonly rounds: number;
   readonly output: 'table' | 'json';
 }
@@ -24,6 +27,7 @@ export interface Screen {
  * @returns whether every round on the first broker was sound.
  */
 export async function runSeries(request: SeriesRequest, screen: Screen, signal: AbortSignal): Promise<boolean> {
+  if (request.shards !== undefined) return compareShards(request, request.shards, screen, signal);
   const { plan, targets, rounds } = request;
   const series = targets.map((target) => ({ target, rounds: [] as Series['rounds'][number][] }));
   for (let round = 1; round <= rounds; round++) {
@@ -34,6 +38,38 @@ export async function runSeries(request: SeriesRequest, screen: Screen, signal: 
   }
   screen.out(request.output === 'json' ? formatJson(plan, series) : formatTable(plan, series));
   return series[0].rounds.every((outcome) => faultsOf(outcome, plan).length === 0);
+}
+
+/** Runs the load on a fresh broker for each shard count and round. @returns whether all runs were sound. */
+async function compareShards(request: SeriesRequest, counts: readonly number[], screen: Screen, signal: AbortSignal): Promise<boolean> {
+  const { plan, targets, rounds } = request;
+  const scheme = targets[0].carrier?.scheme;
+  const series = counts.map((shards) => ({ shards, target: targets[0], rounds: [] as LoadOutcome[] }));
+  // The default action of SIGTERM would leave the broker running.
+  const terminated = new AbortController();
+  const onTerminate = (): void => terminated.abort(new Error('terminated'));
+  const stopped = AbortSignal.any([signal, terminated.signal]);
+  process.once('SIGTERM', onTerminate);
+  try {
+    for (let round = 1; round <= rounds; round++) {
+      for (const each of series) {
+        stopped.throwIfAborted();
+        screen.live?.(`round ${round} of ${rounds}: starting a broker with runtime.shards=${each.shards}`);
+        const broker = await BrokerUnderTest.startIsolated(each.shards);
+        try {
+          const target = scheme === undefined ? broker.target : await broker.targetOver(scheme);
+          each.target = { ...target, subscribersTo: null, isTemporary: true };
+          each.rounds.push(await runLoad(plan, each.target, liveView(screen), stopped));
+        } finally {
+          await broker.stop();
+        }
+      }
+    }
+  } finally {
+    process.off('SIGTERM', onTerminate);
+  }
+  screen.out(request.output === 'json' ? formatJson(plan, series) : formatTable(plan, series));
+  return series.every((each) => each.rounds.every((outcome) => faultsOf(outcome, plan).length === 0));
 }
 
 function liveView(screen: Screen): (second: number, tallies: readonly Tally[], phase: string) => void {

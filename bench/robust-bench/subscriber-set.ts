@@ -1,6 +1,6 @@
 import { assert } from '../../src/base/assert.js';
 import { PAYLOAD_PUBLISHER, PAYLOAD_RUN, PAYLOAD_SENT, PAYLOAD_SEQUENCE } from './frame-batch.js';
-import { type LoadPlan, PAYLOAD_BYTES_MIN, publishersPerTopic } from './load-plan.js';
+import { type LoadPlan, PAYLOAD_BYTES_MIN, publishersPerTopic, sourcesOf, streamsOf, subscribersOfThread } from './load-plan.js';
 import type { Window } from './publisher-set.js';
 import { TALLY, type Tally } from './tally.js';
 
@@ -11,6 +11,8 @@ import { TALLY, type Tally } from './tally.js';
  *
  * What came is remembered for the last 32 numbers of a stream. An older number counts as reordered while something is missing,
  * else as a duplicate.
+ *
+ * In a fleet each topic counts as a publisher (see fleet-frames.ts). A shared subscription promises no order across its members.
  */
 export class SubscriberSet {
   readonly count: number;
@@ -19,6 +21,7 @@ export class SubscriberSet {
   readonly #window: Window;
   readonly #isVersion5: boolean;
   readonly #isPaced: boolean;
+  readonly #isShared: boolean;
   readonly #publishers: number;
   readonly #topics: number;
   readonly #thread: number;
@@ -38,20 +41,21 @@ export class SubscriberSet {
   #bytes = 0;
 
   constructor(plan: LoadPlan, run: number, thread: number, window: Window, tally: Tally) {
-    this.count = Math.ceil((plan.subscribers - thread) / plan.threads);
+    this.count = subscribersOfThread(plan, thread);
     assert(this.count > 0, 'the thread has subscribers');
     this.#tally = tally;
     this.#run = run;
     this.#window = window;
     this.#isVersion5 = plan.version === 5;
     this.#isPaced = plan.rate > 0;
-    this.#publishers = plan.publishers;
+    this.#isShared = plan.fleet?.isShared === true;
+    this.#publishers = sourcesOf(plan);
     this.#topics = plan.topics;
     this.#thread = thread;
     this.#threads = plan.threads;
     this.#streamsPerSubscriber = publishersPerTopic(plan);
-    this.#rank = Int32Array.from({ length: plan.publishers }, (_, publisher) => Math.floor(publisher / plan.topics));
-    const streams = this.count * this.#streamsPerSubscriber;
+    this.#rank = Int32Array.from({ length: this.#publishers }, (_, publisher) => Math.floor(publisher / plan.topics));
+    const streams = streamsOf(plan, this.count);
     this.#next = new Uint32Array(streams);
     this.#seen = new Int32Array(streams).fill(-1);
     this.#missing = new Uint32Array(streams);
@@ -133,7 +137,7 @@ export class SubscriberSet {
       this.#foreign++; // Not a topic that this subscriber asked for.
       return;
     }
-    const stream = local * this.#streamsPerSubscriber + this.#rank[publisher];
+    const stream = (this.#isShared ? 0 : local * this.#streamsPerSubscriber) + this.#rank[publisher];
     const ahead = (sequence - this.#next[stream]) | 0;
     this.#received++;
     if (ahead === 0) {
@@ -159,7 +163,7 @@ export class SubscriberSet {
     }
     this.#missing[stream]--;
     if (bit < 32) this.#seen[stream] |= 1 << bit;
-    this.#reordered++;
+    if (!this.#isShared) this.#reordered++;
   }
 }
 

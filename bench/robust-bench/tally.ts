@@ -34,8 +34,11 @@ export const TALLY = {
   unsent: 15,
   /** Subscriptions granted with a lower QoS than asked for. */
   downgraded: 16,
+  /** Subscription changes that were acknowledged within the measured window. */
+  windowChurn: 17,
+  churnRefused: 18,
 } as const;
-const TALLY_CELLS = 17;
+const TALLY_CELLS = 19;
 
 const TALLY_BYTES = TALLY_CELLS * 8;
 const MEMORY_BYTES = TALLY_BYTES + 4 * LATENCY_BYTES;

@@ -92,7 +92,31 @@ test('robust-bench: many loopback connections are spread over source addresses, 
   assert.deepEqual(given.requests[0].plan.sourceAddresses, ['127.0.0.2', '127.0.0.3', '127.0.0.4', '127.0.1.1']);
 });
 
+test('robust-bench: the default fleet has churn, and loads the local broker', async () => {
+  const [{ plan, targets }] = (await parse('mqtt', 'fleet')).requests;
+  assert.deepEqual([plan.publishers, plan.subscribers, plan.qos, plan.window], [100, 1, 1, 20]);
+  assert.deepEqual([plan.fleet?.topicsPerDevice, plan.fleet?.churnPerSecond], [50, 50]);
+  assert.deepEqual(targets, [{ host: '127.0.0.1', port: 1883, pid: 0 }]);
+});
+
+test('robust-bench: options override a fleet load, also with zero', async () => {
+  const [{ plan, targets }] = (await parse('mqtt', 'fleet', 'browsers', '--qos', '0', '--churn', '0', '--devices', '7')).requests;
+  assert.deepEqual([plan.publishers, plan.subscribers, plan.qos, plan.fleet?.churnPerSecond], [7, 1000, 0, 0]);
+  assert.deepEqual([targets[0].carrier?.scheme, targets[0].port], ['ws', 8083]);
+});
+
+test('robust-bench: more shards lengthen the warm-up, unless it is given', async () => {
+  assert.equal((await parse('mqtt', 'fleet', '--shards', '1,4')).requests[0].plan.warmupMs, 8_000);
+  assert.equal((await parse('mqtt', 'fleet', '--shards', '1,4', '--warmup', '2s')).requests[0].plan.warmupMs, 2_000);
+});
+
 for (const [why, args] of [
+  ['an unknown fleet load', ['mqtt', 'fleet', 'ships']],
+  ['a fleet with too many topics to check', ['mqtt', 'fleet', 'million-topics', '--subscribers', '100']],
+  ['a shared subscription for commands', ['mqtt', 'fleet', 'commands', '--shared']],
+  ['a WebSocket load against a TCP port', ['mqtt', 'fleet', 'browsers', '--against', '127.0.0.1:1884']],
+  ['a shard count of zero', ['mqtt', 'fleet', '--shards', '1,0']],
+  ['a shard count beside a port', ['mqtt', 'fleet', '--shards', '1,4', '--port', '1884']],
   ['an unknown option', ['mqtt', 'fanout', '--subs', '3']],
   ['an unknown scenario', ['mqtt', 'fan']],
   ['no scenario', ['mqtt']],
@@ -117,7 +141,7 @@ for (const [why, args] of [
   });
 }
 
-for (const scenario of ['conn', 'pub', 'sub', 'fanout', 'fanin', 'p2p']) {
+for (const scenario of ['conn', 'pub', 'sub', 'fanout', 'fanin', 'p2p', 'fleet']) {
   test(`robust-bench: help of ${scenario} ends with three examples that parse`, async () => {
     const { text, exitCode } = await parse('mqtt', scenario, '--help');
     assert.equal(exitCode, 0);

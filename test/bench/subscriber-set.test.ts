@@ -20,7 +20,10 @@ class Stage {
   }
 
   /** One run of messages of publisher 0 (or another) reaches subscriber 0. */
-  receive(sequences: readonly number[], { publisher = 0, run = RUN, sentUs = 100, nowUs = 100, properties = false } = {}): void {
+  receive(
+    sequences: readonly number[],
+    { subscriber = 0, publisher = 0, run = RUN, sentUs = 100, nowUs = 100, properties = false } = {},
+  ): void {
     const frames = sequences.map((sequence) => {
       const payload = Buffer.alloc(this.plan.size);
       payload.writeUInt32LE(run, 0);
@@ -43,7 +46,7 @@ class Stage {
     });
     const arena = new Uint8Array(Buffer.concat(frames));
     this.set.beginTurn(arena);
-    this.set.onRun(0, 0, arena.length, sequences.length, arena[0], nowUs);
+    this.set.onRun(subscriber, 0, arena.length, sequences.length, arena[0], nowUs);
     this.set.endTurn(nowUs);
   }
 
@@ -115,4 +118,22 @@ test('subscribers: messages meant for a time outside the window are counted, but
   stage.receive([0], { sentUs: 1_000, nowUs: 1_200 });
   assert.equal(stage.counts().received, 1);
   assert.equal(summarizeLatency([stage.tally.deliverLatency]).count, 0);
+});
+
+test('subscribers: members of a shared subscription may receive in any order, but not the same message', () => {
+  const fleet: LoadPlan['fleet'] = {
+    load: 'workers',
+    direction: 'from-devices',
+    devices: 1,
+    topicsPerDevice: 1,
+    churnPerSecond: 0,
+    isRetained: false,
+    isShared: true,
+    isPersistent: false,
+  };
+  const stage = new Stage(planWith({ subscribers: 2, fleet }));
+  stage.receive([1, 3]);
+  stage.receive([0, 2, 3], { subscriber: 1 });
+  const { counters } = stage.tally;
+  assert.deepEqual([counters[TALLY.received], counters[TALLY.duplicates], counters[TALLY.reordered]], [5, 1, 0]);
 });
