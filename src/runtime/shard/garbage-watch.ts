@@ -7,6 +7,8 @@ import { residentBytes } from '../threads/resident-memory.js';
 const RELAXED_SHARE = 0.4;
 /** Beyond that, a shard collects when its buffers have grown by its part of this share of the limit. */
 const GARBAGE_SHARE = 1 / 32;
+/** Reading the resident size opens a file. While a shard's buffers do not grow, it does so only once in this number of ticks. */
+const IDLE_TICKS = 10;
 
 /**
  * Collects a shard's garbage early when the process nears its memory limit. V8 lets each thread pile up 64 MiB and more of dead buffers,
@@ -18,6 +20,8 @@ export class GarbageWatch {
   #collect: Collect | null = null;
   /** The least that this thread's buffers took since the last collection. */
   #lowestBytes = 0;
+  #previousBytes = 0;
+  #ticks = 0;
 
   constructor(shardCount: number) {
     this.#shardCount = shardCount;
@@ -26,7 +30,11 @@ export class GarbageWatch {
   /** Called on every tick. */
   look(memoryMaxBytes: number): void {
     const bytes = getHeapStatistics().external_memory;
+    const hasGrown = bytes > this.#previousBytes;
+    this.#previousBytes = bytes;
+    this.#ticks += 1;
     this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
+    if (!hasGrown && this.#ticks % IDLE_TICKS !== 0) return;
     if (bytes - this.#lowestBytes < (memoryMaxBytes * GARBAGE_SHARE) / this.#shardCount) return;
     if (residentBytes() < memoryMaxBytes * RELAXED_SHARE) return;
     if (this.#collect === null) {
