@@ -79,6 +79,8 @@ export interface Broker<S> {
   subscriptionsOf(subscriber: S): readonly SubscribeRequest[];
   /** How a subscriber gets the messages of a routing name by those of its subscriptions that are meant; null: not at all. Routes say it of all. */
   receiverOf(subscriber: S, routing: string, isMeant: (subscription: HeldSubscription) => boolean): Receiver<S> | null;
+  /** No subscription of this shard has a later `sinceMs`. */
+  readonly latestSubscribedMs: number;
   /** Set once by the engine: so many subscriptions of the filter were added, or taken away. */
   onSubscribed: (filter: string, amount: number) => void;
   /** The retained messages of the groups that this shard leads. They are written by retained/retain.ts. */

@@ -29,6 +29,7 @@ export class ShardBroker<S> implements Broker<S> {
   readonly filters: ShardFilters;
   readonly queues: SharedQueues;
   readonly retained: RetainedMessages;
+  latestSubscribedMs = 0;
   onSubscribed: Broker<S>['onSubscribed'] = () => {};
   onRequestMessage: Broker<S>['onRequestMessage'] = () => assert(false, 'the engine sets it');
   readonly #links: PeerLinks;
@@ -220,9 +221,11 @@ export class ShardBroker<S> implements Broker<S> {
     const isNew = known === undefined;
     // A shared subscription's peers count its members, so each new one is news to them.
     const isAnnounced = !isNew || (!shared && this.#subscriptions.hasFilter(filter));
+    const nowMs = this.#clock.nowMs();
+    if (isNew) this.latestSubscribedMs = Math.max(this.latestSubscribedMs, nowMs);
     if (known !== undefined) {
       this.#subscriptions.replaceOptions(known, options);
-    } else if (this.#subscriptions.add(subscriber, filter, options, this.#clock.nowMs()) === null) {
+    } else if (this.#subscriptions.add(subscriber, filter, options, nowMs) === null) {
       order.settle(index, 'quota-exceeded', true, NOTHING_RETAINED, NO_PLACES);
       return;
     } else this.onSubscribed(filter, 1);

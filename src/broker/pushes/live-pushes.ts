@@ -4,12 +4,14 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { Route } from '../ports.js';
 import { deliverMissed, endReceiversOf } from './deliver-missed.js';
-import { AWAIT_CATCH_UP, type MissedPage, PUSH_MARKS, type PushMarks, READ_MISSED } from './ports.js';
+import { AWAIT_CATCH_UP, type MissedPage, PUSH_MARKS, type PushMarks, READ_MISSED, RENEW_MARKS } from './ports.js';
 import { PushPosition } from './push-position.js';
 
 /** A front gives up when it is so many records behind in one group, or has been reading for so long. */
 export const BEHIND_RECORDS_MAX = 1_000_000;
 export const BEHIND_MS_MAX = 30_000;
+/** The time between two checks whether a subscription is younger than the marks. */
+const RENEW_CHECK_MS = 500;
 
 /** A group whose missed records are being read. */
 interface CatchUp {
@@ -27,6 +29,7 @@ export class LivePushes {
   readonly #behind = new Map<GroupId, CatchUp>();
   /** Leaders that wait until this front has caught up with their groups. */
   #awaited: { readonly groups: readonly GroupId[]; readonly answer: (isCaughtUp: true) => void }[] = [];
+  #renewCheckedMs = 0;
 
   constructor(context: ShardContext) {
     const { peers, journal } = context;
@@ -64,6 +67,20 @@ export class LivePushes {
   /** Asks again where the leader could not read. */
   onTick(): void {
     for (const [group, catchUp] of this.#behind) this.#ask(group, catchUp);
+    this.#maybeRenewMarks();
+  }
+
+  /** Without a mark that is younger than a subscription, a missed record with an old timestamp would seem to precede the subscription. */
+  #maybeRenewMarks(): void {
+    const { broker, peers, nowMs } = this.#context;
+    if (peers.isClustered || Math.abs(nowMs - this.#renewCheckedMs) < RENEW_CHECK_MS) return;
+    this.#renewCheckedMs = nowMs;
+    const { latestSubscribedMs } = broker;
+    const leaders = new Set<GroupId>();
+    this.#positions.forEach(({ markedAtMs }, group) => {
+      if (markedAtMs < latestSubscribedMs) leaders.add(peers.leaderOf(group));
+    });
+    for (const leader of leaders) peers.tell(RENEW_MARKS, leader, null);
   }
 
   #answerAwaited(): void {

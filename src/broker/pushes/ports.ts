@@ -31,6 +31,9 @@ export interface MissedPage {
 
 export const PUSH_MARKS: FrontKind<PushMarks, never> = { name: 'push-marks' };
 
+/** Asks an idle leader for new marks, because the front has a subscription that is younger than its last ones. Not used in a cluster. */
+export const RENEW_MARKS: RequestKind<null, never> = { name: 'renew-marks', whenLeadEnds: 'unknown' };
+
 /** Asks for the records from a sequence on that the leader would push to the front. */
 export const READ_MISSED: RequestKind<Sequence, MissedPage> = { name: 'read-missed', whenLeadEnds: 'unknown' };
 
