@@ -66,6 +66,8 @@ async function bundle() {
       // Whitespace and comments are a quarter of a bundle. Lines stay short, because Node prints the line of an uncaught error.
       minifyWhitespace: true,
       lineLimit: 200,
+      // A bundle turns constants into variables, which V8 reads again at each use. This writes their values into the code.
+      minifySyntax: true,
       sourcemap: 'external',
       sourcesContent: false,
       metafile: true,

@@ -57,8 +57,7 @@ TopicCheck checkTopicName(const uint8_t* bytes, uint32_t length) {
 
 TopicTable::TopicTable(uint32_t max, int32_t* generations, uint64_t seed)
     : max_(max), pinnedMax_(max > 1 ? max / 2 : 1), seed_(seed), generations_(generations) {
-  uint32_t slots = 16;
-  while (slots < max * 2) slots *= 2;
+  constexpr uint32_t slots = 16;
   slotMask_ = slots - 1;
   // Zeroed by the kernel page by page, so a large table costs what is used of it.
   topics_ = static_cast<Topic*>(std::calloc(max, sizeof(Topic)));
@@ -67,7 +66,7 @@ TopicTable::TopicTable(uint32_t max, int32_t* generations, uint64_t seed)
 }
 
 TopicTable::~TopicTable() {
-  for (uint32_t topic = 0; topic < count_; topic++) std::free(topics_[topic].bytes);
+  for (uint32_t topic = 0; topic < count_; topic++) topics_[topic].freeName();
   std::free(topics_);
   std::free(slots_);
 }
@@ -130,9 +129,10 @@ int32_t TopicTable::intern(const uint8_t* bytes, uint32_t length) {
 }
 
 int32_t TopicTable::add(const uint8_t* bytes, uint32_t length, uint32_t hash) {
+  if (count_ < max_ && count_ * 2 > slotMask_) growSlots();
   int32_t topic = count_ < max_ ? static_cast<int32_t>(count_++) : evict();
   Topic& entry = topics_[topic];
-  entry.bytes = static_cast<uint8_t*>(std::malloc(length));
+  entry.bytes = length <= sizeof entry.shortName ? entry.shortName : static_cast<uint8_t*>(std::malloc(length));
   if (entry.bytes == nullptr) abort();
   std::memcpy(entry.bytes, bytes, length);
   entry.length = static_cast<uint16_t>(length);
@@ -143,6 +143,22 @@ int32_t TopicTable::add(const uint8_t* bytes, uint32_t length, uint32_t hash) {
   slots_[at] = static_cast<uint64_t>(hash) << 32 | static_cast<uint32_t>(topic + 1);
   generations_[topic]++;
   return topic;
+}
+
+// Slots are hit at random, so a table that is larger than its topics need would cost a cache miss for each message.
+void TopicTable::growSlots() {
+  uint32_t mask = slotMask_ * 2 + 1;
+  uint64_t* slots = static_cast<uint64_t*>(std::calloc(static_cast<size_t>(mask) + 1, sizeof(uint64_t)));
+  if (slots == nullptr) abort();
+  for (uint32_t old = 0; old <= slotMask_; old++) {
+    if (slots_[old] == 0) continue;
+    uint32_t at = static_cast<uint32_t>(slots_[old] >> 32) & mask;
+    while (slots[at] != 0) at = (at + 1) & mask;
+    slots[at] = slots_[old];
+  }
+  std::free(slots_);
+  slots_ = slots;
+  slotMask_ = mask;
 }
 
 // The clock passes over what was used since it came by, and over what this batch names: at most half, so it ends.
@@ -157,7 +173,7 @@ int32_t TopicTable::evict() {
       continue;
     }
     unlink(static_cast<int32_t>(at));
-    std::free(entry.bytes);
+    entry.freeName();
     entry.bytes = nullptr;
     return static_cast<int32_t>(at);
   }

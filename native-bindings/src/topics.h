@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <cstdlib>
 #include <cstring>
 #include <vector>
 
@@ -57,11 +58,17 @@ class TopicTable {
     int32_t tick;  // In the line that `batch` has made warm: once for a topic and batch, not for a message.
     uint16_t length;
     uint8_t isUsed;  // The clock's second chance.
+    uint8_t shortName[41];  // Fills the entry up to 64 bytes. Most names fit, and need no memory of their own.
+
+    void freeName() {
+      if (bytes != shortName) std::free(bytes);
+    }
   };
 
   uint32_t hashOf(const uint8_t* bytes, uint32_t length) const;
   int32_t find(const uint8_t* bytes, uint32_t length, uint32_t hash) const;
   int32_t add(const uint8_t* bytes, uint32_t length, uint32_t hash);
+  void growSlots();
   int32_t evict();
   void unlink(int32_t topic);
 

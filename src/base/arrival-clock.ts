@@ -25,6 +25,7 @@ export class ArrivalClock {
   readonly #offsetUsMax: number;
   readonly #clock: Clock;
   #last = 0;
+  #isHeld = false;
 
   /** @param zeroUs the time of the machine's monotonic clock at which `clock.monotonicMs()` was 0. */
   constructor(anchor: ClockAnchor, clock: Clock = new SystemClock(), zeroUs: number = originUs()) {
@@ -35,9 +36,23 @@ export class ArrivalClock {
 
   /** @returns microseconds since the epoch, whole, more than at the call before. */
   next(): number {
+    if (this.#isHeld) {
+      this.#last += 1;
+      return this.#last;
+    }
     const now = Math.floor(this.#clock.monotonicMs() * 1000 + this.#offsetUs);
     this.#last = now > this.#last ? now : this.#last + 1;
     return this.#last;
+  }
+
+  /** Reads the clock once for messages that have all arrived already. Until `release`, their stamps count on from there. */
+  hold(): void {
+    this.next();
+    this.#isHeld = true;
+  }
+
+  release(): void {
+    this.#isHeld = false;
   }
 
   /** A message with this stamp came from another node. If that node's clock is ahead, this one runs on from there. */

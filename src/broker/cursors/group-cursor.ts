@@ -3,6 +3,10 @@ import type { GroupId, Sequence } from '../../journal/ports.js';
 import { Arrivals } from './arrivals.js';
 
 const HEAD_MAX = 256;
+/* Most cursors of a fleet have nothing in flight. They share these arrays, which stay empty. */
+const NO_SEQUENCES: Sequence[] = [];
+const NO_FLAGS: boolean[] = [];
+const NO_STRETCHES: SettledStretch[] = [];
 /** From so many taken sequences on, those that are settled are remembered as stretches. */
 const SINGLE_MAX = 1024;
 
@@ -27,12 +31,12 @@ export class GroupCursor {
   waitedBelow: Sequence = 0;
   #fetched: Sequence;
   #next: Sequence;
-  #sequences: Sequence[] = [];
-  #isSettled: boolean[] = [];
+  #sequences: Sequence[] = NO_SEQUENCES;
+  #isSettled: boolean[] = NO_FLAGS;
   #head = 0;
   #singleMax = SINGLE_MAX;
   /** Rising, and apart from `sequences`: behind a message that is not settled for long there may be any number. */
-  #stretches: SettledStretch[] = [];
+  #stretches: SettledStretch[] = NO_STRETCHES;
 
   constructor(group: GroupId, next: Sequence) {
     this.group = group;
@@ -137,6 +141,11 @@ export class GroupCursor {
   }
 
   #insert(sequence: Sequence, isSettled: boolean): void {
+    if (this.#sequences === NO_SEQUENCES) {
+      this.#sequences = [sequence];
+      this.#isSettled = [isSettled];
+      return;
+    }
     const last = this.#sequences.length - 1;
     if (last < this.#head || sequence > this.#sequences[last]) {
       this.#sequences.push(sequence);
@@ -185,8 +194,8 @@ export class GroupCursor {
   #raiseFloor(): void {
     while (this.#head < this.#sequences.length && this.#isSettled[this.#head] && this.#sequences[this.#head] < this.#next) this.#head += 1;
     if (this.#head === this.#sequences.length) {
-      this.#sequences.length = 0;
-      this.#isSettled.length = 0;
+      this.#sequences = NO_SEQUENCES;
+      this.#isSettled = NO_FLAGS;
       this.#head = 0;
     } else if (this.#head > HEAD_MAX && this.#head * 2 > this.#sequences.length) {
       this.#sequences = this.#sequences.slice(this.#head);

@@ -1,3 +1,4 @@
+import { compactList } from '../../base/compact-list.js';
 import { durableSiblingOf, memorySiblingOf } from '../../journal/placement.js';
 import type { GroupId, GroupLog } from '../../journal/ports.js';
 import { TopicTrie } from '../routes/topic-trie.js';
@@ -43,7 +44,7 @@ export class IndexedFilters {
   candidatesOf(routing: string): readonly string[] {
     const filters: string[] = [];
     this.#candidates.match(routing, (filter) => filters.push(filter));
-    return filters;
+    return compactList(filters);
   }
 
   /** The candidates that a group does index. */

@@ -1,8 +1,8 @@
 import { assert } from '../../base/assert.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import type { OpenBatch } from '../../journal/ports.js';
-import { addressChecksum, messageChecksum } from '../../journal/record-checksum.js';
-import { behindTopicOf, frameLength, topicBytesOf, topicOffsetOf } from '../../wire/frame/frame.js';
+import { addressChecksumAt, messageChecksum } from '../../journal/record-checksum.js';
+import { behindTopicOf, frameLength, topicOffsetOf } from '../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import type { LogTarget } from '../model.js';
 import { markOpenBatch } from '../publish/trusted-batch.js';
@@ -121,7 +121,8 @@ function selectKey(target: LogTarget, bytes: Uint8Array, offset: number): void {
 
 /** The checksum of the frame's topic and of the selected key. */
 function addressOf(bytes: Uint8Array, offset: number): number {
-  return addressChecksum(topicBytesOf(bytes, offset), key.bytes.subarray(key.offset, key.offset + key.length));
+  const topic = topicOffsetOf(bytes, offset);
+  return addressChecksumAt(bytes, topic, behindTopicOf(bytes, offset) - topic, key.bytes, key.offset, key.length);
 }
 
 /** Appends one frame of MQTT 5 with whatever properties it has. */

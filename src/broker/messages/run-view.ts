@@ -121,8 +121,8 @@ export function storeRun(bytes: Uint8Array, offset: number, length: number, coun
 
 /** A run in memory that stays as it is. */
 export function describeRun(bytes: Uint8Array, count: number, version: 4 | 5, nowMs: number): StoredRun {
-  if (version === 4 || count > 1) return { bytes, count, version, receivedAtMs: nowMs, expiresAtMs: 0, expiryOffset: -1 };
+  if (version === 4 || count > 1) return { bytes, count, version, receivedAtMs: nowMs, expiresAtMs: 0, expiryOffset: -1, holders: 0 };
   decodePublishProperties(bytes, 0, bytes.length, version, view);
   const expiresAtMs = view.expirySeconds < 0 ? 0 : nowMs + view.expirySeconds * 1000;
-  return { bytes, count, version, receivedAtMs: nowMs, expiresAtMs, expiryOffset: view.expiryOffset };
+  return { bytes, count, version, receivedAtMs: nowMs, expiresAtMs, expiryOffset: view.expiryOffset, holders: 0 };
 }

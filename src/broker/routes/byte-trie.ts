@@ -13,6 +13,10 @@ export class ByteTrie<V> {
   readonly #hashPound: number;
   /** The branches that the current match has yet to follow: pairs of a node and the position of the topic's next level. */
   readonly #branches: number[] = [];
+  /** The levels that decided the last match, if the rest of its topic did not matter. The topics of one client tend to begin alike. */
+  readonly #lastPrefix = new Uint8Array(64);
+  #lastLength = 0;
+  #lastCount = 0;
 
   /** @param seed is random for each process, so that clients cannot choose filters that collide. */
   constructor(seed: number) {
@@ -26,10 +30,12 @@ export class ByteTrie<V> {
   }
 
   set(filter: string, value: V): void {
+    this.#lastLength = 0;
     this.#tree.set(byteStringOf(filter), value);
   }
 
   delete(filter: string): void {
+    this.#lastLength = 0;
     this.#tree.delete(byteStringOf(filter));
   }
 
@@ -37,6 +43,9 @@ export class ByteTrie<V> {
   match(bytes: Uint8Array, from: number, to: number): number {
     const tree = this.#tree;
     const branches = this.#branches;
+    if (tree.valueCount === 0) return 0;
+    if (this.#startsLikeLast(bytes, from, to)) return this.#lastCount;
+    let readUntil = from;
     let count = 0;
     let open = 0;
     let node = ROOT;
@@ -57,13 +66,31 @@ export class ByteTrie<V> {
         }
         node = tree.childOfBytes(node, bytes, start, end, hash);
         start = end + 1;
+        if (start > readUntil) readUntil = start;
         if (node !== NO_NODE) continue;
       }
-      if (open === 0) return count;
+      if (open === 0) break;
       open -= 2;
       node = branches[open];
       start = branches[open + 1];
     }
+    // The first byte always counts, because of '$'.
+    this.#remember(bytes, from, readUntil > to ? from : Math.max(readUntil, from + 1), count);
+    return count;
+  }
+
+  #remember(bytes: Uint8Array, from: number, until: number, count: number): void {
+    const prefix = this.#lastPrefix;
+    this.#lastLength = until - from <= prefix.length ? until - from : 0;
+    this.#lastCount = count;
+    for (let at = 0; at < this.#lastLength; at += 1) prefix[at] = bytes[from + at];
+  }
+
+  #startsLikeLast(bytes: Uint8Array, from: number, to: number): boolean {
+    const prefix = this.#lastPrefix;
+    if (this.#lastLength === 0 || this.#lastLength > to - from) return false;
+    for (let at = this.#lastLength - 1; at >= 0; at -= 1) if (prefix[at] !== bytes[from + at]) return false;
+    return true;
   }
 
   /** Whether the node has a child other than '#'. Otherwise the rest of the topic need not be read. */

@@ -4,6 +4,8 @@ interface Filter<V> {
   readonly id: number;
   /** The sets that contain the filter. Null while there are none, which is usual among a million subscriptions. */
   sets: Set<FilterSet<V>> | null;
+  /** The value of the set that has only this filter, as that of a single device does. It saves the lookup. */
+  alone: V | undefined;
 }
 
 interface FilterSet<V> {
@@ -41,6 +43,7 @@ export class FilterSets<V> {
   /** Returns the value of the filters that the topic matches. If there is none, the caller may `add` one before anything changes. */
   find(topic: Uint8Array, from: number, to: number): V | undefined {
     this.#matchedCount = this.#filters.match(topic, from, to);
+    if (this.#matchedCount === 1) return this.#filters.matched[0].alone;
     if (this.#last !== undefined && this.#isMatched(this.#last)) return this.#last.value;
     let set = this.#byHash.get(this.#hashOfMatched());
     while (set !== undefined && !this.#isMatched(set)) set = set.next;
@@ -55,6 +58,7 @@ export class FilterSets<V> {
     const hash = this.#hashOfMatched();
     const set = { hash, filters: this.#filters.matched.slice(0, this.#matchedCount), value, next: this.#byHash.get(hash) };
     this.#byHash.set(hash, set);
+    if (set.filters.length === 1) set.filters[0].alone = value;
     for (const filter of set.filters) {
       filter.sets ??= new Set();
       filter.sets.add(set);
@@ -68,7 +72,7 @@ export class FilterSets<V> {
     if (!exists) this.#filters.delete(name);
     else if (filter === undefined) {
       this.#idLast = (this.#idLast + 1) & 0x3fff_ffff;
-      this.#filters.set(name, { id: this.#idLast, sets: null });
+      this.#filters.set(name, { id: this.#idLast, sets: null, alone: undefined });
     }
   }
 
@@ -91,6 +95,7 @@ export class FilterSets<V> {
     else if (set.next !== undefined) this.#byHash.set(set.hash, set.next);
     else this.#byHash.delete(set.hash);
     for (const filter of set.filters) if (filter.sets?.delete(set) === true && filter.sets.size === 0) filter.sets = null;
+    if (set.filters.length === 1) set.filters[0].alone = undefined;
     if (this.#last === set) this.#last = undefined;
     this.#onDropped(set.value);
   }

@@ -1,3 +1,4 @@
+import { compactList } from '../../base/compact-list.js';
 import type { GroupId } from '../../journal/ports.js';
 import type { FanOut } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
@@ -18,6 +19,9 @@ export class CompiledPlan implements Plan {
   readonly own: Map<Session, boolean> | null = null;
   split: SplitPlan | null = null;
   readonly #context: ShardContext;
+  /** The answers of `indexesIn`. The topics of one device are often all in one log group, and then need no map. */
+  #firstGroup: GroupId = -1;
+  #firstIndexes: readonly string[] = NO_FILTERS;
   #indexes: Map<GroupId, readonly string[]> | null = null;
 
   constructor(context: ShardContext, audience: Audience<Session>) {
@@ -25,12 +29,14 @@ export class CompiledPlan implements Plan {
     this.#context = context;
     this.audience = audience;
     this.fanOuts = compileFanOuts(context, audience.receivers);
-    this.shared = audience.shared.map((group) => ({
-      group,
-      queue: queues.find(group.key),
-      members: group.members.map((member) => member.subscriber.protocol.fanOutToOne(member)),
-    }));
-    this.queues = audience.indexed.flatMap((filter) => queues.ofFilter(filter));
+    this.shared = compactList(
+      audience.shared.map((group) => ({
+        group,
+        queue: queues.find(group.key),
+        members: group.members.map((member) => member.subscriber.protocol.fanOutToOne(member)),
+      })),
+    );
+    this.queues = compactList(audience.indexed.flatMap((filter) => queues.ofFilter(filter)));
     for (const receiver of audience.receivers) {
       if (!receiver.noLocal && receiver.own === null) continue;
       this.own ??= new Map();
@@ -44,14 +50,16 @@ export class CompiledPlan implements Plan {
   }
 
   indexesIn(group: GroupId): readonly string[] {
+    if (group === this.#firstGroup) return this.#firstIndexes;
     const { indexed } = this.audience;
-    if (indexed.length === 0) return NO_FILTERS;
-    this.#indexes ??= new Map();
-    let filters = this.#indexes.get(group);
-    if (filters === undefined) {
-      filters = this.#context.broker.filters.indexed.among(indexed, group);
-      this.#indexes.set(group, filters);
-    }
+    const known = indexed.length === 0 ? NO_FILTERS : this.#indexes?.get(group);
+    if (known !== undefined) return known;
+    const found = this.#context.broker.filters.indexed.among(indexed, group);
+    const filters = found.length === indexed.length ? indexed : found;
+    if (this.#firstGroup < 0) {
+      this.#firstGroup = group;
+      this.#firstIndexes = filters;
+    } else this.#indexes = (this.#indexes ?? new Map()).set(group, filters);
     return filters;
   }
 

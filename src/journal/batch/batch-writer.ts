@@ -1,3 +1,4 @@
+import { ShortCopier, wordsOf } from '../../base/short-copier.js';
 import { loadNative } from '../../native/binding.js';
 import { AT, BATCH_HEAD_BYTES, LENGTH_EXCLUDES, MAGIC, writeI16, writeI32, writeI64 } from './layout.js';
 import { sealBatch } from './seal.js';
@@ -11,8 +12,9 @@ const NATIVE_COUNT_MIN = 3;
 const BYTES_FIRST = 1024;
 /** Of a record beside key, value and headers: eight integers at their longest. */
 const RECORD_HEAD_BYTES_MAX = 48;
-/** Shorter parts are copied byte by byte: a call costs more. */
-const COPY_BYTES_MIN = 32;
+/** Keys and values mostly come from one source, and headers from another. */
+const partCopier = new ShortCopier();
+const headerCopier = new ShortCopier();
 
 /**
  * Writes one record batch after the other, without compression, into memory that it keeps. No object is made per record.
@@ -24,6 +26,8 @@ export class BatchWriter {
   count = 0;
   /** Written into the head by `finish`. `begin` resets it. */
   baseSequence = -1;
+  /** A view of `bytes`, made for the first single record. */
+  #words: DataView | null = null;
   #baseOffset = 0;
   #baseTimestamp = 0;
   #maxTimestamp = 0;
@@ -96,16 +100,21 @@ export class BatchWriter {
     const end = this.length + RECORD_HEAD_BYTES_MAX + body;
     if (end > this.bytes.length) this.#grow(end);
     const { bytes } = this;
+    this.#words ??= wordsOf(bytes);
+    const words = this.#words;
     let at = writeZigzag(bytes, this.length, body);
     bytes[at] = 0;
     at = writeZigzag(bytes, at + 1, timestampDelta);
     at = writeZigzag(bytes, at, offsetDelta);
-    at = key === null ? writeNull(bytes, at) : writePart(bytes, at, key, keyOffset, keyLength);
-    at = value === null ? writeNull(bytes, at) : writePart(bytes, at, value, valueOffset, valueLength);
+    at = key === null ? writeNull(bytes, at) : writePart(bytes, words, at, key, keyOffset, keyLength);
+    at = value === null ? writeNull(bytes, at) : writePart(bytes, words, at, value, valueOffset, valueLength);
     if (headers === null) {
       bytes[at] = 0;
       at += 1;
-    } else at = copy(bytes, at, headers, headersOffset, headersLength);
+    } else {
+      headerCopier.copy(bytes, words, at, headers, headersOffset, headersLength);
+      at += headersLength;
+    }
     this.length = at;
     this.count += 1;
     this.#lastOffsetDelta = offsetDelta;
@@ -166,11 +175,13 @@ export class BatchWriter {
     const grown = new Uint8Array(Buffer.allocUnsafeSlow(size).buffer);
     grown.set(this.bytes.subarray(0, this.length));
     this.bytes = grown;
+    this.#words = null;
   }
 }
 
 /** Bytes of a zig-zag varint. */
 function zigzagLength(value: number): number {
+  if (value >= 0 && value < 0x2000) return value < 0x40 ? 1 : 2;
   let rest = value < 0 ? -value * 2 - 1 : value * 2;
   let length = 1;
   while (rest >= 0x80) {
@@ -203,12 +214,8 @@ function writeNull(bytes: Uint8Array, at: number): number {
   return at + 1;
 }
 
-function writePart(bytes: Uint8Array, at: number, part: Uint8Array, offset: number, length: number): number {
-  return copy(bytes, writeZigzag(bytes, at, length), part, offset, length);
-}
-
-function copy(bytes: Uint8Array, at: number, part: Uint8Array, offset: number, length: number): number {
-  if (length < COPY_BYTES_MIN) for (let i = 0; i < length; i += 1) bytes[at + i] = part[offset + i];
-  else bytes.set(part.subarray(offset, offset + length), at);
-  return at + length;
+function writePart(bytes: Uint8Array, words: DataView, at: number, part: Uint8Array, offset: number, length: number): number {
+  const start = writeZigzag(bytes, at, length);
+  partCopier.copy(bytes, words, start, part, offset, length);
+  return start + length;
 }

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import { compactList } from '../../base/compact-list.js';
 import type { FanOut } from '../../broker/clients/protocol.js';
 import type { Session } from '../../broker/clients/session.js';
 import type { Receiver } from '../../broker/model.js';
@@ -51,13 +52,13 @@ export class MqttFanOut implements FanOut {
       }
       if (receiver.qos > 0) join(acknowledged, receiver, receiver.qos);
     }
-    this.all = [...all.values()];
+    this.all = compactList([...all.values()]);
     for (const group of this.all) this.#addList(group);
     // Without acknowledged receivers both QoS go the same way.
-    this.zero = acknowledged.size === 0 ? this.all : [...zero.values()];
+    this.zero = acknowledged.size === 0 ? this.all : compactList([...zero.values()]);
     if (this.zero !== this.all) for (const group of this.zero) this.#addList(group);
-    this.acknowledged = [...acknowledged.values()];
-    this.special = special;
+    this.acknowledged = compactList([...acknowledged.values()]);
+    this.special = compactList(special);
   }
 
   deliver(): void {
@@ -117,6 +118,6 @@ function join(groups: Map<string, Group>, receiver: Receiver<MqttSession>, qos: 
   const { version } = subscriber;
   const key = `${version} ${qos} ${retainAsPublished} ${noLocal} ${version === 4 ? '' : identifiers.join(',')}`;
   const group = groups.get(key);
-  if (group === undefined) groups.set(key, { ...groupOfOne(receiver), qos });
+  if (group === undefined) groups.set(key, groupOfOne(receiver, qos));
   else group.sessions.push(subscriber);
 }

@@ -15,7 +15,8 @@ export interface Group extends Way {
 }
 
 /** A group with one receiver and what it was granted. */
-export function groupOfOne(receiver: Receiver<MqttSession>): Group {
+export function groupOfOne(receiver: Receiver<MqttSession>, qos: 0 | 1 | 2 = receiver.qos): Group {
   const { subscriber, noLocal } = receiver;
-  return { ...wayOf(receiver), version: subscriber.version, noLocal, sessions: [subscriber], list: NO_LIST };
+  const { retainAsPublished, identifiers } = wayOf(receiver);
+  return { qos, retainAsPublished, identifiers, version: subscriber.version, noLocal, sessions: [subscriber], list: NO_LIST };
 }

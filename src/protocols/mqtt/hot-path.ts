@@ -32,7 +32,7 @@ const QOS_BITS = 0b110;
 /** Rows `from` to `to - 1` of the transport, all of MQTT connections. `connected` is not among them: the broker opens no connections. */
 export function onRows(context: MqttContext, from: number, to: number): void {
   const { rows, arena } = context.transport;
-  const { staging, deliveries } = context.shard;
+  const { staging, deliveries, arrivals } = context.shard;
   for (let row = from; row < to; ) {
     const end = endOfPublishes(rows, row, to);
     if (end === row + 1) dispatch(context, row, end);
@@ -40,7 +40,9 @@ export function onRows(context: MqttContext, from: number, to: number): void {
       const last = (end - 1) * ROW_INTS;
       staging.expect(arena, rows[last + ROW_OFFSET] + rows[last + ROW_LENGTH]);
       deliveries.open();
+      arrivals.hold();
       dispatch(context, row, end);
+      arrivals.release();
       deliveries.close();
       staging.endExpected();
     }

@@ -1,3 +1,4 @@
+import { ShortCopier, wordsOf } from '../../base/short-copier.js';
 import { HEAD_WORDS } from './envelope.js';
 
 /*
@@ -8,6 +9,8 @@ import { HEAD_WORDS } from './envelope.js';
 export const BATCH_HEAD_BYTES = 8;
 export const BATCH_ROW_BYTES: number = (HEAD_WORDS + 1) * 4;
 
+const copier = new ShortCopier();
+
 /** Collects short runs for one shard. Its memory is allocated at the first run. */
 export class FramesBatch {
   readonly type: number;
@@ -15,6 +18,7 @@ export class FramesBatch {
   readonly #bytesMax: number;
   #rows: Int32Array = new Int32Array(0);
   #frames: Uint8Array = new Uint8Array(0);
+  #frameWords: DataView = wordsOf(this.#frames);
   #filled = 0;
 
   constructor(type: number, bytesMax: number) {
@@ -33,13 +37,14 @@ export class FramesBatch {
   add(head: Int32Array, bytes: Uint8Array, offset: number, length: number): void {
     if (this.#frames.length === 0) {
       this.#frames = new Uint8Array(this.#bytesMax);
+      this.#frameWords = wordsOf(this.#frames);
       this.#rows = new Int32Array(this.#bytesMax >> 2);
     }
     const rows = this.#rows;
     const row = this.count * (HEAD_WORDS + 1);
     for (let word = 0; word < HEAD_WORDS; word += 1) rows[row + word] = head[word];
     rows[row + HEAD_WORDS] = length;
-    this.#frames.set(bytes.subarray(offset, offset + length), this.#filled);
+    copier.copy(this.#frames, this.#frameWords, this.#filled, bytes, offset, length);
     this.#filled += length;
     this.count += 1;
   }
