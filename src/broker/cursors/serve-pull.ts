@@ -1,7 +1,7 @@
 import type { GroupLog, RecordBatch, RecordVisitor, Sequence } from '../../journal/ports.js';
 import { NOT_LOADED, unlessNotLoaded } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
-import { addPlainRecord, isPlainRecord, messageOf, orderOf } from '../messages/record.js';
+import { addMessage, addPlainRecord, isPlainRecord, orderOf, readMessage } from '../messages/record.js';
 import type { Call } from '../peers/ports.js';
 import type { FilterPositions } from '../ports.js';
 import { PullAnswer } from './pull-answer.js';
@@ -62,13 +62,13 @@ function collect(
       if (addPlainRecord(answer.frames, batch)) answer.added(sequence, orderOf(batch), false);
       return true;
     }
-    const message = messageOf(batch, context.nowMs);
+    const message = readMessage(batch);
     if (message === null || (message.notFor > 0 && message.notFor === session)) return true;
-    if (message.expiresAtMs > 0 && message.expiresAtMs <= context.nowMs) {
+    if (message.isExpired(context.nowMs)) {
       answer.expired += 1;
       return true;
     }
-    answer.frames.add(message.frame);
+    addMessage(answer.frames, batch, message, context.nowMs);
     answer.added(sequence, orderOf(batch), message.own > 0 && message.own === session);
     return true;
   };

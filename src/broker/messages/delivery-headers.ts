@@ -22,22 +22,12 @@ const NAMES = [HEADER.topic, HEADER.qos, HEADER.retain, HEADER.expiresAt, HEADER
 /** Checksums of the names, with which their fingerprints begin. */
 const SEEDS: ReadonlyMap<string, number> = new Map(NAMES.map((name) => [name, crc32c(Buffer.from(name), 0, name.length)]));
 
-export interface DeliveryHeader {
-  readonly name: string;
-  readonly value: Uint8Array;
-}
-
-export function isDeliveryHeader(name: string): boolean {
-  return SEEDS.has(name);
-}
+/** A reader looks at no more fingerprints than the broker can have written. */
+export const FINGERPRINTS_MAX: number = NAMES.length;
 
 /** Returns the checksum with which the fingerprint of a delivery header begins, or null for any other name. */
 export function fingerprintSeedOf(name: string): number | null {
   return SEEDS.get(name) ?? null;
-}
-
-export function fingerprintOf(name: string, value: Uint8Array, offset: number, length: number): number {
-  return crc32c(value, offset, offset + length, SEEDS.get(name));
 }
 
 export function writeChecksum(bytes: Uint8Array, at: number, value: number): void {
@@ -48,20 +38,4 @@ export function writeChecksum(bytes: Uint8Array, at: number, value: number): voi
 export function hasChecksum(wrote: Uint8Array, at: number, value: number): boolean {
   for (let digit = 0; digit < CHECKSUM_DIGITS; digit += 1) if (wrote[at + digit] !== HEX[(value >>> (28 - 4 * digit)) & 0xf]) return false;
   return true;
-}
-
-/**
- * Removes the headers that the broker wrote for another message. Each fingerprint removes one header.
- * @param before how many of `headers` stand before `mqtt:wrote`.
- */
-export function withoutCopied(headers: readonly DeliveryHeader[], before: number, wrote: Uint8Array): DeliveryHeader[] {
-  const unused: number[] = [];
-  for (let place = 1; place <= NAMES.length && place * CHECKSUM_DIGITS < wrote.length; place += 1) unused.push(place * CHECKSUM_DIGITS);
-  return headers.filter(({ name, value }, index) => {
-    if (index >= before) return true;
-    const fingerprint = fingerprintOf(name, value, 0, value.length);
-    const found = unused.findIndex((at) => hasChecksum(wrote, at, fingerprint));
-    if (found >= 0) unused.splice(found, 1);
-    return found < 0;
-  });
 }

@@ -21,6 +21,18 @@ const KNOWN: readonly HeaderName[] = Object.values(HEADER).map((text) => ({
   seed: fingerprintSeedOf(text),
 }));
 const BY_TEXT: ReadonlyMap<string, HeaderName> = new Map(KNOWN.map((name) => [name.text, name]));
+const LENGTH_MAX: number = Math.max(...KNOWN.map(({ bytes }) => bytes.length));
+const BY_LENGTH: readonly (readonly HeaderName[])[] = Array.from({ length: LENGTH_MAX + 1 }, (_, length) =>
+  KNOWN.filter(({ bytes }) => bytes.length === length),
+);
+
+/** Returns the name in `HEADER` that the bytes spell, or null. */
+export function knownHeaderAt(bytes: Uint8Array, at: number, length: number): HeaderName | null {
+  if (length < 0 || length > LENGTH_MAX) return null;
+  const candidates = BY_LENGTH[length];
+  for (let i = 0; i < candidates.length; i += 1) if (hasPrefix(bytes, at, length, candidates[i].bytes)) return candidates[i];
+  return null;
+}
 
 /** Encodes a name. Only a name that is not in `HEADER` allocates memory. */
 export function headerNameOf(text: string): HeaderName {

@@ -12,7 +12,7 @@ import { type HeaderName, headerNameOf, isReservedNameAt, RESERVED_PREFIXES } fr
 */
 
 export const USER_PREFIX = 'mq:user:';
-const USER_PREFIX_BYTES: Uint8Array = new TextEncoder().encode(USER_PREFIX);
+export const USER_PREFIX_BYTES: Uint8Array = new TextEncoder().encode(USER_PREFIX);
 /** The longest packet has 53 million user properties: 5 bytes each. */
 const COUNT_BYTES_MAX = 4;
 const WROTE: HeaderName = headerNameOf(HEADER.wrote);
@@ -30,11 +30,6 @@ const LENGTHS_BYTES_MAX = 10;
 const MINUS = 0x2d;
 const ZERO = 0x30;
 const START_BYTES = 1024;
-
-/** The name at that place if it is reserved; empty: it is a user property. */
-export function reservedHeader(bytes: Uint8Array, at: number, length: number): string {
-  return isReservedNameAt(bytes, at, length) ? Buffer.from(bytes.buffer, bytes.byteOffset + at, length).toString() : '';
-}
 
 export function isReservedName(name: string): boolean {
   return name === HEADER.contentType || RESERVED_PREFIXES.some((prefix) => name.startsWith(prefix));

@@ -1,13 +1,16 @@
+import { assert } from '../../base/assert.js';
 import { PACKET_BYTES_ROOM } from '../../base/packet-room.js';
 import { PARTITIONS_PER_STREAM_MAX, type PartitionKey, type RecordBatch } from '../../journal/ports.js';
-import { buildPublish } from '../../wire/frame/build-frame.js';
 import { FIELD_BYTES_MAX, PACKET, PROPERTY, PUBLISH_QOS_SHIFT } from '../../wire/frame/constants.js';
 import type { FrameSink } from '../../wire/frame/frame-sink.js';
+import { varintLength } from '../../wire/varint.js';
 import { WireWriter } from '../../wire/writer.js';
 import { FoundHeaders } from './found-headers.js';
 import { isOrderHeader, readOrder } from './record-headers.js';
 
 /* Records of the log become PUBLISH frames; append-record.ts says what stands where. */
+
+const found = new FoundHeaders();
 
 /** A record of the log as MQTT sees it. */
 export interface LoggedMessage {
@@ -58,12 +61,12 @@ export function topicOf(batch: RecordBatch): Uint8Array | null {
 
 /** The value of the record's `mqtt:topic` header; null if it has none, or one that was copied from another message. */
 export function topicHeaderOf(batch: RecordBatch): Uint8Array | null {
-  return batch.headersCount === 0 ? null : new FoundHeaders(batch).topic;
+  return batch.headersCount === 0 ? null : found.read(batch).topic;
 }
 
 /** Whether a record says that its topic has no retained message any more. */
 export function clearsRetained(batch: RecordBatch): boolean {
-  return batch.valueLength < 0 && new FoundHeaders(batch).retain === 1;
+  return batch.valueLength < 0 && found.read(batch).retain === 1;
 }
 
 /** Whether a record is too long to be made a packet of: compressed it may have been short. @param packetBytesMax of the settings. */
@@ -71,7 +74,7 @@ export function isTooLong(batch: RecordBatch, packetBytesMax: number): boolean {
   const { valueLength, headersLength } = batch;
   const room = Math.max(packetBytesMax, PACKET_BYTES_ROOM) - valueLength;
   if (headersLength > 2 * room) return true;
-  return headersLength * PROPERTY_GROWTH_MAX > room && new FoundHeaders(batch).propertiesLength > room;
+  return headersLength * PROPERTY_GROWTH_MAX > room && found.read(batch).propertiesLength > room;
 }
 
 /**
@@ -84,27 +87,58 @@ export function messageOf(
   more: Uint8Array = NOTHING,
   named: Uint8Array | null = null,
 ): LoggedMessage | null {
-  if (batch.valueLength < 0) return null;
-  const bytes = batch.recordsBytes;
-  const found = new FoundHeaders(batch, named);
-  const key = batch.keyLength > 0 ? bytes.subarray(batch.keyOffset, batch.keyOffset + batch.keyLength) : null;
-  const topic = named ?? found.topic ?? key;
-  if (topic === null || topic.length === 0 || topic.length > FIELD_BYTES_MAX) return null;
-  const payload = bytes.subarray(batch.valueOffset, batch.valueOffset + batch.valueLength);
-  const { qos, retain, expiresAtMs, notFor, own, publisher, tenant, origin } = found;
-  const said = found.propertiesLength === 0 ? NOTHING : found.encodeProperties(nowMs);
-  const properties = more.length === 0 ? said : Buffer.concat([said, more]);
-  const frame = buildPublish({
-    version: 5,
-    topic,
-    qos,
-    isRetained: retain === 1,
-    isDuplicate: false,
-    packetId: qos > 0 ? 1 : 0,
-    properties,
-    payload,
-  });
+  const headers = readMessage(batch, named);
+  if (headers === null) return null;
+  const { topicOffset, topicLength, qos, retain, expiresAtMs, notFor, own, publisher, tenant, origin } = headers;
+  const topic = named ?? batch.recordsBytes.subarray(topicOffset, topicOffset + topicLength);
+  const frame = writeFrame(null, batch, headers, nowMs, more, named);
   return { topic, qos, retain, frame, expiresAtMs, notFor, own, receivedAtMs: batch.timestamp, publisher, tenant, origin };
+}
+
+/**
+ * Reads the headers of the record that a batch is positioned at. They are valid until the next call of a function of this file that
+ * reads headers. @returns null where `messageOf` does.
+ */
+export function readMessage(batch: RecordBatch, named: Uint8Array | null = null): FoundHeaders | null {
+  if (batch.valueLength < 0) return null;
+  found.read(batch, named);
+  const topicLength = named === null ? found.topicLength : named.length;
+  return topicLength === 0 || topicLength > FIELD_BYTES_MAX ? null : found;
+}
+
+/** Writes the frame of `messageOf` straight into a sink. @param headers the result of `readMessage` for this record. */
+export function addMessage(frames: FrameSink, batch: RecordBatch, headers: FoundHeaders, nowMs: number): void {
+  writeFrame(frames, batch, headers, nowMs, NOTHING, null);
+}
+
+/** Writes a PUBLISH into the sink, or into memory of its own if there is no sink. @returns the memory that was written to. */
+function writeFrame(
+  sink: FrameSink | null,
+  batch: RecordBatch,
+  headers: FoundHeaders,
+  nowMs: number,
+  more: Uint8Array,
+  named: Uint8Array | null,
+): Uint8Array {
+  const { recordsBytes: bytes, valueOffset, valueLength } = batch;
+  const { qos, retain } = headers;
+  const topicLength = named === null ? headers.topicLength : named.length;
+  const propertiesLength = headers.propertiesLength + more.length;
+  const remaining = 2 + topicLength + (qos > 0 ? 2 : 0) + varintLength(propertiesLength) + propertiesLength + valueLength;
+  const length = 1 + varintLength(remaining) + remaining;
+  const writer = sink === null ? new WireWriter(new Uint8Array(length)) : sink.open(length);
+  const end = writer.position + length;
+  writer.writeU8((PACKET.publish << 4) | (qos << PUBLISH_QOS_SHIFT) | retain);
+  writer.writeVarint(remaining);
+  writer.writeU16(topicLength);
+  writer.writeBytes(named ?? bytes, named === null ? headers.topicOffset : 0, topicLength);
+  if (qos > 0) writer.writeU16(1);
+  writer.writeVarint(propertiesLength);
+  headers.writeProperties(writer, nowMs);
+  if (more.length > 0) writer.writeBytes(more, 0, more.length);
+  writer.writeBytes(bytes, valueOffset, valueLength);
+  assert(writer.position === end, 'the frame is as long as computed');
+  return writer.bytes;
 }
 
 /** Most are: QoS 1, the key is the topic, and there is nothing else to say but when it came. */

@@ -30,6 +30,7 @@ export class HeaderScan {
   userHeaders: Header[] | null = null;
   ownHeaders: Header[] | null = null;
   #wrote: Uint8Array | null = null;
+  readonly #found = new FoundHeaders();
   /** The record has a delivery header that only `FoundHeaders` interprets. */
   #isUnusual = false;
   #at = 0;
@@ -55,8 +56,8 @@ export class HeaderScan {
       if (known === null) this.#takeOther(decoder.decode(bytes.subarray(nameAt, nameAt + nameLength)), value, isTrusted);
       else this.#takeKnown(known, value, isTrusted);
     }
-    if (headersCount > HEADERS_MAX) this.#takeDelivery(isTrusted ? new FoundHeaders(batch) : null);
-    else if (this.#isUnusual || (!isTrusted && this.#mayBeCopied(batch, key ?? NO_KEY))) this.#takeDelivery(new FoundHeaders(batch));
+    if (headersCount > HEADERS_MAX) this.#takeDelivery(isTrusted ? this.#found.read(batch) : null);
+    else if (this.#isUnusual || (!isTrusted && this.#mayBeCopied(batch, key ?? NO_KEY))) this.#takeDelivery(this.#found.read(batch));
   }
 
   #reset(): void {

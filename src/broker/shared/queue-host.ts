@@ -3,7 +3,7 @@ import { DROP } from '../../telemetry/metrics/drops.js';
 import { topicHashOf } from '../../wire/frame/frame.js';
 import { FrameSink } from '../../wire/frame/frame-sink.js';
 import type { ShardContext } from '../context.js';
-import { addPlainRecord, isPlainRecord, messageOf } from '../messages/record.js';
+import { addMessage, addPlainRecord, isPlainRecord, readMessage } from '../messages/record.js';
 import type { Front } from '../peers/ports.js';
 import type { SessionName } from './offers.js';
 import type { MissingPart, SharedGiven, SharedQueueHost } from './ports.js';
@@ -28,13 +28,13 @@ export class SessionQueueHost implements SharedQueueHost {
       if (!addPlainRecord(sink, batch)) return -1;
     } else {
       const { nowMs } = this.#context;
-      const message = messageOf(batch, nowMs);
+      const message = readMessage(batch);
       if (message === null) return -1;
-      if (message.expiresAtMs > 0 && message.expiresAtMs <= nowMs) {
+      if (message.isExpired(nowMs)) {
         this.#context.counts[DROP.expired] += 1;
         return -1;
       }
-      sink.add(message.frame);
+      addMessage(sink, batch, message, nowMs);
     }
     this.frame = sink.bytes;
     this.frameLength = sink.length;

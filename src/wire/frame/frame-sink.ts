@@ -1,4 +1,5 @@
 import { varintLength } from '../varint.js';
+import { WireWriter } from '../writer.js';
 import { FIELD_BYTES_MAX } from './constants.js';
 
 const BYTES_FIRST = 16 * 1024;
@@ -9,6 +10,7 @@ const PACKET_ID_BYTES = 2;
 export class FrameSink {
   bytes: Uint8Array = new Uint8Array(0);
   length = 0;
+  #writer = new WireWriter(this.bytes);
 
   /**
    * A frame with a packet id of 1, which is not QoS 0, and without properties.
@@ -64,6 +66,15 @@ export class FrameSink {
     this.#reserve(frame.length);
     this.bytes.set(frame, this.length);
     this.length += frame.length;
+  }
+
+  /** Adds a frame of `length` bytes, which the caller writes with the returned writer before it adds another. */
+  open(length: number): WireWriter {
+    this.#reserve(length);
+    if (this.#writer.bytes !== this.bytes) this.#writer = new WireWriter(this.bytes);
+    this.#writer.position = this.length;
+    this.length += length;
+    return this.#writer;
   }
 
   #reserve(length: number): void {

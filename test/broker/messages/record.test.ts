@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { appendFrame } from '../../../src/broker/messages/append-record.js';
-import { messageOf } from '../../../src/broker/messages/record.js';
+import { addMessage, messageOf, readMessage } from '../../../src/broker/messages/record.js';
 import type { LogTarget } from '../../../src/broker/model.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import { buildPublish } from '../../../src/wire/frame/build-frame.js';
+import { FrameSink } from '../../../src/wire/frame/frame-sink.js';
 import { JournalRig, SETTINGS } from '../../journal/log/rig.js';
 
 const TOPIC = Buffer.from('t');
@@ -31,13 +32,21 @@ async function logged(properties: Buffer): Promise<Buffer> {
   const log = rig.journal.partition(1, 0, SETTINGS);
   appendFrame(log.open(1), TARGET, frame, 0, frame.length, 5, 1);
   await rig.settle();
+  const sink = new FrameSink();
   let back: Buffer | null = null;
   log.read(0, 1 << 28, (batch) => {
-    while (batch.next()) back = Buffer.from(messageOf(batch, 1)?.frame ?? []);
+    while (batch.next()) {
+      back = Buffer.from(messageOf(batch, 1)?.frame ?? []);
+      const headers = readMessage(batch);
+      assert.ok(headers !== null);
+      addMessage(sink, batch, headers, 1);
+      addMessage(sink, batch, headers, 1);
+    }
     return true;
   });
   assert.ok(back !== null);
   assert.ok(Buffer.from(frame).equals(back), 'the frame comes back as it was');
+  assert.ok(Buffer.concat([frame, frame]).equals(sink.cut()), 'a sink gets the same frame');
   return back;
 }
 
@@ -48,4 +57,11 @@ test('record: user properties keep their order, also those whose names are reser
 
 test('record: a PUBLISH may have more than a million user properties', async () => {
   await logged(Buffer.concat(new Array<Buffer>(1_100_000).fill(userProperty('', ''))));
+});
+
+test('record: every kind of property comes back, and none is left over for the next record', async () => {
+  const properties = ['0101', '0200000e10', '03000161', '08000162', '090001ff', '2600016b000176'].map((hex) => Buffer.from(hex, 'hex'));
+  await logged(Buffer.concat(properties));
+  await logged(Buffer.alloc(0));
+  for (const property of properties) await logged(property);
 });
