@@ -138,3 +138,28 @@ test('shared queues: a message that a member refuses is nobody’s any more (MQT
   await inbox.until(1);
   assert.deepEqual(heardBy(inbox), [40]);
 });
+
+for (const protocolVersion of [4, 5] as const)
+  test(`shared queues: waiting messages with different properties arrive intact, protocol level ${protocolVersion}`, async (context) => {
+    const url = urlOf(await sharedBroker());
+    const keeper = await connectClient(context, url, { ...DURABLE, clientId: 'keeper' });
+    await keeper.subscribeAsync('$share/g/jobs/#', { qos: 1 });
+    await keeper.endAsync();
+    const publisher = await connectClient(context, url, { protocolVersion: 5 });
+    const expiryOf = (i: number): number => 1000 * (Math.floor(i / 7) % 3);
+    const publish = (i: number): Promise<unknown> => {
+      const expiry = expiryOf(i) === 0 ? {} : { messageExpiryInterval: expiryOf(i) };
+      return publisher.publishAsync('jobs/1', String(i), { qos: 1, properties: { ...expiry, contentType: 'x'.repeat(i + 1) } });
+    };
+    await Promise.all(numbers(0, MESSAGES).map(publish));
+    const { client, inbox } = await connectInbox(context, url, { protocolVersion });
+    await client.subscribeAsync('$share/g/jobs/#', { qos: 1, properties: { subscriptionIdentifier: 9 } });
+    await inbox.until(MESSAGES);
+    for (const [i, { payload, properties }] of inbox.messages.entries()) {
+      assert.equal(String(payload), String(i));
+      if (protocolVersion === 4) continue;
+      assert.equal(properties?.contentType, 'x'.repeat(i + 1));
+      assert.equal(properties?.subscriptionIdentifier, 9);
+      assert.equal(Math.ceil(Number(properties?.messageExpiryInterval ?? 0) / 100) * 100, expiryOf(i));
+    }
+  });

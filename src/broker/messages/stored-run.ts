@@ -1,4 +1,6 @@
 import type { GroupId } from '../../journal/ports.js';
+import { frameLength } from '../../wire/frame/frame.js';
+import { expiryOffsetOf, readExpiry, writeExpiry } from '../../wire/frame/frame-expiry.js';
 import type { FrameMemory } from './frame-memory.js';
 
 /** Frames that outlive their turn: one copy, shared by every session that waits for them. */
@@ -9,7 +11,10 @@ export interface StoredRun {
   readonly receivedAtMs: number;
   /** Milliseconds since the epoch; 0: never. */
   readonly expiresAtMs: number;
-  /** Where the 4-byte Message Expiry Interval stands in `bytes`; -1 if there is none. Only a run of one frame has one. */
+  /**
+   * Where the 4-byte Message Expiry Interval of the first frame is in `bytes`; -1 if there is none. All frames of a run have the same
+   * interval. A run of several frames with an interval must not be sent to another node, since earlier releases age only one frame.
+   */
   readonly expiryOffset: number;
   /** Where `bytes` are, if that is used again when the last message in it is not wanted any more. */
   readonly memory?: FrameMemory;
@@ -35,10 +40,19 @@ export interface Delivery {
   readonly log: LogPlaces | null;
 }
 
-/** A copy whose expiry interval is what is left of it (MQTT-3.3.2-6). At least a second: it has not expired yet. */
+/**
+ * Returns the bytes of a run with the expiry interval that is left (MQTT-3.3.2-6), which is at least a second. A single frame is copied
+ * if its interval has changed. A longer run is updated in place, because it may be sent frame by frame and would be copied for each.
+ */
 export function agedFrame(run: StoredRun, nowMs: number): Uint8Array {
-  const copy = run.bytes.slice();
+  const { bytes, expiryOffset } = run;
   const seconds = Math.max(1, Math.ceil((run.expiresAtMs - nowMs) / 1000));
-  new DataView(copy.buffer).setUint32(run.expiryOffset, seconds);
-  return copy;
+  if (seconds === readExpiry(bytes, expiryOffset)) return bytes;
+  if (run.count === 1) {
+    const copy = new Uint8Array(bytes);
+    writeExpiry(copy, expiryOffset, seconds);
+    return copy;
+  }
+  for (let at = 0; at < bytes.length; at += frameLength(bytes, at)) writeExpiry(bytes, expiryOffsetOf(bytes, at), seconds);
+  return bytes;
 }

@@ -1,10 +1,11 @@
 import type { GroupId, Sequence } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
-import { frameLength, isPlainFrame, topicOfFrame } from '../../wire/frame/frame.js';
+import { frameLength, topicOfFrame } from '../../wire/frame/frame.js';
+import { expiryOffsetOf, readExpiry } from '../../wire/frame/frame-expiry.js';
 import { encodeSubscriptionIdentifiers } from '../../wire/frame/properties.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { describeRun } from '../messages/run-view.js';
+import type { StoredRun } from '../messages/stored-run.js';
 import { isKeptFrom, rightsOf } from '../sessions/rights.js';
 import { sharedPlace } from './places.js';
 import type { SharedGiven } from './ports.js';
@@ -40,6 +41,7 @@ class GivenRuns {
   readonly #message: SharedGiven;
   /** A copy that lives as long as a message in it waits. */
   readonly #frames: Uint8Array;
+  readonly #sequences: Float64Array;
   readonly #identifiers: Uint8Array | null;
 
   constructor(context: ShardContext, session: Session, share: Share, message: SharedGiven) {
@@ -49,6 +51,7 @@ class GivenRuns {
     this.#share = share;
     this.#message = message;
     this.#frames = message.frames.slice();
+    this.#sequences = new Float64Array(message.sequences);
     this.#identifiers = identifier === 0 ? null : encodeSubscriptionIdentifiers([identifier]);
   }
 
@@ -69,11 +72,14 @@ class GivenRuns {
           this.#context.doneLines.refused(this.#share.member, group, sequences[first]);
           continue;
         }
-        while (at < end && at - first < RUN_FRAMES_MAX && this.#goesWith(start, offset)) {
+        const expirySeconds = readExpiry(frames, expiryOffsetOf(frames, start));
+        // A QoS 2 message moves with its session, and takes the `expiryOffset` of its run along.
+        const framesMax = expirySeconds >= 0 && this.#qosOf(start) === 2 ? 1 : RUN_FRAMES_MAX;
+        while (at < end && at - first < framesMax && this.#goesWith(start, expirySeconds, offset)) {
           offset += frameLength(frames, offset);
           at += 1;
         }
-        this.#enqueue(group, start, offset, Float64Array.from(sequences.slice(first, at)));
+        this.#enqueue(group, start, offset, this.#sequences.subarray(first, at));
       }
     }
   }
@@ -82,8 +88,11 @@ class GivenRuns {
     const { options, index } = this.#share;
     const context = this.#context;
     const frames = this.#frames;
-    const run = describeRun(frames.subarray(start, end), sequences.length, 5, context.nowMs);
-    const qos = Math.min((frames[start] >> 1) & 3, options.qos) as 0 | 1 | 2;
+    const bytes = frames.subarray(start, end);
+    const expiryOffset = expiryOffsetOf(bytes, 0);
+    const expiresAtMs = expiryOffset < 0 ? 0 : context.nowMs + readExpiry(bytes, expiryOffset) * 1000;
+    const run: StoredRun = { bytes, count: sequences.length, version: 5, receivedAtMs: context.nowMs, expiresAtMs, expiryOffset };
+    const qos = this.#qosOf(start);
     const retain = options.retainAsPublished ? ((frames[start] & 1) as 0 | 1) : 0;
     // Owners give no more than the session said it has room for.
     this.#session
@@ -92,10 +101,14 @@ class GivenRuns {
     this.#session.updateReady();
   }
 
-  /** Frames without properties and of the same first byte go out alike. */
-  #goesWith(first: number, next: number): boolean {
+  #qosOf(offset: number): 0 | 1 | 2 {
+    return Math.min((this.#frames[offset] >> 1) & 3, this.#share.options.qos) as 0 | 1 | 2;
+  }
+
+  /** Frames with the same first byte and the same expiry interval are sent alike, whatever their other properties are. */
+  #goesWith(first: number, expirySeconds: number, next: number): boolean {
     const frames = this.#frames;
-    return frames[first] === frames[next] && isPlainFrame(frames, first) && isPlainFrame(frames, next) && !this.#isForbidden(next);
+    return frames[first] === frames[next] && readExpiry(frames, expiryOffsetOf(frames, next)) === expirySeconds && !this.#isForbidden(next);
   }
 
   #isForbidden(offset: number): boolean {
