@@ -7,6 +7,7 @@ import type { SubscribeRequest } from '../model.js';
 import { publisherHashOf } from './member-choice.js';
 import { groupOfPlace, isShared, shareOf } from './places.js';
 import type { SharedQueueOrder } from './ports.js';
+import { BASE_WINDOW } from './queue-member.js';
 import { ORDER } from './requests.js';
 import type { Share, Shares } from './shares.js';
 
@@ -20,9 +21,6 @@ import type { Share, Shares } from './shares.js';
   A message of QoS 2 that has a packet id is the session's for good (MQTT-4.8.2-4, taking.ts): nobody else gets it, even if the
   session ends (MQTT-4.8.2-5). A message of QoS 1 goes back when the connection is lost: another member may have it.
 */
-
-/** Messages that an owner of queues gives a member before it hears of the first. */
-const WINDOW_MAX = 256;
 
 /** `done` when every owner keeps what is published from now on, or knows that nothing is to be kept. */
 export function joinShared(context: ShardContext, session: Session, requests: readonly SubscribeRequest[], done: () => void): void {
@@ -74,9 +72,9 @@ function joinOf(context: ShardContext, session: Session, share: Share): SharedQu
 function windowOf(context: ShardContext, session: Session, { options }: Share): number {
   const { connection } = session;
   if (connection === null || session.slot < 0) return 0;
-  if (options.qos === 0) return WINDOW_MAX;
+  if (options.qos === 0) return BASE_WINDOW;
   const window = Math.min(context.limits.inflightMax, connection.receiveMaximum);
-  return Math.min(WINDOW_MAX, Math.ceil(window / context.peers.leaders.length));
+  return Math.ceil(window / context.peers.leaders.length);
 }
 
 /** UNSUBSCRIBE. What the client has in hand it may finish; what waits for it goes back. */

@@ -23,6 +23,7 @@ import {
 import { KEEP_IN_HANDS, KEEP_NONE, Ledger } from './ledger.js';
 import { PHASE } from './record-slab.js';
 import { Selection } from './selection.js';
+import { UnreadRecords } from './unread-records.js';
 import { Waiter } from './waiter.js';
 import { WaiterLine } from './waiter-line.js';
 
@@ -39,6 +40,7 @@ export type DispatchStatus = 'idle' | 'full' | 'later' | 'more';
 */
 export class QueueCursor {
   readonly options: CursorOptions;
+  readonly unread: UnreadRecords;
   readonly #ledger: Ledger;
   readonly #selection: Selection;
   readonly #acknowledgements: Acknowledgements;
@@ -53,6 +55,7 @@ export class QueueCursor {
     this.#journal = journal;
     this.#selection = new Selection(ledger, new Waiter({ consumer: -1 }), { look: () => 'later' });
     this.#acknowledgements = new Acknowledgements(ledger);
+    this.unread = new UnreadRecords(ledger, this.#acknowledgements);
   }
 
   // Producers.
@@ -342,6 +345,11 @@ export class QueueCursor {
   /** The same as in `stats`, but cheap enough to ask for each record. */
   get dropped(): number {
     return this.#ledger.dropped;
+  }
+
+  /** The records that are unread, or released without a delay. */
+  get ready(): number {
+    return this.#ledger.ready;
   }
 
   stats(): CursorStats {

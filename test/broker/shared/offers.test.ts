@@ -38,3 +38,23 @@ test('offers: the migrated claims of older sessions are settled when the queue o
   assert.deepEqual([...sequences.subarray(0, count)], [1, 3]);
   assert.equal(log.table('shared-offer').size, 0);
 });
+
+test('queue part: listed records stay in the queue until they are handed over, put off or settled', () => {
+  const { log, part } = groupWithQueue();
+  for (const record of [null, 3, 4]) log.append(record);
+  log.commit();
+  const into = new Float64Array(8);
+  const next = (max: number): number[] => [...into.subarray(0, part.next(0, into, max))];
+  assert.deepEqual(next(2), [1, 2]);
+  assert.deepEqual(next(8), [1, 2, 3, 5, 6]);
+  part.handOver(1, 7);
+  part.putOff(2, 0);
+  part.handOver(5, 8);
+  part.settle(6);
+  assert.deepEqual(next(8), [3]);
+  assert.deepEqual([part.holderOf(1), part.holderOf(5), part.held], [7, 8, 2]);
+  part.releaseAll(7, 0);
+  assert.deepEqual(next(8), [1, 3]);
+  part.handOver(1, 8);
+  assert.equal(part.holderOf(1), 8);
+});
