@@ -267,7 +267,7 @@ export interface Loan {
 /** What all parts of the broker may know of the journal. It gives no access to a log: the services and roles of a group are handed theirs. */
 export type JournalView = Pick<
   Journal,
-  'state' | 'hasReserve' | 'pendingBytes' | 'allGroups' | 'isVolatile' | 'groupOf' | 'lend' | 'whenReadable'
+  'state' | 'hasReserve' | 'pendingBytes' | 'linger' | 'allGroups' | 'isVolatile' | 'groupOf' | 'lend' | 'whenReadable'
 >;
 
 export interface Journal {
@@ -309,6 +309,8 @@ export interface Journal {
   readonly isDurable: boolean;
   /** Bytes appended and not yet durable. Above `journal.pending_bytes_max` stop reading who feeds it. */
   readonly pendingBytes: number;
+  /** Whoever appends records that may wait a few milliseconds for their commit adds their bytes here (linger.ts). */
+  readonly linger: { unhurriedBytes: number };
   /** End of a turn: what it appended goes to the disk, together. Nothing to do costs a comparison. */
   flush(): void;
   /** Set once. One lane's part of a commit is durable, so `durableCommit` of some groups has moved. It is never called within `flush`. */

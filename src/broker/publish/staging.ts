@@ -76,8 +76,6 @@ export class Staging {
   take(bytes: Uint8Array, offset: number, length: number, isDirect = false): StagingSlab {
     if (isDirect || bytes !== this.#source || offset + length > this.#sourceEnd) return this.#copyIn(bytes, offset, length, isDirect);
     if (this.#copy === null) {
-      // V8 copies from shared memory byte by byte, unless both sides are aligned alike.
-      if (this.#current !== null && bytes.buffer instanceof SharedArrayBuffer) this.#current.filled += (offset - this.#current.filled) & 7;
       this.#copy = this.#copyIn(bytes, offset, this.#sourceEnd - offset, false);
       this.#sourceStart = offset;
       this.#shift = this.offset - offset;
