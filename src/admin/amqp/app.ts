@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { RequestListener } from 'node:http';
 import { hostname } from 'node:os';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
+import { parseBoundedJson } from '../../base/bounded-json.js';
 import { textOf } from '../../base/file-text.js';
 import type { Logger } from '../../base/logger.js';
 import { isLoopback } from '../http/callers.js';
@@ -146,7 +147,7 @@ function jsonOf({ body, headers }: FastifyRequest): unknown {
   const isMarked = body[0] >= 0xfe;
   if (!isMarked && !isUtf8(body)) throw badRequest('The body is not UTF-8');
   try {
-    return JSON.parse(textOf(body));
+    return parseBoundedJson(textOf(body));
   } catch (error) {
     throw badRequest(`The body is not valid JSON: ${error instanceof Error ? error.message : error}`);
   }

@@ -1,5 +1,6 @@
 import type { RequestListener, Server } from 'node:http';
 import fastify, { type FastifyHttpOptions, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
+import { faultOfParsing, parseBoundedJson } from '../../base/bounded-json.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import { EXPOSITION_TYPE } from '../../telemetry/metrics/exposition.js';
@@ -103,9 +104,9 @@ export async function openAdminApp({
   const app = fastify<Server>(options);
   app.addContentTypeParser('application/json', { parseAs: 'string' }, (_request, body, done) => {
     try {
-      done(null, body === '' ? null : JSON.parse(String(body))); // Nothing is asked for with a body that is empty.
+      done(null, body === '' ? null : parseBoundedJson(String(body))); // Nothing is asked for with a body that is empty.
     } catch (error) {
-      done(Object.assign(new Error('the request body is not valid JSON', { cause: error }), { statusCode: 400 }), undefined);
+      done(Object.assign(new Error(`the request body is ${faultOfParsing(error)}`, { cause: error }), { statusCode: 400 }), undefined);
     }
   });
   app.setErrorHandler((error, request, reply) => {

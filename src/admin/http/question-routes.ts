@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { parseBoundedJson } from '../../base/bounded-json.js';
 import type { AnyQuestion, HttpPlace } from '../questions/question.js';
 
 /*
@@ -77,7 +78,7 @@ function typed(value: unknown, schema: FieldSchema | undefined): unknown {
 /** An object in a query is written as JSON. Other text stays as it is, and the form of the question refuses it. */
 function objectOf(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseBoundedJson(text);
   } catch {
     return text;
   }

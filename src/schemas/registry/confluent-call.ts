@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { parseBoundedJson } from '../../base/bounded-json.js';
 import { SCHEMA_TYPES } from '../ports.js';
 import { type Candidate, LATEST } from './registry.js';
 import { RegistryError } from './registry-error.js';
@@ -57,7 +58,7 @@ export class ConfluentCall {
   body<T>(form: z.ZodType<T>): T {
     let json: unknown;
     try {
-      json = JSON.parse(this.#body.replace(/^\ufeff/, '') || '{}');
+      json = parseBoundedJson(this.#body.replace(/^\ufeff/, '') || '{}');
     } catch {
       throw new RegistryError('badRequest', 'The request body is not JSON in UTF-8');
     }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { isNestedTooDeeply } from '../../base/bounded-json.js';
 
 /*
   Lines of the audit log. Each is a JSON object on one line, and its last two fields tie it to the line before:
@@ -11,6 +12,8 @@ import { createHash } from 'node:crypto';
 
 /** What is before the first line. */
 export const FIRST_HASH: string = '0'.repeat(64);
+
+const NOT_WRITABLE = '(not shown: nested too deeply, or not JSON)';
 
 export interface AuditLink {
   readonly seq: number;
@@ -38,9 +41,19 @@ export function lineOf(
   fields: object,
 ): { readonly text: string; readonly link: AuditLink } {
   const seq = (before?.seq ?? 0) + 1;
-  const body = { seq, time: new Date(timeMs).toISOString(), event, ...fields, previous: before?.hash ?? FIRST_HASH };
+  const writable = Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, isWritable(value) ? value : NOT_WRITABLE]));
+  const body = { seq, time: new Date(timeMs).toISOString(), event, ...writable, previous: before?.hash ?? FIRST_HASH };
   const hash = hashOf(JSON.stringify(body));
   return { text: JSON.stringify({ ...body, hash }), link: { seq, hash } };
+}
+
+/** Fields come from requests, also from refused ones, so no value may make the writer or a later reader of the log throw. */
+function isWritable(value: unknown): boolean {
+  try {
+    return !isNestedTooDeeply(JSON.stringify(value) ?? '');
+  } catch {
+    return false;
+  }
 }
 
 /** @param before the last line of the file before; null: whatever the first line says is taken for it. */

@@ -35,6 +35,11 @@ async function userWith(name: string, tags: string, vhost: string, permissions: 
   return new ManagementClient(broker.node, name, 'a long secret');
 }
 
+test('management: queue arguments of 10,000 levels are refused before they are parsed', async () => {
+  const body = `{"arguments":{"a":${'['.repeat(10_000)}${']'.repeat(10_000)}}}`;
+  assert.match((await admin.expect(400, 'PUT', '/queues/%2F/nested', body)).reason, /nested more than 256 levels/);
+});
+
 test('management: requests without a login, of other origins and under foreign host names are refused', async () => {
   const anonymous = await fetch(`${admin.url}/overview`);
   assert.deepEqual([anonymous.status, anonymous.headers.get('www-authenticate')], [401, 'Basic realm="RabbitMQ Management"']);

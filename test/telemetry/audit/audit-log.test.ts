@@ -137,3 +137,13 @@ test('audit: the latest records are found over several files, and a line that is
   assert.deepEqual([rounds(1), rounds(3), rounds(9)], [[3], [1, 2, 3], [0, 1, 2, 3]]);
   assert.equal(verifyAudit(directory).fault, null);
 });
+
+test('audit: a field that is too deep or is no JSON is left out, and its entry stays in the chain', async (context) => {
+  const directory = folder(context);
+  const log = open(directory);
+  const deep = [300, 10_000].map((depth): unknown => JSON.parse('['.repeat(depth) + ']'.repeat(depth)));
+  for (const ask of [...deep, 1n]) log.record('operator.refused', { by: 'ann', ask });
+  await log.close();
+  assert.deepEqual(verifyAudit(directory), { files: 1, lines: 3, fault: null });
+  for (const line of linesOf(only(directory))) assert.match(line, /"by":"ann","ask":"\(not shown/);
+});

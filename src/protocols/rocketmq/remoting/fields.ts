@@ -1,3 +1,4 @@
+import { parseBoundedJson } from '../../../base/bounded-json.js';
 import { CLIENT_ID_LENGTH_MAX } from '../model/clients.js';
 import { Refusal } from '../model/refusal.js';
 
@@ -16,7 +17,7 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
 export function parseObject(text: string): Readonly<Record<string, unknown>> | null {
   if (text.length > CONTAINERS_MAX && text.split(/[[{]/, CONTAINERS_MAX).length === CONTAINERS_MAX) return null;
   try {
-    const value: unknown = JSON.parse(text);
+    const value: unknown = parseBoundedJson(text);
     return isObject(value) ? value : null;
   } catch {
     return null;

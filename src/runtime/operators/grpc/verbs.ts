@@ -13,6 +13,7 @@ import { SUBSCRIPTION_ADD, SUBSCRIPTION_LIST, SUBSCRIPTION_REMOVE } from '../../
 import { TOPIC_LIST } from '../../../admin/questions/mqtt-topics.js';
 import { TRACE_DELETE, TRACE_LIST, TRACE_READ, TRACE_START, TRACE_STOP } from '../../../admin/questions/mqtt-traces.js';
 import type { Done, Question } from '../../../admin/questions/question.js';
+import { faultOfParsing, parseBoundedJson } from '../../../base/bounded-json.js';
 import { BrokerError } from '../../../base/errors.js';
 import {
   AccessAction,
@@ -91,10 +92,10 @@ async function answerByName(node: AskNode, request: Uint8Array): Promise<Uint8Ar
 
 function objectOf(json: string): object {
   try {
-    const value: unknown = JSON.parse(json);
+    const value: unknown = parseBoundedJson(json);
     if (typeof value === 'object' && value !== null) return value;
   } catch (error) {
-    throw new BrokerError('RMQ-1036', '(ask_json is not valid JSON)', { cause: error });
+    throw new BrokerError('RMQ-1036', `(ask_json is ${faultOfParsing(error)})`, { cause: error });
   }
   throw new BrokerError('RMQ-1036', '(ask_json is not an object)');
 }
