@@ -41,8 +41,9 @@ export class ConnectionEntry implements DeferredEntry {
     return this.#connection.identity;
   }
 
-  enter(tenant: string, clientId: string): string | null {
+  enter(tenant: string | null, clientId: string): string | null {
     assert(this.account !== null && this.identity === null, 'a connection enters once, after its login');
+    if (tenant === null) return this.#steps.enter({ ...this.account, clientId });
     if (this.origin.tenantFrom === 'certificate' && tenant !== this.account.tenant)
       return 'the client certificate belongs to another tenant';
     return this.#steps.enter(identityIn(tenant, this.account, clientId));

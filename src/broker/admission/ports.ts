@@ -61,8 +61,12 @@ export interface DeferredEntry {
   rename(clientId: string): string | null;
   /** Counts and audits a login that the protocol itself refuses. */
   noteRefusal(userName: string, sentence: string): void;
-  /** @returns why the client is refused, or null if it is connected now. */
-  enter(tenant: string, clientId: string): string | null;
+  /**
+   * @param tenant the tenant of an AMQP vhost, whose permission the protocol then checks itself. Other protocols pass null: the client
+   * stays in the tenant of its account, and its rights include the permission.
+   * @returns why the client is refused, or null if it is connected now.
+   */
+  enter(tenant: string | null, clientId: string): string | null;
   /** Counts messages of the client against its rates. That may pause the connection. */
   meter(messages: number, bytes: number): void;
   /** The same for messages that go to the client. */

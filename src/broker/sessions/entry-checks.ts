@@ -58,7 +58,8 @@ export function takeAccount(context: ShardContext, connection: Connection, accou
   connection.expiresAtMs = account.expiresAtMs;
   context.authenticator.keep(connection.id, account);
   if (identity === null) return;
-  connection.identity = identityIn(identity.tenant, account, identity.clientId);
+  const { tenant, clientId } = identity;
+  connection.identity = identity.account === undefined ? { ...account, clientId } : identityIn(tenant, account, clientId);
   deferred.onChanged();
 }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { PERMISSION_PUT } from '../../../src/admin/questions/amqp-access.js';
 import { USER_LIST, USER_PUT } from '../../../src/admin/questions/mqtt-access.js';
 import { TENANTS } from '../../../src/admin/questions/mqtt-rules.js';
 import { Operator } from '../../auth/operator.js';
@@ -76,4 +77,19 @@ test('rocketmq access: a waiting request and a retry topic give nothing of a top
   await ok(client.send('orders', 'new'));
   assert.match((await waiting).remark, /may not read topic "orders"/);
   assert.match((await client.pull('readers', '%RETRY%readers', 0)).remark, /may not read topic "orders"/);
+});
+
+test('rocketmq access: a vhost permission limits sending, reading and deleting in both wire formats', async (context) => {
+  const { stage, operator } = await openWithUsers(context, 'limited');
+  const client = stage.remoting(['limited@shop', 'secret of limited']);
+  const grpc = stage.grpc().sign('limited@shop', 'secret of limited');
+  await ok(client.send('payroll', 'salary'));
+  await operator.ask(PERMISSION_PUT, { vhost: 'limited', user: 'limited@shop', configure: '^own', write: '^own', read: '^own' });
+  await stage.node.query({ verb: 'stream-list' });
+  await ok(client.send('own-topic', 'mine'));
+  assert.deepEqual(bodiesOf(await client.pull('readers', 'own-topic', 0)), ['mine']);
+  assert.equal((await client.send('payroll', 'x')).code, 16);
+  assert.equal((await client.pull('readers', 'payroll', 0)).code, 16);
+  assert.equal((await client.ask(215, { topic: 'payroll' })).code, 16);
+  assert.equal((await grpc.send('payroll', 'x')).status.code, 'FORBIDDEN');
 });

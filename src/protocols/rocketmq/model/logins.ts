@@ -87,7 +87,7 @@ export class Logins {
     socket.release();
     if ('refusal' in outcome) throw refusalOf(accessKey, outcome.refusal);
     assert(entry.account !== null, 'a login that succeeds has an account');
-    const refusal = entry.enter(entry.account.tenant, clientId || authorityOf(socket.peer.address, socket.peer.port));
+    const refusal = entry.enter(null, clientId || authorityOf(socket.peer.address, socket.peer.port));
     if (refusal !== null) throw new Refusal('forbidden', `the client is not admitted: ${refusal}`);
     session.namespace = credentials.isInNames ? (tenant ?? '') : '';
     session.connection.software = credentials.software;
