@@ -91,7 +91,7 @@ export interface Identity {
   readonly rules: readonly AccessRule[] | null;
   /** Instead of those for all sessions. */
   readonly queueLimits?: QueueLimits;
-  /** Who logged in, if the client chose its tenant afterwards, as AMQP clients do. See `identityIn`. */
+  /** The user who logged in; see `identityIn`. Only AMQP may set it, because it leaves the checks of vhost permissions to the protocol. */
   readonly account?: { readonly tenant: string; readonly user: string };
 }
 
@@ -186,6 +186,8 @@ export interface Rights {
   /** There are rules about MQTT topics in its tenant or from its source. */
   readonly hasTopicRules: boolean;
   mayPublish(topic: string, qos: 0 | 1 | 2, isRetained: boolean): boolean;
+  /** Whether the vhost permission lets a message enter the stream of its topic. Absent where no permission limits the client. */
+  mayStore?(topic: string): boolean;
   /** Whether topic rules allow all that the filters of a stream match, with QoS 1. Asked where no stream rule decides. */
   coversStream(action: TopicAction, filters: readonly string[]): boolean;
   /** The filter without `$share/group/`. */

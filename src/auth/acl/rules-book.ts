@@ -102,9 +102,9 @@ export class RulesBook implements RightsBook {
   }
 
   compile(identity: Identity): Rights {
-    const rights = this.#compileWith(this.#tenants.get(identity.tenant), identity);
-    if (rights instanceof StreamRights) this.#dependsOnStreams = true;
-    return this.#permitted(rights, identity);
+    const rights = this.#permitted(this.#compileWith(this.#tenants.get(identity.tenant), identity), identity);
+    if (rights instanceof StreamRights || rights instanceof PermittedRights) this.#dependsOnStreams = true;
+    return rights;
   }
 
   permissionOf(identity: Identity): VhostPermission | null {
@@ -119,7 +119,7 @@ export class RulesBook implements RightsBook {
   #permitted(rights: Rights, identity: Identity): Rights {
     const permission = this.#permissions.of(identity);
     if (permission === null || permission.isUnlimited) return rights;
-    return new PermittedRights(rights, permission, identity, (id) => this.#streams.byId(id)?.name);
+    return new PermittedRights(rights, permission, identity, this.#streams);
   }
 
   #compileWith(set: TenantRules | undefined, identity: Identity): Rights {

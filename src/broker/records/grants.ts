@@ -50,6 +50,10 @@ export class IdentityGrants implements Grants {
     return this.rightsBy().mayPublish(topic, qos, false);
   }
 
+  mayStore(topic: string): boolean {
+    return this.rightsBy().mayStore?.(topic) ?? true;
+  }
+
   maySubscribe(filter: string): boolean {
     return this.rightsBy().maySubscribe(filter, 1) === 'yes';
   }

@@ -85,6 +85,8 @@ export interface RecordReader {
 export interface Grants {
   may(action: NamedAction, stream: string): boolean;
   mayPublish(topic: string, qos: 0 | 1): boolean;
+  /** Whether its messages may enter the stream of the topic without being routed to that stream. */
+  mayStore(topic: string): boolean;
   /** Whether it may receive everything that the filter matches. */
   maySubscribe(filter: string): boolean;
   mayReceive(topic: string): boolean;

@@ -1,5 +1,5 @@
 import { pack, unpack } from 'msgpackr';
-import type { Destination } from '../../../broker/records/ports.js';
+import type { Destination, Grants, Records } from '../../../broker/records/ports.js';
 import type { Vhost } from '../access/ports.js';
 import type { Message } from '../message/ports.js';
 import { messageOf, toQueueMessage } from '../message/record.js';
@@ -12,12 +12,15 @@ export interface TopicPart {
   /** The topic under which MQTT subscribers get it, or have got it. */
   readonly topic: string;
   readonly isPublished: boolean;
+  /** The rights of its sender. Null if it needs none. */
+  readonly grants: Grants | null;
 }
 
 /** The streams and the topic that get a record of a message. No stream and no MQTT subscriber gets it twice. */
 export function recordDestinations({ records }: CrossingParts, { tenant }: Vhost, routing: Routing, part: TopicPart | null): Destination[] {
   const destinations: Destination[] = [];
-  const isHeard = part !== null && (part.isPublished || records.isHeard(tenant, part.topic));
+  const isHeard =
+    part !== null && (part.isPublished || (records.isHeard(tenant, part.topic) && mayEnterStream(records, tenant, routing, part)));
   if (isHeard && !part.isPublished) destinations.push({ kind: 'topic', name: part.topic });
   for (const queue of routing.queues) {
     if (queue.type !== 'stream') continue;
@@ -25,6 +28,13 @@ export function recordDestinations({ records }: CrossingParts, { tenant }: Vhost
     if (!isHeard || records.streamOfTopic(tenant, part.topic) !== name) destinations.push({ kind: isHeard ? 'log' : 'stream', name });
   }
   return destinations;
+}
+
+/** A routing key that is the name of a stream reaches it only through a binding, or with the sender's permission on that stream. */
+function mayEnterStream(records: Records, tenant: string, { queues }: Routing, { topic, grants }: TopicPart): boolean {
+  if (grants === null || grants.mayStore(topic)) return true;
+  const stream = records.streamOfTopic(tenant, topic);
+  return queues.some(({ type, name }) => type === 'stream' && streamNameOf(records, name) === stream);
 }
 
 /** A message that waits in a delayed exchange. */

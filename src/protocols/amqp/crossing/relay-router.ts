@@ -133,7 +133,7 @@ export class AmqpRelayRouter implements RelayRouter {
     const named = reachesTopics ? converter.topicOf(message) : '';
     const mayPublish = records.isPlainTopic(named) && isAllowed(grants?.mayPublish(named, converter.of(message).qos), named);
     const topic = known ?? (mayPublish ? named : null);
-    const part = topic === null ? null : { topic, isPublished: known !== null };
+    const part = topic === null ? null : { topic, isPublished: known !== null, grants };
     for (const destination of recordDestinations(this.#parts, vhost, { ...routing, queues }, part))
       to.toRecords(vhost.tenant, destination, converter.recordFor(destination, message, clock.nowMs()));
     for (const { name } of routing.delayedBy) {

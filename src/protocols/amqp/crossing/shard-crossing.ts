@@ -62,7 +62,8 @@ export class ShardCrossing implements Crossing {
   publish({ vhost, identity }: Access, routing: Routing, message: Message, done: (outcome: Outcome) => void): void {
     const { records, relays, clock } = this.#parts;
     const topic = routing.reachesTopics ? this.#topicOf(message) : null;
-    const destinations = recordDestinations(this.#parts, vhost, routing, topic === null ? null : { topic, isPublished: false });
+    const part = topic === null ? null : { topic, isPublished: false, grants: records.grantsOf(identity) };
+    const destinations = recordDestinations(this.#parts, vhost, routing, part);
     let open = destinations.length + routing.delayedBy.length;
     let outcome: Outcome = 'accepted';
     if (open === 0) done(outcome);

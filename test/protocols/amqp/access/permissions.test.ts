@@ -330,3 +330,50 @@ test('limits: a consumer that needs no acknowledgements keeps to the rate of del
   await Rig.open(context);
   await eventually('all messages have come', () => received === count);
 });
+
+const DEVICE = { configure: '', write: '^(amq\\.topic|granted)$', read: '^(amq\\.topic|granted)$' };
+const STREAM_QUEUE = { arguments: { 'x-queue-type': 'stream' } };
+
+test('permissions: over MQTT, the topic that names a stream needs a permission on the stream or a filter of it', async (context) => {
+  const rig = await Rig.open(context);
+  await rig.addUser('device', { '/': DEVICE });
+  const { client } = await rig.mqtt('device');
+  assert.ok((await client.publish({ topic: 'pay/roll' }, 1)) < 0x80, 'there is no such stream yet');
+  client.say({ cmd: 'subscribe', messageId: 2, subscriptions: [{ topic: '#', qos: 0 }] });
+  await client.hear('suback');
+  const channel = await (await rig.as('guest', '/', 'guest').classic()).createConfirmChannel();
+  await rig.ask(STREAM_CREATE, { name: 'filtered', partitions: 1, filters: ['filtered/#'] });
+  for (const queue of ['pay.roll', 'granted']) {
+    await channel.assertQueue(queue, STREAM_QUEUE);
+    await rig.settle();
+    channel.sendToQueue(queue, EMPTY);
+    await channel.waitForConfirms();
+  }
+  await client.until(() => client.publishes.length > 0, 'a message');
+  assert.deepEqual(
+    client.publishes.map(({ topic }) => topic),
+    ['granted'],
+  );
+  const accepted: string[] = [];
+  for (const [at, topic] of ['pay/roll', 'pay.roll', 'granted', 'filtered', 'filtered/1', 'plain'].entries())
+    if ((await client.publish({ topic }, at + 3)) < 0x80) accepted.push(topic);
+  assert.deepEqual(accepted, ['granted', 'filtered', 'filtered/1', 'plain']);
+});
+
+test('permissions: a routing key that names a stream queue reaches it only through a binding', async (context) => {
+  const rig = await Rig.open(context);
+  await rig.addUser('sender', { '/': DEVICE });
+  const owner = await (await rig.as('guest', '/', 'guest').classic()).createChannel();
+  const sender = await (await rig.as('sender').classic()).createConfirmChannel();
+  await owner.assertQueue('ledger', STREAM_QUEUE);
+  await rig.settle();
+  sender.publish('amq.topic', 'ledger', Buffer.from('unbound'), { persistent: true });
+  await sender.waitForConfirms();
+  await owner.bindQueue('ledger', 'amq.topic', 'ledger');
+  sender.publish('amq.topic', 'ledger', Buffer.from('bound'), { persistent: true });
+  const stored: string[] = [];
+  await owner.prefetch(10);
+  await owner.consume('ledger', (message) => stored.push(String(message?.content)), { arguments: { 'x-stream-offset': 'first' } });
+  await eventually('a message is stored', () => stored.length > 0);
+  assert.deepEqual(stored, ['bound']);
+});
