@@ -185,8 +185,8 @@ export const ERROR_TABLE = {
   'RMQ-1032': {
     title: 'not authenticated',
     cause:
-      "A gRPC call had neither the cluster's token nor a client certificate of its CA, or an HTTP request other than for health and metrics had no token.",
-    cure: 'For gRPC, send metadata.token or a client certificate; for HTTP, an API token, http.token or the token in data_path/secrets/http-token',
+      "A gRPC call lacked the token or a client certificate of the cluster's CA, or an HTTP request other than for health and metrics had no token.",
+    cure: 'For gRPC, send metadata.token or the token in data_path/secrets/grpc-token, and with grpc.tls also a client certificate; for HTTP, an API token, http.token or the token in data_path/secrets/http-token',
   },
   'RMQ-1033': {
     title: 'limit exceeded',

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { BrokerError } from '../base/errors.js';
 import { settingAt } from '../settings/changes.js';
+import { grpcExposureOf } from '../settings/grpc-access.js';
 import type { Problem } from '../settings/layers.js';
 import { dataPathOf, type ExaminedSettings, examineSettings, type SettingsInput, settingsFileOf } from '../settings/parse.js';
 import type { Settings } from '../settings/schema.js';
@@ -64,7 +65,10 @@ async function reportOn(input: SettingsInput, faultsOfWorld: CheckWorld): Promis
   const changes =
     loaded === null || running === null || wrong.length > 0 || exposure !== null ? [] : await changesIn(input, running, loaded.settings);
   const dataPath = loaded?.settings.data_path ?? null;
-  return { isGood: problems.length === 0, problems, warnings: loaded?.warnings ?? [], dataPath, running: running?.pid ?? null, changes };
+  const warnings = [...(loaded?.warnings ?? [])];
+  const grpcExposure = loaded === null ? null : grpcExposureOf(loaded.settings);
+  if (grpcExposure !== null) warnings.push({ where: whereOf('grpc.require_token'), what: grpcExposure });
+  return { isGood: problems.length === 0, problems, warnings, dataPath, running: running?.pid ?? null, changes };
 }
 
 /** @returns a sentence if there is nothing to read. */

@@ -29,6 +29,7 @@ export interface GrpcSettings {
   readonly port: number;
   /** host:port by which others reach this node; empty: host and port. */
   readonly advertised: string;
+  readonly require_token: boolean;
   readonly tls: GrpcTlsSettings;
 }
 
@@ -77,6 +78,10 @@ export const GRPC_SCHEMA: z.ZodType<GrpcSettings, Partial<Record<keyof GrpcSetti
   host: host('listen', 'Address to listen on'),
   port: count(1228, 0, 65_535, 'Port to listen on; 0 picks a free one'),
   advertised: advertisedAddress('Address (host:port) at which other nodes reach this one; empty: host and port'),
+  require_token: z
+    .boolean()
+    .default(false)
+    .describe('Without metadata.token, require the one generated in data_path/secrets/grpc-token; the hardened profile always does'),
   tls: z
     .strictObject({
       cert: file('Certificate of this node (PEM file)'),

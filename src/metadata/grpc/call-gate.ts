@@ -17,9 +17,9 @@ const CALLS_MAX = 10_000;
 const STREAMS_MAX = 1024;
 
 export interface CallGateOptions {
-  /** Of the cluster; empty: nobody needs one. */
+  /** The token that every call needs; empty: none. */
   readonly token: string;
-  /** The connection itself says who it is: it has a certificate of our authority. */
+  /** Every call needs a client certificate of the cluster's CA, in addition to the token. */
   readonly asksForCertificates: boolean;
   readonly clock: Clock;
   readonly log: Logger;
@@ -53,15 +53,27 @@ export interface StreamCall extends AnyCall {
 /** Through which every call of the public API comes: who may, how many at once, for how long; and how errors leave. */
 export class CallGate {
   readonly #options: CallGateOptions;
-  readonly #tokenHash: Buffer;
   readonly #streams = new Set<StreamCall>();
+  /** Null if calls need no token. */
+  #tokenHash: Buffer | null = null;
   #calls = 0;
   #isServing = false;
   #isClosed = false;
 
   constructor(options: CallGateOptions) {
     this.#options = options;
-    this.#tokenHash = hashOf(options.token);
+    this.requireToken(options.token);
+  }
+
+  /** Replaces the token, and ends the streams that were opened without it. @param token empty if calls need none. */
+  requireToken(token: string): void {
+    this.#tokenHash = token === '' ? null : hashOf(token);
+    for (const call of [...this.#streams]) {
+      const refusal = this.#faultOfToken(call);
+      if (refusal === null) continue;
+      this.#streams.delete(call);
+      call.emit('error', statusOf(refusal));
+    }
   }
 
   /** Calls that are under way, streams among them. */
@@ -165,11 +177,16 @@ export class CallGate {
     return this.#faultOfCaller(call) ?? (isOpen ? null : starting());
   }
 
-  /** A certificate of our authority is enough, and so is the token. */
+  /** A certificate does not replace the token, because its CA may also sign for devices and other services. */
   #faultOfCaller(call: AnyCall): CallFailure | null {
-    const { token, asksForCertificates } = this.#options;
-    if (asksForCertificates && call.getAuthContext().sslPeerCertificate !== undefined) return null; // It is a verified one.
-    if (token === '') return asksForCertificates ? notAuthenticated('a client certificate of the cluster is required') : null;
+    // gRPC reports a certificate only if TLS has verified it.
+    if (this.#options.asksForCertificates && call.getAuthContext().sslPeerCertificate === undefined)
+      return notAuthenticated('a client certificate of the cluster is required');
+    return this.#faultOfToken(call);
+  }
+
+  #faultOfToken(call: AnyCall): CallFailure | null {
+    if (this.#tokenHash === null) return null;
     const given = tokenOf(call.metadata);
     if (given === '') return notAuthenticated('a token is required');
     return timingSafeEqual(hashOf(given), this.#tokenHash) ? null : notAuthenticated('invalid cluster token');

@@ -29,7 +29,7 @@ const KEEPALIVE_ANSWER_MS = 10_000;
 export interface ServerTls {
   readonly cert: Buffer;
   readonly key: Buffer;
-  /** A client with a certificate that this authority signed needs no token; null: none is asked for. */
+  /** Clients need a certificate that this authority signed; null: none is asked for. */
   readonly ca: Buffer | null;
 }
 
@@ -109,6 +109,11 @@ export class GrpcServer {
   renew(tls: PeerTls): void {
     const { credentials } = this.#parts;
     if (credentials instanceof CertificatesOnRequest) credentials.renew(tls);
+  }
+
+  /** See `CallGate.requireToken`. */
+  requireToken(token: string): void {
+    this.#parts.gate.requireToken(token);
   }
 
   /** Public calls that are under way. */

@@ -3,21 +3,25 @@ import type { CatalogueReader } from '../ports.js';
 import type { NodeIdentity } from '../store/identity.js';
 import type { Hello, Refusal } from './frames.js';
 
-/** Why another node may not connect to this one; null: it may. */
+/**
+ * Why another node may not connect to this one; null: it may. The stream between nodes carries no token, so a refusal must not reveal the
+ * cluster's id or a node's UUID: a caller who knows both passes for that node.
+ */
 export function refusalOf(
   { clusterId, nodeId, uuid }: Hello,
   self: NodeIdentity,
   { voters, learners }: ConfigurationState,
   reader: CatalogueReader,
 ): Refusal | null {
-  if (clusterId !== self.clusterId) return { code: 'wrong-cluster', text: `this is cluster ${self.clusterId}` };
+  if (clusterId !== self.clusterId) return { code: 'wrong-cluster', text: 'the nodes belong to different clusters' };
   const known = reader.get('node', { id: nodeId });
   if (known === null) {
     const mayBe = voters.includes(nodeId) || learners.includes(nodeId) || reader.get('cluster', {}) === null;
     return mayBe ? null : { code: 'unknown', text: `node ${nodeId} does not exist` };
   }
   if (known.state === 'removed') return { code: 'removed', text: `node ${nodeId} was removed from the cluster` };
-  if (known.uuid !== uuid) return { code: 'identity', text: `node id ${nodeId} belongs to the node with the UUID ${known.uuid}` };
+  if (known.uuid !== uuid) return { code: 'identity', text: `node id ${nodeId} belongs to a node with another UUID` };
+  if (nodeId === self.nodeId) return { code: 'unknown', text: `node ${nodeId} is the node that was called` };
   return null;
 }
 

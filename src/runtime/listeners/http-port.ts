@@ -1,19 +1,14 @@
-import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
-import { join } from 'node:path';
 import { HEADER_BYTES_MAX } from '../../admin/http/request-limits.js';
 import type { AdminAccess } from '../../admin/ports.js';
 import { authorityOf } from '../../base/authority.js';
 import { SystemClock } from '../../base/clock.js';
-import { makeDurableDirectory, writeDurableFile } from '../../base/durable-file.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { HttpSettings } from '../../settings/http-schema.js';
 import type { TlsMaterial } from '../../transport/tls/material.js';
+import { keptToken } from '../data-directory/kept-token.js';
 
-const TOKEN_BYTES = 24;
-const TOKEN_FORM = /^[\x21-\x7e]{16,256}$/;
 /** While the node starts: alive, and not more. */
 const ALIVE = '/health/live';
 
@@ -110,7 +105,7 @@ export class HttpPort {
   serve(served: Served): void {
     const { access, dataPath, log } = served;
     const { metrics, token: given, behind_proxy: isBehindProxy } = this.#settings;
-    const token = given === '' ? keptToken(dataPath) : given;
+    const token = given === '' ? keptToken(dataPath, 'http-token') : given;
     this.#endStreams();
     this.#listener = null;
     this.#loaded = null;
@@ -183,32 +178,4 @@ export class HttpPort {
 export function placeOf({ host, port, tls }: Pick<HttpSettings, 'host' | 'port' | 'tls'>): string {
   const { enabled, version_min, version_max, ciphers } = tls;
   return JSON.stringify([host, port, enabled, ...(enabled ? [version_min, version_max, ciphers] : [])]);
-}
-
-/** The token of this data directory, made if there is none. @throws BrokerError RMQ-1005. */
-function keptToken(dataPath: string): string {
-  const path = join(dataPath, 'secrets', 'http-token');
-  try {
-    const kept = readIfThere(path);
-    if (kept !== null) {
-      if (TOKEN_FORM.test(kept)) return kept;
-      throw new BrokerError('RMQ-1005', `${path}: not a valid token`, { cure: 'Remove the file; the next start creates a new one' });
-    }
-    const token = randomBytes(TOKEN_BYTES).toString('base64url');
-    makeDurableDirectory(join(dataPath, 'secrets'), 0o700);
-    writeDurableFile(path, `${token}\n`);
-    return token;
-  } catch (error) {
-    if (error instanceof BrokerError) throw error;
-    throw new BrokerError('RMQ-1005', `${path}: ${systemCodeOf(error)}`, { cause: error });
-  }
-}
-
-function readIfThere(path: string): string | null {
-  try {
-    return readFileSync(path, 'utf8').trim();
-  } catch (error) {
-    if (systemCodeOf(error) === 'ENOENT') return null;
-    throw error;
-  }
 }

@@ -7,7 +7,9 @@ import type { Command, CommandOutcome } from '../../metadata/catalogue/commands.
 import type { MqttCall } from '../../metadata/grpc/ports.js';
 import type { NodeStatus } from '../../metadata/node-status.js';
 import type { NodeIdentity } from '../../metadata/store/identity.js';
+import type { Settings } from '../../settings/schema.js';
 import type { WitnessedChange } from '../audit/audited-changes.js';
+import { grpcTokenOf } from '../data-directory/grpc-token.js';
 import type {
   CatalogueSnapshot,
   ClusterQuestion,
@@ -64,7 +66,7 @@ export class MetadataLink {
   /** The thread serves, and `identity` may have changed. */
   onServing: () => void = () => {};
   #grpcPort = 0;
-  readonly #handOver: MetadataHandOver;
+  #handOver: MetadataHandOver;
   readonly #log: Logger;
   readonly #thread: SupervisedThread<MetadataOrder, MetadataNotice>;
   readonly #timer: NodeJS.Timeout;
@@ -153,6 +155,20 @@ export class MetadataLink {
   /** Certificates of the gRPC port were renewed; a thread that is started again reads them by itself. */
   renew(files: PeerFiles): void {
     this.#thread.post({ kind: 'tls', files });
+  }
+
+  /**
+   * Prepares the gRPC port for the security profile of a reload.
+   * @returns the step that applies it, which cannot fail. @throws BrokerError if the token cannot be read or stored.
+   */
+  prepareSecurity({ security }: Settings): () => void {
+    if (security.profile === this.#handOver.settings.security.profile) return () => {};
+    const settings = { ...this.#handOver.settings, security };
+    const token = grpcTokenOf(settings);
+    return () => {
+      this.#handOver = { ...this.#handOver, settings };
+      this.#thread.post({ kind: 'grpc-token', token });
+    };
   }
 
   /** `onFull` is called with it; a thread that is started again sends it by itself. */

@@ -125,8 +125,10 @@ export class MetadataOnlyNode {
   /** It serves no clients: what can be taken over is of the log, which is not its, and of HTTP. */
   async takeSettings(settings: Settings): Promise<void> {
     const { http } = settings;
+    const applySecurity = this.#metadata.prepareSecurity(settings);
     this.#settings = settings;
     if (this.#served !== null) this.#http = await HttpPort.replace(this.#http, http, this.#served);
+    applySecurity();
   }
 
   /** It has no audit log. */

@@ -12,6 +12,7 @@ import { storageConfigOf } from '../storage/config.js';
 import type { StorageSupervisor } from '../storage/storage-supervisor.js';
 import type { NodeWatch } from '../watch/node-watch.js';
 import type { AuthSupervisor } from './auth-supervisor.js';
+import type { MetadataLink } from './metadata-link.js';
 import type { Supervisor } from './supervisor.js';
 
 /** The parts of main that take settings over. */
@@ -20,6 +21,7 @@ export interface SettingsTakers {
   readonly auth: AuthSupervisor;
   readonly catalogue: StreamCatalogue;
   readonly listeners: Listeners;
+  readonly metadata: MetadataLink;
   readonly storage: StorageSupervisor | null;
   readonly supervisor: Supervisor;
   readonly watch: NodeWatch;
@@ -47,11 +49,12 @@ export class SettingsInForce {
    * @throws BrokerError: then all is as it was.
    */
   async take(given: Settings, threads: ReadonlySet<SettingsThread>, takers: SettingsTakers, access: AdminAccess): Promise<void> {
-    const { audit, auth, catalogue, listeners, storage, supervisor, watch, log } = takers;
+    const { audit, auth, catalogue, listeners, metadata, storage, supervisor, watch, log } = takers;
     const settings = withConnectionsThatFit(given, this.#wanted === given.mqtt.connections_max ? SILENT_LOGGER : log);
     const before = this.inForce;
     // What can fail comes first, and is taken back if something after it does.
     const storageConfig = storageConfigOf(settings);
+    const applySecurity = metadata.prepareSecurity(settings);
     const ports = await listeners.prepare(settings);
     try {
       if (threads.has('authentication')) await auth.takeSettings(settings);
@@ -71,6 +74,7 @@ export class SettingsInForce {
     this.inForce = settings;
     this.#wanted = given.mqtt.connections_max;
     ports.commit();
+    applySecurity();
     const { listeners: handOvers, tls } = listeners.handOver();
     supervisor.postToAll({ kind: 'settings', settings, listeners: handOvers, tls });
     if (storageConfig !== null) storage?.takeConfig(storageConfig);

@@ -7,6 +7,7 @@ import type { NodeAccess } from '../../metadata/node-access.js';
 import { FRAME_BYTES_MAX } from '../../metadata/peers/peer-link.js';
 import type { PeerTls } from '../../metadata/peers/peer-transport.js';
 import type { Settings } from '../../settings/schema.js';
+import { grpcTokenOf } from '../data-directory/grpc-token.js';
 import type { MetadataHandOver } from './orders.js';
 
 const DRAIN_MS_MAX = 1000;
@@ -18,6 +19,8 @@ export interface GrpcPort {
   beginServing(): void;
   /** New connections are shown these. Only where there were some before. */
   renew(tls: PeerTls): void;
+  /** Calls need this token from now on; empty: none. */
+  requireToken(token: string): void;
   close(): Promise<void>;
 }
 
@@ -29,22 +32,24 @@ export interface GrpcParts {
   readonly mqtt: MqttAccess;
 }
 
-const CLOSED: GrpcPort = { port: 0, beginServing: () => {}, renew: () => {}, close: () => Promise.resolve() };
+const CLOSED: GrpcPort = { port: 0, beginServing: () => {}, renew: () => {}, requireToken: () => {}, close: () => Promise.resolve() };
 
-/** @throws BrokerError RMQ-1003. */
+/** @throws BrokerError RMQ-1003, RMQ-1005, RMQ-1018. */
 export async function openGrpcPort(
-  { settings: { grpc, metadata }, streamDefaults }: MetadataHandOver,
+  { settings, streamDefaults }: MetadataHandOver,
   tls: PeerTls | null,
   { access, peerExchange, mqtt }: GrpcParts,
   { clock, log }: { readonly clock: Clock; readonly log: Logger },
 ): Promise<GrpcPort> {
+  const { grpc } = settings;
   if (!grpc.enabled) return CLOSED;
+  const token = grpcTokenOf(settings);
   const server = await GrpcServer.start({
     host: grpc.host,
     port: grpc.port,
     tls,
-    token: metadata.token,
-    allowsStrangers: metadata.token === '' && tls === null, // The settings see to it that this is on loopback.
+    token,
+    allowsStrangers: token === '' && tls === null, // The settings see to it that this is on loopback.
     access,
     mqtt,
     streamDefaults,
@@ -56,6 +61,7 @@ export async function openGrpcPort(
     port: server.port,
     beginServing: () => server.setServing(true),
     renew: (renewed) => server.renew(renewed),
+    requireToken: (required) => server.requireToken(required),
     close: () => server.stop(DRAIN_MS_MAX),
   };
 }

@@ -111,6 +111,9 @@ export class MetadataHost {
         this.#grpc.renew(this.#parts.tls);
         this.#node.peers.renew(this.#parts.tls);
         return;
+      case 'grpc-token':
+        this.#grpc.requireToken(order.token);
+        return;
       case 'want-full':
         this.#postFull();
         return;

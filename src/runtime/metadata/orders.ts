@@ -73,6 +73,8 @@ export type MetadataOrder =
   | { readonly kind: 'mqtt-word'; readonly ticket: number; readonly word: MqttWord }
   /** Certificates of the gRPC port, for connections that begin from now on. */
   | { readonly kind: 'tls'; readonly files: PeerFiles }
+  /** The token that gRPC calls need after a reload; empty: none. */
+  | { readonly kind: 'grpc-token'; readonly token: string }
   /** Answered by `full`. */
   | { readonly kind: 'want-full' }
   | { readonly kind: 'stop' };

@@ -122,9 +122,9 @@ test('metadata client: shows its certificate where the node wants one', async (c
   const { ca, server, client: own } = certificates;
   const { address } = await startStub(context, { tls: { ...server, ca }, token: 'x', allowsStrangers: false });
   const local = address.replace('127.0.0.1', 'localhost');
-  await connect(context, [local], { tls: { ca, own } }).call(catalogue.put, PUT);
+  await connect(context, [local], { token: 'x', tls: { ca, own } }).call(catalogue.put, PUT);
   await assert.rejects(
-    connect(context, [local], { tls: { ca, own: null } }).call(catalogue.put, PUT, 20_000),
-    isCode('RMQ-1032', /a token is required/),
+    connect(context, [local], { token: 'x', tls: { ca, own: null } }).call(catalogue.put, PUT, 20_000),
+    isCode('RMQ-1032', /a client certificate of the cluster is required/),
   );
 });

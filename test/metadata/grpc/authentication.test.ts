@@ -81,7 +81,7 @@ test('authentication: what else the port offers looks after itself', async (cont
   assert.equal(large.failed?.status, status.RESOURCE_EXHAUSTED, 'the client does not take so much, but the node did');
 });
 
-test('authentication: a certificate of our authority is enough, and so is the token; one of another authority is none', async (context) => {
+test('authentication: a call needs both the token and a certificate of our authority', async (context) => {
   const certificates = makeCertificates();
   if (certificates === null) {
     context.skip('openssl is not here');
@@ -94,11 +94,13 @@ test('authentication: a certificate of our authority is enough, and so is the to
     context.after(() => client.close());
     return call(client, cluster.status, {}, { deadlineMs: 5000, ...(token === '' ? {} : { token }) });
   };
-  assert.equal((await ask(credentials.createSsl(ca, own.key, own.cert))).failed, null);
+  const certified = credentials.createSsl(ca, own.key, own.cert);
+  assert.equal((await ask(certified, TOKEN)).failed, null);
+  for (const token of ['', 'wrong']) assert.equal((await ask(certified, token)).failed?.status, status.UNAUTHENTICATED);
   for (const channel of [credentials.createSsl(ca, stranger.key, stranger.cert), credentials.createSsl(ca)]) {
     assert.equal((await ask(channel)).failed?.status, status.UNAUTHENTICATED);
     assert.equal((await ask(channel, 'wrong')).failed?.status, status.UNAUTHENTICATED);
-    assert.equal((await ask(channel, TOKEN)).failed, null);
+    assert.equal((await ask(channel, TOKEN)).failed?.status, status.UNAUTHENTICATED);
   }
   assert.equal((await ask(credentials.createInsecure(), TOKEN)).failed?.status, status.UNAVAILABLE);
 });
