@@ -19,6 +19,8 @@ import { inUse } from './data-lock.js';
 /** What the server does for each request. What they throw is sent as the error. */
 export interface ControlVerbs {
   status(): unknown;
+  /** The settings file and the `--set` arguments that a restart keeps. They may hold secrets, so `status` does not have them. */
+  arguments(): unknown;
   /** Reads its own settings again, or others; `compare` says what that would do. */
   reload(request: ReloadRequest): unknown;
   /** Begins to stop. */
@@ -120,6 +122,7 @@ async function writeAll(socket: Socket, source: AsyncIterable<Uint8Array>): Prom
 function bodyOf(request: Exclude<ControlRequest, { verb: 'backup' }>, verbs: ControlVerbs): unknown {
   switch (request.verb) {
     case 'status':
+    case 'arguments':
     case 'stop':
       return verbs[request.verb]();
     case 'reload':

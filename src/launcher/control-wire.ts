@@ -27,7 +27,11 @@ export const SESSIONS_MAX = 1000;
 /** The kernel's limit for the path of a socket, with its final zero. */
 const SOCKET_PATH_BYTES_MAX = 107;
 
-export type ControlRequest = { readonly verb: 'status' | 'stop' } | { readonly verb: 'backup' } | ReloadRequest | ControlQuestion;
+export type ControlRequest =
+  | { readonly verb: 'status' | 'arguments' | 'stop' }
+  | { readonly verb: 'backup' }
+  | ReloadRequest
+  | ControlQuestion;
 
 /** Settings beside those that the server was started with. */
 export interface OtherSettings {
@@ -80,6 +84,7 @@ export const CONTROL_REQUEST: z.ZodType<ControlRequest, unknown> = z.discriminat
   z.strictObject({
     verb: z.enum([
       'status',
+      'arguments',
       'stop',
       'backup',
       'journal-status',

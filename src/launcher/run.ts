@@ -4,13 +4,14 @@ import { PRODUCT_VERSION } from '../base/version.js';
 import { dataPathOf, examineSettings, loadSettings, type SettingsInput } from '../settings/parse.js';
 import { notRunning, startInBackground, stopRunning, tellStarter } from './background.js';
 import { checkSettings } from './check.js';
-import { type CommandLine, EXIT, isCommandLine, parseCommandLine } from './command-line.js';
+import { EXIT, isCommandLine, parseCommandLine } from './command-line.js';
 import { askControl } from './control-client.js';
 import type { ControlRequest } from './control-wire.js';
 import { errorText } from './error-text.js';
 import { readinessFaults } from './health.js';
 import { otherSettings } from './other-settings.js';
 import type { CheckWorld, RestoreBackup, RestoreFromStore, SendDatagram, StartNode } from './ports.js';
+import { settingsForRestart } from './restart-settings.js';
 import { ServerProcess } from './serve.js';
 import { changeText, RELOAD_REPORT, STATUS_REPORT, statusTable } from './status-page.js';
 
@@ -52,15 +53,11 @@ async function runVerb(run: Run): Promise<number> {
   const input: SettingsInput = { configPath: parsed.configPath, assignments: parsed.assignments };
   switch (parsed.verb) {
     case 'start':
-      return parsed.isForeground ? serveHere(input, run) : startBehind(input, parsed, run.scriptPath);
+      return parsed.isForeground ? serveHere(input, run) : startBehind(input, run.scriptPath);
     case 'stop':
       return stop(input);
     case 'restart':
-      loadSettings(input); // With settings that are not good it would not come back.
-      await stop(input).catch((error: unknown) => {
-        if (!(error instanceof BrokerError && error.code === 'RMQ-1009')) throw error; // None ran: there is nothing to stop.
-      });
-      return startBehind(input, parsed, run.scriptPath);
+      return restart(await settingsForRestart(input), run.scriptPath);
     case 'status':
       return showStatus(input, parsed.output);
     case 'health':
@@ -101,7 +98,16 @@ async function serveHere(input: SettingsInput, { startNode, sendDatagram }: Run)
   return exitCode;
 }
 
-async function startBehind(input: SettingsInput, { configPath, assignments }: CommandLine, scriptPath: string): Promise<number> {
+async function restart(input: SettingsInput, scriptPath: string): Promise<number> {
+  loadSettings(input); // Invalid settings are refused while the server still runs.
+  await stop(input).catch((error: unknown) => {
+    if (!(error instanceof BrokerError && error.code === 'RMQ-1009')) throw error; // None ran: there is nothing to stop.
+  });
+  return startBehind(input, scriptPath);
+}
+
+async function startBehind(input: SettingsInput, scriptPath: string): Promise<number> {
+  const { configPath, assignments } = input;
   const options = assignments.flatMap((assignment) => ['--set', assignment]);
   const config = configPath === null ? [] : [configPath];
   const message = await startInBackground(input, [scriptPath, 'start', '--foreground', ...options, ...config]);

@@ -12,6 +12,7 @@ import { EXIT } from './command-line.js';
 import { openControlServer } from './control-server.js';
 import type { OtherSettings } from './control-wire.js';
 import { type DataLock, lockDataDirectory } from './data-lock.js';
+import { otherSettings } from './other-settings.js';
 import type { RunningNode, SendDatagram, StartNode } from './ports.js';
 import type { ReloadReport, ShownChange, StatusReport } from './status-page.js';
 import { SystemdNotifier } from './systemd-notifier.js';
@@ -83,6 +84,7 @@ export class ServerProcess {
     });
     const control = await openControlServer(this.#loaded.settings.data_path, {
       status: () => this.#report(),
+      arguments: () => otherSettings({ ...this.#input, configPath: settingsFileOf(this.#input) }),
       reload: ({ verb, other }) => (verb === 'compare' ? this.#compare(other) : this.#reload('control socket', other)),
       stop: () => this.#beginStop('control'),
       backup: () => this.#node?.backup?.(),

@@ -17,6 +17,7 @@ after(() => rmSync(directory, { recursive: true }));
 
 const verbs = {
   status: () => ({ word: 'grüß Gott'.repeat(20_000) }),
+  arguments: () => 0,
   reload: () => {
     throw new BrokerError('RMQ-1002', '(x)', { cure: 'Correct x' });
   },

@@ -24,6 +24,7 @@ async function serve(
   const asked: ControlQuestion[] = [];
   const server = await openControlServer(directory, {
     status: () => 0,
+    arguments: () => 0,
     reload: () => 0,
     stop: () => {},
     ask: (question) => {

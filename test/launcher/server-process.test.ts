@@ -149,6 +149,7 @@ test('server: a file elsewhere names the broker beside it; check compares, reloa
   ]);
   assert.deepEqual([same.code, changed.code, wrong.code, status.code], [0, 0, 1, 0], same.out + changed.out + wrong.out);
   assert.match(same.out, /: OK[\s\S]*\(pid \d+\) already has these settings/);
+  assert.match(same.out, /Warnings:\n +the gRPC port needs no token, so every program on this machine can administer/);
   const report = JSON.parse(changed.out);
   assert.deepEqual([report.isGood, report.running, report.problems], [true, server.child.pid, []]);
   const ofLevel = report.changes.find(({ path }: { path: string }) => path === 'log.level');
@@ -171,4 +172,27 @@ test('server: a file elsewhere names the broker beside it; check compares, reloa
   assert.match((await run('reload', '--set', 'data_path=etc/data')).out, /^applied: log\.level/, '--set held until the next reload');
   server.child.kill('SIGTERM');
   assert.equal((await server.ended).code, 0);
+});
+
+test('server: restart keeps the settings file and the --set arguments, and its own arguments win', async (context) => {
+  const at = ['--set', 'data_path=kept'];
+  writeFileSync(join(directory, 'kept.toml'), 'security.profile = "hardened"\n');
+  await startForeground('kept', 'kept.toml', '--set', 'auth.anonymous=false', '--set', 'runtime.shards=3');
+  context.after(() => run('stop', ...at));
+  const restarted = await run('restart', ...at, '--set', 'runtime.shards=5');
+  assert.equal(restarted.code, 0, restarted.err);
+  const { settings } = JSON.parse((await run('status', ...at, '-o', 'json')).out);
+  assert.deepEqual(
+    ['security.profile', 'auth.anonymous', 'runtime.shards'].map((path) => settings[path].value),
+    ['hardened', false, 5],
+  );
+});
+
+test('server: restart stops nothing if it would lose a setting from the environment', async (context) => {
+  const at = ['--set', 'data_path=variable'];
+  const env = { ...process.env, ROBUST_MQ_SERVER_SECURITY_PROFILE: 'hardened' };
+  await once(spawn(process.execPath, [STUB, 'start', ...at], { cwd: directory, env, stdio: 'ignore' }), 'close');
+  context.after(() => run('stop', ...at));
+  assert.match((await run('restart', ...at)).err, /^RMQ-1002 .*would lose .*ROBUST_MQ_SERVER_SECURITY_PROFILE/);
+  assert.equal((await run('status', ...at)).code, 0);
 });
