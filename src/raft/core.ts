@@ -70,7 +70,7 @@ export class RaftCore {
     this.id = options.id;
     this.options = options;
     this.votesFrom = options.votesFrom;
-    this.log = new RaftLog(reader, options.committedBytesMax);
+    this.log = new RaftLog(reader, options.committedBytesMax, options.appliesStoredCommit);
     this.members = new Members(options);
     assertConfiguration(reader.configuration);
     this.members.switchTo(reader.configuration, membersOf(reader.configuration), 0, Math.max(reader.lastIndex, 1));

@@ -37,6 +37,8 @@ export interface RaftOptions {
   readonly hasCheckQuorum: boolean;
   /** Answers to work of storage and state machine come as messages: `responses` of `Ready.storageAppend` and `Ready.storageApply`; there is no `advance`. */
   readonly hasAsyncStorage: boolean;
+  /** An entry is applied only when the commit index in `log.hardState` covers it. This needs asynchronous storage. */
+  readonly appliesStoredCommit?: boolean;
   /** quorum: a read asks a majority that the leader is still one. lease: it trusts clocks. */
   readonly readMode: 'quorum' | 'lease';
   /** A leader that is no voter any more steps down when that is committed. */

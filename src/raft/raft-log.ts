@@ -20,10 +20,11 @@ export class RaftLog {
   #applying: LogIndex; // Handed out to be applied.
   #applied: LogIndex;
   readonly #applyingBytesMax: number;
+  readonly #appliesStoredCommit: boolean;
   #applyingBytes = 0; // Of entries handed out and not applied.
   #isApplyingPaused = false;
 
-  constructor(reader: LogReader, applyingBytesMax: number) {
+  constructor(reader: LogReader, applyingBytesMax: number, appliesStoredCommit = false) {
     assert(applyingBytesMax > 0, 'something can be applied');
     this.#reader = reader;
     this.#unstable = new UnstableLog(reader.lastIndex + 1);
@@ -31,6 +32,7 @@ export class RaftLog {
     this.#applying = this.#committed;
     this.#applied = this.#committed;
     this.#applyingBytesMax = applyingBytesMax;
+    this.#appliesStoredCommit = appliesStoredCommit;
   }
 
   get committed(): LogIndex {
@@ -222,7 +224,8 @@ export class RaftLog {
   }
 
   #appliableTo(isUnstableAllowed: boolean): LogIndex {
-    return isUnstableAllowed ? this.#committed : Math.min(this.#committed, this.#unstable.offset - 1);
+    const committed = this.#appliesStoredCommit ? Math.min(this.#committed, this.#reader.hardState.commit) : this.#committed;
+    return isUnstableAllowed ? committed : Math.min(committed, this.#unstable.offset - 1);
   }
 
   #assertInvariants(): void {

@@ -256,7 +256,7 @@ export class RaftDriver<Result> {
     this.#reads.onApplied(this.#applied.index);
     if (ready.storageAppend !== null) {
       this.#outbox.flush(); // Peers write while this disk does.
-      this.#append(node, ready.storageAppend, ready.mustSync, late);
+      this.#append(node, ready.storageAppend, late);
     }
     if (ready.storageApply !== null) this.#apply(node, ready.storageApply);
   }
@@ -271,11 +271,11 @@ export class RaftDriver<Result> {
   }
 
   /** @param late go when the work is done: who asks for votes in a term it could forget may lead in that term twice. */
-  #append(node: RaftNode, work: Message, mustSync: boolean, late: readonly Message[]): void {
+  #append(node: RaftNode, work: Message, late: readonly Message[]): void {
     const { store } = this.#options;
     const hardState = work.term === 0 ? null : { term: work.term, vote: work.vote, commit: work.commit };
-    // Only the commit index moved. It may be forgotten: a leader tells it again.
-    const isVolatile = !mustSync && work.entries.length === 0 && work.snapshot === null;
+    // The commit index is stored too: a node that restarts without a leader must reach the state that it had applied.
+    const isVolatile = hardState === null && work.entries.length === 0 && work.snapshot === null;
     if (isVolatile && this.#writing === 0) {
       this.#respond(node, late);
       this.#respond(node, work.responses);
@@ -328,17 +328,6 @@ export class RaftDriver<Result> {
     this.#respond(node, work.responses);
     this.#reads.onApplied(this.#applied.index);
     this.#maybeClearDamage();
-    // A node that starts again must know of it: who is a member decides whose votes it needs.
-    if (work.entries.some(({ type }) => type === 'configuration')) this.#keepCommit(node);
-  }
-
-  #keepCommit(node: RaftNode): void {
-    const { term, vote, commit } = node.status();
-    this.#writing += 1;
-    this.#options.store.append({ term, vote, commit }, [], (error) => {
-      this.#writing -= 1;
-      if (error !== null) this.#fail(error);
-    });
   }
 
   #becomeSnapshot(): boolean {

@@ -14,6 +14,7 @@ export function nodeOptions<Result>(options: DriverOptions<Result>, appliedIndex
     hasPreVote: true,
     hasCheckQuorum: true,
     hasAsyncStorage: true,
+    appliesStoredCommit: true,
     readMode: 'quorum',
     stepsDownOnRemoval: true,
     messageBytesMax: limits.messageBytesMax,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { MetadataStore } from '../../../src/metadata/store/metadata-store.js';
 import { SmallCluster } from './small-cluster.js';
 
 const NO_CONTEXT = new Uint8Array(0);
@@ -34,6 +35,33 @@ test('driver: a restarted node has what it acknowledged', async () => {
   again.driver.campaign();
   await cluster.settle();
   assert.equal(again.machine.applied.length, 50);
+});
+
+test('driver: each node that restarts without a majority has all that it had applied', async () => {
+  const cluster = new SmallCluster(3);
+  for (const id of [1, 2, 3]) await cluster.add(id, [1, 2, 3]);
+  const leader = await cluster.elect();
+  for (const text of ['a', 'b', 'c']) await cluster.propose(leader, text);
+  const nodes = [...cluster.nodes.values()];
+  for (const { id } of nodes) cluster.stop(id);
+  for (const { id, disk } of nodes) {
+    const survivor = await cluster.add(id, null, disk);
+    await cluster.settle();
+    assert.deepEqual(survivor.machine.applied, ['a', 'b', 'c']);
+    cluster.stop(id);
+  }
+});
+
+test('driver: the commit index is stored before a proposal is answered', async () => {
+  const cluster = new SmallCluster(3);
+  for (const id of [1, 2, 3]) await cluster.add(id, [1, 2, 3]);
+  const { driver, disk } = await cluster.elect();
+  let storedCommit = 0;
+  driver.propose(Buffer.from('a'), () => {
+    storedCommit = new MetadataStore(disk).openLog().hardState.commit;
+  });
+  await cluster.settle();
+  assert.equal(storedCommit, driver.appliedIndex);
 });
 
 test('driver: snapshots cut the log, and a restart begins from the newest', async () => {
