@@ -7,23 +7,34 @@ const LEADS_MAX = 3;
 /** What has been found damaged in this node's copy of a lane, until the copy is filled again. */
 export class Damage {
   readonly segments: Set<SegmentId> = new Set();
+  /** The subset of `segments` that was missing or incomplete when the copy was opened. A reader would not notice these gaps. */
+  readonly lost: Set<SegmentId> = new Set();
   isTableDamaged = false;
   /** No other copy can serve, so this one does without what is lost, as a node without copies would. */
   isTolerated = false;
   readonly #log: Logger;
+  readonly #isOnlyVoter: () => boolean;
   #leads = 0;
 
-  constructor(log: Logger) {
+  constructor(log: Logger, isOnlyVoter: () => boolean) {
     this.#log = log;
+    this.#isOnlyVoter = isOnlyVoter;
   }
 
   get isFound(): boolean {
     return this.isTableDamaged || this.segments.size > 0;
   }
 
-  /** The copy must not serve. */
+  /** The copy must not serve. With lost segments it waits for another voter however long that takes. */
   get isBlocking(): boolean {
-    return this.isTableDamaged || (this.isFound && !this.isTolerated);
+    if (this.isTableDamaged) return true;
+    if (this.lost.size > 0) return !this.#isOnlyVoter();
+    return this.isFound && !this.isTolerated;
+  }
+
+  noteLost(segment: SegmentId): void {
+    this.lost.add(segment);
+    this.note(segment);
   }
 
   /** @param segment null for the table. */

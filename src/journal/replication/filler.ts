@@ -8,6 +8,8 @@ import type { FillAnswer, FillRequest, ReplicaNetwork } from './ports.js';
 export interface FillerParts {
   readonly copy: LaneCopy;
   readonly network: ReplicaNetwork;
+  /** Calls back when the copy may be changed by writes that are not in its Raft log. */
+  prepare(done: () => void): void;
   /** Calls back when the speed limit allows more, after so many bytes were copied. */
   pace(bytes: number, resume: () => void): void;
 }
@@ -48,10 +50,13 @@ export class Filler {
       tell();
     };
     this.#fill = fill;
-    fill.run().then(
-      (result) => end(() => done(result)),
-      (error) => end(() => failed(error)),
-    );
+    const prepared = new Promise<void>((resolve) => this.#parts.prepare(resolve));
+    prepared
+      .then(() => fill.run())
+      .then(
+        (result) => end(() => done(result)),
+        (error) => end(() => failed(error)),
+      );
   }
 
   cancel(): void {

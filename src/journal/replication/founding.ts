@@ -1,8 +1,8 @@
 import { EMPTY_CONFIGURATION, type NodeId } from '../../raft/messages.js';
 import type { SegmentStore, StoreError } from '../../storage/ports.js';
+import { checkCopy } from './copy-check.js';
 import { LaneCopy } from './lane-copy.js';
 import { REPLICA_LIMITS } from './limits.js';
-import { decodeOperation } from './operation.js';
 import { ReplicaLog } from './replica-log.js';
 
 /**
@@ -21,18 +21,16 @@ export async function foundLane(logStore: SegmentStore, self: NodeId): Promise<v
 
 /**
  * Applies all that the Raft log has to the lane's store, which a node without copies can then open. Entries that are not known to be committed
- * count too, because they may have been acknowledged. @returns false if the copy was still being filled. @throws StoreError.
+ * count too, because they may have been acknowledged.
+ * @returns false if the copy was still being filled, or has lost data. @throws StoreError.
  */
 export async function releaseLane(store: SegmentStore, logStore: SegmentStore): Promise<boolean> {
   const log = new ReplicaLog(logStore, REPLICA_LIMITS);
   const copy = new LaneCopy(store);
-  for (let next = log.applied.index + 1; next <= log.lastIndex; ) {
-    for (const { type, data } of log.entries(next, log.lastIndex + 1, REPLICA_LIMITS.partBytes) ?? []) {
-      next += 1;
-      if (type !== 'normal' || data.length === 0) continue;
-      const error = await new Promise<StoreError | null>((resolve) => copy.apply(decodeOperation(data), resolve));
-      if (error !== null) throw error;
-    }
+  const { lost } = checkCopy(copy, log);
+  for (const operation of log.unappliedOperations()) {
+    const error = await new Promise<StoreError | null>((resolve) => copy.apply(operation, resolve));
+    if (error !== null) throw error;
   }
-  return !log.isEmpty && log.lastIndex >= log.votesFrom;
+  return lost.size === 0 && !log.isEmpty && log.lastIndex >= log.votesFrom;
 }

@@ -9,12 +9,13 @@ import {
   type WritableSegment,
 } from '../../storage/ports.js';
 import type { GroupId } from '../ports.js';
+import { countEntry, type Extent, extentsOf, type Inventory, rangesOf, type SegmentRange } from './inventory.js';
 import type { Operation } from './operation.js';
 
 interface Unsealed {
   readonly segment: WritableSegment;
-  /** The index of each group's last entry, as far as it was asked for. */
-  readonly lastIndexes: Map<GroupId, number>;
+  /** The durable entries of each log group. */
+  readonly extents: Map<GroupId, Extent>;
 }
 
 /*
@@ -24,6 +25,7 @@ interface Unsealed {
   is filled while the lane changes. So what is there already is skipped: an existing segment, an entry at or below a group's last one, and
   anything for a segment that is sealed or gone. Rows of the table end with their latest value. Whatever the store had, it is right once the
   log has been replayed as far as the newest thing in it, and a copy is opened only by a leader that has replayed all.
+  Skipping would hide a lost file, so copy-check.ts looks for losses before the first operation.
 */
 export class LaneCopy {
   readonly store: SegmentStore;
@@ -31,6 +33,8 @@ export class LaneCopy {
   readonly #isSealed = new Map<SegmentId, boolean>();
   readonly #unsealed = new Map<SegmentId, Unsealed>();
   readonly #readers = new Map<SegmentId, ReadableSegment>();
+  /** Cached for inventories; null after a segment was sealed or removed. */
+  #sealedRanges: readonly SegmentRange[] | null = null;
 
   constructor(store: SegmentStore) {
     this.store = store;
@@ -44,6 +48,13 @@ export class LaneCopy {
   /** Segments that were set aside are this node's own affair, and are left out. */
   list(): SegmentListing[] {
     return this.store.list().filter(({ isQuarantined }) => !isQuarantined);
+  }
+
+  /** Lists the sealed segments, and the unsealed ones that have been opened. It does not read the disk. */
+  inventory(lost: readonly SegmentId[]): Inventory {
+    this.#sealedRanges ??= rangesOf([...this.#isSealed.keys()].filter((id) => this.isSealed(id)));
+    const unsealed = new Map([...this.#unsealed].map(([id, { extents }]) => [id, new Map(extents)]));
+    return { sealed: this.#sealedRanges, unsealed, lost };
   }
 
   has(id: SegmentId): boolean {
@@ -74,10 +85,7 @@ export class LaneCopy {
 
   /** The index of a group's last entry in a segment that is not sealed; 0 if it has none. @throws StoreError. */
   lastIndexOf(id: SegmentId, group: GroupId): number {
-    const { segment, lastIndexes } = this.#open(id);
-    const last = lastIndexes.get(group) ?? segment.lastIndexOf(group);
-    lastIndexes.set(group, last);
-    return last;
+    return this.#open(id).extents.get(group)?.last ?? 0;
   }
 
   /** One operation at a time. `done` may be called within the call. After `disk-full` or `busy` the operation may be tried again. */
@@ -98,6 +106,7 @@ export class LaneCopy {
     this.#forget(id);
     // The write-ahead log may have the segment's last entries, which are of no use without those before them.
     if (this.store.quarantine(id, why) !== null) this.store.remove(id);
+    this.#flushDirectory();
   }
 
   /** @returns false if the operation is done already. */
@@ -124,7 +133,7 @@ export class LaneCopy {
   }
 
   #create(id: SegmentId): void {
-    this.#unsealed.set(id, { segment: this.store.create(id), lastIndexes: new Map() });
+    this.#unsealed.set(id, { segment: this.store.create(id), extents: new Map() });
     this.#isSealed.set(id, false);
     // An empty segment must survive a power cut too, or the appends that follow would be skipped.
     this.#flushDirectory();
@@ -141,11 +150,11 @@ export class LaneCopy {
   }
 
   #append(id: SegmentId, entries: readonly SegmentEntry[], done: StoreDone): boolean {
-    const { segment, lastIndexes } = this.#open(id);
+    const { segment, extents } = this.#open(id);
     const fresh = entries.filter(({ group, index }) => index > this.lastIndexOf(id, group));
     if (fresh.length === 0) return false;
     segment.append(fresh, (error) => {
-      if (error === null) for (const { group, index } of fresh) lastIndexes.set(group, index);
+      if (error === null) for (const { group, index } of fresh) countEntry(extents, group, index);
       done(error);
     });
     return true;
@@ -158,7 +167,10 @@ export class LaneCopy {
   }
 
   #open(id: SegmentId): Unsealed {
-    const unsealed = this.#unsealed.get(id) ?? { segment: this.store.reopen(id), lastIndexes: new Map() };
+    const known = this.#unsealed.get(id);
+    if (known !== undefined) return known;
+    const segment = this.store.reopen(id);
+    const unsealed = { segment, extents: extentsOf(segment) };
     this.#unsealed.set(id, unsealed);
     return unsealed;
   }
@@ -168,5 +180,6 @@ export class LaneCopy {
     this.#unsealed.get(id)?.segment.close();
     this.#unsealed.delete(id);
     this.#isSealed.delete(id);
+    this.#sealedRanges = null;
   }
 }

@@ -7,6 +7,7 @@ import type { Ready } from '../../raft/ready.js';
 import { type SegmentId, type SegmentStore, StoreError } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import { Applier } from './applier.js';
+import { checkCopy } from './copy-check.js';
 import { Damage } from './damage.js';
 import { Elections } from './elections.js';
 import { FillEnded, type FillResult } from './fill.js';
@@ -52,7 +53,7 @@ export class LaneReplica {
   #isScheduled = false;
   #isStopped = false;
 
-  /** @throws StoreError if the Raft log cannot be read. */
+  /** @throws StoreError if the Raft log cannot be read, or has lost its end. */
   constructor(host: ReplicaHost, store: SegmentStore, logStore: SegmentStore) {
     const { limits, loop, network, clock } = host;
     this.#host = host;
@@ -61,15 +62,31 @@ export class LaneReplica {
     this.#configuration = this.#log.configuration;
     this.#node = new RaftNode(raftOptions(host, this.#log));
     this.copy = new LaneCopy(store);
-    this.damage = new Damage(host.log);
+    this.damage = new Damage(host.log, () => this.#isOnlyVoter);
+    const { lost, isLogBehind } = checkCopy(this.copy, this.#log);
+    if (isLogBehind) throw new StoreError('corrupt', 'the Raft log has lost entries that were already applied');
+    for (const segment of lost) this.damage.noteLost(segment);
+    this.#takeInventory();
     this.#applier = new Applier(this.copy, limits, loop, {
       onApplied: (mark) => {
         this.#log.applied = mark;
+        this.#takeInventory();
         this.#wantTurn();
       },
       onFault: (error, segment) => this.#onCopyFault(error, segment),
     });
-    this.#filler = new Filler({ copy: this.copy, network, pace: (bytes, resume) => host.pace(bytes, resume) }, host.random.nextU32());
+    this.#filler = new Filler(
+      {
+        copy: this.copy,
+        network,
+        prepare: (done) => {
+          this.#log.inventory = null;
+          this.#log.append([], done);
+        },
+        pace: (bytes, resume) => host.pace(bytes, resume),
+      },
+      host.random.nextU32(),
+    );
     this.#elections = new Elections(host, this.#node);
     this.#outbox = new MessageOutbox(network, clock);
     this.#wantTurn();
@@ -78,6 +95,11 @@ export class LaneReplica {
   /** A copy that has forgotten entries which it once acknowledged could elect a leader that never had them. */
   get #mayVote(): boolean {
     return !this.#log.isEmpty && this.#node.commitIndex >= this.#log.votesFrom;
+  }
+
+  get #isOnlyVoter(): boolean {
+    const { voters } = this.#configuration;
+    return voters.length === 1 && voters[0] === this.#host.self;
   }
 
   receive(messages: readonly Message[]): void {
@@ -127,13 +149,16 @@ export class LaneReplica {
     this.#stop();
     this.#log.votesFrom = Math.max(this.#log.votesFrom, this.#node.commitIndex);
     this.#log.onFault = done;
+    // The inventory names the damaged segments until they are set aside, so that a crash in between does not hide them.
+    this.#log.inventory = { sealed: [], unsealed: new Map(), lost: [...this.damage.segments] };
     this.#log.reset(NO_MARK, () => {
       try {
         for (const segment of this.damage.segments) this.copy.setAside(segment, 'damaged');
+        this.#log.inventory = null;
       } catch (error) {
         if (!(error instanceof StoreError)) throw error; // The damage is found again.
       }
-      done();
+      this.#log.append([], done);
     });
   }
 
@@ -141,6 +166,11 @@ export class LaneReplica {
     this.#stop();
     await this.#log.close();
     await this.copy.store.close();
+  }
+
+  #takeInventory(): void {
+    const { copy, damage } = this;
+    this.#log.inventory = copy.inventory([...damage.segments].filter((id) => damage.lost.has(id) || !copy.has(id)));
   }
 
   #stop(): void {
@@ -158,8 +188,7 @@ export class LaneReplica {
   }
 
   #onCopyFault(error: StoreError, segment: SegmentId | null): void {
-    const isOnlyVoter = this.#configuration.voters.length === 1 && this.#configuration.voters[0] === this.#host.self;
-    if (error.fault !== 'corrupt' || isOnlyVoter) this.#fail(error, 'copy');
+    if (error.fault !== 'corrupt' || this.#isOnlyVoter) this.#fail(error, 'copy');
     else {
       this.damage.note(segment);
       this.#node.stepDown();
@@ -327,6 +356,7 @@ export class LaneReplica {
   #onFilled(offer: Message, { mark, commit }: FillResult): void {
     this.#offer = null;
     if (offer.term < this.#node.term) return;
+    this.#takeInventory();
     if (this.#log.isEmpty) this.#log.votesFrom = Math.max(this.#log.votesFrom, commit);
     this.#host.log.info('lane.filled', "this node's copy of a lane is filled, and catches up from the log", { index: mark.index });
     this.#node.step({ ...offer, snapshot: snapshotOf({ ...mark, chunkCount: 0, bytes: 0, checksum: 0 }) });

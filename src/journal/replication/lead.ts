@@ -113,6 +113,8 @@ export class Lead {
     }
     this.followers.onFill(from, { markIndex: log.applied.index });
     const segments = copy.list().map(({ id, bytes, isSealed }) => [id, bytes, isSealed] as const);
+    // A follower deletes segments that are not listed. It must keep its sealed copy of one that only this node has lost.
+    for (const id of damage.segments) if (!copy.has(id)) segments.push([id, 0, false]);
     // A new leader does not know yet what is committed, but its log has all of it.
     const commit = log.termAt(node.commitIndex) === this.term ? node.commitIndex : node.lastIndex;
     return { kind: 'manifest', mark: encodeLogMark(log.applied), commit, segments };
@@ -200,13 +202,15 @@ export class Lead {
 
   /** A voter that can take the lead now, if possible the planned leader or else another planned copy. */
   #successor(): NodeId | null {
-    const { host } = this.#parts;
+    const { host, damage } = this.#parts;
     const { leader, replicas } = host.placement();
     const inSync = this.followers.copies
       .filter(({ node, isVoter, state }) => node !== host.self && isVoter && state === 'in-sync' && !host.network.isStopping(node))
       .map(({ node }) => node);
     const wellLinked = inSync.filter((node) => !host.network.isPartlyCutOff(node));
     const able = wellLinked.length > 0 ? wellLinked : inSync;
+    // With a fixed choice, two incomplete copies could pass the lead to each other forever.
+    if (damage.lost.size > 0 && able.length > 0) return able[host.random.below(able.length)];
     const planned = able.filter((node) => replicas.includes(node));
     const choice = planned.length > 0 ? planned : able;
     return able.includes(leader) ? leader : (choice[host.lane % choice.length] ?? null);

@@ -9,6 +9,7 @@ import {
 } from '../../raft/messages.js';
 import { readWhole, WIDE_BYTES, writeWide } from '../../raft/wide-number.js';
 import { readBody, readSized, writeChecked, writeSized } from './checked-bytes.js';
+import { type Inventory, inventoryBytes, readInventory, writeInventory } from './inventory.js';
 
 /** A place in the Raft log, with the members as of there. */
 export interface LogMark {
@@ -27,13 +28,15 @@ export interface RecordedEntry {
   readonly inline: Uint8Array;
 }
 
-/** One write to the Raft log of a lane. Each has all of the state, so any older segment may be removed. */
+/** One write to the Raft log of a lane. The first of each segment has all of the state, so any older segment may be removed. */
 export interface LogRecord {
   readonly hardState: HardState;
   /** The copy does not vote until it has committed this entry, because it has lost entries that it once acknowledged. */
   readonly votesFrom: LogIndex;
   /** The lane's store durably has the operations up to here. */
   readonly applied: LogMark;
+  /** The content of the lane's store at that mark; `unchanged` since the previous record; null if it is not known. */
+  readonly inventory: Inventory | 'unchanged' | null;
   /** The entries of all earlier records are void. */
   readonly isReset: boolean;
   /** The entries replace those from this index on. */
@@ -43,7 +46,10 @@ export interface LogRecord {
 
 /*
     record    'RMQH', as in checked-bytes.ts | term, vote, commit, votes from, first: u64 | reset u8 | length u32 | mark | count u32 | entry *
+              then nothing (no inventory), 0 (unchanged), or 1 | inventory, as in inventory.ts
     entry     term u64 | is configuration u8 | stored u64 | length u32 | inline data
+
+  Older versions ignore what follows the entries and write nothing there, so their first record voids the inventory.
 */
 const MAGIC = 0x524d_5148;
 
@@ -51,10 +57,11 @@ export function encodeLogMark({ index, term, configuration }: LogMark): Uint8Arr
   return encodeMark({ index, term, configuration, chunkCount: 0, bytes: 0, checksum: 0 });
 }
 
-export function encodeLogRecord({ hardState, votesFrom, applied, isReset, first, entries }: LogRecord): Uint8Array {
+export function encodeLogRecord({ hardState, votesFrom, applied, inventory, isReset, first, entries }: LogRecord): Uint8Array {
   const mark = encodeLogMark(applied);
   let length = 5 * WIDE_BYTES + 9 + mark.length;
   for (const { inline } of entries) length += 2 * WIDE_BYTES + 5 + inline.length;
+  if (inventory !== null) length += 1 + (inventory === 'unchanged' ? 0 : inventoryBytes(inventory));
   return writeChecked(MAGIC, length, (writer) => {
     for (const value of [hardState.term, hardState.vote, hardState.commit, votesFrom, first]) writeWide(writer, value);
     writer.writeU8(Number(isReset));
@@ -66,6 +73,9 @@ export function encodeLogRecord({ hardState, votesFrom, applied, isReset, first,
       writeWide(writer, stored);
       writeSized(writer, inline);
     }
+    if (inventory === null) return;
+    writer.writeU8(Number(inventory !== 'unchanged'));
+    if (inventory !== 'unchanged') writeInventory(writer, inventory);
   });
 }
 
@@ -83,5 +93,7 @@ export function decodeLogRecord(bytes: Uint8Array): LogRecord {
     const type = reader.readU8() === 1 ? 'configuration' : 'normal';
     entries.push({ term, type, stored: readWhole(reader), inline: new Uint8Array(readSized(reader)) });
   }
-  return { hardState, votesFrom, applied, isReset, first, entries };
+  let inventory: LogRecord['inventory'] = null;
+  if (reader.remaining > 0) inventory = reader.readU8() === 0 ? 'unchanged' : readInventory(reader);
+  return { hardState, votesFrom, applied, inventory, isReset, first, entries };
 }

@@ -13,10 +13,11 @@ import type { LogReader } from '../../raft/ports.js';
 import { isBusy, type SegmentEntry, type SegmentStore, StoreError, type WritableSegment } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import { isIntact } from './checked-bytes.js';
+import type { Inventory } from './inventory.js';
 import type { ReplicaLimits } from './limits.js';
 import { type EntrySlot, LogEntries } from './log-entries.js';
 import { decodeLogRecord, encodeLogRecord, type LogMark, type LogRecord, NO_MARK, type RecordedEntry } from './log-record.js';
-import { isIntactOperation } from './operation.js';
+import { decodeOperation, isIntactOperation, type Operation } from './operation.js';
 
 /*
   The Raft log of a lane is a store of its own that is only appended to. A tail that a new leader replaces stays on the disk, and a later
@@ -49,6 +50,8 @@ export class ReplicaLog implements LogReader {
   onFault: (error: StoreError) => void = () => {};
   /** The lane's store has the operations up to here. The next record says so. */
   applied: LogMark = NO_MARK;
+  /** The durable content of the lane's store; null while it is not known. It changes with `applied`, and the next record has it. */
+  inventory: Inventory | null = null;
   /** See `LogRecord.votesFrom`. */
   votesFrom: LogIndex = 0;
   /** The latest that was given, whether it is durable or not. */
@@ -59,6 +62,8 @@ export class ReplicaLog implements LogReader {
   /** Oldest first. */
   readonly #segments: WritableSegment[] = [];
   #activeBytes = 0;
+  /** The inventory that this instance last wrote to the active segment. */
+  #inventoryWritten: Inventory | null = null;
   #recordLast = 0;
   #operationLast = 0;
   /** The latest `applied` that a durable record has. */
@@ -113,6 +118,14 @@ export class ReplicaLog implements LogReader {
       entries.push({ index, term: slot.term, type: slot.type, data });
     }
     return entries;
+  }
+
+  /** The operations after the applied mark, whether they are committed or not. @throws StoreError. */
+  *unappliedOperations(): Generator<Operation> {
+    for (let index = this.applied.index + 1; index <= this.lastIndex; index += 1) {
+      const entry = this.entries(index, index + 1, 0)?.[0];
+      if (entry?.type === 'normal' && entry.data.length > 0) yield decodeOperation(entry.data);
+    }
   }
 
   snapshot(): Snapshot | null {
@@ -204,17 +217,21 @@ export class ReplicaLog implements LogReader {
       return { term, type, stored: this.#operationLast, inline: NO_BYTES };
     });
     const applied = reset ?? this.applied;
-    const record = {
+    const { inventory } = this;
+    const record: LogRecord = {
       hardState,
       votesFrom: this.votesFrom,
       applied,
+      inventory: inventory !== null && inventory === this.#inventoryWritten ? 'unchanged' : inventory,
       isReset: reset !== null,
       first: entries[0]?.index ?? 0,
       entries: recorded,
     };
     this.#recordLast += 1;
-    this.#activeBytes += RECORD_BYTES_MIN;
-    rows.push({ group: RECORDS, index: this.#recordLast, bytes: encodeLogRecord(record) });
+    this.#inventoryWritten = inventory;
+    const bytes = encodeLogRecord(record);
+    this.#activeBytes += Math.max(RECORD_BYTES_MIN, bytes.length);
+    rows.push({ group: RECORDS, index: this.#recordLast, bytes });
     return record;
   }
 
@@ -239,6 +256,7 @@ export class ReplicaLog implements LogReader {
       const segment = this.#store.create((last?.id ?? 0) + 1);
       this.#segments.push(segment);
       this.#activeBytes = 0;
+      this.#inventoryWritten = null;
       return segment;
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
@@ -279,6 +297,7 @@ export class ReplicaLog implements LogReader {
       this.hardState = record.hardState;
       this.votesFrom = record.votesFrom;
       this.applied = record.applied;
+      if (record.inventory !== 'unchanged') this.inventory = record.inventory;
       return true;
     });
   }

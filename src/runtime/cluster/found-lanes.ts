@@ -21,7 +21,7 @@ export async function foundLanes(settings: Settings, lanes: number, self: NodeId
  * @returns the lanes of which the node has no whole copy. @throws BrokerError RMQ-1018.
  */
 export async function releaseLanes(settings: Settings, lanes: number, log: Logger): Promise<readonly number[]> {
-  const disks = openLaneDisks(settings, log);
+  const disks = openLaneDisks(settings, log, false);
   const missing: number[] = [];
   for (let lane = 0; lane < lanes; lane += 1) {
     const release = (copy: SegmentStore): Promise<boolean> =>

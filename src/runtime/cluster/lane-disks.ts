@@ -23,7 +23,8 @@ export interface LaneDisks {
 
 const LOG_DIRECTORY = 'raft';
 
-export function openLaneDisks(settings: Settings, log: Logger): LaneDisks {
+/** @param needsWholeLog false opens a Raft log that has lost writes, to salvage what is left of it. */
+export function openLaneDisks(settings: Settings, log: Logger, needsWholeLog = true): LaneDisks {
   const flushDeadlineMs = settings.journal.flush_deadline;
   const pathOf = (lane: number, part: 'log' | 'all'): string =>
     resolve(settings.data_path, 'journal', `lane-${lane}`, part === 'log' ? LOG_DIRECTORY : '');
@@ -45,7 +46,8 @@ export function openLaneDisks(settings: Settings, log: Logger): LaneDisks {
         log,
         isEntry: ({ group, index, bytes }) => checkEntry(bytes, group, index) === null,
       }),
-    openLog: (lane) => openLmdbStore({ directory: pathOf(lane, 'log'), flushDeadlineMs, log, isEntry: ({ bytes }) => isIntact(bytes) }),
+    openLog: (lane) =>
+      openLmdbStore({ directory: pathOf(lane, 'log'), flushDeadlineMs, log, needsWholeLog, isEntry: ({ bytes }) => isIntact(bytes) }),
     remove: (lane, part) => void rm(rename(lane, part, `removed-${part}-${lane}-${Date.now()}`), { recursive: true }).catch(() => {}),
     setAside: (lane, part) => void rename(lane, part, `damaged-${part === 'log' ? 'raft' : 'lane'}-${lane}-${Date.now()}`),
   };

@@ -156,8 +156,15 @@ export class LmdbSegment implements WritableSegment {
   }
 
   scan(visitEntry: (group: number, index: number, bytes: Uint8Array) => boolean, fromGroup = 0, fromIndex = 0): void {
-    const visit = (group: number, index: number, stored: Uint8Array): boolean =>
-      visitEntry(group, index, this.#options.data.entryOf(stored));
+    this.#scanStored((group, index, stored) => visitEntry(group, index, this.#options.data.entryOf(stored)), fromGroup, fromIndex);
+  }
+
+  scanIndexes(visit: (group: number, index: number) => boolean): void {
+    this.#scanStored(visit, 0, 0);
+  }
+
+  /** Visits each entry, or its place in the data file. */
+  #scanStored(visit: (group: number, index: number, stored: Uint8Array) => boolean, fromGroup: number, fromIndex: number): void {
     const ahead = this.#ahead().filter(({ group, index }) => group > fromGroup || (group === fromGroup && index >= fromIndex));
     let next = 0;
     this.#reading((environment) => {

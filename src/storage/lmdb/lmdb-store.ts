@@ -15,6 +15,7 @@ import {
 import type { Settle } from '../wal/half.js';
 import type { SpareTime } from '../wal/spare-time.js';
 import type { WriteAheadLog } from '../wal/write-ahead-log.js';
+import { AheadGuard } from './ahead-guard.js';
 import { adoptLongCommits } from './earlier-commits.js';
 import { flushEarlierFiles } from './earlier-files.js';
 import { EntryFile } from './entry-file.js';
@@ -30,6 +31,7 @@ import { LmdbSegment } from './lmdb-segment.js';
 import { LmdbTable } from './lmdb-table.js';
 import {
   AHEAD_FILE,
+  AHEAD_MARKER_FILE,
   DATA_FILE,
   dataName,
   QUARANTINE_FILE,
@@ -70,6 +72,8 @@ export interface LmdbStoreOptions {
   /** Of the thread that the store is on. */
   readonly spareTime?: SpareTime;
   readonly log?: Logger;
+  /** The store is corrupt if its write-ahead log is lost or damaged. By default it opens with what can be read. */
+  readonly needsWholeLog?: boolean;
   /** Whether an entry is as it was written: what a crash interrupted is not. Asked of the last long ones at a start. By default it has to have bytes. */
   readonly isEntry?: (entry: SegmentEntry) => boolean;
 }
@@ -109,11 +113,12 @@ class LmdbStore implements SegmentStore {
   #closed: Promise<void> | null = null;
   readonly #isEntry: (entry: SegmentEntry) => boolean;
 
-  constructor({ directory, flushDeadlineMs, log = SILENT_LOGGER, spareTime, isEntry = hasBytes }: LmdbStoreOptions) {
+  constructor({ directory, flushDeadlineMs, log = SILENT_LOGGER, spareTime, isEntry = hasBytes, needsWholeLog = false }: LmdbStoreOptions) {
     this.#isEntry = isEntry;
     this.#directory = directory;
     this.#laneDirectory = new LaneDirectory(directory);
     this.#names = new Set(readdirSync(directory));
+    const guard = needsWholeLog ? this.#checkAhead() : null;
     this.#disk = new DiskMeter(directory);
     const options = {
       deadlineMs: flushDeadlineMs,
@@ -137,7 +142,7 @@ class LmdbStore implements SegmentStore {
     });
     flushEarlierFiles(directory, this.#names, (id) => this.#sums.has(id));
     const settle: Settle = (id, entries, done) => this.#find(id).settle(entries, this.#background, done);
-    this.#ahead = openAhead({ path: join(directory, AHEAD_FILE), spareTime: spareTime ?? null, settle }, this.#names, log);
+    this.#ahead = openAhead({ path: join(directory, AHEAD_FILE), spareTime: spareTime ?? null, settle, guard }, this.#names, log);
     if (this.#ahead !== null) this.#adopt(this.#ahead);
     // Older versions did not flush the name of a new segment, so a power cut may have taken it.
     for (const id of this.#ahead?.segments ?? [])
@@ -171,6 +176,8 @@ class LmdbStore implements SegmentStore {
     assert(Number.isSafeInteger(id) && id >= 1, 'a segment id counts from 1');
     assert(!isThere(this.#pathOf(id)), 'a segment id is not reused');
     if (this.freeBytes() < SEGMENT_BYTES_MIN) throw new StoreError('disk-full', 'the disk has no room for a segment');
+    // A lost segment that is copied from another node gets a different file.
+    if (this.#sums.has(id)) this.#dropSums(id);
     const segment = this.#openSegment(id);
     this.#names.add(segmentName(id));
     return segment;
@@ -195,8 +202,7 @@ class LmdbStore implements SegmentStore {
     this.#names.delete(segmentName(id));
     for (const path of [this.#pathOf(id), `${this.#pathOf(id)}-lock`, dataName(this.#pathOf(id))]) unlinkLong(path);
     // Also if its sums are not known: they may be on their way to the table. On a full disk they stay, and ids are not reused.
-    this.table.applyOwn(sumsKey(id), null, () => {});
-    this.#sums.forget(id);
+    this.#dropSums(id);
   }
 
   flushRemoved(): boolean {
@@ -218,9 +224,11 @@ class LmdbStore implements SegmentStore {
     const data = dataName(this.#pathOf(id));
     // What the write-ahead log has of the segment may be in there, too.
     if (isThere(data)) (isAhead ? linkSync : renameSync)(data, join(this.#directory, dataName(name)));
-    renameSync(this.#pathOf(id), join(this.#directory, name));
+    if (isThere(this.#pathOf(id))) {
+      renameSync(this.#pathOf(id), join(this.#directory, name));
+      this.#names.add(name);
+    }
     this.#names.delete(segmentName(id));
-    this.#names.add(name);
     this.#laneDirectory.noteChange();
     unlinkIfThere(`${this.#pathOf(id)}-lock`);
     if (!isAhead) return null;
@@ -252,6 +260,18 @@ class LmdbStore implements SegmentStore {
     await Promise.all(this.#closing);
     await this.#tableEnvironment.close();
     this.#laneDirectory.close();
+  }
+
+  #checkAhead(): AheadGuard {
+    const guard = new AheadGuard(this.#directory, this.#laneDirectory);
+    try {
+      guard.check();
+    } catch (error) {
+      this.#laneDirectory.close();
+      throw error;
+    }
+    this.#names.delete(AHEAD_MARKER_FILE);
+    return guard;
   }
 
   #isSealed(id: SegmentId): boolean {
@@ -334,6 +354,11 @@ class LmdbStore implements SegmentStore {
       }
     };
     adoptLongCommits({ ahead, directory: this.#directory, names: this.#names, isOver, isEntry: this.#isEntry, missingOf });
+  }
+
+  #dropSums(id: SegmentId): void {
+    this.table.applyOwn(sumsKey(id), null, () => {});
+    this.#sums.forget(id);
   }
 
   #mustBeOpen(): void {

@@ -6,6 +6,11 @@ export const QUARANTINE_FILE: RegExp = /^quarantine-(\d+)-.*\.mdb$/;
 export const QUARANTINE_TABLE_FILE: RegExp = /^quarantine-table-.*\.mdb$/;
 export const TABLE_FILE = 'table.mdb';
 export const AHEAD_FILE = 'write-ahead.log';
+/**
+ * See ahead-guard.ts. The marker is named like the data file of a segment that does not exist, because older versions delete such a file
+ * when they open the store. They do not maintain the marker, so it must not survive a downgrade.
+ */
+export const AHEAD_MARKER_FILE = 'segment-0000000000.data';
 const WHY_MAX = 60;
 
 export function segmentName(id: SegmentId): string {

@@ -34,12 +34,21 @@ interface Append {
   readonly finish: Finish;
 }
 
+/** Keeps track of whether the file must exist. */
+export interface FileGuard {
+  /** The whole file is on the disk, and no append has been answered yet. */
+  onUsable(): void;
+  /** All entries are in their segments. @returns whether the file may be removed. */
+  release(): boolean;
+}
+
 export interface WriteAheadLogOptions {
   readonly path: string;
   readonly settle: Settle;
   /** Of the thread that appends; null: it never has any. */
   readonly spareTime: SpareTime | null;
   readonly openFile?: typeof openFlushedFile;
+  readonly guard?: FileGuard | null;
 }
 
 /*
@@ -87,7 +96,7 @@ export class WriteAheadLog {
     const { path, openFile = openFlushedFile } = options;
     this.#options = options;
     this.#memory = Buffer.alloc(2 * HALF_BYTES);
-    readInto(path, this.#memory);
+    const fileBytes = readInto(path, this.#memory);
     const { halves, settled, salt, isDamaged, answered } = readFrames(this.#memory);
     this.isDamaged = isDamaged;
     this.earlierSalt = salt;
@@ -99,6 +108,7 @@ export class WriteAheadLog {
     this.#active = this.#halves[halves[1].number > halves[0].number ? 1 : 0];
     this.#file = openFile(path, this.#memory);
     if (salt === 0) this.#writeThrough();
+    else if (fileBytes >= this.#memory.length) options.guard?.onUsable();
   }
 
   /** Segments that miss some of their entries. */
@@ -202,7 +212,8 @@ export class WriteAheadLog {
     });
     await this.#settleAll();
     this.#file.close();
-    if (this.#halves.every(({ entries }) => entries.length === 0)) rmSync(this.#options.path, { force: true });
+    const isSettled = this.#halves.every(({ entries }) => entries.length === 0);
+    if (isSettled && this.#options.guard?.release() !== false) rmSync(this.#options.path, { force: true });
   }
 
   get #lastNumber(): number {
@@ -232,9 +243,11 @@ export class WriteAheadLog {
     if (this.#owed === null || this.#isWriting) return;
     this.#isWriting = true;
     this.#order.hold();
+    const isWholeFile = this.#owed.length === this.#memory.length;
     this.#file.write(this.#owed.from, this.#owed.length, false, (error) => {
       this.#isWriting = false;
       if (error === null) this.#owed = null;
+      if (error === null && isWholeFile) this.#options.guard?.onUsable();
       this.#order.ready(error);
       this.#pump();
     });
@@ -366,11 +379,12 @@ function writeAnswered(memory: Buffer, at: number, position: number): number {
   return writeEntry(memory, at, NO_SEGMENT, { group: NOTE_ANSWERED, index: position, bytes: NO_BYTES });
 }
 
-/** What the file has, if there is one: less than all where the process ended while it was made. */
-function readInto(path: string, memory: Buffer): void {
+/** What the file has, if there is one: less than all where the process ended while it was made. @returns the bytes read. */
+function readInto(path: string, memory: Buffer): number {
   try {
-    memory.set(readFileSync(path).subarray(0, memory.length));
+    return readFileSync(path).copy(memory);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    return 0;
   }
 }

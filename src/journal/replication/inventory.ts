@@ -1,0 +1,93 @@
+import { readWhole, WIDE_BYTES, writeWide } from '../../raft/wide-number.js';
+import type { ReadableSegment, SegmentId } from '../../storage/ports.js';
+import type { WireReader } from '../../wire/reader.js';
+import type { WireWriter } from '../../wire/writer.js';
+import type { GroupId } from '../ports.js';
+
+/** The entries of one log group in one segment. Compaction leaves gaps, so only the count shows that an entry is missing. */
+export interface Extent {
+  readonly last: number;
+  readonly count: number;
+}
+
+export type Extents = ReadonlyMap<GroupId, Extent>;
+export type SegmentRange = readonly [first: SegmentId, last: SegmentId];
+
+/*
+  The durable content of a lane's store. It is stored in the Raft log, so that it outlives the files that it lists, and never sent.
+
+    inventory   count u32 | (first u64 | last u64) * | count u32 | unsealed * | count u32 | lost u64 *
+    unsealed    segment u64 | count u32 | (log group u16 | last index u64 | entries u32) *
+*/
+export interface Inventory {
+  readonly sealed: readonly SegmentRange[];
+  readonly unsealed: ReadonlyMap<SegmentId, Extents>;
+  /** Segments that are known to be missing or incomplete, and are not repaired yet. */
+  readonly lost: readonly SegmentId[];
+}
+
+export function rangesOf(ids: readonly SegmentId[]): SegmentRange[] {
+  const ranges: [SegmentId, SegmentId][] = [];
+  for (const id of ids.toSorted((left, right) => left - right)) {
+    const range = ranges.at(-1);
+    if (range?.[1] === id - 1) range[1] = id;
+    else ranges.push([id, id]);
+  }
+  return ranges;
+}
+
+export function countEntry(extents: Map<GroupId, Extent>, group: GroupId, index: number): void {
+  extents.set(group, { last: index, count: (extents.get(group)?.count ?? 0) + 1 });
+}
+
+/** Counts the entries of a segment. @param within excludes the entries after these extents. @throws StoreError. */
+export function extentsOf(segment: ReadableSegment, within?: Extents): Map<GroupId, Extent> {
+  const extents = new Map<GroupId, Extent>();
+  const visit = (group: GroupId, index: number): boolean => {
+    if (within === undefined || index <= (within.get(group)?.last ?? 0)) countEntry(extents, group, index);
+    return true;
+  };
+  if (segment.scanIndexes === undefined) segment.scan(visit);
+  else segment.scanIndexes(visit);
+  return extents;
+}
+
+export function inventoryBytes({ sealed, unsealed, lost }: Inventory): number {
+  let bytes = 12 + (2 * sealed.length + lost.length) * WIDE_BYTES;
+  for (const { size } of unsealed.values()) bytes += WIDE_BYTES + 4 + size * (WIDE_BYTES + 6);
+  return bytes;
+}
+
+export function writeInventory(writer: WireWriter, { sealed, unsealed, lost }: Inventory): void {
+  writer.writeU32(sealed.length);
+  for (const id of sealed.flat()) writeWide(writer, id);
+  writer.writeU32(unsealed.size);
+  for (const [id, extents] of unsealed) {
+    writeWide(writer, id);
+    writer.writeU32(extents.size);
+    for (const [group, { last, count }] of extents) {
+      writer.writeU16(group);
+      writeWide(writer, last);
+      writer.writeU32(count);
+    }
+  }
+  writer.writeU32(lost.length);
+  for (const id of lost) writeWide(writer, id);
+}
+
+/** @throws WireViolation. */
+export function readInventory(reader: WireReader): Inventory {
+  const readExtent = (): [GroupId, Extent] => [reader.readU16(), { last: readWhole(reader), count: reader.readU32() }];
+  const readUnsealed = (): [SegmentId, Extents] => [readWhole(reader), new Map(readList(reader, readExtent))];
+  return {
+    sealed: readList(reader, (): SegmentRange => [readWhole(reader), readWhole(reader)]),
+    unsealed: new Map(readList(reader, readUnsealed)),
+    lost: readList(reader, () => readWhole(reader)),
+  };
+}
+
+function readList<Item>(reader: WireReader, readItem: () => Item): Item[] {
+  const items: Item[] = [];
+  for (let count = reader.readU32(); count > 0; count -= 1) items.push(readItem());
+  return items;
+}

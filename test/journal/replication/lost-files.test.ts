@@ -1,0 +1,215 @@
+import assert from 'node:assert/strict';
+import { cpSync, mkdtempSync, readFileSync, rmSync, truncateSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { SystemClock } from '../../../src/base/clock.js';
+import { SYSTEM_LOOP } from '../../../src/base/event-loop.js';
+import { SILENT_LOGGER } from '../../../src/base/logger.js';
+import { SeededRandom } from '../../../src/base/random.js';
+import { foundLane, releaseLane } from '../../../src/journal/replication/founding.js';
+import { LaneCopy } from '../../../src/journal/replication/lane-copy.js';
+import { LaneReplica } from '../../../src/journal/replication/lane-replica.js';
+import { REPLICA_LIMITS } from '../../../src/journal/replication/limits.js';
+import { encodeOperation, type Operation } from '../../../src/journal/replication/operation.js';
+import type { ReplicaHost } from '../../../src/journal/replication/ports.js';
+import { ReplicaLog } from '../../../src/journal/replication/replica-log.js';
+import { openLmdbStore } from '../../../src/storage/lmdb/lmdb-store.js';
+import { AHEAD_FILE, segmentName } from '../../../src/storage/lmdb/names.js';
+import type { SegmentStore } from '../../../src/storage/ports.js';
+import { eventually } from '../../resilience/deadline.js';
+import { flipBit, summed } from '../../storage/lmdb/lane-directory.js';
+import { applyTo, entryOf, lifeOfLane } from './stores.js';
+
+const SELF = 1;
+const HOST: ReplicaHost = {
+  self: SELF,
+  lane: 0,
+  network: { send: () => {}, tell: () => {}, isReachable: () => false, isStopping: () => false, isPartlyCutOff: () => false },
+  limits: { ...REPLICA_LIMITS, applyDelayMs: 0 },
+  clock: new SystemClock(),
+  loop: SYSTEM_LOOP,
+  random: new SeededRandom(1),
+  log: SILENT_LOGGER,
+  placement: () => ({ replicas: [SELF], leader: SELF }),
+  pace: (_bytes, resume) => resume(),
+  serve: () => ({ beginClosing: () => {}, isQuiet: true, end: () => {} }),
+  onFault: (error) => assert.fail(error),
+};
+/** Segments 1 and 2 are sealed, and segment 3 is active. */
+const LIFE = lifeOfLane(3);
+const APPENDS = [10, 11, 12].map((index): Operation => ({ kind: 'append', segment: 3, entries: [entryOf(0, index)] }));
+
+/** The files of one copy of a lane. */
+class LaneFiles {
+  readonly directory = mkdtempSync(join(tmpdir(), 'robustmq-lost-files-'));
+  readonly #open: { close(): Promise<void> }[] = [];
+
+  constructor(t: TestContext) {
+    t.after(async () => {
+      await this.close();
+      rmSync(this.directory, { recursive: true });
+    });
+  }
+
+  path(...names: string[]): string {
+    return join(this.directory, ...names);
+  }
+
+  openStore(folder: '' | 'raft', needsWholeLog = folder === 'raft'): SegmentStore {
+    const store = openLmdbStore({ directory: this.path(folder), flushDeadlineMs: 60_000, needsWholeLog });
+    this.#open.push(store);
+    return store;
+  }
+
+  openReplica(): LaneReplica {
+    const replica = new LaneReplica(HOST, this.openStore(''), this.openStore('raft'));
+    this.#open.push(replica);
+    return replica;
+  }
+
+  async close(): Promise<void> {
+    for (const part of this.#open.splice(0).reverse()) await part.close();
+  }
+}
+
+interface History {
+  /** Operations up to the stored applied mark. */
+  readonly marked?: readonly Operation[];
+  /** Operations that were applied after the last record of the Raft log. */
+  readonly unmarked?: readonly Operation[];
+  /** Operations that the store has and the Raft log has lost. */
+  readonly unlogged?: readonly Operation[];
+  readonly voters?: readonly number[];
+}
+
+/** @returns the files as a killed process leaves them. */
+async function killedAfter(
+  t: TestContext,
+  { marked = LIFE, unmarked = [], unlogged = [], voters = [1, 2, 3] }: History = {},
+): Promise<LaneFiles> {
+  const running = new LaneFiles(t);
+  const copy = new LaneCopy(running.openStore(''));
+  const logStore = running.openStore('raft');
+  await foundLane(logStore, SELF);
+  const log = new ReplicaLog(logStore, REPLICA_LIMITS);
+  for (const operation of marked) await applyTo(copy, operation);
+  await summed(running.directory, [1, 2]);
+  log.applied = { ...log.applied, configuration: { ...log.configuration, voters } };
+  log.inventory = copy.inventory([]);
+  await new Promise<void>((resolve) => log.append([], resolve));
+  for (const operation of unmarked) {
+    const entry = { index: log.lastIndex + 1, term: 1, type: 'normal', data: encodeOperation(operation) } as const;
+    await new Promise<void>((resolve) => log.append([entry], resolve));
+  }
+  for (const operation of [...unmarked, ...unlogged]) await applyTo(copy, operation);
+  // The table must be at rest while it is copied.
+  await summed(running.directory, copy.isSealed(3) ? [3] : []);
+  await applyTo(copy, { kind: 'table', changes: [{ key: Uint8Array.of(1), value: null }] });
+  const killed = new LaneFiles(t);
+  cpSync(running.directory, killed.directory, { recursive: true, filter: (path) => !path.endsWith('-lock') });
+  return killed;
+}
+
+function damageMiddleAppend(path: string): void {
+  const at = readFileSync(path).indexOf(entryOf(0, 11).bytes);
+  assert.ok(at > 0, 'the file has the entry');
+  flipBit(path, 8 * at);
+}
+
+const LOSSES: readonly (readonly [name: string, segment: number, damage: (files: LaneFiles) => void])[] = [
+  ['a missing sealed segment', 2, (files) => rmSync(files.path(segmentName(2)))],
+  [
+    'a missing active segment',
+    3,
+    (files) => {
+      for (const name of [segmentName(3), AHEAD_FILE]) rmSync(files.path(name));
+    },
+  ],
+  ['an emptied write-ahead log', 3, (files) => truncateSync(files.path(AHEAD_FILE))],
+  ['a flipped bit in the write-ahead log', 3, (files) => damageMiddleAppend(files.path(AHEAD_FILE))],
+];
+
+for (const [name, segment, damage] of LOSSES)
+  test(`lost files: a copy with ${name} must not serve, and the repair clears that segment for a fill`, async (t) => {
+    const files = await killedAfter(t, { marked: [...LIFE, ...APPENDS] });
+    damage(files);
+    const replica = files.openReplica();
+    assert.deepEqual([...replica.damage.lost], [segment]);
+    replica.damage.isTolerated = true;
+    assert.equal(replica.damage.isBlocking, true);
+
+    await new Promise<void>((resolve) => replica.forget(resolve));
+    await files.close();
+    const repaired = files.openReplica();
+    assert.equal(repaired.damage.isFound, false);
+    assert.equal(repaired.copy.has(segment), false);
+    await applyTo(repaired.copy, { kind: 'create', segment });
+    assert.equal(repaired.copy.list().find(({ id }) => id === segment)?.isSealed, false);
+  });
+
+test('lost files: a gap after the applied mark is found, because a replay would skip it', async (t) => {
+  const files = await killedAfter(t, { unmarked: APPENDS });
+  damageMiddleAppend(files.path(AHEAD_FILE));
+  assert.deepEqual([...files.openReplica().damage.lost], [3]);
+});
+
+test('lost files: appends, seals and removals after the applied mark are no damage', async (t) => {
+  const unmarked: Operation[] = [...APPENDS, { kind: 'seal', segment: 3, footers: [] }, { kind: 'remove', segment: 1 }];
+  const files = await killedAfter(t, { unmarked });
+  assert.equal(files.openReplica().damage.isFound, false);
+});
+
+test('lost files: a record without an inventory, as older versions write it, voids the inventory', async (t) => {
+  const files = await killedAfter(t);
+  const log = new ReplicaLog(files.openStore('raft', false), REPLICA_LIMITS);
+  log.inventory = null;
+  await new Promise<void>((resolve) => log.append([], resolve));
+  await applyTo(new LaneCopy(files.openStore('')), { kind: 'remove', segment: 1 });
+  await files.close();
+  assert.equal(files.openReplica().damage.isFound, false);
+});
+
+test('lost files: the only voter serves, and lists its lost segment for fills after each restart', async (t) => {
+  const files = await killedAfter(t, { voters: [SELF] });
+  rmSync(files.path(segmentName(2)));
+  for (let start = 0; start < 2; start += 1) {
+    const replica = files.openReplica();
+    await eventually('the copy serves', () => {
+      replica.onTick();
+      return replica.lead?.isServing === true;
+    });
+    const manifest = replica.lead?.answerFill(2, { kind: 'fill', ticket: 1, request: { kind: 'manifest' }, copiedBytes: 0, totalBytes: 0 });
+    assert.ok(manifest?.kind === 'manifest');
+    assert.deepEqual(manifest.segments.map(([id]) => id).sort(), [1, 2, 3]);
+    await files.close();
+  }
+});
+
+test('lost files: a released copy with a missing segment is not reported as whole', async (t) => {
+  const files = await killedAfter(t);
+  rmSync(files.path(segmentName(2)));
+  assert.equal(await releaseLane(files.openStore(''), files.openStore('raft')), false);
+});
+
+const RAFT_LOSSES: Readonly<Record<string, (path: string) => void>> = {
+  emptied: (path) => truncateSync(path),
+  truncated: (path) => truncateSync(path, 1000),
+  removed: (path) => rmSync(path),
+  damaged: damageMiddleAppend,
+};
+
+for (const [name, damage] of Object.entries(RAFT_LOSSES))
+  test(`lost files: a Raft log whose write-ahead log was ${name} is refused at each start, but can be salvaged`, async (t) => {
+    const files = await killedAfter(t, { unmarked: APPENDS });
+    damage(files.path('raft', AHEAD_FILE));
+    for (let start = 0; start < 2; start += 1) assert.throws(() => files.openStore('raft'), { fault: 'corrupt' });
+    assert.doesNotThrow(() => files.openStore('raft', false));
+  });
+
+test('lost files: a Raft log that is behind its store is refused', async (t) => {
+  for (const unlogged of [APPENDS, [{ kind: 'seal', segment: 3, footers: [] } as const]]) {
+    const files = await killedAfter(t, { unlogged });
+    assert.throws(() => files.openReplica(), { fault: 'corrupt', message: /already applied/ });
+  }
+});
