@@ -35,6 +35,8 @@ export interface ShardJournalOptions extends Pick<JournalLimits, 'intervalFlushM
   readonly random?: Random;
   /** Whether a stream was deleted; its id is never reused. By default no stream is. */
   readonly isDeleted?: (stream: StreamId) => boolean;
+  /** Retention limits and compaction wait while the settings of streams may be outdated. By default they are confirmed. */
+  readonly areSettingsConfirmed?: () => boolean;
   readonly clock: Clock;
   /** The event loop of Node.js if not given. */
   readonly loop?: EventLoop;

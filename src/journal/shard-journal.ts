@@ -281,9 +281,11 @@ export class ShardJournal implements Journal {
     }
     for (const lane of this.#lanes) lane.onTick(nowMs);
     this.#deleted.onTick();
-    this.#retention.onTick(nowMs);
+    const areSettingsConfirmed = this.#options.areSettingsConfirmed?.() ?? true;
+    this.#retention.onTick(nowMs, areSettingsConfirmed);
     this.remoteReader.onTick();
     this.tiering.onTick();
+    if (!areSettingsConfirmed) return;
     if (this.state === 'writable') this.#earlyClosing.onTick(nowMs);
     // Some segments give the room of evicted records back only when they are rewritten, and the reserve is enough for that.
     if (this.state === 'writable' || (this.hasReserve && this.tiering.isInUse)) this.#compaction.onTick(nowMs);

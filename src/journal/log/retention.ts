@@ -46,7 +46,8 @@ export class Retention {
         }
   }
 
-  onTick(nowMs: number): void {
+  /** @param appliesLimits false only frees the space of records that are deleted already. */
+  onTick(nowMs: number, appliesLimits: boolean): void {
     this.#holds.clear();
     for (const partition of this.#started) {
       if (!partition.group.isSaved(STARTS_TABLE, String(partition.key))) continue;
@@ -67,6 +68,7 @@ export class Retention {
     for (let i = 0; i < PARTITIONS_PER_TICK; i += 1) {
       const partition = this.#queue.pop();
       if (partition === undefined) return;
+      if (!appliesLimits) continue;
       const start = startOf(partition, nowMs, this.#seesOpen);
       if (start > partition.logStart) this.truncate(partition, this.#withinHold(partition, start));
     }

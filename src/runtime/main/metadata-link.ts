@@ -177,7 +177,7 @@ export class MetadataLink {
     switch (notice.kind) {
       case 'full':
         this.hasFull = true;
-        this.catalogue.load(notice.withSecrets ?? notice.chunks);
+        this.catalogue.load(notice.withSecrets ?? notice.chunks, notice.isConfirmed);
         this.onFull(notice.chunks);
         return;
       case 'delta':

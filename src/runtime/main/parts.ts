@@ -247,7 +247,7 @@ function wireThreads({ metadata, membership, listeners, supervisor, auth, audit,
   };
   metadata.onChanged = (changes) => audit.onChanged(changes);
   metadata.onFull = (chunks) => {
-    shards.onFull(chunks);
+    shards.onFull(chunks, metadata.catalogue.isConfirmed);
     auth.onFull(chunks);
     connectors.onFull(chunks);
   };

@@ -142,9 +142,9 @@ export class ShardSet {
   }
 
   /** The metadata thread sent the whole catalogue. */
-  onFull(chunks: readonly Uint8Array[]): void {
+  onFull(chunks: readonly Uint8Array[], isConfirmed: boolean): void {
     this.#followLevel();
-    this.catalogueOrders.tell({ kind: 'catalogue', chunks });
+    this.catalogueOrders.tell({ kind: 'catalogue', chunks, isConfirmed });
   }
 
   /** The metadata thread sent a change of the catalogue. */

@@ -30,6 +30,7 @@ const LOOK_MS = 10;
 const FIRST_COMMANDS_MS_MAX = 10_000;
 /** A node that has a copy of the catalogue waits this long for a leader, then serves with what it has. */
 const STALE_MS_MAX = 5000;
+const CONFIRM_RETRY_MS = 200;
 /** A node that waits for others says so each so often. */
 const WAIT_NOTE_MS = 5000;
 /** A start waits this long for space on its disk. */
@@ -46,6 +47,8 @@ export class MetadataHost {
   readonly #access: NodeAccess;
   #node: MetadataNode;
   #isStopping = false;
+  /** See `ThreadCatalogue.isConfirmed`. */
+  #isConfirmed = false;
   /** The shape of the hand-over is then that of a journal which is set aside. */
   #hasJoined: boolean;
 
@@ -239,9 +242,23 @@ export class MetadataHost {
     // Watchers of the node that this one was before begin again.
     this.#access.onDelta({ type: 'reset', revision: reader.revision, index: reader.index });
     this.#tellShape();
+    this.#isConfirmed = this.#node.hasCommittedOwnTerm || this.#node.isAlone;
     this.#postFull();
     this.#grpc.beginServing();
     this.#post({ kind: 'serving', identity: this.#node.identity, port: this.#grpc.port });
+    if (!this.#isConfirmed) this.#confirm(this.#node);
+  }
+
+  /** Repeats a linearizable read until it succeeds. The catalogue then has all changes that this node missed while it was down. */
+  #confirm(node: MetadataNode): void {
+    if (this.#isStopping || node !== this.#node) return;
+    node.requests.read(STALE_MS_MAX, ({ kind }) => {
+      if (kind !== 'fresh') setTimeout(() => this.#confirm(node), CONFIRM_RETRY_MS);
+      else {
+        this.#isConfirmed = true;
+        this.#postFull();
+      }
+    });
   }
 
   /** A build that cannot do the feature level of its cluster ends, before it writes or sends what the others would misread. */
@@ -266,7 +283,7 @@ export class MetadataHost {
   #postFull(): void {
     const { catalogue } = this.#node;
     const withSecrets = catalogue.reader.count('secret') > 0 ? [...catalogue.encodeFull(KINDS_OF_MAIN)] : null;
-    this.#post({ kind: 'full', chunks: [...catalogue.encodeFull(KINDS_OF_THREADS)], withSecrets });
+    this.#post({ kind: 'full', chunks: [...catalogue.encodeFull(KINDS_OF_THREADS)], withSecrets, isConfirmed: this.#isConfirmed });
   }
 
   #onDelta(delta: Delta): void {

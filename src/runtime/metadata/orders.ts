@@ -88,7 +88,12 @@ export type ProposeAnswer = { readonly kind: 'applied'; readonly outcomes: reado
 
 export type MetadataNotice =
   /** Main passes `chunks` and `bytes` on to the other threads. It takes `withSecrets` for itself, which is null if there is no difference. */
-  | { readonly kind: 'full'; readonly chunks: readonly Uint8Array[]; readonly withSecrets: readonly Uint8Array[] | null }
+  | {
+      readonly kind: 'full';
+      readonly chunks: readonly Uint8Array[];
+      readonly withSecrets: readonly Uint8Array[] | null;
+      readonly isConfirmed: boolean;
+    }
   | { readonly kind: 'delta'; readonly bytes: Uint8Array; readonly withSecrets: Uint8Array | null }
   /** The gRPC port is open; 0: it is disabled. */
   | { readonly kind: 'serving'; readonly identity: NodeIdentity; readonly port: number }

@@ -101,8 +101,14 @@ export function openLaneJournal(
   });
 }
 
-function catalogueOptions(catalogue: ThreadCatalogue): Pick<ShardJournalOptions, 'isDeleted' | 'checkpointTarget'> {
-  return { isDeleted: (stream) => catalogue.isDeleted(stream), checkpointTarget: () => checkpointTargetOf(catalogue.reader) };
+function catalogueOptions(
+  catalogue: ThreadCatalogue,
+): Pick<ShardJournalOptions, 'isDeleted' | 'areSettingsConfirmed' | 'checkpointTarget'> {
+  return {
+    isDeleted: (stream) => catalogue.isDeleted(stream),
+    areSettingsConfirmed: () => catalogue.isConfirmed,
+    checkpointTarget: () => checkpointTargetOf(catalogue.reader),
+  };
 }
 
 export function journalLimits({ journal, storage: { remote } }: Settings): JournalLimits {

@@ -93,7 +93,7 @@ export type ShardOrder =
   | { readonly kind: 'pause-accepting' }
   | { readonly kind: 'resume-accepting' }
   /** The whole catalogue, encoded: the first order that a shard waits for. Later again if it was replaced. */
-  | { readonly kind: 'catalogue'; readonly chunks: readonly Uint8Array[] }
+  | { readonly kind: 'catalogue'; readonly chunks: readonly Uint8Array[]; readonly isConfirmed: boolean }
   /** What changed in it, encoded. */
   | { readonly kind: 'catalogue-change'; readonly delta: Uint8Array }
   /** Answered by `answer` with the ticket. */

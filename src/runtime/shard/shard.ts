@@ -256,7 +256,7 @@ export class Shard {
         this.#turns.run(() => this.#parts.catalogueRequests.onAnswer(order.ticket, order.faults));
         return;
       case 'catalogue':
-        this.#catalogue.load(order.chunks);
+        this.#catalogue.load(order.chunks, order.isConfirmed);
         return;
       case 'catalogue-change':
         this.#catalogue.apply(order.delta);

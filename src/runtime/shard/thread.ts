@@ -85,7 +85,7 @@ async function firstCatalogue(
         return true;
       }
       if (order.kind !== 'catalogue') return order.kind === 'catalogue-change'; // It is in the whole that is still to come.
-      catalogue.load(order.chunks);
+      catalogue.load(order.chunks, order.isConfirmed);
       resolve();
       orders.watch = () => false;
       return true;

@@ -30,6 +30,8 @@ export interface CatalogueFollower {
 export class ThreadCatalogue {
   /** A tenant came, changed or went. */
   onTenants: () => void = () => {};
+  /** A leader has confirmed the catalogue since this node started. Until then it may have limits that were lifted long ago. */
+  isConfirmed = false;
   readonly #followers = new Set<CatalogueFollower>();
   readonly #view = new CatalogueView();
   /** A stream that did not change keeps its definition, and with it everything that was derived from that object. */
@@ -128,7 +130,8 @@ export class ThreadCatalogue {
   }
 
   /** All of it. */
-  load(chunks: readonly Uint8Array[]): void {
+  load(chunks: readonly Uint8Array[], isConfirmed = false): void {
+    this.isConfirmed = isConfirmed;
     this.#view.load(chunks);
     this.#maybeTell();
   }

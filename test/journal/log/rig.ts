@@ -37,6 +37,7 @@ export class JournalRig {
   readonly journal: ShardJournal;
   readonly committed: number[] = [];
   readonly failed: [number, string][] = [];
+  areSettingsConfirmed = true;
   /** What a shard does before it flushes. */
   endTurn: () => void = () => {};
 
@@ -66,6 +67,7 @@ export class JournalRig {
       intervalFlushMs: 50,
       freeSpaceMin,
       isDeleted: (stream) => deleted.has(stream),
+      areSettingsConfirmed: () => this.areSettingsConfirmed,
       clock: this.clock,
       log: SILENT_LOGGER,
     });

@@ -14,6 +14,7 @@ import { eventually } from '../../resilience/deadline.js';
 
 const SILENCE_MS_MAX = 3000;
 const BACK_MS_MAX = 30_000;
+const TOKEN = 'a-token-for-this-test-only';
 
 test('metadata link: a thread that falls silent is ended, and the next one has what was there', async (context) => {
   const directory = mkdtempSync(join(tmpdir(), 'robustmq-metadata-link-'));
@@ -74,4 +75,42 @@ test('metadata link: a build below the feature level of its cluster ends, and re
   const starting = new MetadataLink(handOver, new RecordingLogger());
   context.after(() => starting.stop());
   await assert.rejects(starting.ready(), refusal);
+});
+
+test('metadata link: a node that restarts without a majority has its last change, unconfirmed until the majority is back', async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), 'robustmq-metadata-link-'));
+  const links: MetadataLink[] = [];
+  const stopAll = (): Promise<unknown> => Promise.all(links.splice(0).map((link) => link.stop()));
+  context.after(async () => {
+    await stopAll();
+    rmSync(directory, { recursive: true, force: true });
+  });
+  const start = (id: string, address = '127.0.0.1:0'): MetadataLink => {
+    const settings = SETTINGS_SCHEMA.parse({
+      data_path: join(directory, id),
+      node: { id },
+      roles: ['meta'],
+      grpc: { port: Number(address.split(':')[1]) },
+      metadata: { token: TOKEN },
+    });
+    const handOver = { settings, cells: ThreadCells.create(1).memory, shape: null, hasJournal: false, legacy: null };
+    const link = new MetadataLink(handOver, new RecordingLogger());
+    links.push(link);
+    return link;
+  };
+  const [first, second] = [start('first'), start('second')];
+  await Promise.all([first.ready(), second.ready()]);
+  assert.equal(first.catalogue.isConfirmed, true);
+  await second.ask({ verb: 'cluster-join', address: first.grpcAddress, token: TOKEN });
+  await eventually('both nodes vote', () => first.status?.voters.length === 2, BACK_MS_MAX);
+  const key = { scope: 0, key: 'last-change' };
+  await first.propose([{ kind: 'put-setting', value: { ...key, value: '42' }, expected: null }]);
+  await stopAll();
+
+  const restarted = start('first', first.grpcAddress);
+  await restarted.ready();
+  assert.equal(restarted.catalogue.reader.get('setting', key)?.value, '42');
+  assert.equal(restarted.catalogue.isConfirmed, false);
+  start('second', second.grpcAddress);
+  await eventually('both catalogues are confirmed', () => links.every(({ catalogue }) => catalogue.isConfirmed), BACK_MS_MAX);
 });

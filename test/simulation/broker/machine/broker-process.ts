@@ -76,7 +76,7 @@ export class BrokerProcess {
       loop: main,
       log: complaintsTo(options.onComplaint, (line) => scheduler.trace?.(`${name}log ${line}`)),
     });
-    metadata.onFull = (chunks) => this.shards.onFull(chunks);
+    metadata.onFull = (chunks) => this.shards.onFull(chunks, true);
     metadata.onDelta = (delta) => this.shards.onDelta(delta);
     main.every(TICK_MS, () => this.shards.tick());
     this.shards.start().then(() => {
