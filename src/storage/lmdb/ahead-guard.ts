@@ -8,29 +8,16 @@ import type { LaneDirectory } from './lane-directory.js';
 import { AHEAD_FILE, AHEAD_MARKER_FILE } from './names.js';
 
 /**
- * Detects the loss of a write-ahead log. A missing log looks like an orderly stop, and a short one like a crash while it was created.
+ * Makes a lost write-ahead log detectable. A missing log looks like an orderly stop, and a short one like a crash while it was created.
  * So an empty marker file exists from before the log's first append until all of its entries are in their segments.
  */
 export class AheadGuard {
-  readonly #path: string;
   readonly #markerPath: string;
   readonly #directory: LaneDirectory;
 
   constructor(path: string, directory: LaneDirectory) {
-    this.#path = join(path, AHEAD_FILE);
     this.#markerPath = join(path, AHEAD_MARKER_FILE);
     this.#directory = directory;
-  }
-
-  /** Changes no file, so every start finds the same damage. @throws StoreError. */
-  check(): void {
-    const isExpected = isThere(this.#markerPath);
-    if (sizeOf(this.#path) < 2 * HALF_BYTES) {
-      if (isExpected) throw corrupt(this.#path, 'is missing or truncated');
-      return;
-    }
-    const { salt, isDamaged } = readFrames(this.#read());
-    if (isDamaged || (isExpected && salt === 0)) throw corrupt(this.#path, 'has lost frames');
   }
 
   /** The log is completely on the disk. Its name must be durable before the marker's is. */
@@ -55,16 +42,28 @@ export class AheadGuard {
     }
   }
 
-  #read(): Buffer {
-    try {
-      return readFileSync(this.#path);
-    } catch (cause) {
-      throw new StoreError('io-error', `cannot read ${this.#path}: ${String(cause)}`, { cause });
-    }
-  }
-
   #flushNames(): void {
     this.#directory.noteChange();
     this.#directory.flush();
+  }
+}
+
+/** Refuses a write-ahead log that has lost writes. It changes no file, so every start finds the same damage. @throws StoreError. */
+export function checkAhead(directory: string): void {
+  const path = join(directory, AHEAD_FILE);
+  const isExpected = isThere(join(directory, AHEAD_MARKER_FILE));
+  if (sizeOf(path) < 2 * HALF_BYTES) {
+    if (isExpected) throw corrupt(path, 'is missing or truncated');
+    return;
+  }
+  const { salt, isDamaged } = readFrames(readLog(path));
+  if (isDamaged || (isExpected && salt === 0)) throw corrupt(path, 'has lost frames');
+}
+
+function readLog(path: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (cause) {
+    throw new StoreError('io-error', `cannot read ${path}: ${String(cause)}`, { cause });
   }
 }

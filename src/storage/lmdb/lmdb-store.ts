@@ -15,7 +15,7 @@ import {
 import type { Settle } from '../wal/half.js';
 import type { SpareTime } from '../wal/spare-time.js';
 import type { WriteAheadLog } from '../wal/write-ahead-log.js';
-import { AheadGuard } from './ahead-guard.js';
+import { AheadGuard, checkAhead } from './ahead-guard.js';
 import { adoptLongCommits } from './earlier-commits.js';
 import { flushEarlierFiles } from './earlier-files.js';
 import { EntryFile } from './entry-file.js';
@@ -116,9 +116,11 @@ class LmdbStore implements SegmentStore {
   constructor({ directory, flushDeadlineMs, log = SILENT_LOGGER, spareTime, isEntry = hasBytes, needsWholeLog = false }: LmdbStoreOptions) {
     this.#isEntry = isEntry;
     this.#directory = directory;
+    if (needsWholeLog) checkAhead(directory);
     this.#laneDirectory = new LaneDirectory(directory);
     this.#names = new Set(readdirSync(directory));
-    const guard = needsWholeLog ? this.#checkAhead() : null;
+    const guard = needsWholeLog ? new AheadGuard(directory, this.#laneDirectory) : null;
+    if (guard !== null) this.#names.delete(AHEAD_MARKER_FILE);
     this.#disk = new DiskMeter(directory);
     const options = {
       deadlineMs: flushDeadlineMs,
@@ -260,18 +262,6 @@ class LmdbStore implements SegmentStore {
     await Promise.all(this.#closing);
     await this.#tableEnvironment.close();
     this.#laneDirectory.close();
-  }
-
-  #checkAhead(): AheadGuard {
-    const guard = new AheadGuard(this.#directory, this.#laneDirectory);
-    try {
-      guard.check();
-    } catch (error) {
-      this.#laneDirectory.close();
-      throw error;
-    }
-    this.#names.delete(AHEAD_MARKER_FILE);
-    return guard;
   }
 
   #isSealed(id: SegmentId): boolean {
