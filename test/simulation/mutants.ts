@@ -28,7 +28,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: `${SIMULATION}/flush-line.js`,
     find: 'this.#waiting.push(done);',
     replace: 'this.#waiting.push(() => {}); this.#schedule.after(0, () => done(null));',
-    seed: 8,
+    seed: 25,
   },
   {
     name: 'vote not persisted',
@@ -36,7 +36,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: `${DRIVER}/driver.js`,
     find: '{ term: work.term, vote: work.vote, commit: work.commit }',
     replace: '{ term: work.term, vote: 0, commit: work.commit }',
-    seed: 41,
+    seed: 5,
   },
   {
     name: 'term not persisted',
@@ -116,7 +116,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: `${RAFT}/election.js`,
     find: 'core.vote === from || (core.vote === 0 && core.leader === 0)',
     replace: 'core.leader === 0',
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'conflicting entries stay',
