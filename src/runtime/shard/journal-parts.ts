@@ -101,8 +101,14 @@ export function openLaneJournal(
   });
 }
 
-function catalogueOptions(catalogue: ThreadCatalogue): Pick<ShardJournalOptions, 'isDeleted' | 'checkpointTarget'> {
-  return { isDeleted: (stream) => catalogue.isDeleted(stream), checkpointTarget: () => checkpointTargetOf(catalogue.reader) };
+function catalogueOptions(
+  catalogue: ThreadCatalogue,
+): Pick<ShardJournalOptions, 'isDeleted' | 'areSettingsConfirmed' | 'checkpointTarget'> {
+  return {
+    isDeleted: (stream) => catalogue.isDeleted(stream),
+    areSettingsConfirmed: () => catalogue.isConfirmed,
+    checkpointTarget: () => checkpointTargetOf(catalogue.reader),
+  };
 }
 
 /** With this linger, all shards together flush a quiet fleet about as often as a single shard does without any. */
