@@ -311,6 +311,8 @@ export interface Journal {
   readonly pendingBytes: number;
   /** End of a turn: what it appended goes to the disk, together. Nothing to do costs a comparison. */
   flush(): void;
+  /** Set once. The open commit is about to be closed, and rows that are written within this call still join it. It may be outside a turn. */
+  onClosingCommit: () => void;
   /** Set once. One lane's part of a commit is durable, so `durableCommit` of some groups has moved. It is never called within `flush`. */
   onCommitted: (commit: CommitNumber) => void;
   /** Set once. One lane's part of a commit was lost. A group that lost only rows writes them again later. Other groups are reopened. */

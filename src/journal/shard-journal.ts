@@ -50,6 +50,7 @@ export class ShardJournal implements Journal {
   openCommit: CommitNumber = 1;
   closedCommit: CommitNumber = 0;
   state: JournalState = 'writable';
+  onClosingCommit: () => void = () => {};
   onCommitted: (commit: CommitNumber) => void = () => {};
   onFailed: (commit: CommitNumber, why: 'full' | 'failed') => void = () => {};
   onReopened: Journal['onReopened'] = () => {};
@@ -260,6 +261,7 @@ export class ShardJournal implements Journal {
     let isDirty = false;
     for (const lane of this.#lanes) if (lane.isDirty) isDirty = true;
     if (!isDirty || this.isPaused) return;
+    this.onClosingCommit();
     this.#sentSinceLook += this.#pending.pendingBytes - this.#pending.sentBytes;
     this.#commits.push(commit);
     this.openCommit += 1;

@@ -1,10 +1,11 @@
+import { pack } from 'msgpackr';
 import { assert } from '../../base/assert.js';
 import type { Random } from '../../base/random.js';
 import type { GroupId, GroupLog, StateTable } from '../../journal/ports.js';
 import type { GroupRole, Leads } from '../leadership/ports.js';
 import type { GroupRequests } from '../peers/ports.js';
 import { DELIVER, type Receipt } from './delivery.js';
-import type { OutboxOutcome } from './ports.js';
+import type { OutboxDraft, OutboxOutcome } from './ports.js';
 
 /*
   The source's side of the outbox. A row is written in the entry of its cause, and deleted some time after the target has committed its effect:
@@ -20,6 +21,8 @@ export const OUTBOX_BYTES_MAX: number = 16 * 1024 * 1024;
 const ROW_BYTES = 128;
 const DELIVERY_MESSAGES_MAX = 1024;
 const DELIVERY_BYTES_MAX = 256 * 1024;
+/** The row of a draft. It makes the log group part of the open commit, and is replaced before that is closed. */
+const UNFINISHED = new Uint8Array(0);
 
 export interface GroupOutboxParts {
   readonly leads: Leads;
@@ -35,6 +38,8 @@ interface Line {
   delivered: number;
   committed: number;
   written: number;
+  /** The message number `written` while it still grows. It is always of the open commit. */
+  draft: { readonly kind: string; readonly content: OutboxDraft<unknown> } | null;
   isSending: boolean;
   ticket: number;
   /** The target has refused the next message. The next tick tries again. */
@@ -92,6 +97,7 @@ export class GroupOutbox implements GroupRole {
   }
 
   *undelivered(): Generator<Uint8Array> {
+    this.finishDrafts();
     for (const line of this.#lines.values())
       for (let number = line.delivered + 1; number <= line.written; number += 1) yield this.#packedAt(line, number);
   }
@@ -102,17 +108,36 @@ export class GroupOutbox implements GroupRole {
 
   send(target: GroupId, packed: Uint8Array, onOutcome: ((outcome: OutboxOutcome) => void) | undefined): void {
     assert(!this.#hasEnded, 'a message is written while the group has a lead');
-    const { leads, random } = this.#parts;
-    const line = this.#lines.get(target) ?? this.#addLine(target, random.nextU32() * 2 ** 16 + (random.nextU32() >>> 16), 0);
+    const { leads } = this.#parts;
+    const line = this.#lineTo(target);
+    this.#finishDraft(line);
     line.written += 1;
     const number = line.written;
     this.#table.put(keyOf(line, number), packed);
     this.#bytes += packed.length + ROW_BYTES;
     if (onOutcome !== undefined) line.waiting.push({ number, done: onOutcome });
     const onCommitted = (): void => {
+      assert(line.draft === null || number < line.written, 'a draft is finished before its commit');
       line.committed = number;
     };
     leads.whenCommitted(this.#log, onCommitted, () => {}); // After a loss `abandon` tells the outcome.
+  }
+
+  beginDraft(target: GroupId, kind: string, content: OutboxDraft<unknown>): void {
+    this.send(target, UNFINISHED, (outcome) => content.onOutcome(outcome));
+    this.#lineTo(target).draft = { kind, content };
+  }
+
+  draftOf(target: GroupId): OutboxDraft<unknown> | null {
+    return this.#lines.get(target)?.draft?.content ?? null;
+  }
+
+  finishDraft(target: GroupId): void {
+    this.#finishDraft(this.#lineTo(target));
+  }
+
+  finishDrafts(): void {
+    for (const line of this.#lines.values()) this.#finishDraft(line);
   }
 
   /** Sends what is committed, so that all messages of a commit leave together. @returns whether some are not committed yet. */
@@ -137,6 +162,7 @@ export class GroupOutbox implements GroupRole {
 
   end(): void {
     this.#hasEnded = true;
+    for (const line of this.#lines.values()) line.draft = null;
     for (const line of this.#lines.values()) if (line.isSending) this.#parts.peers.forget(line.ticket);
   }
 
@@ -144,6 +170,22 @@ export class GroupOutbox implements GroupRole {
   abandon(): void {
     for (const { waiting } of this.#lines.values()) for (const { done } of waiting.splice(0)) done('lost');
     for (const resume of this.#waitingForRoom) resume();
+  }
+
+  #finishDraft(line: Line): void {
+    if (line.draft === null) return;
+    const packed = pack([line.draft.kind, line.draft.content.finish()]);
+    line.draft = null;
+    const key = keyOf(line, line.written);
+    // The row is gone if the log group has dropped its open entry while the shard was closing, when roles are no longer ended.
+    if (this.#table.get(key) === undefined) return;
+    this.#table.put(key, packed);
+    this.#bytes += packed.length;
+  }
+
+  #lineTo(target: GroupId): Line {
+    const { random } = this.#parts;
+    return this.#lines.get(target) ?? this.#addLine(target, random.nextU32() * 2 ** 16 + (random.nextU32() >>> 16), 0);
   }
 
   #addLine(target: GroupId, series: number, last: number): Line {
@@ -154,6 +196,7 @@ export class GroupOutbox implements GroupRole {
       delivered: last,
       committed: last,
       written: last,
+      draft: null,
       isSending: false,
       ticket: 0,
       isRefused: false,

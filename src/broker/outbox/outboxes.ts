@@ -1,12 +1,12 @@
 import { pack, unpack } from 'msgpackr';
 import { assert } from '../../base/assert.js';
-import type { GroupId, GroupLog } from '../../journal/ports.js';
+import type { GroupId, GroupLog, Journal } from '../../journal/ports.js';
 import { DELIVER } from './delivery.js';
 import { GroupOutbox, type GroupOutboxParts } from './group-outbox.js';
 import { Inbox, type InboxParts } from './inbox.js';
-import type { Outbox, OutboxKind, OutboxOutcome, OutboxReceiver } from './ports.js';
+import type { Outbox, OutboxDraft, OutboxKind, OutboxOutcome, OutboxReceiver } from './ports.js';
 
-export type OutboxesParts = GroupOutboxParts & InboxParts;
+export type OutboxesParts = GroupOutboxParts & InboxParts & { readonly journal: Pick<Journal, 'onClosingCommit'> };
 
 /** The outboxes and inboxes of the groups that this shard leads. */
 export class Outboxes implements Outbox {
@@ -19,6 +19,9 @@ export class Outboxes implements Outbox {
     this.#outboxes = parts.leads.add((log) => new GroupOutbox(parts, log));
     this.#inbox = new Inbox(parts);
     parts.peers.serve(DELIVER, (delivery, call) => this.#inbox.take(delivery, call));
+    parts.journal.onClosingCommit = () => {
+      for (const outbox of this.#written) outbox.finishDrafts();
+    };
   }
 
   handle<Message>(kind: OutboxKind<Message>, receive: OutboxReceiver<Message>): void {
@@ -37,6 +40,20 @@ export class Outboxes implements Outbox {
     const outbox = this.#outboxOf(source);
     outbox.send(target, pack([kind.name, message]), onOutcome);
     this.#written.add(outbox);
+  }
+
+  beginDraft<Message>(source: GroupLog, target: GroupId, kind: OutboxKind<Message>, draft: OutboxDraft<Message>): void {
+    const outbox = this.#outboxOf(source);
+    outbox.beginDraft(target, kind.name, draft);
+    this.#written.add(outbox);
+  }
+
+  draftOf(source: GroupLog, target: GroupId): OutboxDraft<unknown> | null {
+    return this.#outboxOf(source).draftOf(target);
+  }
+
+  finishDraft(source: GroupLog, target: GroupId): void {
+    this.#outboxOf(source).finishDraft(target);
   }
 
   whenSettled(source: GroupLog, done: () => void): void {

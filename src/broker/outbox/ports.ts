@@ -21,6 +21,13 @@ export type OutboxReceiver<Message> = (message: Message, log: GroupLog, source: 
  */
 export type OutboxOutcome = 'delivered' | 'stalled' | 'lost';
 
+/** A message that has its place in an outbox and in the open entry, and whose content still grows. */
+export interface OutboxDraft<Message> {
+  /** Returns the final content. It is called at most once, possibly outside a turn, and must have no other effect. */
+  finish(): Message;
+  onOutcome(outcome: OutboxOutcome): void;
+}
+
 /** The only way in which a change of one log group causes a change of another: exactly once and in order, across any crash. */
 export interface Outbox {
   /** Says how this shard applies a kind of message to the groups that it leads. Once for each kind, before the shard starts. */
@@ -37,6 +44,15 @@ export interface Outbox {
     message: Message,
     onOutcome?: (outcome: OutboxOutcome) => void,
   ): void;
+  /**
+   * Like `send`, for a message that collects many causes. It is finished when the open commit is closed, or when another message for the
+   * same target is written, so its parts keep their order among all messages. Its size counts for `hasRoom` only from then on.
+   */
+  beginDraft<Message>(source: GroupLog, target: GroupId, kind: OutboxKind<Message>, draft: OutboxDraft<Message>): void;
+  /** Returns the unfinished message for the target, if there is one. A draft ends with the lead of its source. */
+  draftOf(source: GroupLog, target: GroupId): OutboxDraft<unknown> | null;
+  /** Finishes that message now. The caller uses it to bound the size of a draft. */
+  finishDraft(source: GroupLog, target: GroupId): void;
   /** Calls back when every message that the source has now has an outcome, also those of an earlier process. That may be within this call. */
   whenSettled(source: GroupLog, done: () => void): void;
   /** Lists the source's messages of one kind that are not known to be delivered. It reads them all, so it is meant for the start. */

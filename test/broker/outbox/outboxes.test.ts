@@ -4,7 +4,7 @@ import { type Random, SeededRandom } from '../../../src/base/random.js';
 import { Leadership } from '../../../src/broker/leadership/leadership.js';
 import { OUTBOX_BYTES_MAX } from '../../../src/broker/outbox/group-outbox.js';
 import { Outboxes } from '../../../src/broker/outbox/outboxes.js';
-import type { OutboxKind, OutboxOutcome } from '../../../src/broker/outbox/ports.js';
+import type { OutboxDraft, OutboxKind, OutboxOutcome } from '../../../src/broker/outbox/ports.js';
 import { Peers } from '../../../src/broker/peers/peers.js';
 import type { PeerRequestMessage } from '../../../src/broker/peers/ports.js';
 import type { GroupLog } from '../../../src/journal/ports.js';
@@ -125,6 +125,27 @@ class Pair {
   }
 }
 
+class ListDraft implements OutboxDraft<string> {
+  readonly values: string[] = [];
+  outcome: OutboxOutcome | null = null;
+
+  finish(): string {
+    return this.values.join();
+  }
+
+  onOutcome(outcome: OutboxOutcome): void {
+    this.outcome = outcome;
+  }
+}
+
+function addToDraft({ outbox, log }: Shard, value: string): ListDraft {
+  const open = outbox.draftOf(log, 1);
+  const draft = open instanceof ListDraft ? open : new ListDraft();
+  if (draft !== open) outbox.beginDraft(log, 1, NUMBER, draft);
+  draft.values.push(value);
+  return draft;
+}
+
 test('outbox: each committed message has its effect once and in order, through kills, full disks and leads that end', async () => {
   const seen = new Set<OutboxOutcome>();
   for (let seed = 1; seed <= 25; seed += 1) {
@@ -178,4 +199,44 @@ test('outbox: a message that its receiver cannot read is reported once, and thos
   for (const value of ['before', 'poison', 'after']) source.outbox.send(source.log, 1, NUMBER, value);
   await pair.settle();
   assert.deepEqual([target.values, target.unreadable.length], [['before', 'after'], 1]);
+});
+
+test('outbox: a draft grows until another message follows it or its commit is closed', async () => {
+  const pair = new Pair(new SeededRandom(1));
+  const [source, target] = pair.shards;
+  for (const value of ['a', 'b']) addToDraft(source, value);
+  source.outbox.send(source.log, 1, NUMBER, 'single');
+  for (const value of ['c', 'd']) addToDraft(source, value);
+  source.rig.journal.flush();
+  addToDraft(source, 'e');
+  await pair.settle();
+  assert.deepEqual(target.values, ['a,b', 'single', 'c,d', 'e']);
+});
+
+test('outbox: a draft commits with its causes or not at all, through kills, full disks and leads that end', async () => {
+  const seen = new Set<OutboxOutcome | null>();
+  for (let seed = 1; seed <= 25; seed += 1) {
+    const random = new SeededRandom(seed);
+    const pair = new Pair(random);
+    const drafts = new Set<ListDraft>();
+    for (let step = 0; step < 300; step += 1) {
+      const number = random.below(2);
+      const { store, rig, log } = pair.shards[number];
+      const kind = random.below(100);
+      if (kind < 2) await pair.kill(number);
+      else if (kind < 6) rig.journal.endLead(rig.journal.groups[log.id]);
+      else if (kind < 14) store.isFull = random.below(3) === 0;
+      else if (pair.shards[0].append(`${step}`)) drafts.add(addToDraft(pair.shards[0], `${step}`));
+      if (random.below(2) > 0) await pair.turn(number, random.below(4) === 0);
+    }
+    for (const { store } of pair.shards) store.isFull = false;
+    await pair.settle();
+    const [source, target] = pair.shards;
+    assert.equal(target.values.join(), source.values.join(), `seed ${seed}`);
+    for (const { outcome, values } of drafts) {
+      seen.add(outcome);
+      if (outcome === 'delivered' || outcome === 'stalled') assert.ok(target.values.includes(values.join()), `seed ${seed}`);
+    }
+  }
+  assert.ok(seen.has('delivered') && seen.has('stalled') && seen.has('lost'));
 });
