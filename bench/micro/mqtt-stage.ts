@@ -155,7 +155,7 @@ export class MqttStage {
       streams: { streams: [] },
       replayLogs: () => [],
       storageUse: () => new Map(),
-      retained: { resolve: unused, targets: () => [] },
+      retained: { resolve: unused, targets: () => [], allowsBatches: () => true },
     });
     this.#engine = new MqttEngine(engine, { limits: LIMITS, connectionsOfNode: () => 0, clientEvents: null });
     engine.start();

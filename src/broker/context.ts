@@ -46,6 +46,7 @@ import { Staging } from './publish/staging.js';
 import { ClientQuotas } from './quotas/client-quotas.js';
 import type { NodeQuotas } from './quotas/ports.js';
 import type { ReplayLogs } from './replay/ports.js';
+import { OutgoingBatches, type RetainedStream } from './retained/outgoing-batches.js';
 import { releasePlan } from './routes/plan.js';
 import { RouteCache } from './routes/route-cache.js';
 import type { Holder } from './sessions/ports.js';
@@ -93,7 +94,7 @@ export interface BrokerParts {
   readonly streams: { readonly streams: Iterable<StreamDefinition> };
   readonly storageUse: StorageUse;
   /** Where the retained message of a topic is kept, and all those places. */
-  readonly retained: { resolve(topic: string): LogTarget; targets(): readonly LogTarget[] };
+  readonly retained: RetainedStream;
   readonly limits: ShardLimits;
   readonly quotas: NodeQuotas;
   readonly overload: OverloadLimits;
@@ -226,6 +227,7 @@ export class ShardContext {
   readonly streamChanges: StreamChanges;
   readonly heldRuns: Map<TopicConnection | null, { readonly orderUs: number; maybeRelease(): boolean }[]> = new Map();
   readonly resolveRetained: (topic: string) => LogTarget;
+  readonly retainedBatches: OutgoingBatches;
   readonly pulls: Pulls = new Pulls(this);
   /** Work that can wait, in pieces that are short: see `later`. */
   readonly spare: (() => void)[] = [];
@@ -287,6 +289,8 @@ export class ShardContext {
     const onUnreadable = (source: GroupId, error: unknown): void =>
       setAside(this, 'message between log groups', `from group ${source}`, describeError(error));
     this.outbox = new Outboxes({ leads: this.leadership, peers: this.peers, journal, clock, random, onUnreadable });
+    const { inFlight } = broker.retained;
+    this.retainedBatches = new OutgoingBatches({ stream: parts.retained, outbox: this.outbox, peers: this.peers, inFlight });
     const features = openFeatures(this);
     this.homes = features.homes;
     this.holder = features.holder;

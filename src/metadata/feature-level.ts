@@ -15,6 +15,7 @@ import type { CatalogueReader } from './ports.js';
     3   AMQP: lanes have queues and exchanges, and shards ask each other about them; the catalogue has permissions, tags and vhosts
     4   RocketMQ: lanes have leases, held records and its consumer groups, and shards ask each other about them
     5   connectors: lanes have the positions of sinks and sources; the catalogue has secrets and the schema registry
+    6   batches: retained messages travel in batches, in outboxes and in requests
 */
 
 /** The first version of each level from 1 on, as major and minor number. */
@@ -24,6 +25,7 @@ const FIRST_VERSIONS: readonly (readonly [major: number, minor: number])[] = [
   [0, 6],
   [0, 7],
   [0, 9],
+  [0, 10],
 ];
 
 export const LEVEL_ONE_BROKER = 1;
@@ -31,6 +33,7 @@ export const LEVEL_TIERING = 2;
 export const LEVEL_AMQP = 3;
 export const LEVEL_ROCKETMQ = 4;
 export const LEVEL_CONNECTORS = 5;
+export const LEVEL_BATCHES = 6;
 /** The highest level that this build can do. */
 export const LEVEL_MAX: number = FIRST_VERSIONS.length;
 

@@ -47,7 +47,7 @@ async function expectWhole(context: TestContext, archive: string, format: number
   if (format >= 13) await expectRocketMq(broker.portOf('rocketmq.broker'));
   if (format >= 14) await expectConnectors(context, dataPath);
   assert.deepEqual(broker.alarms(), []);
-  assert.equal(JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8')).format, 14, 'older versions keep their hands off');
+  assert.equal(JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8')).format, 15, 'older versions keep their hands off');
 }
 
 for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
@@ -57,7 +57,7 @@ for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
 test('formats: an archive of this version can be made, and opens', async (context) => {
   const archive = join(newFolder(context), 'this.gz');
   await promisify(execFile)(process.execPath, [MAKE, '--amqp', '--rocketmq', '--connectors', MAIN, archive]);
-  await expectWhole(context, archive, 14);
+  await expectWhole(context, archive, 15);
 });
 
 test('formats: a migration that finds the disk full says so, and works when there is room', { skip: NEEDS_ROOT }, async (context) => {

@@ -1,42 +1,70 @@
 import { assert } from '../../base/assert.js';
+import { DEFAULT_TENANT, routingName } from '../../base/tenant-names.js';
 import type { GroupLog } from '../../journal/ports.js';
-import { qosOf } from '../../wire/frame/frame.js';
+import { framesLength, qosOf, topicOfFrame } from '../../wire/frame/frame.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { ShardContext } from '../context.js';
-import { mayRetainFrom, retainDirectly, retainedOf, retainFrom } from '../retained/retain.js';
-import type { RetainedChange } from '../retained/retained-group.js';
+import { ChangeView, type RetainedChange } from '../retained/change-batch.js';
+import { retainDirectly, retainedOf, retainFrom } from '../retained/retain.js';
 import { drop, settle } from './settle.js';
-import { routeOf } from './spread.js';
+
+const last = new ChangeView();
 
 /**
  * Retains the last message of a run that is about to be appended, in the same entry. Its acknowledgement waits for the store.
- * @returns false if it cannot be retained. Nothing was written then, and the run must be refused.
+ * @returns false if it cannot be retained soon. Nothing was written then, and the run must be refused.
  */
 export function retainWithRun(context: ShardContext, pending: PendingRun, source: GroupLog): boolean {
-  const change = changeOf(context, pending);
-  if (!mayRetainFrom(context, source, change.topic)) {
+  const { outbox, retainedBatches, nowMs } = context;
+  const change = lastOf(pending, nowMs);
+  const target = retainedBatches.targetOf(change);
+  if (!outbox.hasRoom(source) || outbox.isStalled(source, target.group)) {
     // No acknowledgement slows QoS 0 down, and nobody would send it again.
-    const isQos0 = pending.slab !== null && qosOf(pending.slab.bytes[pending.offset]) === 0;
+    const isQos0 = qosOf(change.bytes[change.offset]) === 0;
     if (isQos0) retainPassing(context, pending);
     return isQos0;
   }
   pending.waits += 1;
   pending.users += 1;
-  retainFrom(context, source, change, () => {
-    settle(context, pending);
-    drop(context, pending);
-  });
+  const batch = retainedBatches.addLogged(source, target, change, nowMs);
+  if (batch === null) retainFrom(context, source, copyOf(change), releaseOf(context, [pending]));
+  else {
+    if (batch.runs.length === 0) batch.awaitLast(releaseOf(context, batch.runs));
+    batch.runs.push(pending);
+  }
   return true;
 }
 
 /** Retains the last message of a run of QoS 0 without an outbox. */
 export function retainPassing(context: ShardContext, pending: PendingRun): void {
-  retainDirectly(context, { ...changeOf(context, pending), isBestEffort: true }, () => {});
+  retainDirectly(context, { ...copyOf(lastOf(pending, context.nowMs)), isBestEffort: true }, () => {});
 }
 
-function changeOf(context: ShardContext, pending: PendingRun): RetainedChange {
-  const { slab, tenant, offset, length, count, version, orderUs } = pending;
+/** Makes the callback that ends the runs' wait for the store. */
+function releaseOf(context: ShardContext, runs: readonly PendingRun[]): () => void {
+  return () => {
+    for (const pending of runs) {
+      settle(context, pending);
+      drop(context, pending);
+    }
+  };
+}
+
+/** Describes the run's last frame. The result is valid until the next call. */
+function lastOf({ slab, tenant, offset, length, count, version, orderUs }: PendingRun, nowMs: number): ChangeView {
   assert(slab !== null && tenant !== null, 'a run for a log is staged, and has a tenant');
-  const { routing: topic } = routeOf(context, tenant, pending.topic);
-  return { topic, message: retainedOf(topic, { bytes: slab.bytes, offset, length, count, version }, context.nowMs), orderUs };
+  const skipped = framesLength(slab.bytes, offset, count - 1);
+  last.key = tenant.name === DEFAULT_TENANT ? '' : routingName(tenant.name, topicOfFrame(slab.bytes, offset));
+  last.bytes = slab.bytes;
+  last.offset = offset + skipped;
+  last.length = length - skipped;
+  last.version = version;
+  last.receivedAtMs = nowMs;
+  last.orderUs = orderUs;
+  return last;
+}
+
+function copyOf({ key, bytes, offset, length, version, receivedAtMs, orderUs }: ChangeView): RetainedChange {
+  const topic = key === '' ? topicOfFrame(bytes, offset) : key;
+  return { topic, message: retainedOf(topic, { bytes, offset, length, count: 1, version }, receivedAtMs), orderUs };
 }

@@ -6,9 +6,11 @@ import type { ShardContext } from '../context.js';
 import { describeRun, type RunView } from '../messages/run-view.js';
 import type { LogTarget, RetainedPlace, RetainStatus, StoredMessage } from '../model.js';
 import type { OutboxKind } from '../outbox/ports.js';
-import type { RequestKind } from '../peers/ports.js';
+import type { Call, RequestKind } from '../peers/ports.js';
 import { mayAppend } from '../publish/source-group.js';
-import { type RetainedChange, RetainedGroup } from './retained-group.js';
+import { ChangeBatchWriter, ChangeView, type RetainedChange } from './change-batch.js';
+import { RETAIN_BATCH, RETAIN_BATCH_DIRECTLY } from './outgoing-batches.js';
+import { RetainedGroup } from './retained-group.js';
 import type { RetainedPage } from './retained-messages.js';
 
 /*
@@ -16,6 +18,9 @@ import type { RetainedPage } from './retained-messages.js';
 
     retainFrom        the publish is logged. The change is in the outbox of the publish's entry, so both are committed or neither
     retainDirectly    the publish is not logged, or an operator deletes the message. The group is asked
+
+  Both collect changes in batches (outgoing-batches.ts). A change travels alone if the cluster is below feature level 6, or if a full disk
+  treats it differently from the others: a will may use the reserve, and an operator's deletion is refused.
 */
 
 type PackedMessage = readonly [frame: Uint8Array, version: 4 | 5, receivedAtMs: number, expiresAtMs: number];
@@ -32,7 +37,10 @@ const READ_PAGE: RequestKind<{ readonly filter: string; readonly place: Retained
   name: 'retained-page',
   whenLeadEnds: 'ask-again',
 };
-/** The way of direct changes, for `WriteOrder`. No group has this number. In a cluster, each front has a way of its own below it. */
+/**
+ * The ways of direct changes, for `WriteOrder`, count down from here, where no log group has its number. Each front has its own, because
+ * its batch leaves at the end of the turn, behind later runs that another shard may retain first.
+ */
 const DIRECT = -1;
 
 const view = new PublishView();
@@ -43,7 +51,7 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
   const beginLead = (log: GroupLog): RetainedGroup => {
     // New subscribers have missed the publishes whose changes are still in the outbox.
     outbox.whenSettled(log, broker.retained.inFlight.begin(null));
-    return new RetainedGroup(context, log, targets());
+    return new RetainedGroup(context, log, targets);
   };
   const groups = leadership.add(beginLead, 'on-disk');
   const groupOf = ({ id }: GroupLog): RetainedGroup => {
@@ -51,25 +59,35 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
     assert(group !== undefined, 'retained messages are kept in groups on the disk');
     return group;
   };
-  outbox.handle(RETAIN, ([topic, packed, orderUs, usesReserve], log, source) => {
+  const takeLogged = (batch: Uint8Array, log: GroupLog, source: GroupId, usesReserve = false): boolean => {
     if (!mayAppend(journal, usesReserve)) return false;
-    groupOf(log).apply({ topic, message: packed === null ? null : unpackMessage(topic, packed), orderUs }, source, true);
+    groupOf(log).apply(batch, source, true);
     return true;
+  };
+  outbox.handle(RETAIN_BATCH, takeLogged);
+  outbox.handle(RETAIN, ([topic, packed, orderUs, usesReserve], log, source) => {
+    const message = packed === null ? null : unpackMessage(topic, packed);
+    return takeLogged(batchOf(context, { topic, message, orderUs }), log, source, usesReserve);
+  });
+  const reply = <Answer>(call: Call<Answer>, answer: Answer, awaitsCommit: boolean): void => {
+    const send = (): void => call.answer(answer);
+    // After a lost commit the next leader gets the request again.
+    if (awaitsCommit) leadership.whenCommitted(call.log, send, () => {});
+    else send();
+  };
+  peers.serve(RETAIN_BATCH_DIRECTLY, (batch, call) => {
+    const isStored = journal.state === 'writable';
+    reply(call, groupOf(call.log).apply(batch, DIRECT - call.from, isStored), isStored);
   });
   peers.serve(RETAIN_DIRECTLY, (change, call) => {
     const isStored = journal.state === 'writable';
-    const status =
-      isStored || change.isBestEffort
-        ? groupOf(call.log).apply(change, peers.isClustered ? DIRECT - call.from : DIRECT, isStored)
-        : 'not-stored';
-    if (status !== 'stored' || !isStored) call.answer(status);
-    else
-      leadership.whenCommitted(
-        call.log,
-        () => call.answer(status),
-        () => {}, // The next leader gets the request again.
-      );
+    if (isStored || change.isBestEffort) {
+      const refusals = groupOf(call.log).apply(batchOf(context, change), DIRECT - call.from, isStored);
+      const status = refusals.at(0)?.[1] ?? 'stored';
+      reply(call, status, isStored && status === 'stored');
+    } else call.answer('not-stored');
   });
+  context.extensions.push({ onTick: () => {}, endTurn: () => context.retainedBatches.endTurn() });
   peers.serve(READ_PAGE, ({ filter, place }, call) => call.answer(broker.retained.page(filter, place)));
 }
 
@@ -87,22 +105,24 @@ export function retainedOf(
   return { topic, frame, version, receivedAtMs: nowMs, expiresAtMs: describeRun(frame, 1, version, nowMs).expiresAtMs };
 }
 
-/** Whether a publish that `source` logs can be retained soon. If not, the publish is refused. */
-export function mayRetainFrom(context: ShardContext, source: GroupLog, topic: string): boolean {
-  const { outbox } = context;
-  return outbox.hasRoom(source) && !outbox.isStalled(source, retainedGroupOf(context, topic));
-}
-
 /**
  * Writes the change into the open entry of `source`.
  * @param done is called when the store has the change. It is called earlier if the store's disk is full, or the lead of `source` ends.
  * @param usesReserve see `mayAppend`.
  */
 export function retainFrom(context: ShardContext, source: GroupLog, change: RetainedChange, done: () => void, usesReserve = false): void {
+  const { retainedBatches, nowMs } = context;
+  const borrowed = new ChangeView().set(change);
+  const target = retainedBatches.targetOf(borrowed);
+  const batch = usesReserve ? null : retainedBatches.addLogged(source, target, borrowed, nowMs);
+  if (batch !== null) {
+    batch.awaitLast(() => done());
+    return;
+  }
   const { topic, message, orderUs } = change;
   const end = context.broker.retained.inFlight.begin(topic);
   const packed: PackedMessage | null = message && [message.frame, message.version, message.receivedAtMs, message.expiresAtMs];
-  context.outbox.send(source, retainedGroupOf(context, topic), RETAIN, [topic, packed, orderUs, usesReserve], () => {
+  context.outbox.send(source, target.group, RETAIN, [topic, packed, orderUs, usesReserve], () => {
     end();
     done();
   });
@@ -114,8 +134,16 @@ export function retainDirectly(context: ShardContext, change: DirectChange, done
     done('not-stored');
     return;
   }
+  const { retainedBatches, nowMs } = context;
+  const batch = change.isBestEffort ? retainedBatches.addDirect(new ChangeView().set(change), nowMs) : null;
+  if (batch !== null) {
+    batch.awaitLast(done);
+    return;
+  }
+  const { group } = context.resolveRetained(change.topic);
+  retainedBatches.sendDirect(group);
   const end = context.broker.retained.inFlight.begin(change.topic);
-  context.peers.ask(RETAIN_DIRECTLY, retainedGroupOf(context, change.topic), change, (status) => {
+  context.peers.ask(RETAIN_DIRECTLY, group, change, (status) => {
     end();
     done(status ?? 'not-stored');
   });
@@ -126,8 +154,12 @@ export function readRetainedPage(context: ShardContext, filter: string, place: R
   context.peers.ask(READ_PAGE, place.group, { filter, place }, (page) => done(page ?? { messages: [], next: place }));
 }
 
-function retainedGroupOf(context: ShardContext, topic: string): GroupId {
-  return context.resolveRetained(topic).group;
+/** Turns a change that has travelled alone into a batch. */
+function batchOf({ retainedBatches }: ShardContext, change: RetainedChange): Uint8Array {
+  const borrowed = new ChangeView().set(change);
+  const batch = new ChangeBatchWriter();
+  batch.add(borrowed, retainedBatches.targetOf(borrowed).partition);
+  return batch.bytes;
 }
 
 function unpackMessage(topic: string, [frame, version, receivedAtMs, expiresAtMs]: PackedMessage): StoredMessage {

@@ -1,5 +1,5 @@
-import { tenantOf } from '../../base/tenant-names.js';
-import type { GroupLog } from '../../journal/ports.js';
+import { DEFAULT_TENANT, tenantOf } from '../../base/tenant-names.js';
+import type { GroupLog, OpenBatch } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import type { ShardContext } from '../context.js';
 import type { GroupRole } from '../leadership/ports.js';
@@ -7,17 +7,10 @@ import { appendFrame, appendTombstone } from '../messages/append-record.js';
 import { messageOf } from '../messages/record.js';
 import type { LogTarget, RetainStatus, StoredMessage } from '../model.js';
 import { takeUp } from '../sessions/set-aside.js';
-import type { RetainedStore } from './retained.js';
+import { ChangeBatchReader } from './change-batch.js';
+import type { Refusals } from './outgoing-batches.js';
+import type { RetainedLimits, RetainedStore } from './retained.js';
 import { WriteOrder } from './write-order.js';
-
-/** A retained message, or its deletion, on the way to the log group that keeps its topic. */
-export interface RetainedChange {
-  /** The routing name. */
-  readonly topic: string;
-  readonly message: StoredMessage | null;
-  /** When it was published (base/arrival-clock.ts). */
-  readonly orderUs: number;
-}
 
 /**
  * The retained messages of one log group. They are the group's partitions of the stream `mqtt.retained`: the key is the topic, the last
@@ -27,14 +20,16 @@ export class RetainedGroup implements GroupRole {
   readonly #context: ShardContext;
   readonly #log: GroupLog;
   readonly #store: RetainedStore;
+  readonly #targets: () => readonly LogTarget[];
   readonly #order = new WriteOrder();
 
-  /** Loads what the group has committed. @param targets all partitions of the stream. */
-  constructor(context: ShardContext, log: GroupLog, targets: readonly LogTarget[]) {
+  /** Loads what the group has committed. @param targets lists all partitions of the stream. */
+  constructor(context: ShardContext, log: GroupLog, targets: () => readonly LogTarget[]) {
     this.#context = context;
     this.#log = log;
+    this.#targets = targets;
     this.#store = context.broker.retained.open(log.id, (topic) => this.#erase(topic));
-    for (const target of targets) if (target.group === log.id) this.#load(target);
+    for (const target of targets()) if (target.group === log.id) this.#load(target);
   }
 
   end(): void {
@@ -42,36 +37,66 @@ export class RetainedGroup implements GroupRole {
   }
 
   /**
-   * Makes the change in memory.
+   * Makes the changes of a batch in memory, one by one, because the limits may refuse any of them.
    * @param way see `WriteOrder`.
-   * @param isStored the change is appended to the open entry too.
+   * @param isStored the last accepted change of each topic is appended to the open entry too.
    */
-  apply({ topic, message, orderUs }: RetainedChange, way: number, isStored: boolean): RetainStatus {
+  apply(batch: Uint8Array, way: number, isStored: boolean): Refusals {
     const { arrivals, counts, nowMs } = this.#context;
-    // A stamp from before a restart lies in the future if the clock was set back.
-    if (!this.#order.admit(topic, way, Math.min(orderUs, arrivals.next()))) return 'stored';
-    // The frame is copied, because it may be a small part of the memory in which it came.
-    if (message === null) this.#store.remove(topic);
-    else if (!this.#store.put({ ...message, frame: new Uint8Array(message.frame) }, nowMs)) {
-      counts[DROP.retainedFull] += 1;
-      return 'quota-exceeded';
+    const store = this.#store;
+    const change = new ChangeBatchReader(batch);
+    const nowUs = arrivals.next();
+    const positions = new Map<string, number>();
+    const refusals: [number, RetainStatus][] = [];
+    let tenant: string | null = null;
+    let limits: RetainedLimits | null = null;
+    for (let index = 0; change.next(); index += 1) {
+      const topic = change.readTopic();
+      // A stamp from before a restart lies in the future if the clock was set back.
+      if (!this.#order.admit(topic, way, Math.min(change.orderUs, nowUs))) continue;
+      if (tenantOf(topic) !== tenant) {
+        tenant = tenantOf(topic);
+        limits = store.limitsOf(topic);
+      }
+      if (change.isDeletion) store.remove(topic);
+      else if (!store.putCopy(topic, change, limits, nowMs)) {
+        refusals.push([index, 'quota-exceeded']);
+        continue;
+      }
+      if (isStored) positions.set(topic, change.position);
+      else refusals.push([index, 'not-stored']);
     }
-    if (isStored) this.#append(topic, message);
-    else counts[DROP.retainedFull] += 1;
-    return isStored ? 'stored' : 'not-stored';
+    counts[DROP.retainedFull] += refusals.length;
+    this.#append(change, positions);
+    return refusals;
+  }
+
+  /** @param positions the change to write for each topic. */
+  #append(change: ChangeBatchReader, positions: ReadonlyMap<string, number>): void {
+    const nowMs = this.#context.clock.nowMs();
+    const target = { ...this.#targets()[0] }; // The partitions share the stream and its settings.
+    let records: OpenBatch | null = null;
+    let partition = -1;
+    for (const [topic, position] of positions) {
+      change.seek(position);
+      const { bytes, offset, length, version, keyFrom, keyTo } = change;
+      if (records === null || change.partition !== partition) {
+        partition = change.partition;
+        records = this.#log.partition(target.stream, partition, target.settings).open(nowMs);
+      }
+      target.key = bytes.subarray(keyFrom, keyTo);
+      target.keyIsTopic = tenantOf(topic) === DEFAULT_TENANT;
+      if (change.isDeletion) appendTombstone(records, target.key, nowMs);
+      else appendFrame(records, target, bytes, offset, length, version, nowMs);
+    }
   }
 
   /** On a full disk the record stays. The next start finds it expired, or without its tenant. */
   #erase(topic: string): void {
-    if (this.#context.journal.state === 'writable') this.#append(topic, null);
-  }
-
-  #append(topic: string, message: StoredMessage | null): void {
-    const target = this.#context.resolveRetained(topic);
+    if (this.#context.journal.state !== 'writable') return;
+    const { stream, partition, settings } = this.#context.resolveRetained(topic);
     const nowMs = this.#context.clock.nowMs();
-    const batch = this.#log.partition(target.stream, target.partition, target.settings).open(nowMs);
-    if (message === null) appendTombstone(batch, target.key, nowMs);
-    else appendFrame(batch, target, message.frame, 0, message.frame.length, message.version, nowMs);
+    appendTombstone(this.#log.partition(stream, partition, settings).open(nowMs), Buffer.from(topic), nowMs);
   }
 
   #load({ stream, partition, settings }: LogTarget): void {

@@ -5,6 +5,19 @@ import type { Front } from '../peers/ports.js';
 const WAIT_MS_MAX = 5000;
 /** With more topics in flight, a filter with wildcards waits without being compared. */
 const MATCHED_TOPICS_MAX = 1024;
+/** With more topics in batches, an exact filter waits too, because decoding them all would hold up the shard. */
+const DECODED_TOPICS_MAX = 16_384;
+
+/** Writes that travel and arrive together. */
+export interface BatchInFlight {
+  /** Lists the routing names so far. They are decoded only when a subscription asks. */
+  topics(): ReadonlySet<string>;
+}
+
+interface Write {
+  readonly subject: string | BatchInFlight | null;
+  readonly sinceMs: number;
+}
 
 interface Waiter {
   readonly asker: Front;
@@ -22,9 +35,10 @@ interface Waiter {
 export class RetainedInFlight {
   readonly #clock: { nowMs(): number };
   /** The open writes by ticket, oldest first. */
-  readonly #writes = new Map<number, { readonly topic: string | null; readonly sinceMs: number }>();
-  /** How many writes each topic has. The key null stands for writes whose topics are not known. */
+  readonly #writes = new Map<number, Write>();
+  /** How many single writes each topic has. The key null stands for writes whose topics are not known. */
   readonly #topics = new Map<string | null, number>();
+  readonly #batches = new Set<BatchInFlight>();
   #waiters: Waiter[] = [];
   #ticketLast = 0;
 
@@ -41,11 +55,14 @@ export class RetainedInFlight {
    * @returns the function to call when the write has arrived, or nobody should wait for it any longer.
    */
   begin(topic: string | null): () => void {
-    this.#ticketLast += 1;
-    const ticket = this.#ticketLast;
-    this.#writes.set(ticket, { topic, sinceMs: this.#clock.nowMs() });
     this.#topics.set(topic, (this.#topics.get(topic) ?? 0) + 1);
-    return () => this.#end(ticket);
+    return this.#add(topic);
+  }
+
+  /** Like `begin`, for all writes that the batch has or will get. */
+  beginBatch(batch: BatchInFlight): () => void {
+    this.#batches.add(batch);
+    return this.#add(batch);
   }
 
   /** Calls `run` when the writes so far have arrived, or at once if none of them can match the filter. */
@@ -66,11 +83,27 @@ export class RetainedInFlight {
     }
   }
 
+  #add(subject: Write['subject']): () => void {
+    this.#ticketLast += 1;
+    const ticket = this.#ticketLast;
+    this.#writes.set(ticket, { subject, sinceMs: this.#clock.nowMs() });
+    return () => this.#end(ticket);
+  }
+
   #mayMatch(filter: string): boolean {
     if (this.#topics.has(null)) return true;
-    if (!filter.includes('+') && !filter.includes('#')) return this.#topics.has(filter);
-    if (this.#topics.size > MATCHED_TOPICS_MAX) return true;
-    for (const topic of this.#topics.keys()) if (topic !== null && matchesFilter(filter, topic)) return true;
+    const isExact = !filter.includes('+') && !filter.includes('#');
+    const countMax = isExact ? DECODED_TOPICS_MAX + this.#topics.size : MATCHED_TOPICS_MAX;
+    let count = 0;
+    const mayMatchIn = (topics: Pick<ReadonlySet<string | null>, 'size' | 'has' | 'keys'>): boolean => {
+      count += topics.size;
+      if (count > countMax) return true;
+      if (isExact) return topics.has(filter);
+      for (const topic of topics.keys()) if (topic !== null && matchesFilter(filter, topic)) return true;
+      return false;
+    };
+    if (mayMatchIn(this.#topics)) return true;
+    for (const batch of this.#batches) if (mayMatchIn(batch.topics())) return true;
     return false;
   }
 
@@ -78,9 +111,12 @@ export class RetainedInFlight {
     const write = this.#writes.get(ticket);
     if (write === undefined) return;
     this.#writes.delete(ticket);
-    const count = this.#topics.get(write.topic) ?? 1;
-    if (count > 1) this.#topics.set(write.topic, count - 1);
-    else this.#topics.delete(write.topic);
+    const { subject } = write;
+    if (subject === null || typeof subject === 'string') {
+      const count = this.#topics.get(subject) ?? 1;
+      if (count > 1) this.#topics.set(subject, count - 1);
+      else this.#topics.delete(subject);
+    } else this.#batches.delete(subject);
     if (this.#waiters.length === 0) return;
     const oldest = this.#writes.keys().next().value ?? this.#ticketLast + 1;
     while (this.#waiters.length > 0 && this.#waiters[0].ticket < oldest) this.#waiters.shift()?.run();

@@ -1,8 +1,9 @@
 import { routingFilter, tenantOf } from '../../base/tenant-names.js';
 import type { GroupId } from '../../journal/ports.js';
 import type { RetainedPlace, StoredMessage } from '../model.js';
-import { type PageLimits, type RetainedLimits, RetainedStore, RetainedUsage, SWEEP_NODES } from './retained.js';
+import { type PageLimits, type RetainedLimits, RetainedStore, SWEEP_NODES } from './retained.js';
 import { RetainedInFlight } from './retained-in-flight.js';
+import { RetainedUsage } from './retained-usage.js';
 
 /** What one page holds at most, and how many nodes of the stores it looks at: about a millisecond. */
 const PAGE_MESSAGES = 256;

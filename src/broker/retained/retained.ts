@@ -4,12 +4,17 @@ import { tenantOf } from '../../base/tenant-names.js';
 import type { StoredMessage } from '../model.js';
 import { levelHash } from '../routes/level-hash.js';
 import { LevelTree, levelEnd, NO_NODE, PLUS, POUND, ROOT } from '../routes/level-tree.js';
+import { RetainedUsage, type Usage } from './retained-usage.js';
 
 const DOLLAR = 0x24;
 /** A topic may have 65,536 levels, each of them a node that takes more memory than the level has bytes: few filters can tell so many apart. */
 const LEVELS_MAX = 256;
 /** Nodes looked at per tick. A million topics are swept in 25 s at ten ticks per second, a tick costs well under a millisecond. */
 export const SWEEP_NODES = 4096;
+/** V8 keeps shorter arrays in its heap, where a new one is cheaper than a view of an old one. */
+const VIEW_BYTES_MIN = 65;
+/** A frame reuses the memory of its predecessor if it fills this share of it. */
+const REUSE_SHARE_MIN = 0.8;
 
 /** 0: no limit, but of messages: then none is kept. */
 export interface RetainedLimits {
@@ -22,31 +27,14 @@ export interface RetainedLimits {
   readonly expiryMs: number;
 }
 
-interface Usage {
-  messages: number;
-  bytes: number;
+/** A message whose frame lies in memory that the store must not keep. */
+export interface BorrowedMessage extends Omit<StoredMessage, 'topic' | 'frame'> {
+  readonly bytes: Uint8Array;
+  readonly offset: number;
+  readonly length: number;
 }
 
-/** What the stores of one shard hold together: in all, and for each tenant. */
-export class RetainedUsage {
-  readonly total: Usage = { messages: 0, bytes: 0 };
-  readonly #byTenant = new Map<string, Usage>();
-
-  of(tenant: string): Readonly<Usage> {
-    return this.#byTenant.get(tenant) ?? { messages: 0, bytes: 0 };
-  }
-
-  count({ topic, frame }: StoredMessage, sign: 1 | -1): void {
-    const tenant = tenantOf(topic);
-    const usage = this.#byTenant.get(tenant) ?? { messages: 0, bytes: 0 };
-    for (const each of [this.total, usage]) {
-      each.messages += sign;
-      each.bytes += frame.length * sign;
-    }
-    if (usage.messages === 0) this.#byTenant.delete(tenant);
-    else this.#byTenant.set(tenant, usage);
-  }
-}
+type KeptMessage = { -readonly [Field in keyof StoredMessage]: StoredMessage[Field] };
 
 export interface PageLimits {
   readonly messages: number;
@@ -63,11 +51,14 @@ export interface PageLimits {
  * Expired messages are never given out. They leave the memory when they are met, or at the latest when the sweep comes by.
  */
 export class RetainedStore {
-  readonly #tree: LevelTree<StoredMessage>;
+  readonly #tree: LevelTree<KeptMessage>;
   readonly #levelsMax: number;
   #limits: RetainedLimits;
-  readonly #limitsOf: (topic: string) => RetainedLimits | null;
+  /** Looks up the limits of a topic's tenant. */
+  readonly limitsOf: (topic: string) => RetainedLimits | null;
   readonly #usage: RetainedUsage;
+  /** 1 for each node whose message nobody else refers to, so that the next one may overwrite it. Every read clears it. */
+  #isUnshared: Uint8Array = new Uint8Array(0);
   /** Of the search under way. */
   #nodesLeft = 0;
   /** Where the sweep goes on, a node number. */
@@ -88,8 +79,8 @@ export class RetainedStore {
   ) {
     assert(limits.messagesMax >= 0, 'a limit is not negative');
     this.#limits = limits;
-    this.#limitsOf = limitsOf;
-    this.#tree = new LevelTree<StoredMessage>(seed, levelsMax);
+    this.limitsOf = limitsOf;
+    this.#tree = new LevelTree<KeptMessage>(seed, levelsMax);
     this.#levelsMax = levelsMax;
     this.#usage = usage;
   }
@@ -125,21 +116,54 @@ export class RetainedStore {
 
   /** Keeps the message as the last of its topic. False if that would be too many or too much: then the one before stays. */
   put(message: StoredMessage, nowMs: number): boolean {
-    const own = this.#limitsOf(message.topic);
-    if (!this.#hasRoom(message, own)) {
+    const { topic, frame } = message;
+    const own = this.limitsOf(topic);
+    if (!this.#hasRoom(topic, frame.length, this.#tree.get(topic), own)) {
       this.sweep(nowMs, () => {});
-      if (!this.#hasRoom(message, own)) return false;
+      if (!this.#hasRoom(topic, frame.length, this.#tree.get(topic), own)) return false;
     }
-    const expiryMs = shorter(this.#limits.expiryMs, own?.expiryMs ?? 0);
-    const expiresAtMs = shorter(message.expiresAtMs, expiryMs === 0 ? 0 : message.receivedAtMs + expiryMs);
+    const expiresAtMs = this.#expiryOf(message, own);
     this.#set(expiresAtMs === message.expiresAtMs ? message : { ...message, expiresAtMs });
+    return true;
+  }
+
+  /**
+   * Like `put`, for a copy of the message. Replacing a message takes one lookup, and no new memory unless a reader has the old one.
+   * @param own the result of `limitsOf` for the topic.
+   */
+  putCopy(topic: string, message: BorrowedMessage, own: RetainedLimits | null, nowMs: number): boolean {
+    const { bytes, offset, length, version, receivedAtMs } = message;
+    const source = bytes.subarray(offset, offset + length);
+    const expiresAtMs = this.#expiryOf(message, own);
+    const node = this.#tree.find(topic);
+    const old = node === NO_NODE ? undefined : this.#tree.valueOf(node);
+    if (!this.#hasRoom(topic, length, old, own))
+      return this.put({ topic, frame: new Uint8Array(source), version, receivedAtMs, expiresAtMs }, nowMs);
+    if (old === undefined) {
+      const first: StoredMessage = { topic, frame: new Uint8Array(source), version, receivedAtMs, expiresAtMs };
+      this.#tree.set(topic, first);
+      this.#usage.count(first, 1);
+      return true;
+    }
+    if (length !== old.frame.length) this.#usage.grow(topic, length - old.frame.length);
+    if (this.#isUnshared[node] === 1) {
+      old.frame = resized(old.frame, length);
+      old.frame.set(source);
+      old.version = version;
+      old.receivedAtMs = receivedAtMs;
+      old.expiresAtMs = expiresAtMs;
+    } else {
+      this.#tree.replaceAt(node, { topic: old.topic, frame: new Uint8Array(source), version, receivedAtMs, expiresAtMs });
+      // Forgetting the marks costs only one more copy for each topic.
+      if (node >= this.#isUnshared.length) this.#isUnshared = new Uint8Array(2 * this.#tree.nodeLimit);
+      this.#isUnshared[node] = 1;
+    }
     return true;
   }
 
   /** At the start: what was kept once is kept, whatever the limits are now. Its age counts. */
   restore(message: StoredMessage): void {
-    const expiryMs = shorter(this.#limits.expiryMs, this.#limitsOf(message.topic)?.expiryMs ?? 0);
-    this.#set({ ...message, expiresAtMs: shorter(message.expiresAtMs, expiryMs === 0 ? 0 : message.receivedAtMs + expiryMs) });
+    this.#set({ ...message, expiresAtMs: this.#expiryOf(message, this.limitsOf(message.topic)) });
   }
 
   /** False if the topic had no message. */
@@ -167,19 +191,29 @@ export class RetainedStore {
     if (old !== undefined) this.#usage.count(old, -1);
     this.#tree.set(message.topic, message);
     this.#usage.count(message, 1);
+    if (this.#isUnshared.length > 0) this.#share(this.#tree.find(message.topic));
   }
 
-  #hasRoom(message: StoredMessage, own: RetainedLimits | null): boolean {
-    const old = this.#tree.get(message.topic);
+  #share(node: number): void {
+    if (node < this.#isUnshared.length) this.#isUnshared[node] = 0;
+  }
+
+  #expiryOf({ receivedAtMs, expiresAtMs }: StoredMessage | BorrowedMessage, own: RetainedLimits | null): number {
+    const expiryMs = shorter(this.#limits.expiryMs, own?.expiryMs ?? 0);
+    return shorter(expiresAtMs, expiryMs === 0 ? 0 : receivedAtMs + expiryMs);
+  }
+
+  #hasRoom(topic: string, length: number, old: StoredMessage | undefined, own: RetainedLimits | null): boolean {
     return (
-      hasRoom(this.#limits, this.#usage.total, message, old) &&
-      (own === null || hasRoom(own, this.#usage.of(tenantOf(message.topic)), message, old))
+      hasRoom(this.#limits, this.#usage.total, length, old) && (own === null || hasRoom(own, this.#usage.of(tenantOf(topic)), length, old))
     );
   }
 
   get(topic: string, nowMs: number): StoredMessage | undefined {
-    const message = this.#tree.get(topic);
-    return message !== undefined && isAlive(message, nowMs) ? message : undefined;
+    const found: StoredMessage[] = [];
+    const node = this.#tree.find(topic);
+    if (node !== NO_NODE) this.#collect(node, nowMs, found);
+    return found[0];
   }
 
   /** Appends the living messages whose topics match the filter. */
@@ -211,6 +245,7 @@ export class RetainedStore {
       const message = tree.valueOf(node);
       if (message === undefined || limits.isWanted?.(message.topic) === false) continue;
       if (!isAlive(message, nowMs) || !matchesFilter(filter, message.topic)) continue;
+      this.#share(node);
       into.push(message);
       bytes += message.frame.length;
     }
@@ -303,8 +338,17 @@ export class RetainedStore {
 
   #collect(node: number, nowMs: number, into: StoredMessage[]): void {
     const message = this.#tree.valueOf(node);
-    if (message !== undefined && isAlive(message, nowMs)) into.push(message);
+    if (message === undefined || !isAlive(message, nowMs)) return;
+    this.#share(node);
+    into.push(message);
   }
+}
+
+/** Returns memory for the successor of a frame that has its buffer to itself. */
+function resized(frame: Uint8Array, length: number): Uint8Array {
+  if (length === frame.length) return frame;
+  const capacity = frame.length < VIEW_BYTES_MIN ? 0 : frame.buffer.byteLength;
+  return length <= capacity && length >= capacity * REUSE_SHARE_MIN ? new Uint8Array(frame.buffer, 0, length) : new Uint8Array(length);
 }
 
 function isAlive(message: StoredMessage, nowMs: number): boolean {
@@ -314,12 +358,12 @@ function isAlive(message: StoredMessage, nowMs: number): boolean {
 function hasRoom(
   { messagesMax, bytesMax, payloadBytesMax }: RetainedLimits,
   { messages, bytes }: Usage,
-  { frame }: StoredMessage,
+  length: number,
   old: StoredMessage | undefined,
 ): boolean {
-  if (payloadBytesMax > 0 && frame.length > payloadBytesMax) return false;
+  if (payloadBytesMax > 0 && length > payloadBytesMax) return false;
   if (old === undefined && messages >= messagesMax) return false;
-  return bytesMax === 0 || bytes + frame.length - (old?.frame.length ?? 0) <= bytesMax;
+  return bytesMax === 0 || bytes + length - (old?.frame.length ?? 0) <= bytesMax;
 }
 
 /** Of two times of which 0 means never. */

@@ -3,8 +3,8 @@ const GENERATION_BYTES = 512 * 1024;
 const ENTRY_BYTES = 64;
 
 interface LastWrite {
-  readonly way: number;
-  readonly orderUs: number;
+  way: number;
+  orderUs: number;
 }
 
 /**
@@ -26,8 +26,13 @@ export class WriteOrder {
     const known = this.#recent.get(topic);
     const last = known ?? this.#older.get(topic);
     if (last !== undefined && last.way !== way && last.orderUs > orderUs) return false;
+    if (known !== undefined) {
+      known.way = way;
+      known.orderUs = orderUs;
+      return true;
+    }
     this.#recent.set(topic, { way, orderUs });
-    if (known === undefined) this.#bytes += topic.length + ENTRY_BYTES;
+    this.#bytes += topic.length + ENTRY_BYTES;
     if (this.#bytes > GENERATION_BYTES) {
       this.#older = this.#recent;
       this.#recent = new Map();

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { JournalShape } from '../../journal/placement.js';
-import { LEVEL_CONNECTORS, LEVEL_ROCKETMQ } from '../../metadata/feature-level.js';
+import { LEVEL_BATCHES, LEVEL_CONNECTORS, LEVEL_ROCKETMQ } from '../../metadata/feature-level.js';
 import type { Settings } from '../../settings/schema.js';
 import { readJsonFile, writeJsonFile } from './json-file.js';
 
@@ -32,7 +32,9 @@ const FORMAT_WITH_AMQP = 12;
 const FORMAT_WITH_ROCKETMQ = 13;
 /** Format 13 that may have the positions of connectors, secrets and registered schemas. It is noted in the same way. */
 const FORMAT_WITH_CONNECTORS = 14;
-export const FORMAT_NEWEST: number = FORMAT_WITH_CONNECTORS;
+/** Format 14 whose outboxes may have batches of retained messages. It is noted in the same way. */
+const FORMAT_WITH_BATCHES = 15;
+export const FORMAT_NEWEST: number = FORMAT_WITH_BATCHES;
 const FORMAT_WITH_LANE_GROUPS = 8;
 /** The first that said its number. */
 const FORMAT_SAID_FIRST = 7;
@@ -79,7 +81,7 @@ export function markAlone(settings: Settings, shape: JournalShape): void {
  * @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk.
  */
 export function markLevel(dataPath: string, level: number): void {
-  const format = level >= LEVEL_CONNECTORS ? FORMAT_WITH_CONNECTORS : level >= LEVEL_ROCKETMQ ? FORMAT_WITH_ROCKETMQ : FORMAT_WITH_AMQP;
+  const format = formatOfLevel(level);
   const stored = readJsonFile(pathOf(dataPath), SHAPE);
   if (stored === null || (stored.format ?? 0) >= format) return;
   const { groups, groupLanes, lanes, member } = stored;
@@ -125,6 +127,12 @@ function formatOf({ data_path, storage }: Settings, local: number): number {
   const stored = readJsonFile(pathOf(data_path), SHAPE)?.format ?? 0;
   if (stored >= FORMAT_WITH_REMOTE) return stored;
   return storage.remote.url === '' ? local : FORMAT_WITH_REMOTE;
+}
+
+function formatOfLevel(level: number): number {
+  if (level >= LEVEL_BATCHES) return FORMAT_WITH_BATCHES;
+  if (level >= LEVEL_CONNECTORS) return FORMAT_WITH_CONNECTORS;
+  return level >= LEVEL_ROCKETMQ ? FORMAT_WITH_ROCKETMQ : FORMAT_WITH_AMQP;
 }
 
 function pathOf(dataPath: string): string {

@@ -48,6 +48,7 @@ import { Origins } from './origins.js';
 import type { ShardPlatform } from './platform.js';
 import { replayLogs } from './replay-logs.js';
 import { retainedLimits } from './retained-limits.js';
+import { retainedStream } from './retained-stream.js';
 import { RocketMqListeners } from './rocketmq-parts.js';
 import { brokerLimits, delayedMax, mqttRules } from './settings.js';
 import { sharedPolicies } from './shared-policies.js';
@@ -166,7 +167,7 @@ export function buildShard(
   };
   const broker = openBroker(base, handOver, catalogue);
   const rules = mqttRules(handOver);
-  const engine = openEngine(base, broker, rules, front?.engine.context.arrivals ?? platform.openArrivals(handOver.clockAnchor));
+  const engine = openEngine(base, catalogue, broker, rules, front?.engine.context.arrivals ?? platform.openArrivals(handOver.clockAnchor));
   const registry = streamRegistry(base.streamRequests, catalogue, () => handOver.settings.journal);
   const streams = new ShardStreams(engine.context, resolver, registry);
   const records = new ShardRecords(engine.context, streams, resolver);
@@ -234,7 +235,13 @@ function openBroker(parts: BaseParts, handOver: ShardHandOver, catalogue: Thread
   });
 }
 
-function openEngine(parts: BaseParts, broker: ShardBroker<Session>, rules: MqttRules, arrivals: ArrivalClock): BrokerEngine {
+function openEngine(
+  parts: BaseParts,
+  catalogue: ThreadCatalogue,
+  broker: ShardBroker<Session>,
+  rules: MqttRules,
+  arrivals: ArrivalClock,
+): BrokerEngine {
   const { transport, journal, resolver, links, clock, log, metrics, auth, access, accessEvents, origins, delayed, platform } = parts;
   return new BrokerEngine({
     ...rules,
@@ -258,7 +265,7 @@ function openEngine(parts: BaseParts, broker: ShardBroker<Session>, rules: MqttR
     replayLogs: replayLogs(journal, resolver),
     streams: resolver,
     storageUse: storageUse(journal, resolver),
-    retained: { resolve: (topic) => resolver.retained(topic), targets: () => resolver.retainedTargets() },
+    retained: retainedStream(resolver, catalogue),
   });
 }
 

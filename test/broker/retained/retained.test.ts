@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { SeededRandom } from '../../../src/base/random.js';
 import type { StoredMessage } from '../../../src/broker/model.js';
 import { type RetainedLimits, RetainedStore } from '../../../src/broker/retained/retained.js';
 import { filterArbitrary, matches, randomRuns, topicArbitrary } from '../naive-matcher.js';
@@ -184,4 +185,37 @@ test('retained: the sweep tells whose message has expired', () => {
   store.sweep(NOW_MS + 1, (topic) => swept.push(topic));
   assert.deepEqual(swept, ['a']);
   assert.equal(store.bytes, 1);
+});
+
+test('retained: reused memory never changes a message that a reader or a writer has, and its bytes are counted', () => {
+  const random = new SeededRandom(1);
+  const store = new RetainedStore(limitsOf(10), 3);
+  const frames = new Map<string, Uint8Array>();
+  const held: (readonly [StoredMessage, StoredMessage])[] = [];
+  const bytes = new Uint8Array(100);
+  for (let step = 0; step < 5000; step += 1) {
+    const topic = `a/${random.below(3)}`;
+    const kind = random.below(20);
+    const found: StoredMessage[] = [];
+    if (kind === 0) assert.equal(store.remove(topic), frames.delete(topic));
+    else if (kind === 1) store.match(topic, NOW_MS, found);
+    else if (kind === 2) store.match('a/#', NOW_MS, found);
+    else if (kind === 3) store.page('a/#', 1, NOW_MS, { messages: 10, bytes: 1000, nodes: 10 }, found);
+    else if (kind === 4) {
+      found.push(messageOf(topic));
+      assert.ok(store.put(found[0], NOW_MS));
+      frames.set(topic, found[0].frame);
+    } else {
+      const length = 60 + 10 * random.below(4);
+      bytes.fill(step);
+      assert.ok(store.putCopy(topic, { bytes, offset: 1, length, version: 4, receivedAtMs: step, expiresAtMs: 0 }, null, NOW_MS));
+      frames.set(topic, bytes.slice(1, 1 + length));
+    }
+    for (const message of found) {
+      assert.deepEqual(message.frame, frames.get(message.topic));
+      held.push([message, structuredClone(message)]);
+    }
+    assert.equal(store.bytes, Buffer.concat([...frames.values()]).length);
+  }
+  for (const [message, copy] of held) assert.deepEqual(structuredClone(message), copy);
 });

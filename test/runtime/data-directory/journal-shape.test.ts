@@ -70,4 +70,6 @@ test('shape: a directory that may have queues keeps format 12, alone, as a membe
   assert.deepEqual([format(), readShape(local.data_path)?.member], [13, MEMBER]);
   markLevel(local.data_path, 5);
   assert.equal(format(), 14);
+  markLevel(local.data_path, 6);
+  assert.equal(format(), 15);
 });

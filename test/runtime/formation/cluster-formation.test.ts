@@ -214,7 +214,7 @@ test('feature level: it follows from the version, and a version below the level 
   );
   const cluster = await formed(context);
   assert.equal(faultOfVersion(cluster.reader, PRODUCT_VERSION), null);
-  assert.match(faultOfVersion(cluster.reader, '0.3.0') ?? '', /feature level 5, and version 0\.3\.0 supports only level 0/);
+  assert.match(faultOfVersion(cluster.reader, '0.3.0') ?? '', /feature level 6, and version 0\.3\.0 supports only level 0/);
 });
 
 for (const [protocol, level, first, before] of [

@@ -1,0 +1,22 @@
+import type { LogTarget } from '../../broker/model.js';
+import type { RetainedStream } from '../../broker/retained/outgoing-batches.js';
+import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
+import { allowsLevel, LEVEL_BATCHES } from '../../metadata/feature-level.js';
+import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
+
+/** Describes `mqtt.retained` to the broker. Its partitions are listed again only when the streams have changed. */
+export function retainedStream(resolver: StreamResolver, catalogue: ThreadCatalogue): RetainedStream {
+  let listed: StreamResolver['streams'] | null = null;
+  let targets: readonly LogTarget[] = [];
+  return {
+    resolve: (topic) => resolver.retained(topic),
+    targets: () => {
+      if (listed !== resolver.streams) {
+        targets = resolver.retainedTargets();
+        listed = resolver.streams;
+      }
+      return targets;
+    },
+    allowsBatches: () => allowsLevel(catalogue.reader, LEVEL_BATCHES),
+  };
+}

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { generate } from 'mqtt-packet';
+import { partitionOfKey } from '../../src/base/murmur2.js';
+import { RawClient } from '../clients/raw-client.js';
+import { KafkaClient } from '../protocols/kafka/kafka-client.js';
+import { readPartition } from '../protocols/kafka/read-partition.js';
+import { DurableBroker } from './durable-broker.js';
+
+type Publish = readonly [topic: string, payload: string, qos: 0 | 1];
+
+const PARTITIONS = 16;
+const TOPICS: readonly string[] = Array.from({ length: 32 }, (_, number) => `t/${number}`);
+
+/** Sends retained publishes with one write, so that they share batches, and waits until the broker has taken them. */
+async function publishTogether(context: TestContext, broker: DurableBroker, publishes: readonly Publish[]): Promise<void> {
+  const client = await RawClient.connect(context, broker.url);
+  const frames = publishes.map(([topic, payload, qos], index) =>
+    generate({ cmd: 'publish', topic, payload, qos, messageId: index + 1, retain: true, dup: false }, { protocolVersion: 5 }),
+  );
+  client.sayBytes(Buffer.concat(frames));
+  await client.until(() => client.count('puback') === publishes.filter(([, , qos]) => qos === 1).length, 'all acknowledgements');
+  // QoS 0 has no acknowledgement. A later publish of the same topic is answered behind it.
+  for (const topic of TOPICS) await client.publish({ topic, payload: 'not retained' }, 1);
+}
+
+async function expectRetained(context: TestContext, broker: DurableBroker, expected: readonly string[]): Promise<void> {
+  const reader = await RawClient.connect(context, broker.url);
+  await reader.subscribe('t/#', 0);
+  const retained = (): string[] => reader.publishes.filter(({ retain }) => retain).map(({ topic, payload }) => `${topic}=${payload}`);
+  await reader.until(() => retained().length >= expected.length, 'the retained messages');
+  assert.deepEqual(retained().sort(), [...expected].sort());
+}
+
+for (const qos of [0, 1] as const)
+  test(`retained batches: only the last accepted change of a topic is written, and it survives a crash (QoS ${qos})`, async (context) => {
+    const broker = await DurableBroker.start(context, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'mqtt.retained_payload_bytes_max=100');
+    const rounds = [
+      { replaced: '1', deleted: '1', revived: '1', refused: '1' },
+      { replaced: '2', deleted: '2', revived: '', refused: '2' },
+      { replaced: '3', deleted: '', revived: '3', refused: 'x'.repeat(200) },
+    ];
+    const publishes = rounds.flatMap((round) =>
+      Object.entries(round).map(([name, value]): Publish => [`t/${name}`, value && name + value, qos]),
+    );
+    await publishTogether(context, broker, publishes);
+    const expected = ['t/replaced=replaced3', 't/revived=revived3', 't/refused=refused2'];
+    await expectRetained(context, broker, expected);
+    const kafka = await KafkaClient.connect(broker.portOf('kafka.tcp'));
+    const { values } = await readPartition(kafka, 'mqtt.retained', partitionOfKey(Buffer.from('t/replaced'), PARTITIONS));
+    const written = values.filter((value) => value.startsWith('replaced'));
+    assert.deepEqual(written, ['replaced3']);
+    await broker.kill();
+    await broker.start();
+    await expectRetained(context, broker, expected);
+  });
+
+test("retained batches: a client's last publish wins when QoS 0 and QoS 1 take different ways", async (context) => {
+  const broker = await DurableBroker.start(context);
+  for (const pattern of ['010', '101', '001', '100']) {
+    const publishes = [...pattern].flatMap((qos, step) =>
+      TOPICS.map((topic): Publish => [topic, `${pattern}.${step}`, qos === '1' ? 1 : 0]),
+    );
+    await publishTogether(context, broker, publishes);
+    const expected = TOPICS.map((topic) => `${topic}=${pattern}.2`);
+    await expectRetained(context, broker, expected);
+  }
+});
