@@ -97,6 +97,14 @@ export class LevelTree<V> {
     return this.#parents[node];
   }
 
+  /** Joins the levels from the root to a node. */
+  nameOf(node: number): string {
+    const levels: string[] = [];
+    for (let at = node; at !== ROOT; at = this.#parents[at])
+      levels.push(this.#texts[at].slice(this.#starts[at], this.#starts[at] + this.#lengths[at]));
+    return levels.reverse().join('/');
+  }
+
   /** First code unit of the node's level, -1 if the level is empty. */
   firstUnitOf(node: number): number {
     return this.#lengths[node] === 0 ? -1 : this.#texts[node].charCodeAt(this.#starts[node]);
@@ -115,6 +123,22 @@ export class LevelTree<V> {
       if (hashes[node] === hash && parents[node] === parent && this.#isLevel(node, text, start, end)) return node;
       slot = (slot + 1) & mask;
     }
+  }
+
+  /** Like `child`, for a tree whose names have one code unit for each byte (byte-trie.ts). */
+  childOfBytes(parent: number, bytes: Uint8Array, start: number, end: number, hash: number): number {
+    const slots = this.#slots;
+    const mask = slots.length - 1;
+    for (let slot = slotOf(parent, hash) & mask; slots[slot] !== 0; slot = (slot + 1) & mask) {
+      const node = slots[slot];
+      if (this.#hashes[node] !== hash || this.#parents[node] !== parent || this.#lengths[node] !== end - start) continue;
+      const text = this.#texts[node];
+      const shift = this.#starts[node] - start;
+      let at = start;
+      while (at < end && text.charCodeAt(at + shift) === bytes[at]) at += 1;
+      if (at === end) return node;
+    }
+    return NO_NODE;
   }
 
   /** The node of a whole name, NO_NODE if there is none. A node that is found may have no value. */
