@@ -10,7 +10,6 @@ import { DurableBroker } from './durable-broker.js';
 type Publish = readonly [topic: string, payload: string, qos: 0 | 1];
 
 const PARTITIONS = 16;
-const TOPICS: readonly string[] = Array.from({ length: 32 }, (_, number) => `t/${number}`);
 
 /** Sends retained publishes with one write, so that they share batches, and waits until the broker has taken them. */
 async function publishTogether(context: TestContext, broker: DurableBroker, publishes: readonly Publish[]): Promise<void> {
@@ -21,12 +20,13 @@ async function publishTogether(context: TestContext, broker: DurableBroker, publ
   client.sayBytes(Buffer.concat(frames));
   await client.until(() => client.count('puback') === publishes.filter(([, , qos]) => qos === 1).length, 'all acknowledgements');
   // QoS 0 has no acknowledgement. A later publish of the same topic is answered behind it.
-  for (const topic of TOPICS) await client.publish({ topic, payload: 'not retained' }, 1);
+  const topics = [...new Set(publishes.map(([topic]) => topic))];
+  for (const [index, topic] of topics.entries()) await client.publish({ topic, payload: 'not retained' }, publishes.length + 1 + index);
 }
 
-async function expectRetained(context: TestContext, broker: DurableBroker, expected: readonly string[]): Promise<void> {
+async function expectRetained(context: TestContext, broker: DurableBroker, filter: string, expected: readonly string[]): Promise<void> {
   const reader = await RawClient.connect(context, broker.url);
-  await reader.subscribe('t/#', 0);
+  await reader.subscribe(filter, 0);
   const retained = (): string[] => reader.publishes.filter(({ retain }) => retain).map(({ topic, payload }) => `${topic}=${payload}`);
   await reader.until(() => retained().length >= expected.length, 'the retained messages');
   assert.deepEqual(retained().sort(), [...expected].sort());
@@ -45,24 +45,26 @@ for (const qos of [0, 1] as const)
     );
     await publishTogether(context, broker, publishes);
     const expected = ['t/replaced=replaced3', 't/revived=revived3', 't/refused=refused2'];
-    await expectRetained(context, broker, expected);
+    await expectRetained(context, broker, 't/#', expected);
     const kafka = await KafkaClient.connect(broker.portOf('kafka.tcp'));
     const { values } = await readPartition(kafka, 'mqtt.retained', partitionOfKey(Buffer.from('t/replaced'), PARTITIONS));
     const written = values.filter((value) => value.startsWith('replaced'));
     assert.deepEqual(written, ['replaced3']);
     await broker.kill();
     await broker.start();
-    await expectRetained(context, broker, expected);
+    await expectRetained(context, broker, 't/#', expected);
   });
 
 test("retained batches: a client's last publish wins when QoS 0 and QoS 1 take different ways", async (context) => {
   const broker = await DurableBroker.start(context);
   for (const pattern of ['010', '101', '001', '100']) {
+    // New topics have no subscribers yet, so no late live message can replace a retained one on its way to the reader.
+    const topics = Array.from({ length: 32 }, (_, number) => `${pattern}/${number}`);
     const publishes = [...pattern].flatMap((qos, step) =>
-      TOPICS.map((topic): Publish => [topic, `${pattern}.${step}`, qos === '1' ? 1 : 0]),
+      topics.map((topic): Publish => [topic, `${pattern}.${step}`, qos === '1' ? 1 : 0]),
     );
     await publishTogether(context, broker, publishes);
-    const expected = TOPICS.map((topic) => `${topic}=${pattern}.2`);
-    await expectRetained(context, broker, expected);
+    const expected = topics.map((topic) => `${topic}=${pattern}.2`);
+    await expectRetained(context, broker, `${pattern}/#`, expected);
   }
 });
