@@ -48,6 +48,7 @@ import { Staging } from './publish/staging.js';
 import { ClientQuotas } from './quotas/client-quotas.js';
 import type { NodeQuotas } from './quotas/ports.js';
 import type { ReplayLogs } from './replay/ports.js';
+import { OutgoingBatches, type RetainedStream } from './retained/outgoing-batches.js';
 import type { Deliveries, Plans, ReceiverLag } from './routes/ports.js';
 import type { Holder } from './sessions/ports.js';
 import { setAside } from './sessions/set-aside.js';
@@ -94,7 +95,7 @@ export interface BrokerParts {
   readonly streams: { readonly streams: Iterable<StreamDefinition> };
   readonly storageUse: StorageUse;
   /** Where the retained message of a topic is kept, and all those places. */
-  readonly retained: { resolve(topic: string): LogTarget; targets(): readonly LogTarget[] };
+  readonly retained: RetainedStream;
   readonly limits: ShardLimits;
   readonly quotas: NodeQuotas;
   readonly overload: OverloadLimits;
@@ -228,6 +229,7 @@ export class ShardContext {
   readonly streamChanges: StreamChanges;
   readonly heldRuns: Map<TopicConnection | null, { readonly orderUs: number; maybeRelease(): boolean }[]> = new Map();
   readonly resolveRetained: (topic: string) => LogTarget;
+  readonly retainedBatches: OutgoingBatches;
   readonly pulls: Pulls = new Pulls(this);
   /** Work that can wait, in pieces that are short: see `later`. */
   readonly spare: (() => void)[] = [];
@@ -285,6 +287,8 @@ export class ShardContext {
     const onUnreadable = (source: GroupId, error: unknown): void =>
       setAside(this, 'message between log groups', `from group ${source}`, describeError(error));
     this.outbox = new Outboxes({ leads: this.leadership, peers: this.peers, journal, clock, random, onUnreadable });
+    const { inFlight } = broker.retained;
+    this.retainedBatches = new OutgoingBatches({ stream: parts.retained, outbox: this.outbox, peers: this.peers, inFlight });
     const features = openFeatures(this);
     this.plans = features.plans;
     this.deliveries = features.deliveries;
