@@ -16,11 +16,8 @@ export class ShortCopier {
 
   /** @param targetWords is `wordsOf(target)`. */
   copy(target: Uint8Array, targetWords: DataView, at: number, source: Uint8Array, from: number, length: number): void {
-    if (length >= 4 && length <= WORDS_BYTES_MAX && (source === this.#source || this.#adopts(source))) {
-      const words = this.#words;
-      const last = length - 4;
-      for (let i = 0; i < last; i += 4) targetWords.setInt32(at + i, words.getInt32(from + i, true), true);
-      targetWords.setInt32(at + last, words.getInt32(from + last, true), true);
+    if (length >= 8 && length <= WORDS_BYTES_MAX && (source === this.#source || this.#adopts(source))) {
+      copyWords(targetWords, at, this.#words, from, length);
     } else if (length < LOOP_BYTES_MAX) for (let i = 0; i < length; i += 1) target[at + i] = source[from + i];
     else target.set(source.subarray(from, from + length), at);
   }
@@ -33,6 +30,21 @@ export class ShortCopier {
     this.#source = source;
     this.#words = wordsOf(source);
     return true;
+  }
+}
+
+/** Copies eight bytes a step. The last step may overlap the one before. */
+function copyWords(target: DataView, at: number, source: DataView, from: number, length: number): void {
+  const last = length - 8;
+  for (let next = 0; next < length; next += 8) {
+    const i = Math.min(next, last);
+    const word = source.getFloat64(from + i, true);
+    // Every number keeps its bits, except NaN.
+    if (!Number.isNaN(word)) target.setFloat64(at + i, word, true);
+    else {
+      target.setInt32(at + i, source.getInt32(from + i, true), true);
+      target.setInt32(at + i + 4, source.getInt32(from + i + 4, true), true);
+    }
   }
 }
 

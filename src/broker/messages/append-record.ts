@@ -45,6 +45,24 @@ export type RecordSink = Pick<OpenBatch, 'writer' | 'added'>;
 
 const UNTOLD: Arrival = { orderUs: 0, own: 0, isForOwn: false, origin: null };
 
+/** Appends one frame with QoS 1 whose record needs no header. @returns false if it is another kind of frame, and was not appended. */
+export function appendBareFrame(
+  batch: RecordSink,
+  bytes: Uint8Array,
+  offset: number,
+  length: number,
+  version: 4 | 5,
+  nowMs: number,
+): boolean {
+  const topic = topicOffsetOf(bytes, offset);
+  const topicLength = (bytes[topic - 2] << 8) | bytes[topic - 1];
+  const payload = topic + topicLength + (version === 5 ? 3 : 2); // The packet id, and a properties length of 0.
+  if ((bytes[offset] & 0b111) !== 0b010 || (version === 5 && bytes[payload - 1] !== 0)) return false;
+  if (!batch.writer.appendShort(nowMs, bytes, topic, topicLength, payload, offset + length - payload)) return false;
+  batch.added(1);
+  return true;
+}
+
 /** Appends the frames of a run without properties. No object is made per message. */
 export function appendPlainRun(
   batch: RecordSink,

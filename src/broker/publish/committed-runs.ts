@@ -4,7 +4,7 @@ import { HISTOGRAM } from '../../telemetry/metrics/histogram.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { ShardContext } from '../context.js';
 import { APPENDED } from './appended.js';
-import { finish } from './settle.js';
+import { finish, finishBefore } from './settle.js';
 import { spread } from './spread.js';
 
 /* What becomes of the runs that wait for a commit. */
@@ -21,7 +21,7 @@ export function onCommitted(context: ShardContext, commit: number): void {
     const pending: PendingRun = next;
     next = pending.next;
     pending.next = null;
-    finish(context, pending, APPENDED.durable);
+    finishBefore(context, pending, next);
   }
   const latencyMs = context.commitTimes.take(commit);
   if (latencyMs >= 0) context.metrics.observe(HISTOGRAM.publishLatency, latencyMs);

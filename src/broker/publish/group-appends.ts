@@ -12,7 +12,7 @@ import { throttleByJournal } from '../flow/throttle.js';
 import { DivertedWriter, divertedFrame } from '../intake/diverted-records.js';
 import { intakeOn } from '../intake/ports.js';
 import { mayBeInvalid } from '../intake/verdicts.js';
-import { type Arrival, appendFrame, appendPlainRun, type RecordSink } from '../messages/append-record.js';
+import { type Arrival, appendBareFrame, appendFrame, appendPlainRun, type RecordSink } from '../messages/append-record.js';
 import type { LogTarget } from '../model.js';
 import { APPENDED } from './appended.js';
 import { deliverPending } from './committed-runs.js';
@@ -153,7 +153,7 @@ export class GroupAppends implements RunAppends {
     const batch = partition.open(this.#context.nowMs, durable.length > 0); // A session takes a lower sequence than its last for one that it had.
     pending.recordIndex = batch.count;
     const { journal } = this.#context;
-    const bytesBefore = journal.pendingBytes;
+    const bytesBefore = pending.isUnhurried ? journal.pendingBytes : 0;
     this.#write(batch, pending, target, hasProperties, durable.length > 0);
     if (pending.isUnhurried && !this.#context.peers.isClustered) journal.linger.unhurriedBytes += journal.pendingBytes - bytesBefore;
     this.#awaitCommit(pending, target, batch, durable);
@@ -177,6 +177,8 @@ export class GroupAppends implements RunAppends {
     const { slab, offset, length, count, version } = pending;
     const { nowMs } = this.#context;
     assert(slab !== null, 'the frames are staged');
+    const mayBeBare = count === 1 && !isIndexed && target.keyIsTopic && pending.note === null && pending.own === 0;
+    if (mayBeBare && appendBareFrame(sink, slab.bytes, offset, length, version, nowMs)) return;
     arrival.orderUs = isIndexed ? pending.orderUs : 0;
     arrival.origin = pending.note?.origin ?? null;
     arrival.own = pending.own;

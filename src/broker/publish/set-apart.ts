@@ -15,6 +15,9 @@ export function isSetApart(topic: string): boolean {
 /** The same for a topic that the transport has checked for control characters. Ordinary topics are not decoded. */
 export function isSetApartBytes(topic: Uint8Array, from: number, to: number): boolean {
   let at = from;
-  if (topic[from] !== DOLLAR) while (at < to && topic[at] < NON_CHARACTER_LEAD) at += 1;
+  if (topic[from] !== DOLLAR) {
+    while (at + 4 <= to && (topic[at] | topic[at + 1] | topic[at + 2] | topic[at + 3]) < 0x80) at += 4;
+    while (at < to && topic[at] < NON_CHARACTER_LEAD) at += 1;
+  }
   return at < to && isSetApart(textOfRange(topic, from, to));
 }

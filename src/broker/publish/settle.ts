@@ -21,6 +21,18 @@ export function finish(context: ShardContext, pending: PendingRun, outcome: Appe
   drop(context, pending);
 }
 
+/** Like `finish` for a durable run, when `next` is finished right after it. Then their acknowledgements may leave together. */
+export function finishBefore(context: ShardContext, pending: PendingRun, next: PendingRun | null): void {
+  if (next !== null && pending.nextOfConnection === next && waitsOnlyForCommit(pending) && waitsOnlyForCommit(next)) {
+    pending.waits = 0;
+    drop(context, pending);
+  } else finish(context, pending, APPENDED.durable);
+}
+
+function waitsOnlyForCommit({ ackQos, waits, isEarly }: PendingRun): boolean {
+  return ackQos === 1 && waits === 1 && !isEarly;
+}
+
 /** One of the things that the acknowledgement waited for happened. */
 export function settle(context: ShardContext, pending: PendingRun): void {
   pending.waits -= 1;
@@ -49,11 +61,30 @@ function settleQos2(context: ShardContext, session: Session): void {
 /** Acknowledgements leave in the order of the publishes, whatever the order of their commits (MQTT-4.6.0-2, MQTT-4.6.0-3). */
 function acknowledgeInOrder(context: ShardContext, connection: TopicConnection): void {
   const line = connection.unacknowledged;
-  for (let pending = line.shiftReady(); pending !== null; pending = line.shiftReady()) {
-    acknowledge(context, connection, pending);
-    drop(context, pending);
+  for (let first = line.shiftReady(); first !== null; ) {
+    let next = line.shiftReady();
+    for (; next !== null && isAnsweredWith(first, next); next = line.shiftReady()) {
+      first.length += next.length;
+      first.count += next.count;
+      drop(context, next);
+    }
+    acknowledge(context, connection, first);
+    drop(context, first);
+    first = next;
   }
   releaseByAnswers(context, connection);
+}
+
+/** Whether one command can acknowledge both runs. The first one grows for that, so the line must be its only user. */
+function isAnsweredWith(first: PendingRun, next: PendingRun): boolean {
+  if (first.users > 1 || first.slab !== next.slab || first.offset + first.length !== next.offset) return false;
+  if (first.outcome !== APPENDED.durable || next.outcome !== APPENDED.durable || first.session !== next.session) return false;
+  return (
+    first.ackQos === next.ackQos &&
+    first.ackReason === next.ackReason &&
+    first.isUnheard === next.isUnheard &&
+    first.version === next.version
+  );
 }
 
 function acknowledge(context: ShardContext, connection: TopicConnection, pending: PendingRun): void {

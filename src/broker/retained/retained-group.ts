@@ -84,8 +84,8 @@ export class RetainedGroup implements GroupRole {
         partition = change.partition;
         records = this.#log.partition(target.stream, partition, target.settings).open(nowMs);
       }
-      target.key = bytes.subarray(keyFrom, keyTo);
       target.keyIsTopic = tenantOf(topic) === DEFAULT_TENANT;
+      if (change.isDeletion || !target.keyIsTopic) target.key = bytes.subarray(keyFrom, keyTo);
       if (change.isDeletion) appendTombstone(records, target.key, nowMs);
       else appendFrame(records, target, bytes, offset, length, version, nowMs);
     }

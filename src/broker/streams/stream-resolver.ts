@@ -32,6 +32,9 @@ export class StreamResolver {
   #streams: readonly StreamDefinition[] = [];
   #tenants: ReadonlyMap<string, TenantStreams> = new Map();
   #hasMemoryStreams = false;
+  /** The tenant that `logOf` was last asked about, and its streams. */
+  #lastTenant: string | null = null;
+  #lastStreams: TenantStreams | undefined;
 
   constructor(placement: Placement, streams: readonly StreamDefinition[]) {
     this.#placement = placement;
@@ -47,6 +50,7 @@ export class StreamResolver {
       else known.push(stream);
     }
     this.#streams = streams;
+    this.#lastTenant = null;
     this.#tenants = new Map([...byTenant].map(([tenant, its]) => [tenant, new TenantStreams(its)]));
     this.#hasMemoryStreams = streams.some(({ storage }) => storage === 'memory');
   }
@@ -91,7 +95,11 @@ export class StreamResolver {
 
   /** Like `resolve`, from the bytes of a topic and without creating anything. The target has no `key`. */
   logOf(tenant: string, topic: Uint8Array, from: number, to: number): LogTarget | null {
-    const streams = this.#tenants.get(tenant);
+    if (tenant !== this.#lastTenant) {
+      this.#lastTenant = tenant;
+      this.#lastStreams = this.#tenants.get(tenant);
+    }
+    const streams = this.#lastStreams;
     if (streams === undefined) return null;
     streams.logs ??= this.#openLogs(streams);
     return streams.logs.find(topic, from, to);

@@ -45,7 +45,7 @@ export class TopicLogs {
   find(topic: Uint8Array, from: number, to: number): LogTarget | null {
     const choices = this.#choices;
     let choice = this.#catchAll;
-    for (let at = choices.match(topic, from, to) - 1; at >= 0; at -= 1)
+    for (let at = this.#orderLast === 0 ? -1 : choices.match(topic, from, to) - 1; at >= 0; at -= 1)
       if (choice === null || choices.matched[at].order < choice.order) choice = choices.matched[at];
     if (choice === null) return null;
     const { stream, template, targets } = choice;

@@ -9,6 +9,9 @@ const native = 'unavailable' in loaded ? null : loaded;
 const facts = new Float64Array(3);
 /** A call costs more than fewer records do here. */
 const NATIVE_COUNT_MIN = 3;
+/** The zig-zag varints of smaller numbers take one byte, or two. */
+const ONE_BYTE = 0x40;
+const TWO_BYTES = 0x2000;
 const BYTES_FIRST = 1024;
 /** Of a record beside key, value and headers: eight integers at their longest. */
 const RECORD_HEAD_BYTES_MAX = 48;
@@ -75,7 +78,35 @@ export class BatchWriter {
     );
   }
 
-  /** Likewise, with an offset further on: where records between were compacted away. */
+  /**
+   * Like `append` for the commonest record: it has no headers, and a short key and value that lie in the same memory.
+   * @returns false if its numbers need more bytes than this method writes. Nothing is appended then.
+   */
+  appendShort(timestampMs: number, source: Uint8Array, keyAt: number, keyLength: number, valueAt: number, valueLength: number): boolean {
+    const { bytes, length } = this;
+    const words = this.#words;
+    const elapsedMs = timestampMs - this.#baseTimestamp;
+    const offsetDelta = this.#lastOffsetDelta + 1;
+    const dataLength = keyLength + valueLength;
+    if (words === null || elapsedMs < 0 || elapsedMs >= ONE_BYTE || offsetDelta >= TWO_BYTES) return false;
+    if (dataLength + RECORD_HEAD_BYTES_MAX >= TWO_BYTES || length + RECORD_HEAD_BYTES_MAX + dataLength > bytes.length) return false;
+    const body = 3 + shortLength(offsetDelta) + shortLength(keyLength) + shortLength(valueLength) + dataLength;
+    let at = writeShort(bytes, length, body);
+    bytes[at] = 0;
+    bytes[at + 1] = elapsedMs << 1;
+    at = writeShort(bytes, writeShort(bytes, at + 2, offsetDelta), keyLength);
+    partCopier.copy(bytes, words, at, source, keyAt, keyLength);
+    at = writeShort(bytes, at + keyLength, valueLength);
+    partCopier.copy(bytes, words, at, source, valueAt, valueLength);
+    bytes[at + valueLength] = 0;
+    this.length = at + valueLength + 1;
+    this.count += 1;
+    this.#lastOffsetDelta = offsetDelta;
+    if (timestampMs > this.#maxTimestamp) this.#maxTimestamp = timestampMs;
+    return true;
+  }
+
+  /** Like `append`, with an offset further on: where records between were compacted away. */
   appendAt(
     offsetDelta: number,
     timestampMs: number,
@@ -179,9 +210,24 @@ export class BatchWriter {
   }
 }
 
+function shortLength(value: number): number {
+  return value < ONE_BYTE ? 1 : 2;
+}
+
+/** Writes a zig-zag varint from 0 to below `TWO_BYTES`. @returns where the next byte goes. */
+function writeShort(bytes: Uint8Array, at: number, value: number): number {
+  if (value < ONE_BYTE) {
+    bytes[at] = value << 1;
+    return at + 1;
+  }
+  bytes[at] = (value << 1) | 0x80;
+  bytes[at + 1] = value >> 6;
+  return at + 2;
+}
+
 /** Bytes of a zig-zag varint. */
 function zigzagLength(value: number): number {
-  if (value >= 0 && value < 0x2000) return value < 0x40 ? 1 : 2;
+  if (value >= 0 && value < TWO_BYTES) return shortLength(value);
   let rest = value < 0 ? -value * 2 - 1 : value * 2;
   let length = 1;
   while (rest >= 0x80) {

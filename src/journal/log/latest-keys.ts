@@ -11,6 +11,8 @@ import { SpentMarkers } from './spent-markers.js';
 const KEY_EXTRA_BYTES = 80;
 /** Markers that one round removes at most, of all partitions: their offsets are held in memory. */
 const MARKERS_MAX = 500_000;
+/** Sorting the offsets of more keys would hold the thread for too long. */
+const SURVIVORS_MAX = 16_384;
 
 /** The newest offset of each key that one partition got since it was clean, up to an end. */
 interface PartitionKeys {
@@ -25,6 +27,9 @@ interface PartitionKeys {
   readonly stableEnd: Offset;
   /** Offsets of the transaction markers that are removed. */
   readonly markers: Set<Offset>;
+  /** The keys from this offset on were collected. Their newest offsets, ascending, tell which records stay without reading a key again. */
+  readonly cleanEnd: Offset;
+  survivors: Float64Array;
 }
 
 /*
@@ -64,9 +69,19 @@ export class LatestKeys {
     const { tombstoneMs, pace } = settings;
     const youngestMs = pace === undefined || pace.lagMsMin === 0 ? Number.POSITIVE_INFINITY : this.#nowMs - pace.lagMsMin;
     const seenEnd = cleaned.endAt(this.#nowMs - tombstoneMs);
-    const keys: PartitionKeys = { partition, newest: new Map(), from, end, seenEnd, stableEnd: end, markers: new Set() };
-    const unwanted = new UnwantedIn(partition);
     const cleanEnd = Math.max(from, cleaned.end);
+    const keys: PartitionKeys = {
+      partition,
+      newest: new Map(),
+      from,
+      end,
+      seenEnd,
+      stableEnd: end,
+      markers: new Set(),
+      cleanEnd,
+      survivors: new Float64Array(0),
+    };
+    const unwanted = new UnwantedIn(partition);
     const collect = (record: BatchView): void => {
       const key = keyOf(record);
       const replaced = keys.newest.get(key);
@@ -86,6 +101,7 @@ export class LatestKeys {
     const reached = await scan(cleanEnd, end, ({ maxTimestamp }) => maxTimestamp <= youngestMs && !this.isFull, collect);
     if (reached === null) return null;
     keys.end = reached;
+    if (keys.newest.size <= SURVIVORS_MAX) keys.survivors = Float64Array.from(keys.newest.values()).sort();
     const spent = new SpentMarkers(this.#markersLeft);
     const seeAll = (batch: BatchView): boolean => {
       if (batch.baseOffset < seenEnd && !isLastStable(keys, batch)) spent.see(batch);
@@ -122,7 +138,10 @@ export class LatestKeys {
   }
 
   #stays(keys: PartitionKeys, record: BatchView): boolean {
-    return (keys.newest.get(keyOf(record)) ?? 0) <= record.offset && !this.#isOver(keys, record);
+    const { offset } = record;
+    const isListed = keys.survivors.length > 0 && offset >= keys.cleanEnd && offset < keys.end;
+    const isNewest = isListed ? includes(keys.survivors, offset) : (keys.newest.get(keyOf(record)) ?? 0) <= offset;
+    return isNewest && !this.#isOver(keys, record);
   }
 
   /** A tombstone that everybody has had the time to see. A producer's time begins when what it deleted is gone, as in Kafka: a consumer may just have read that. */
@@ -130,6 +149,17 @@ export class LatestKeys {
     if (valueLength >= 0) return false;
     return partition.hasWholeBatches ? offset < seenEnd : timestamp <= this.#nowMs - partition.settings.tombstoneMs;
   }
+}
+
+function includes(ascending: Float64Array, offset: Offset): boolean {
+  let low = 0;
+  let high = ascending.length - 1;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (ascending[middle] < offset) low = middle + 1;
+    else high = middle;
+  }
+  return ascending[low] === offset;
 }
 
 function isLastStable({ stableEnd }: PartitionKeys, { lastOffset }: BatchView): boolean {
@@ -209,6 +239,9 @@ class UnwantedIn {
   }
 }
 
+/** This method of buffers takes any bytes, which saves a view for each record. */
+const { latin1Slice } = Buffer.prototype as { latin1Slice(this: Uint8Array, from: number, to: number): string };
+
 function keyOf({ recordsBytes, keyOffset, keyLength }: BatchView): string {
-  return Buffer.from(recordsBytes.buffer, recordsBytes.byteOffset + keyOffset, keyLength).toString('latin1');
+  return latin1Slice.call(recordsBytes, keyOffset, keyOffset + keyLength);
 }

@@ -9,7 +9,12 @@ import { hashOfBytes } from '../../base/fnv.js';
 
 /** Length of the fixed header of the frame at `offset`: 2 to 5 bytes. */
 export function fixedHeaderLength(bytes: Uint8Array, offset: number): number {
-  let length = 2;
+  if (bytes[offset + 1] < 0x80) return 2;
+  return bytes[offset + 2] < 0x80 ? 3 : longHeaderLength(bytes, offset);
+}
+
+function longHeaderLength(bytes: Uint8Array, offset: number): number {
+  let length = 4;
   while (bytes[offset + length - 1] >= 0x80) length += 1;
   assert(length <= 5, 'the transport checked the remaining length');
   return length;
