@@ -205,8 +205,6 @@ export interface AppendRequest {
   own: number;
   /** It gets it all the same, by its other subscriptions. */
   isForOwn: boolean;
-  /** See `PendingRun`. It means nothing in a cluster, where version 0.9 sends a topic number in its place. */
-  isUnhurried: boolean;
   /** The bytes of `length` that are not frames, but the note after them (intake/run-note.ts). */
   noteLength: number;
   /** As in ForwardedRun. */
@@ -255,7 +253,6 @@ export function newAppendRequest(): AppendRequest {
     session: 0,
     own: 0,
     isForOwn: false,
-    isUnhurried: false,
     noteLength: 0,
   };
 }

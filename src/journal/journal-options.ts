@@ -13,8 +13,6 @@ import type { TieringLimits } from './tiering/ports.js';
 /** The limits that can change while the journal is open. */
 export interface JournalLimits {
   readonly intervalFlushMs: number;
-  /** The least time between two commits of records that may wait (linger.ts). Without it, none waits. */
-  readonly lingerMs?: number;
   /** With less free disk space the journal is full. */
   readonly freeSpaceMin: number;
   /** The size at which a segment on the disk is closed. */
@@ -23,7 +21,7 @@ export interface JournalLimits {
   readonly tiering?: TieringLimits | undefined;
 }
 
-export interface ShardJournalOptions extends Pick<JournalLimits, 'intervalFlushMs' | 'lingerMs' | 'freeSpaceMin' | 'tiering'> {
+export interface ShardJournalOptions extends Pick<JournalLimits, 'intervalFlushMs' | 'freeSpaceMin' | 'tiering'> {
   /** The lanes of this shard. */
   readonly lanes: readonly LaneParts[];
   /** The log groups and lanes of the whole node. */

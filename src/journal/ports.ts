@@ -267,7 +267,7 @@ export interface Loan {
 /** What all parts of the broker may know of the journal. It gives no access to a log: the services and roles of a group are handed theirs. */
 export type JournalView = Pick<
   Journal,
-  'state' | 'hasReserve' | 'pendingBytes' | 'linger' | 'allGroups' | 'isVolatile' | 'groupOf' | 'lend' | 'whenReadable'
+  'state' | 'hasReserve' | 'pendingBytes' | 'allGroups' | 'isVolatile' | 'groupOf' | 'lend' | 'whenReadable'
 >;
 
 export interface Journal {
@@ -309,8 +309,6 @@ export interface Journal {
   readonly isDurable: boolean;
   /** Bytes appended and not yet durable. Above `journal.pending_bytes_max` stop reading who feeds it. */
   readonly pendingBytes: number;
-  /** Whoever appends records that may wait a few milliseconds for their commit adds their bytes here (linger.ts). */
-  readonly linger: { unhurriedBytes: number };
   /** End of a turn: what it appended goes to the disk, together. Nothing to do costs a comparison. */
   flush(): void;
   /** Set once. The open commit is about to be closed, and rows that are written within this call still join it. It may be outside a turn. */

@@ -4,7 +4,6 @@ import { SystemRandom } from '../base/random.js';
 import type { StoreError } from '../storage/ports.js';
 import type { DirectUploads } from './direct/ports.js';
 import type { JournalLimits, ShardJournalOptions } from './journal-options.js';
-import { Linger } from './linger.js';
 import { Compaction } from './log/compaction.js';
 import { DeletedStreams } from './log/deleted-streams.js';
 import { EarlyClosing } from './log/early-closing.js';
@@ -48,7 +47,6 @@ export class ShardJournal implements Journal {
   readonly allGroups: readonly GroupId[];
   readonly tiering: JournalTiering;
   readonly remoteReader: RemoteReader;
-  readonly linger: Linger;
   openCommit: CommitNumber = 1;
   closedCommit: CommitNumber = 0;
   state: JournalState = 'writable';
@@ -88,7 +86,6 @@ export class ShardJournal implements Journal {
     const { lanes, shape, isDeleted = () => false, clock, log } = options;
     this.#options = options;
     this.shape = shape;
-    this.linger = new Linger(clock, options.loop ?? SYSTEM_LOOP, () => this.isClosed || this.flush());
     this.allGroups = recordGroupsOf(shape);
     this.remoteReader = new RemoteReader(options.remote ?? null, REMOTE_CACHE_BYTES);
     this.#lanes = lanes.map(({ store, groups, limits }) => {
@@ -246,13 +243,11 @@ export class ShardJournal implements Journal {
     return this.#pending.isAwaited && this.#pending.pendingBytes > 0 && this.#commits.length === 0;
   }
 
-  /** There is little to flush, and it may linger or is of streams with an interval. */
+  /** Only streams with an interval have something to flush, and little of it. */
   #mayWait(): boolean {
-    const { isAwaited, pendingBytes, sentBytes } = this.#pending;
-    if (pendingBytes >= INTERVAL_BYTES_MAX) return false;
-    if (isAwaited && !this.linger.holds(pendingBytes - sentBytes, this.#options.lingerMs ?? 0)) return false;
+    if (this.#pending.isAwaited || this.#pending.pendingBytes >= INTERVAL_BYTES_MAX) return false;
     for (const { groups } of this.#lanes) for (const { tables } of groups) if (tables.isDirty) return false;
-    if (pendingBytes > 0 && !isAwaited)
+    if (this.#pending.pendingBytes > 0)
       this.#intervalTimer ??= (this.#options.loop ?? SYSTEM_LOOP).after(this.#options.intervalFlushMs, () => {
         this.#intervalTimer = null;
         if (!this.isClosed && this.state === 'writable' && this.#commits.length < FLIGHTS_MAX) this.#send();
@@ -272,7 +267,6 @@ export class ShardJournal implements Journal {
     this.openCommit += 1;
     this.#pending.isAwaited = false;
     const nowMs = this.#options.clock.monotonicMs();
-    this.linger.onSent(nowMs);
     for (const lane of this.#lanes) {
       if (!lane.send(commit.number, isRefused)) continue;
       commit.lanes += 1;

@@ -14,7 +14,6 @@ export interface JournalSettings {
   readonly segment_bytes: number;
   readonly segment_age: number;
   readonly interval_flush: number;
-  readonly linger_max: number;
   readonly flush_deadline: number;
   readonly pending_bytes_max: number;
   readonly tail_bytes: number;
@@ -80,12 +79,6 @@ export const JOURNAL_SCHEMA: z.ZodType<JournalSettings, Partial<Record<keyof Jou
   segment_bytes: size(128 * MIB, MIB, 1024 * MIB, 'Size at which a segment file is closed'),
   segment_age: duration(DAY, SECOND, YEARS_100, 'Age at which a segment file is closed'),
   interval_flush: duration(10, 1, 60 * SECOND, 'Interval at which streams with flush = "interval" are flushed and delivered'),
-  linger_max: duration(
-    20,
-    0,
-    SECOND,
-    'Longest wait of a message from a mostly quiet MQTT client for others to share its flush; 2 ms for each shard after the first',
-  ),
   flush_deadline: duration(
     10 * SECOND,
     100,

@@ -35,7 +35,6 @@ export const LIVE_RULES: ReadonlyMap<string, LiveRule> = new Map([
   ['journal.segment_bytes', taken('shards')],
   ['journal.segment_age', taken('shards')],
   ['journal.interval_flush', taken('shards')],
-  ['journal.linger_max', taken('shards')],
   ['journal.free_space_min', taken('shards')],
   ['journal.pending_bytes_max', taken('shards')],
   ['storage.remote', taken('main', 'shards')],

@@ -13,7 +13,7 @@ function settingsOf(...assignments: string[]): Settings {
 }
 
 test('storage settings: the defaults are those of the journal, and only the place of the store waits for a restart', () => {
-  assert.deepEqual(journalLimits(settingsOf(), 1).tiering, TIERING_LIMITS_DEFAULT);
+  assert.deepEqual(journalLimits(settingsOf()).tiering, TIERING_LIMITS_DEFAULT);
   const changes = changesBetween(settingsOf(), settingsOf('url=s3://bucket', 'token=abc', 'cache_bytes=0B', 'upload_interval=1s'));
   assert.deepEqual(
     changes.map(({ isHot }) => isHot),

@@ -68,8 +68,6 @@ export class PendingRun {
   waits = 0;
   /** Its acknowledgement does not wait for the commit. */
   isEarly = false;
-  /** Its publisher had been quiet, so a few more milliseconds until the commit do not slow it down. */
-  isUnhurried = false;
   /** A QoS 2 publish that came again, or one that is refused: nothing of it was appended. */
   isRepeated = false;
   /** QoS 0 of a client of this shard that takes the way of an append only to keep its order (publish/passing-runs.ts). */
@@ -156,7 +154,6 @@ export class PendingRuns {
     run.ackReason = 0;
     run.isUnheard = false;
     run.isEarly = false;
-    run.isUnhurried = false;
     run.isRepeated = false;
     run.isPassing = false;
     run.outcome = 0;

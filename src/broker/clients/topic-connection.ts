@@ -17,8 +17,6 @@ export abstract class TopicConnection extends Connection {
   /** The rows of its session were committed before the client was let in. On a full disk they are not. */
   wasSavedAtEntry = false;
   readonly unacknowledged: UnacknowledgedRuns = new UnacknowledgedRuns();
-  /** When the client last published to a log, in milliseconds since the epoch. */
-  loggedAtMs: number = Number.POSITIVE_INFINITY;
   isHeldByJournal = false;
   /** The session this publisher waits for; null if none. */
   heldBy: Session | null = null;

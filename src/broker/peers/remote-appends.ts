@@ -123,7 +123,6 @@ export class RemoteAppends implements AppendLink {
     request.session = pending.sessionUid;
     request.own = pending.own;
     request.isForOwn = pending.isForOwn;
-    request.isUnhurried = pending.isUnhurried;
     request.orderUs = pending.orderUs;
     request.bytes = slab.bytes;
     request.offset = pending.offset;

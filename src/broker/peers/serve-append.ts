@@ -31,7 +31,6 @@ export function onAppend(context: ShardContext, from: ShardId, request: AppendRe
   pending.sessionUid = request.session;
   pending.own = request.own;
   pending.isForOwn = request.isForOwn;
-  pending.isUnhurried = request.isUnhurried;
   pending.waits = 1;
   if (request.noteLength > 0) pending.note = decodeNote(request.bytes.subarray(request.offset + length, request.offset + request.length));
   if (target === null) {

@@ -152,10 +152,7 @@ export class GroupAppends implements RunAppends {
     const partition = this.#log.partition(target.stream, target.partition, target.settings);
     const batch = partition.open(this.#context.nowMs, durable.length > 0); // A session takes a lower sequence than its last for one that it had.
     pending.recordIndex = batch.count;
-    const { journal } = this.#context;
-    const bytesBefore = pending.isUnhurried ? journal.pendingBytes : 0;
     this.#write(batch, pending, target, hasProperties, durable.length > 0);
-    if (pending.isUnhurried && !this.#context.peers.isClustered) journal.linger.unhurriedBytes += journal.pendingBytes - bytesBefore;
     this.#awaitCommit(pending, target, batch, durable);
   }
 

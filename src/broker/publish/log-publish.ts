@@ -22,9 +22,6 @@ import { drop } from './settle.js';
   is there after a crash, and a QoS 2 message that is sent again finds itself.
 */
 
-/** A client that has published nothing for this long is not limited by the time of its acknowledgements. */
-const QUIET_MS = 500;
-
 /**
  * The run in `context.run`, which came in this turn, to the log of its topic. It is delivered and acknowledged when it is durable.
  * @param hasProperties it is one frame of MQTT 5 with properties.
@@ -173,11 +170,7 @@ function logStretch(
     pending.own = pending.session?.durable?.uid ?? 0;
     pending.isForOwn = isForOwn;
   }
-  if (connection !== null) {
-    noteGroup(connection, target);
-    pending.isUnhurried = context.nowMs - connection.loggedAtMs >= QUIET_MS;
-    connection.loggedAtMs = context.nowMs;
-  }
+  if (connection !== null) noteGroup(connection, target);
   if (connection !== null && run.qos === 0 && !target.takesQos0) beginPassing(context, connection, pending);
   else if (connection !== null && run.qos > 0) {
     pending.ackQos = run.qos;

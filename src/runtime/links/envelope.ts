@@ -32,7 +32,6 @@ export const RUN_SHARED_GROUP = 5;
 export const RUN_LOG_GROUP = 6;
 /** 53 bits in two words, low one first. */
 export const RUN_SEQUENCE = 7;
-export const APPEND_IS_UNHURRIED = 0;
 export const APPEND_TICKET = 5;
 export const APPEND_STREAM = 6;
 export const APPEND_PARTITION = 7;

@@ -4,7 +4,6 @@ import { newAppendRequest, newForwardedRun } from '../../broker/ports.js';
 import type { SpaceId } from '../../transport/ports.js';
 import {
   APPEND_IS_FOR_OWN,
-  APPEND_IS_UNHURRIED,
   APPEND_OWN,
   APPEND_PARTITION,
   APPEND_SESSION,
@@ -44,7 +43,6 @@ export function writeRunHead(head: Int32Array, run: ForwardedRun): void {
 
 export function writeAppendHead(head: Int32Array, request: AppendRequest): void {
   writeFramesHead(head, request);
-  head[APPEND_IS_UNHURRIED] = request.isUnhurried ? 1 : 0;
   head[APPEND_TICKET] = request.ticket;
   head[APPEND_STREAM] = request.stream;
   head[APPEND_PARTITION] = request.partition;
@@ -83,7 +81,6 @@ export class HeadReader {
     const request = this.#request;
     const word = offset >> 2;
     readFrames(request, words, offset, length, space, bytes);
-    request.isUnhurried = words[word + APPEND_IS_UNHURRIED] === 1;
     request.ticket = words[word + APPEND_TICKET];
     request.stream = words[word + APPEND_STREAM];
     request.partition = words[word + APPEND_PARTITION];

@@ -53,7 +53,7 @@ export function openJournal(
     });
     lanes.push(...memoryLanes(memoryGroupsOf(shard, shape, shardCount), limits, platform));
     return new ShardJournal({
-      ...journalLimits(settings, peers.length),
+      ...journalLimits(settings),
       remote: platform.remote,
       random: platform.random,
       lanes,
@@ -88,7 +88,7 @@ export function openLaneJournal(
           ...memoryLanes(memoryGroupsOf(led.lane, shape, shardCount), limits, platform),
         ];
   return new ShardJournal({
-    ...journalLimits(settings, peers.length),
+    ...journalLimits(settings),
     remote: platform.remote,
     random: platform.random,
     lanes,
@@ -111,13 +111,9 @@ function catalogueOptions(
   };
 }
 
-/** With this linger, all shards together flush a quiet fleet about as often as a single shard does without any. */
-const LINGER_MS_PER_SHARD = 2;
-
-export function journalLimits({ journal, storage: { remote } }: Settings, shardCount: number): JournalLimits {
+export function journalLimits({ journal, storage: { remote } }: Settings): JournalLimits {
   return {
     intervalFlushMs: journal.interval_flush,
-    lingerMs: Math.min(journal.linger_max, LINGER_MS_PER_SHARD * (shardCount - 1)),
     freeSpaceMin: journal.free_space_min,
     segmentBytes: journal.segment_bytes,
     segmentAgeMs: journal.segment_age,

@@ -29,7 +29,7 @@ export function takeSettings(parts: ShardParts, handOver: ShardHandOver, before:
   engine.takeRules(rules, isEntrySame ? null : (listener, identity) => auth.letsStay(listener, identity));
   engines.mqtt.takeRules(rules);
   broker.takeRules(brokerLimits(settings));
-  journal.takeLimits(journalLimits(settings, handOver.peers.length));
+  journal.takeLimits(journalLimits(settings));
   delayed.messagesMax = delayedMax(settings, links.shardCount);
   accessEvents.countsConnects = settings.mqtt.flapping.enabled;
   setBudgets(parts, handOver);
