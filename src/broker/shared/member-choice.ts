@@ -23,13 +23,6 @@ export class MemberChoice implements SharedChoice<Session> {
     this.#isKeptFrom = isKeptFrom;
   }
 
-  ask(topic: string, topicHash: number, publisherHash: number, qos: 0 | 1 | 2): void {
-    this.#topic = topic;
-    this.topicHash = topicHash;
-    this.publisherHash = publisherHash;
-    this.qos = qos;
-  }
-
   /** Of a message whose topic is nowhere but in its frame: the name is made only if somebody's rights depend on it. */
   askForFrame(bytes: Uint8Array, offset: number, topicHash: number, publisherHash: number, qos: 0 | 1 | 2): void {
     this.#topic = null;

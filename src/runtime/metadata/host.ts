@@ -145,7 +145,9 @@ export class MetadataHost {
     const look = (): void => {
       if (this.#isStopping || node !== this.#node) return;
       const waitedMs = clock.monotonicMs() - startedMs;
-      if (this.#isComplete && (node.leader !== 0 || waitedMs > STALE_MS_MAX)) {
+      // A single node lacks a leader only because its disk is full, and then it refuses to start below.
+      const mayServeStale = waitedMs > STALE_MS_MAX && !(node.isAlone && store.queue.isFull);
+      if (this.#isComplete && (node.leader !== 0 || mayServeStale)) {
         this.#adoptToken();
         this.#serve();
         return;
