@@ -167,16 +167,17 @@ for (const qos of [0, 1] as const) {
     await eventually('every message was received or counted as dropped', async () => {
       const status = await broker.status();
       dropped = total(status, 'droppedQos0') + total(status, 'droppedCongested') + total(status, 'droppedQueueFull');
-      return dropped > 0 && sleeper.messages + dropped >= all;
+      return (qos === 1 || dropped > 0) && sleeper.messages + dropped >= all;
     });
     context.diagnostic(`${sleeper.received - received} came after it woke, ${dropped} of ${all} were dropped`);
     assert.equal(sleeper.disorder, 0, 'what it receives is in order and not repeated');
     const bytesAfter = (sleeper.received - received) * FLOOD_BYTES;
-    assert.ok(
-      bytesAfter < HIGH_MARK_BYTES + TURN_BYTES_MAX + KERNEL_BYTES_MAX + (qos === 1 ? QUEUE_BYTES_MAX : 0),
-      'no more than the budgets',
-    );
-    if (qos === 1) assert.ok(bytesAfter > QUEUE_BYTES_MAX * 0.8, 'what had room in the queue was kept');
+    if (qos === 0) {
+      assert.ok(bytesAfter < HIGH_MARK_BYTES + TURN_BYTES_MAX + KERNEL_BYTES_MAX, 'no more than the budgets');
+      return;
+    }
+    assert.ok(bytesAfter > QUEUE_BYTES_MAX * 0.8, 'what had room in the queue was kept');
+    assert.deepEqual({ dropped, received: sleeper.messages }, { dropped: 0, received: all }, 'the other messages were read from the log');
   });
 }
 
