@@ -70,7 +70,7 @@ export const CLUSTER_MUTANTS: readonly BrokerMutant[] = [
     find: 'if (error !== null)\n                this.#fail(error);',
     replace: '',
     faults: ['full-disk', 'kill-node'],
-    seed: 4,
+    seed: 3,
   },
   {
     name: 'uncommitted tail is sealed',

@@ -23,7 +23,7 @@ export const TIERING_MUTANTS: readonly BrokerMutant[] = [
     find: ' && !this.#uploading.has(name)',
     replace: '',
     faults: ['store-slow'],
-    seed: 3,
+    seed: 4,
   },
   {
     name: 'second try of an upload has the same name',
