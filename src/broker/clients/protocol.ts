@@ -9,7 +9,7 @@ export interface Protocol {
   readonly name: string;
   /** A session of one of its clients that an earlier process, or another shard, has kept. It is off line. */
   makeSession(key: string): Session;
-  /** What a publish does for some receivers. It serves all topics of one plan, until their sessions or subscriptions change. */
+  /** Delivers messages to a set of subscribers. It serves all topics of one plan, until their sessions or subscriptions change. */
   fanOut(receivers: readonly Receiver<Session>[]): FanOut;
   /** The same for one of them alone, such as a member of a shared subscription. */
   fanOutToOne(receiver: Receiver<Session>): FanOut;

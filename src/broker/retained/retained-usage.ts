@@ -7,7 +7,7 @@ export interface Usage {
   bytes: number;
 }
 
-/** What the stores of one shard hold together: in all, and for each tenant. */
+/** The usage of one shard's retained message stores, in total and for each tenant. */
 export class RetainedUsage {
   readonly total: Usage = { messages: 0, bytes: 0 };
   readonly #byTenant = new Map<string, Usage>();

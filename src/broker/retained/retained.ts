@@ -57,7 +57,7 @@ export class RetainedStore {
   /** Looks up the limits of a topic's tenant. */
   readonly limitsOf: (topic: string) => RetainedLimits | null;
   readonly #usage: RetainedUsage;
-  /** 1 for each node whose message nobody else refers to, so that the next one may overwrite it. Every read clears it. */
+  /** The flag of a node is 1 if no reader refers to its message, so a new message may overwrite it. Every read clears the flag. */
   #isUnshared: Uint8Array = new Uint8Array(0);
   /** Of the search under way. */
   #nodesLeft = 0;

@@ -9,7 +9,7 @@ import type { Audience, SharedGroup } from '../ports.js';
 import type { QueuedGroup } from '../shared/ports.js';
 import type { Tenant } from '../tenants/tenants.js';
 
-/** What a publish does. All topics that match the same filters share one plan, so it knows nothing of a single topic. */
+/** The routing plan of a message. All topics that match the same filters share one plan, so it holds no state of a single topic. */
 export interface Plan {
   readonly audience: Audience<Session>;
   /** The receivers of this shard. */
@@ -48,7 +48,7 @@ export interface SplitPlan {
 /** The members of a shared subscription on this shard, each alone, in the order of `group.members`. */
 export interface SharedMembers {
   readonly group: SharedGroup<Session>;
-  /** What this shard's logs have is given by it and not from here; null: nothing is kept. */
+  /** Delivers the messages that are stored in this shard's logs. It is null if the shard stores no messages. */
   readonly queue: QueuedGroup | null;
   readonly members: readonly FanOut[];
 }

@@ -379,7 +379,7 @@ function writeAnswered(memory: Buffer, at: number, position: number): number {
   return writeEntry(memory, at, NO_SEGMENT, { group: NOTE_ANSWERED, index: position, bytes: NO_BYTES });
 }
 
-/** What the file has, if there is one: less than all where the process ended while it was made. @returns the bytes read. */
+/** Reads the file if it exists. A crash during its creation leaves it short. @returns the number of bytes read. */
 function readInto(path: string, memory: Buffer): number {
   try {
     return readFileSync(path).copy(memory);

@@ -9,5 +9,5 @@ export function setTraces(context: MqttContext, specs: readonly TraceSpec[]): vo
   const tracing = specs.length === 0 ? null : new Tracing(context, specs);
   context.tracing = tracing;
   context.shard.commands = tracing === null ? transport.commands : new TracingCommands(context, transport.commands, tracing);
-  context.shard.plans.clear(); // Plans are made anew, and with them the lists, which the new sink has to know.
+  context.shard.plans.clear(); // Rebuilding the plans also registers their receiver lists with the new sink.
 }
