@@ -78,6 +78,8 @@ export class MemorySegment {
 export class MemoryDisk {
   readonly segments: Map<SegmentId, MemorySegment> = new Map();
   readonly table: SortedRows = new SortedRows();
+  /** See `StateTableStore.version`. */
+  tableVersion = 0;
   readonly bytesMax: number;
 
   constructor(bytesMax: number = Number.POSITIVE_INFINITY) {

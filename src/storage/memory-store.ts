@@ -225,12 +225,18 @@ class MemoryHandle implements WritableSegment {
 }
 
 class MemoryTable implements StateTableStore {
+  readonly #disk: MemoryDisk;
   readonly #rows: SortedRows;
   readonly #line: WriteLine;
 
-  constructor(rows: SortedRows, line: WriteLine) {
-    this.#rows = rows;
+  constructor(disk: MemoryDisk, line: WriteLine) {
+    this.#disk = disk;
+    this.#rows = disk.table;
     this.#line = line;
+  }
+
+  get version(): number {
+    return this.#disk.tableVersion;
   }
 
   get(key: Uint8Array): Uint8Array | null {
@@ -256,6 +262,7 @@ class MemoryTable implements StateTableStore {
           if (value === null) rows.delete(key);
           else rows.set(key.slice(), value.slice());
         }
+        this.#disk.tableVersion += 1;
       },
       done,
     );
@@ -271,7 +278,7 @@ class MemoryStore implements SegmentStore {
   constructor(disk: MemoryDisk, loop: Pick<EventLoop, 'soon'>) {
     this.#disk = disk;
     this.#line = new WriteLine(disk, loop);
-    this.table = new MemoryTable(disk.table, this.#line);
+    this.table = new MemoryTable(disk, this.#line);
   }
 
   list(): readonly SegmentListing[] {

@@ -139,6 +139,8 @@ export interface TableChange {
 
 /** A small ordered table that outlives segments. Keys are at most 512 bytes. */
 export interface StateTableStore {
+  /** Rises with each durable `apply` and is stored with the rows, so a lost or rolled-back table has a lower version. */
+  readonly version?: number;
   get(key: Uint8Array): Uint8Array | null;
   /** Ascending; both arrays are valid during the call. Ends when `visit` returns false. @param from the least key; it begins with the prefix. */
   scan(prefix: Uint8Array, visit: (key: Uint8Array, value: Uint8Array) => boolean, from?: Uint8Array): void;

@@ -4,6 +4,7 @@ import { checkCopy } from './copy-check.js';
 import { LaneCopy } from './lane-copy.js';
 import { REPLICA_LIMITS } from './limits.js';
 import { ReplicaLog } from './replica-log.js';
+import { isTableBehind } from './table-check.js';
 
 /**
  * Makes a lane's store the state of a new Raft group after its first entry, with this node as the only voter. Other copies are filled from it.
@@ -27,10 +28,11 @@ export async function foundLane(logStore: SegmentStore, self: NodeId): Promise<v
 export async function releaseLane(store: SegmentStore, logStore: SegmentStore): Promise<boolean> {
   const log = new ReplicaLog(logStore, REPLICA_LIMITS);
   const copy = new LaneCopy(store);
+  const hasTable = !isTableBehind(store, log);
   const { lost } = checkCopy(copy, log);
   for (const operation of log.unappliedOperations()) {
     const error = await new Promise<StoreError | null>((resolve) => copy.apply(operation, resolve));
     if (error !== null) throw error;
   }
-  return lost.size === 0 && !log.isEmpty && log.lastIndex >= log.votesFrom;
+  return hasTable && lost.size === 0 && !log.isEmpty && log.lastIndex >= log.votesFrom;
 }

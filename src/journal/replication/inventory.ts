@@ -16,7 +16,7 @@ export type SegmentRange = readonly [first: SegmentId, last: SegmentId];
 /*
   The durable content of a lane's store. It is stored in the Raft log, so that it outlives the files that it lists, and never sent.
 
-    inventory   count u32 | (first u64 | last u64) * | count u32 | unsealed * | count u32 | lost u64 *
+    inventory   count u32 | (first u64 | last u64) * | count u32 | unsealed * | count u32 | lost u64 * | table version u64
     unsealed    segment u64 | count u32 | (log group u16 | last index u64 | entries u32) *
 */
 export interface Inventory {
@@ -24,6 +24,8 @@ export interface Inventory {
   readonly unsealed: ReadonlyMap<SegmentId, Extents>;
   /** Segments that are known to be missing or incomplete, and are not repaired yet. */
   readonly lost: readonly SegmentId[];
+  /** See `StateTableStore.version`. */
+  readonly tableVersion: number;
 }
 
 export function rangesOf(ids: readonly SegmentId[]): SegmentRange[] {
@@ -53,12 +55,12 @@ export function extentsOf(segment: ReadableSegment, within?: Extents): Map<Group
 }
 
 export function inventoryBytes({ sealed, unsealed, lost }: Inventory): number {
-  let bytes = 12 + (2 * sealed.length + lost.length) * WIDE_BYTES;
+  let bytes = 12 + (2 * sealed.length + lost.length + 1) * WIDE_BYTES;
   for (const { size } of unsealed.values()) bytes += WIDE_BYTES + 4 + size * (WIDE_BYTES + 6);
   return bytes;
 }
 
-export function writeInventory(writer: WireWriter, { sealed, unsealed, lost }: Inventory): void {
+export function writeInventory(writer: WireWriter, { sealed, unsealed, lost, tableVersion }: Inventory): void {
   writer.writeU32(sealed.length);
   for (const id of sealed.flat()) writeWide(writer, id);
   writer.writeU32(unsealed.size);
@@ -73,6 +75,7 @@ export function writeInventory(writer: WireWriter, { sealed, unsealed, lost }: I
   }
   writer.writeU32(lost.length);
   for (const id of lost) writeWide(writer, id);
+  writeWide(writer, tableVersion);
 }
 
 /** @throws WireViolation. */
@@ -83,6 +86,7 @@ export function readInventory(reader: WireReader): Inventory {
     sealed: readList(reader, (): SegmentRange => [readWhole(reader), readWhole(reader)]),
     unsealed: new Map(readList(reader, readUnsealed)),
     lost: readList(reader, () => readWhole(reader)),
+    tableVersion: reader.remaining > 0 ? readWhole(reader) : 0,
   };
 }
 

@@ -54,7 +54,7 @@ export class LaneCopy {
   inventory(lost: readonly SegmentId[]): Inventory {
     this.#sealedRanges ??= rangesOf([...this.#isSealed.keys()].filter((id) => this.isSealed(id)));
     const unsealed = new Map([...this.#unsealed].map(([id, { extents }]) => [id, new Map(extents)]));
-    return { sealed: this.#sealedRanges, unsealed, lost };
+    return { sealed: this.#sealedRanges, unsealed, lost, tableVersion: this.store.table.version ?? 0 };
   }
 
   has(id: SegmentId): boolean {

@@ -20,6 +20,7 @@ import { decodeOperation } from './operation.js';
 import type { ReplicaHost, ReplicaNote } from './ports.js';
 import { raftOptions } from './raft-options.js';
 import { ReplicaLog } from './replica-log.js';
+import { isTableBehind, TableBehind } from './table-check.js';
 
 /** Rounds of work in one turn. What is left waits for the next, so that the thread's other work goes on. */
 const ROUNDS_MAX = 16;
@@ -63,6 +64,7 @@ export class LaneReplica {
     this.#node = new RaftNode(raftOptions(host, this.#log));
     this.copy = new LaneCopy(store);
     this.damage = new Damage(host.log, () => this.#isOnlyVoter);
+    if (isTableBehind(store, this.#log)) throw new TableBehind();
     const { lost, isLogBehind } = checkCopy(this.copy, this.#log);
     if (isLogBehind) throw new StoreError('corrupt', 'the Raft log has lost entries that were already applied');
     for (const segment of lost) this.damage.noteLost(segment);
@@ -150,7 +152,7 @@ export class LaneReplica {
     this.#log.votesFrom = Math.max(this.#log.votesFrom, this.#node.commitIndex);
     this.#log.onFault = done;
     // The inventory names the damaged segments until they are set aside, so that a crash in between does not hide them.
-    this.#log.inventory = { sealed: [], unsealed: new Map(), lost: [...this.damage.segments] };
+    this.#log.inventory = { sealed: [], unsealed: new Map(), lost: [...this.damage.segments], tableVersion: 0 };
     this.#log.reset(NO_MARK, () => {
       try {
         for (const segment of this.damage.segments) this.copy.setAside(segment, 'damaged');

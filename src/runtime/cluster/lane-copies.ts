@@ -6,6 +6,7 @@ import { LaneReplica } from '../../journal/replication/lane-replica.js';
 import type { LeaderStore } from '../../journal/replication/leader-store.js';
 import type { ReplicaLimits } from '../../journal/replication/limits.js';
 import type { LaneServer, ReplicaHost, ReplicaNetwork } from '../../journal/replication/ports.js';
+import { TableBehind } from '../../journal/replication/table-check.js';
 import { decodeMessages, encodeMessages } from '../../raft/codec/message-codec.js';
 import type { NodeId } from '../../raft/messages.js';
 import { type SegmentStore, StoreError } from '../../storage/ports.js';
@@ -147,7 +148,7 @@ export class LaneCopies {
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       this.#whenClosed(slot, Promise.all(stores.map((store) => store.close())), () => {});
-      this.#onFault(slot, error, stores.length === 0 ? 'copy' : 'log');
+      this.#onFault(slot, error, stores.length === 0 || error instanceof TableBehind ? 'copy' : 'log');
     }
   }
 

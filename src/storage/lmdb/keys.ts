@@ -77,6 +77,8 @@ export function isFooterKey(key: Uint8Array): boolean {
 /** Keys of the lane's table that begin with this byte are the store's own: sums of sealed segments, by id u48. Others are not shown them. */
 export const OWN_ROW = 0xff;
 const OWN_ROW_BYTES = 7;
+/** The row with the table's version, a u48. Older versions of the broker leave it as it is. */
+export const VERSION_KEY: Buffer = Buffer.from([OWN_ROW]);
 
 export function sumsKey(id: number): Buffer {
   const key = Buffer.allocUnsafe(OWN_ROW_BYTES);

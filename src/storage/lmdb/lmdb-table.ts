@@ -4,11 +4,16 @@ import { beginsWith } from '../sorted-rows.js';
 import { contentOf, isWhole, storedValue } from './checked-value.js';
 import { bufferOf, type Environment, roomFor, writeBatch } from './environment.js';
 import type { GrowingFile } from './growing-file.js';
-import { OWN_ROW } from './keys.js';
+import { OWN_ROW, sumsKey, VERSION_KEY } from './keys.js';
 import type { WriteLine } from './write-line.js';
+
+const VERSION_BYTES = 6;
 
 /** The table of a lane: one environment that lives as long as the lane. */
 export class LmdbTable implements StateTableStore {
+  version: number;
+  /** The version of the latest write that was started. */
+  #versionStarted: number;
   readonly #file: GrowingFile;
   readonly #environment: Environment;
   readonly #line: WriteLine;
@@ -17,6 +22,9 @@ export class LmdbTable implements StateTableStore {
     this.#file = file;
     this.#environment = environment;
     this.#line = line;
+    const stored = this.get(VERSION_KEY);
+    this.version = stored === null ? 0 : bufferOf(stored).readUIntBE(0, VERSION_BYTES);
+    this.#versionStarted = this.version;
   }
 
   get(key: Uint8Array): Uint8Array | null {
@@ -31,10 +39,10 @@ export class LmdbTable implements StateTableStore {
       if (key[0] === OWN_ROW || !beginsWith(key, prefix) || !visit(key, checked(key, value))) return;
   }
 
-  /** The store's own rows. */
+  /** The rows with the checksums of sealed segments. */
   ownRows(): (readonly [key: Uint8Array, value: Uint8Array])[] {
     const rows: (readonly [Uint8Array, Uint8Array])[] = [];
-    for (const { key, value } of this.#environment.getRange({ start: Buffer.from([OWN_ROW]) })) rows.push([key, checked(key, value)]);
+    for (const { key, value } of this.#environment.getRange({ start: sumsKey(0) })) rows.push([key, checked(key, value)]);
     return rows;
   }
 
@@ -44,7 +52,14 @@ export class LmdbTable implements StateTableStore {
 
   apply(changes: readonly TableChange[], done: StoreDone): void {
     for (const { key } of changes) assert(key[0] !== OWN_ROW, 'rows of the store are its own');
-    this.#write(changes, done);
+    this.#versionStarted += 1;
+    const version = this.#versionStarted;
+    const value = Buffer.allocUnsafe(VERSION_BYTES);
+    value.writeUIntBE(version, 0, VERSION_BYTES);
+    this.#write([...changes, { key: VERSION_KEY, value }], (error) => {
+      if (error === null) this.version = version;
+      done(error);
+    });
   }
 
   #write(changes: readonly TableChange[], done: StoreDone): void {
