@@ -70,6 +70,8 @@ const SLOW = [
   'test/cluster/amqp-leaders.test.ts',
   'test/cluster/amqp-operators.test.ts',
   'test/cluster/bootstrap.test.ts',
+  'test/cluster/damage/damage.test.ts',
+  'test/cluster/damage/single-node.test.ts',
   'test/cluster/demo.test.ts',
   'test/cluster/discovery.test.ts',
   'test/cluster/faults/crashes.test.ts',

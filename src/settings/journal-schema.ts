@@ -19,6 +19,8 @@ export interface JournalSettings {
   readonly tail_bytes: number;
   readonly cache_bytes: number;
   readonly free_space_min: number;
+  readonly scrub_rate: number;
+  readonly scrub_interval: number;
   readonly unsafe_ack_before_flush: boolean;
 }
 
@@ -89,6 +91,8 @@ export const JOURNAL_SCHEMA: z.ZodType<JournalSettings, Partial<Record<keyof Jou
   tail_bytes: size(32 * MIB, MIB, 2 ** 31 - 1, 'Cache of each shard for the latest records'),
   cache_bytes: size(8 * MIB, MIB, 2 ** 31 - 1, 'Cache of each shard for older records'),
   free_space_min: size(64 * MIB, 0, TIB, 'Free disk space below which publishes are refused'),
+  scrub_rate: size(4 * MIB, 0, TIB, 'Bytes per second that the node reads to check its stored data for damage; 0: no scrub'),
+  scrub_interval: duration(DAY, SECOND, YEARS_100, 'Pause between two passes of the scrub'),
   unsafe_ack_before_flush: z
     .boolean()
     .default(false)

@@ -34,6 +34,8 @@ export const LIVE_RULES: ReadonlyMap<string, LiveRule> = new Map([
   ['journal.partitions_max', taken('main', 'shards')],
   ['journal.segment_bytes', taken('shards')],
   ['journal.segment_age', taken('shards')],
+  ['journal.scrub_rate', taken('shards')],
+  ['journal.scrub_interval', taken('shards')],
   ['journal.interval_flush', taken('shards')],
   ['journal.free_space_min', taken('shards')],
   ['journal.pending_bytes_max', taken('shards')],

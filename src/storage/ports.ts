@@ -148,10 +148,22 @@ export interface StateTableStore {
   apply(changes: readonly TableChange[], done: StoreDone): void;
 }
 
+/** Paces the scrub of a store, and takes its findings. */
+export interface ScrubHost {
+  /** The scrub begins this far into the list of segments, from 0 to below 1, and wraps around. */
+  readonly startShare: number;
+  /** Counts a read, and waits until the rate allows the next one. @returns false if the scrub must end. */
+  pace(bytes: number): Promise<boolean>;
+  /** @param segment null for the table. */
+  onDamage(segment: SegmentId | null, why: string): void;
+}
+
 export interface SegmentStore {
   readonly kind: 'memory' | 'lmdb';
   /** A write is durable when most of the lane's copies have it, and another node may have taken the lead meanwhile. */
   readonly isReplicated?: boolean;
+  /** The write-ahead log was damaged when the store was opened. */
+  readonly hasLostWrites?: boolean;
   readonly table: StateTableStore;
   /** Ascending by id. */
   list(): readonly SegmentListing[];
@@ -171,6 +183,8 @@ export interface SegmentStore {
   quarantine(id: SegmentId, why: string): WritableSegment | null;
   /** An entry or a footer of the segment is not as it was written. A store with copies elsewhere has another one serve. */
   onDamage?(id: SegmentId): void;
+  /** Checks all stored bytes in the background, and changes nothing. One scrub runs at a time; it ends early when the store closes. */
+  scrub?(host: ScrubHost): Promise<void>;
   /** Bytes that can still be written. */
   freeBytes(): number;
   /** Waits for what is under way. Idempotent. */

@@ -9,7 +9,8 @@ const HEAD = `# Alarms
 <!-- Made from src/runtime/watch/alarm-kinds.ts by \`npm run docs\`: change it there. -->
 
 The broker raises an alarm when a problem has lasted for 10 seconds (\`alarms.hold\`), and resolves it when the problem has been gone for as
-long. \`memory-short\`, \`shard-restarted\` and \`connector-gap\` are raised at once and stay for 10 minutes (\`alarms.event_stays\`).
+long. \`memory-short\`, \`shard-restarted\`, \`journal-damaged\` and \`connector-gap\` are raised at once and stay for 10 minutes
+(\`alarms.event_stays\`).
 
 In a cluster, each node raises the alarms about lanes and nodes by what it sees, and never before 8 seconds have passed, so that an election
 raises none. The list of alarms on any node has those of all nodes.

@@ -120,6 +120,7 @@ export const OVERVIEW = {
       'store-failing': 'Remote store is failing',
       'store-foreign': 'Remote store belongs to another cluster',
       'store-not-configured': 'Remote store is not configured',
+      'journal-damaged': 'Stored data is damaged',
       'object-unreadable': 'An object is missing or damaged',
       'upload-lagging': 'Uploads are behind',
       'checkpoint-failing': 'Checkpoints are not written',

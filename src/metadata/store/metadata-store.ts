@@ -1,7 +1,8 @@
 import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
-import type { SegmentStore, StateTableStore, TableChange } from '../../storage/ports.js';
+import { type SegmentStore, type StateTableStore, StoreError, type TableChange } from '../../storage/ports.js';
 import { identityRow, type NodeIdentity, readIdentity } from './identity.js';
 import { bootstrapRows, type CapturedState, TableRaftStore } from './table-raft-store.js';
+import { VERSION_FILE, VersionFile } from './version-file.js';
 import { WriteQueue } from './write-queue.js';
 
 /**
@@ -20,17 +21,28 @@ export class MetadataStore {
   readonly queue: WriteQueue;
   readonly #store: SegmentStore;
   readonly #table: StateTableStore;
+  readonly #versionFile: VersionFile | null;
 
   /** @throws StoreError. */
   static open(directory: string, flushDeadlineMs: number): MetadataStore {
-    return new MetadataStore(openLmdbStore({ directory, flushDeadlineMs }));
+    return new MetadataStore(openLmdbStore({ directory, flushDeadlineMs }), new VersionFile(directory));
   }
 
-  constructor(store: SegmentStore) {
+  /** @throws StoreError corrupt if the table was rolled back. */
+  constructor(store: SegmentStore, versionFile: VersionFile | null = null) {
     this.#store = store;
     this.#table = store.table;
     this.queue = new WriteQueue(this.#table);
     this.identity = readIdentity(this.#table);
+    this.#versionFile = versionFile;
+    if (this.identity !== null && (this.#table.version ?? 0) < (versionFile?.version ?? 0)) {
+      void this.close();
+      const advice = `a node without a cluster can accept the loss by deleting metadata/${VERSION_FILE}`;
+      throw new StoreError('corrupt', `metadata/table.mdb was replaced by an earlier copy and lacks confirmed changes; ${advice}`);
+    }
+    this.queue.onWritten = () => versionFile?.write(this.#table.version ?? 0);
+    // A new table must not be compared with the version of a lost one.
+    if (this.identity === null) this.queue.onWritten();
   }
 
   /** @throws StoreError corrupt. */
@@ -57,6 +69,7 @@ export class MetadataStore {
 
   async close(): Promise<void> {
     this.queue.close();
+    this.#versionFile?.close();
     await this.#store.close();
   }
 

@@ -18,6 +18,8 @@ interface Write {
 export class WriteQueue {
   /** The disk is full, or has room again. */
   onFull: (isFull: boolean) => void = () => {};
+  /** A write is durable, and is about to be confirmed. */
+  onWritten: () => void = () => {};
   readonly #table: StateTableStore;
   #waiting: Write[] = [];
   #underWay: readonly Write[] = [];
@@ -61,6 +63,7 @@ export class WriteQueue {
       return;
     }
     this.#table.apply(changes, (error) => {
+      if (error === null) this.onWritten();
       if (error?.fault === 'disk-full') this.#retry();
       else this.#end(error);
     });

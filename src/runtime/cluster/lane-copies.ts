@@ -7,6 +7,7 @@ import type { LeaderStore } from '../../journal/replication/leader-store.js';
 import type { ReplicaLimits } from '../../journal/replication/limits.js';
 import type { LaneServer, ReplicaHost, ReplicaNetwork } from '../../journal/replication/ports.js';
 import { TableBehind } from '../../journal/replication/table-check.js';
+import type { ScrubTarget } from '../../journal/verify/scrub.js';
 import { decodeMessages, encodeMessages } from '../../raft/codec/message-codec.js';
 import type { NodeId } from '../../raft/messages.js';
 import { type SegmentStore, StoreError } from '../../storage/ports.js';
@@ -23,6 +24,8 @@ import { isPartlyCutOff } from './partial-cuts.js';
 const REOPEN_MS = 1000;
 /** A copy is deleted when its lane has done without it for so long. */
 const UNWANTED_MS = 3000;
+/** Nodes whose repairs become safe at the same moment begin them this far apart, so that each sees that the one before is out of sync. */
+const REPAIR_STEP_MS = 3000;
 
 export interface LaneCopiesParts {
   readonly thread: number;
@@ -40,6 +43,8 @@ export interface LaneCopiesParts {
   copyRate(): number;
   isStopping(): boolean;
   serve(lane: number, store: LeaderStore): LaneServer;
+  /** Called at each tick while this node's copy of a lane waits for its repair. */
+  onDamaged(lane: number, why: string): void;
   /** What is on the disk is not known any more, so the node must end. */
   onFailed(): void;
 }
@@ -48,6 +53,8 @@ interface Slot {
   readonly lane: number;
   readonly log: Logger;
   replica: LaneReplica | null;
+  /** The store of the replica's Raft log. */
+  logStore: SegmentStore | null;
   /** Resolves when the stores of the last replica are closed; null if they are. */
   closing: Promise<void> | null;
   /** The lane is on this node's disk. */
@@ -78,6 +85,7 @@ export class LaneCopies {
         lane,
         log,
         replica: null,
+        logStore: null,
         closing: null,
         isStored,
         unreadable: null,
@@ -96,11 +104,26 @@ export class LaneCopies {
     return this.#slots.get(lane)?.replica ?? null;
   }
 
+  /** The stores of the open copies. */
+  scrubTargets(): ScrubTarget[] {
+    return [...this.#slots.values()].flatMap((slot): ScrubTarget[] => {
+      const { lane, replica, logStore } = slot;
+      if (replica === null || logStore === null) return [];
+      const shared = { subject: `lane ${lane}`, repairDelayMs: () => this.#repairDelayMs(slot) };
+      return [
+        { ...shared, store: replica.copy.store, repair: (segment) => replica.damage.note(segment) },
+        { ...shared, store: logStore, repair: (_, why) => this.#onFault(slot, new StoreError('corrupt', why), 'log') },
+      ];
+    });
+  }
+
   /** Every 100 ms. */
   onTick(): void {
     for (const slot of this.#slots.values()) {
       if (slot.isStored) this.#maybeOpen(slot);
       slot.replica?.onTick();
+      if (slot.unreadable !== null || slot.replica?.damage.isFound === true)
+        this.#parts.onDamaged(slot.lane, "this node's copy is incomplete or unreadable; the log has the details");
       if (slot.isStored && slot.closing === null && !this.#isClosed) this.#maybeDiscard(slot);
     }
   }
@@ -145,6 +168,7 @@ export class LaneCopies {
       stores.push(disks.openCopy(slot.lane));
       stores.push(disks.openLog(slot.lane));
       slot.replica = new LaneReplica(this.#hostOf(slot), stores[0], stores[1]);
+      slot.logStore = stores[1];
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       this.#whenClosed(slot, Promise.all(stores.map((store) => store.close())), () => {});
@@ -171,6 +195,16 @@ export class LaneCopies {
     }
     slot.notBeforeMs = this.#parts.clock.monotonicMs() + REOPEN_MS;
     this.#close(slot, () => {});
+  }
+
+  /** @returns null unless the lane can do without this copy: the other voters are in sync, and are a majority. */
+  #repairDelayMs({ lane }: Slot): number | null {
+    const { directory, plan, isStopping } = this.#parts;
+    const { self } = plan();
+    const { voters = [], inSync = [] } = directory.lanes.get(lane) ?? {};
+    const others = voters.filter((node) => node !== self);
+    if (isStopping() || 2 * others.length <= voters.length || !others.every((node) => inSync.includes(node))) return null;
+    return others.filter((node) => node < self).length * REPAIR_STEP_MS;
   }
 
   /** Gives up a copy that is damaged or not wanted, but only while another node serves the lane. */

@@ -5,6 +5,7 @@ import type { ShardId } from '../../broker/model.js';
 import type { EventWants } from '../../broker/observe/live-events.js';
 import type { LeaderStore } from '../../journal/replication/leader-store.js';
 import type { CopyStatus } from '../../journal/replication/ports.js';
+import type { ScrubTarget } from '../../journal/verify/scrub.js';
 import type { NodeId } from '../../raft/messages.js';
 import { Availability } from '../cluster/availability.js';
 import { Channel } from '../cluster/channel.js';
@@ -37,6 +38,7 @@ export interface MemberParts {
   readonly post: (notice: ShardNotice) => void;
   readonly protocols: readonly OpenProtocol[];
   readonly log: Logger;
+  readonly onDamaged: (lane: number, why: string) => void;
 }
 
 /** What a shard's thread has beside its front when the node is a member of a cluster: links, copies of lanes, and a shard for each lane that it leads. */
@@ -93,6 +95,7 @@ export class Member implements ClusterDirectory {
       copyRate: () => handOver.settings.cluster.copy_rate,
       isStopping: () => this.#isStopping,
       serve: (lane, store) => this.#serve(lane, store),
+      onDamaged: parts.onDamaged,
       onFailed: () => post({ kind: 'journal-failed' }),
     });
   }
@@ -113,6 +116,10 @@ export class Member implements ClusterDirectory {
     turns.run(() => parts.engine.setUnavailable(this.#availability.reason));
     this.attach(port);
     this.#copies.onTick();
+  }
+
+  scrubTargets(): ScrubTarget[] {
+    return this.#copies.scrubTargets();
   }
 
   /** The hub was replaced. */

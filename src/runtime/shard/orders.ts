@@ -147,6 +147,14 @@ export interface ShardStatus {
   readonly bridges: readonly BridgeReport[];
   /** Null on a node without a remote store, unless a stream needs one. */
   readonly tiering: TieringSummary | null;
+  readonly damage: readonly DamageReport[];
+}
+
+/** Stored data that is damaged, or was a moment ago. */
+export interface DamageReport {
+  /** A lane, a shard or the catalogue. */
+  readonly subject: string;
+  readonly why: string;
 }
 
 /** `fault`: what keeps the shard from answering, in words; null if nothing does. */

@@ -7,7 +7,9 @@ import { type Random, SystemRandom } from '../../base/random.js';
 import { REPLICA_LIMITS, type ReplicaLimits } from '../../journal/replication/limits.js';
 import { type CellWaits, SYSTEM_WAITS } from '../../ring/doorbell.js';
 import type { Settings } from '../../settings/schema.js';
-import { type LmdbStoreOptions, openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
+import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
+import type { LmdbStoreOptions } from '../../storage/lmdb/store-options.js';
+import { scrubTable } from '../../storage/lmdb/store-scrub.js';
 import type { RemoteStorage } from '../../storage/objects/ports.js';
 import type { SegmentStore } from '../../storage/ports.js';
 import { NativeTransport } from '../../transport/native/native-transport.js';
@@ -32,6 +34,8 @@ export interface ShardPlatform {
   openArrivals(anchor: ClockAnchor): ArrivalClock;
   /** Opens the store of one lane of the journal. @throws StoreError. */
   openStore(options: LmdbStoreOptions): SegmentStore;
+  /** Checks the table of a store that another thread has open. A platform without files lacks it. */
+  readonly scrubTable?: typeof scrubTable;
   /** Serves all journals of the thread. Undefined on a node without `storage.remote.url`. */
   readonly remote: RemoteStorage | undefined;
   /** Gives `remote` its port to the storage thread, or null when that thread has died. */
@@ -59,6 +63,7 @@ export function systemPlatform({ transportKind, peers, settings }: ShardHandOver
     garbage: new GarbageWatch(peers.length),
     openArrivals: (anchor) => new ArrivalClock(anchor),
     openStore: openLmdbStore,
+    scrubTable,
     remote,
     connectRemote: (port) => remote?.connect(port),
     openTransport: (options) => (transportKind === 'native' ? NativeTransport.open(options) : NodeTransport.open(options)),

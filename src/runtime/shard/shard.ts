@@ -11,6 +11,7 @@ import { answerAsShard } from './asked-shard.js';
 import { ShardBridges } from './bridges.js';
 import { followCatalogue } from './catalogue-changes.js';
 import { serveConnectorThread } from './connector-gateway.js';
+import { DamageWatch } from './damage-watch.js';
 import { setGauges } from './gauges.js';
 import { ShardListeners } from './listeners.js';
 import { Member } from './member.js';
@@ -47,6 +48,7 @@ export class Shard {
   readonly #listeners: ShardListeners;
   readonly #bridges: ShardBridges;
   readonly #memoryWatch: MemoryWatch;
+  readonly #damageWatch: DamageWatch;
   readonly #tiering = new TieringReport();
   /** Null unless the node is a member of a cluster. Then this shard is only a front. */
   readonly #member: Member | null;
@@ -82,7 +84,8 @@ export class Shard {
     this.#catalogue = catalogue;
     this.#post = post;
     const log = new PortLogger(post, new ThreadCells(handOver.cells));
-    const member = membership && new Member({ handOver, catalogue, platform, post, protocols, log }, membership.plan);
+    const onDamaged = (lane: number, why: string): void => this.#damageWatch.note(`lane ${lane}`, why);
+    const member = membership && new Member({ handOver, catalogue, platform, post, protocols, log, onDamaged }, membership.plan);
     const parts = buildShard(
       handOver,
       catalogue,
@@ -102,6 +105,7 @@ export class Shard {
       if (state === 'failed') post({ kind: 'journal-failed' });
     };
     this.#memoryWatch = new MemoryWatch(parts, handOver.shard);
+    this.#damageWatch = new DamageWatch(parts, handOver, member);
     this.#bridges = new ShardBridges(parts, handOver);
     this.#listeners = this.#openListeners();
   }
@@ -113,6 +117,7 @@ export class Shard {
     this.#listeners.close(); // First: with its listener open, uWebSockets.js aborts the process when the thread ends.
     this.#parts.cells.endMustClose(this.#handOver.shard);
     this.#timer?.cancel();
+    this.#damageWatch.scrub.close();
     this.#parts.auth.close();
     this.#turns.close();
     this.#parts.transport.close();
@@ -172,6 +177,7 @@ export class Shard {
     this.#beat();
     this.#turns.onTick();
     this.#member?.onTick();
+    this.#damageWatch.scrub.onTick(TICK_MS);
     const { transport, metrics, platform } = this.#parts;
     transport.onTick();
     platform.garbage.look(memoryMaxBytes(this.#handOver.settings));
@@ -194,6 +200,7 @@ export class Shard {
   /** Tells main each second how the shard is. */
   #report(): void {
     this.#memoryWatch.look();
+    this.#damageWatch.look();
     this.#tiering.look(this.#allParts());
     this.#tellStatus();
     const report = this.#parts.accessEvents.take();
@@ -203,7 +210,11 @@ export class Shard {
   }
 
   #tellStatus(): void {
-    const status = { ...shardStatus(this.#allParts(), this.#bridges.reports()), tiering: this.#tiering.summary };
+    const status = {
+      ...shardStatus(this.#allParts(), this.#bridges.reports()),
+      tiering: this.#tiering.summary,
+      damage: this.#damageWatch.reports,
+    };
     this.#post({ kind: 'status', status });
   }
 

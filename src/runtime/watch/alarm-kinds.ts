@@ -5,6 +5,7 @@ export type AlarmName =
   | 'disk-filling'
   | 'disk-low'
   | 'disk-full'
+  | 'journal-damaged'
   | 'overload-shedding'
   | 'memory-short'
   | 'high-memory'
@@ -55,6 +56,12 @@ export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
     advice:
       'Free space or enlarge the disk; the broker resumes by itself. ' +
       'Delete streams or shorten their retention, but never delete files in the data directory.',
+  },
+  'journal-damaged': {
+    summary: 'A file of the journal or of the catalogue on this node was found damaged or missing.',
+    advice:
+      'Check the disk and the kernel log. A cluster of three or more nodes repairs a lane by itself once the other copies are in sync; ' +
+      'replace a node whose catalogue is damaged. Stop a single node, run `robust-ctl journal verify`, and restore a backup if needed.',
   },
   'overload-shedding': {
     summary: 'A shard is overloaded. It refuses new connections first, then drops QoS 0 messages, then slows publishers down.',

@@ -126,6 +126,7 @@ export class NodeWatch {
     if (monotonicMs - this.#diskMeasuredMs >= DISK_INTERVAL_MS) {
       this.#measureDisk(monotonicMs);
       this.#lookAtStore();
+      this.#lookAtDamage();
       const { alarms } = this.#host.settings();
       if (alarms.enabled) this.#connectorAlarms.look(this.connectorReports(), alarms, clock.nowMs());
     }
@@ -228,6 +229,14 @@ export class NodeWatch {
     const space = diskOf(dataPath);
     this.disk = space === null ? null : this.#forecast.observe(space, journal.free_space_min, monotonicMs);
     this.#diskMeasuredMs = monotonicMs;
+  }
+
+  #lookAtDamage(): void {
+    const { settings, counters, shards, clock } = this.#host;
+    if (!settings().alarms.enabled) return;
+    for (const shard of counters.metrics.keys())
+      for (const { subject, why } of shards.statusOf(shard)?.damage ?? [])
+        this.alarms.happened('journal-damaged', subject, `damaged data was found (${subject}): ${why}`, clock.nowMs());
   }
 
   #lookAtStore(): void {

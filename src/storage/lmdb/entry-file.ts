@@ -29,7 +29,7 @@ export function isPlace(stored: Uint8Array): boolean {
   return stored.length === PLACE_BYTES && readPlace(stored).magic === MAGIC;
 }
 
-function readPlace(stored: Uint8Array): { readonly magic: number; readonly from: number; readonly length: number } {
+export function readPlace(stored: Uint8Array): { readonly magic: number; readonly from: number; readonly length: number } {
   const place = Buffer.from(stored.buffer, stored.byteOffset, PLACE_BYTES);
   return { magic: place.readUInt32BE(0), from: place.readUIntBE(4, 6), length: place.readUInt32BE(10) };
 }

@@ -1,7 +1,7 @@
 import { closeSync } from 'node:fs';
 import { isWhole } from './checked-value.js';
 import { corrupt, type FileMeta, readMeta } from './file-meta.js';
-import { openFile } from './files.js';
+import { isThere, openFile } from './files.js';
 import { isEntryKey, isFooterKey, isRemovedMark, SEALED_MARK } from './keys.js';
 import { BYTE_ORDER, type LeafNode, NUMBER_ORDER, PageTrees } from './page-tree.js';
 
@@ -34,9 +34,9 @@ export class LmdbFile {
     }
   }
 
-  /** What is in it, in order, checked; until `visit` returns false. @throws StoreError corrupt. */
-  walk(visit: (node: LeafNode) => boolean): void {
-    if (this.meta !== null) this.#walkMain(new PageTrees(this.path, this.#file, this.meta), this.meta, visit);
+  /** What is in it, in order, checked; until `visit` returns false. @param after skips the keys up to this one. @throws StoreError corrupt. */
+  walk(visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): void {
+    if (this.meta !== null) this.#walkMain(new PageTrees(this.path, this.#file, this.meta), this.meta, visit, after);
   }
 
   /** Both trees, and that no page which is in use is in the free list: the next commit would write over it. @throws StoreError corrupt. */
@@ -65,11 +65,12 @@ export class LmdbFile {
     closeSync(this.#file);
   }
 
-  #walkMain(trees: PageTrees, meta: FileMeta, visit: (node: LeafNode) => boolean): void {
-    trees.walk(meta.main, BYTE_ORDER, (node) => {
+  #walkMain(trees: PageTrees, meta: FileMeta, visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): void {
+    const visitChecked = (node: LeafNode): boolean => {
       this.#checkRow(node);
       return visit(node);
-    });
+    };
+    trees.walk(meta.main, BYTE_ORDER, visitChecked, after);
   }
 
   #checkRow(node: LeafNode): void {
@@ -113,6 +114,11 @@ export function checkLmdbFile(path: string, role: FileRole): void {
   } finally {
     file.close();
   }
+}
+
+/** LMDB maps what it opens, and believes it. @throws StoreError corrupt. */
+export function checkIfThere(path: string, role: FileRole): void {
+  if (isThere(path)) checkLmdbFile(path, role);
 }
 
 /** Costs a few small reads. @throws StoreError corrupt. */

@@ -1,5 +1,6 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { checksum } from '../checksum.js';
+import { corrupt } from './file-meta.js';
 
 /*
   What a sealed segment file is, byte for byte: its size, and the CRC-32C of each MiB. LMDB has no checksums, and a file holds more than entries:
@@ -20,18 +21,24 @@ export interface FileSums {
   readonly pieces: Uint32Array;
 }
 
-/** Reads a file from front to end without stalling the thread. @returns null if `isWanted` said no on the way. */
-export async function sumFile(path: string, isWanted: () => boolean = () => true): Promise<FileSums | null> {
+/**
+ * Reads a file from front to end without stalling the thread.
+ * @param isWanted is asked before each read, with its length. @returns null if it said no.
+ */
+export async function sumFile(
+  path: string,
+  isWanted: (bytes: number) => boolean | Promise<boolean> = () => true,
+): Promise<FileSums | null> {
   const file = await open(path, 'r');
   try {
     const { size } = await file.stat();
     const pieces = new Uint32Array(Math.ceil(size / SUM_PIECE_BYTES));
     const buffer = Buffer.allocUnsafe(Math.min(READ_BYTES, Math.max(size, 1)));
     for (let at = 0; at < size; at += buffer.length) {
-      if (!isWanted()) return null;
       const length = Math.min(buffer.length, size - at);
+      if (!(await isWanted(length))) return null;
       const piece = Math.floor(at / SUM_PIECE_BYTES);
-      await fill(file, buffer, length, at, path);
+      await readFully(file, buffer, length, at, path);
       pieces[piece] = checksum(buffer, 0, length, pieces[piece]);
     }
     return { bytes: size, pieces };
@@ -40,10 +47,10 @@ export async function sumFile(path: string, isWanted: () => boolean = () => true
   }
 }
 
-async function fill(file: FileHandle, buffer: Buffer, length: number, at: number, path: string): Promise<void> {
+export async function readFully(file: FileHandle, buffer: Buffer, length: number, at: number, path: string): Promise<void> {
   for (let done = 0; done < length; ) {
     const { bytesRead } = await file.read(buffer, done, length - done, at + done);
-    if (bytesRead === 0) throw new Error(`${path} became shorter while it was read`);
+    if (bytesRead === 0) throw corrupt(path, 'became shorter while it was read');
     done += bytesRead;
   }
 }

@@ -1,10 +1,11 @@
 import { linkSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '../../base/assert.js';
-import { type Logger, SILENT_LOGGER } from '../../base/logger.js';
+import { SILENT_LOGGER } from '../../base/logger.js';
 import { DiskMeter } from '../disk-space.js';
 import {
   type ReadableSegment,
+  type ScrubHost,
   type SegmentEntry,
   type SegmentId,
   type SegmentListing,
@@ -13,14 +14,13 @@ import {
   type WritableSegment,
 } from '../ports.js';
 import type { Settle } from '../wal/half.js';
-import type { SpareTime } from '../wal/spare-time.js';
 import type { WriteAheadLog } from '../wal/write-ahead-log.js';
 import { AheadGuard, checkAhead } from './ahead-guard.js';
 import { adoptLongCommits } from './earlier-commits.js';
 import { flushEarlierFiles } from './earlier-files.js';
 import { EntryFile } from './entry-file.js';
 import { type Environment, openEnvironment } from './environment.js';
-import { checkLmdbFile, type FileRole, isSealedFile } from './file-check.js';
+import { checkIfThere, isSealedFile } from './file-check.js';
 import { corrupt } from './file-meta.js';
 import { decodeSums } from './file-sums.js';
 import { isThere, refusesWrites, sizeOf, unlinkIfThere, unlinkLong } from './files.js';
@@ -43,6 +43,8 @@ import {
 } from './names.js';
 import { openAhead } from './open-ahead.js';
 import { SealedSums } from './sealed-sums.js';
+import { hasBytes, type LmdbStoreOptions } from './store-options.js';
+import { scrubStore } from './store-scrub.js';
 import { WriteLine } from './write-line.js';
 
 /*
@@ -64,19 +66,6 @@ const SEGMENT_MAP_BYTES = 2 ** 31;
 const TABLE_MAP_BYTES = 2 ** 34;
 /** A new segment takes a few pages, and is of no use without room for an entry. */
 const SEGMENT_BYTES_MIN = 2 ** 17;
-
-export interface LmdbStoreOptions {
-  readonly directory: string;
-  /** A write that is not flushed by then is taken for one that never will be. */
-  readonly flushDeadlineMs: number;
-  /** Of the thread that the store is on. */
-  readonly spareTime?: SpareTime;
-  readonly log?: Logger;
-  /** The store is corrupt if its write-ahead log is lost or damaged. By default it opens with what can be read. */
-  readonly needsWholeLog?: boolean;
-  /** Whether an entry is as it was written: what a crash interrupted is not. Asked of the last long ones at a start. By default it has to have bytes. */
-  readonly isEntry?: (entry: SegmentEntry) => boolean;
-}
 
 interface OpenEnvironment {
   readonly environment: Environment;
@@ -110,6 +99,8 @@ class LmdbStore implements SegmentStore {
   /** Sealed segments that this process checked or wrote: they are opened again without a check, which reads all of a file. */
   readonly #checked = new Set<SegmentId>();
   readonly #sums: SealedSums;
+  /** See `ScrubbedStore.segments`. */
+  readonly #scrubbed = new Map<SegmentId, boolean>();
   #closed: Promise<void> | null = null;
   readonly #isEntry: (entry: SegmentEntry) => boolean;
 
@@ -154,6 +145,10 @@ class LmdbStore implements SegmentStore {
       }
     // The process ended between the two files of a segment that was removed.
     for (const name of this.#names) if (DATA_FILE.test(name) && !this.#names.has(segmentOfData(name))) unlinkIfThere(join(directory, name));
+  }
+
+  get hasLostWrites(): boolean {
+    return this.#ahead?.isDamaged === true;
   }
 
   list(): readonly SegmentListing[] {
@@ -236,6 +231,21 @@ class LmdbStore implements SegmentStore {
     if (!isAhead) return null;
     this.#names.add(segmentName(id));
     return this.#openSegment(id);
+  }
+
+  scrub({ startShare, pace, onDamage }: ScrubHost): Promise<void> {
+    for (const { id, isQuarantined } of this.list()) if (!isQuarantined) this.#scrubbed.set(id, this.#sums.has(id));
+    const entriesAhead = (id: SegmentId): readonly SegmentEntry[] => this.#ahead?.entriesOf(id) ?? [];
+    return scrubStore(
+      { directory: this.#directory, segments: this.#scrubbed, isEntry: this.#isEntry, entriesAhead },
+      {
+        startShare,
+        pace: async (bytes) => (await pace(bytes)) && this.#closed === null,
+        onDamage: (segment, why) => {
+          if (this.#closed === null) onDamage(segment, why);
+        },
+      },
+    );
   }
 
   freeBytes(): number {
@@ -360,6 +370,7 @@ class LmdbStore implements SegmentStore {
     this.#close(id);
     this.#sealedBytes.delete(id);
     this.#checked.delete(id);
+    this.#scrubbed.delete(id);
   }
 
   #close(id: SegmentId): void {
@@ -383,13 +394,4 @@ class LmdbStore implements SegmentStore {
   #pathOf(id: SegmentId): string {
     return join(this.#directory, segmentName(id));
   }
-}
-
-function hasBytes({ bytes }: SegmentEntry): boolean {
-  return bytes.length > 0;
-}
-
-/** LMDB maps what it opens, and believes it. @throws StoreError corrupt. */
-function checkIfThere(path: string, role: FileRole): void {
-  if (isThere(path)) checkLmdbFile(path, role);
 }

@@ -57,11 +57,11 @@ export class PageTrees {
     this.#used = new Uint8Array(meta.lastPage + 1);
   }
 
-  /** All nodes in order of their keys, until `visit` returns false. @throws StoreError corrupt. */
-  walk(root: TreeRoot, order: KeyOrder, visit: (node: LeafNode) => boolean): void {
+  /** All nodes in order of their keys, or those after a key, until `visit` returns false. @throws StoreError corrupt. */
+  walk(root: TreeRoot, order: KeyOrder, visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): void {
     if (root.depth === 0) return;
-    const walk = new Walk(this, order, visit);
-    if (this.#descend(root.page, root.depth, walk) && walk.entries !== root.entries)
+    const walk = new Walk(this, order, visit, after);
+    if (this.#descend(root.page, root.depth, walk) && after === null && walk.entries !== root.entries)
       throw corrupt(this.#path, `has ${walk.entries} entries of ${root.entries}`);
   }
 
@@ -116,6 +116,8 @@ export class PageTrees {
       if (at + NODE_BYTES + keyLength > page.length) throw this.#bad(number, 'a key extends beyond the page');
       if (i > 0 && !walk.enter(page.subarray(at + NODE_BYTES, at + NODE_BYTES + keyLength)))
         throw this.#bad(number, 'keys are out of order');
+      // All keys of a child are below the key of the next one.
+      if (i + 1 < count && walk.skips(page, this.#nodeAt(page, number, i + 1))) continue;
       if (!this.#descend(childOf(page, at), depth - 1, walk)) return false;
     }
     if (depth === 1) walk.leave();
@@ -138,7 +140,7 @@ export class PageTrees {
       for (let i = 0; i < pages; i += 1) this.#use(overflow + i);
     }
     if (!walk.take(page.subarray(at + NODE_BYTES, keyEnd))) throw this.#bad(number, 'keys are out of order');
-    return walk.visit(page, keyEnd, length, overflow);
+    return walk.skips(page, at) || walk.visit(page, keyEnd, length, overflow);
   }
 
   #read(number: number, depth: number): Buffer {
@@ -209,16 +211,18 @@ class Walk implements LeafNode {
   readonly #trees: PageTrees;
   readonly #order: KeyOrder;
   readonly #visit: (node: LeafNode) => boolean;
+  readonly #after: Uint8Array | null;
   #key: Uint8Array | null = null;
   #from: Uint8Array | null = null;
   #page: Buffer = Buffer.alloc(0);
   #valueAt = 0;
   #overflow = 0;
 
-  constructor(trees: PageTrees, order: KeyOrder, visit: (node: LeafNode) => boolean) {
+  constructor(trees: PageTrees, order: KeyOrder, visit: (node: LeafNode) => boolean, after: Uint8Array | null) {
     this.#trees = trees;
     this.#order = order;
     this.#visit = visit;
+    this.#after = after;
   }
 
   get key(): Uint8Array {
@@ -228,6 +232,12 @@ class Walk implements LeafNode {
   value(): Uint8Array {
     if (this.#overflow !== 0) return this.#trees.readOverflow(this.#overflow, this.valueLength);
     return new Uint8Array(this.#page.subarray(this.#valueAt, this.#valueAt + this.valueLength));
+  }
+
+  /** Whether the walk begins after the key of this node. */
+  skips(page: Buffer, at: number): boolean {
+    if (this.#after === null) return false;
+    return !this.#order(this.#after, page.subarray(at + NODE_BYTES, at + NODE_BYTES + page.readUInt16LE(at + 6)));
   }
 
   /** The next keys are `from` or behind it. */

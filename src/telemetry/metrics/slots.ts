@@ -98,19 +98,22 @@ export const COUNT = {
   schemaRefused: 1502,
   schemaDiverted: 1503,
   eventsStored: 1471,
+  scrubBytes: 1504,
+  scrubPasses: 1505,
+  scrubFindings: 1506,
 
   /** Gauges from here on. */
-  sessions: 1504,
-  subscriptions: 1505,
-  retained: 1506,
-  linkBytesWaiting: 1507,
-  journalPendingBytes: 1508,
+  sessions: 1512,
+  subscriptions: 1513,
+  retained: 1514,
+  linkBytesWaiting: 1515,
+  journalPendingBytes: 1516,
   /** 1: its disk is full. */
-  journalFull: 1509,
+  journalFull: 1517,
   /** Row, by the listener's tag. */
-  connections: 1512,
+  connections: 1520,
   /** Row, by the listener's tag: TLS handshakes under way or in line. */
-  handshakesWaiting: 1584,
+  handshakesWaiting: 1592,
 } as const;
 
 export const GAUGES_FIRST: number = COUNT.sessions;

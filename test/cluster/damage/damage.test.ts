@@ -1,0 +1,159 @@
+import assert from 'node:assert/strict';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { eventually } from '../../resilience/deadline.js';
+import { BrokerCluster } from '../faults/broker-cluster.js';
+import type { BrokerNode } from '../faults/broker-node.js';
+import { AcknowledgedRecords, retry } from './acknowledged-records.js';
+import { contentOfCopy } from './copy-content.js';
+import { DAMAGES, type Damage, damageFile, LANE_FILES } from './file-damage.js';
+
+/*
+  Damages the files of one of three real nodes. The node leads some lanes and follows others, and each lane gets a case of its own, so one
+  restart covers several cases in both roles. By default a sample runs. DAMAGE_MATRIX=all runs every kind of file with every kind of
+  damage, and any other value is a pattern for the kinds of file.
+*/
+const MATRIX = process.env.DAMAGE_MATRIX;
+const NODE_FILES = ['metadata/table.mdb', 'metadata/table.version', 'metadata/write-ahead.log', 'journal/shape.json'];
+const LANES_PER_NODE = MATRIX === undefined ? 2 : DAMAGES.length;
+const SETTINGS = [
+  `runtime.shards=${LANES_PER_NODE}`, // A new cluster has a lane for each shard.
+  `journal.groups=${3 * LANES_PER_NODE}`,
+  'journal.segment_bytes=1MiB',
+  'journal.flush_deadline=60s',
+];
+/** A short record goes to the write-ahead log, and a long one to a data file. */
+const SHORT_BYTES = 100;
+const LONG_BYTES = 40_000;
+const HALF_SEGMENT_BYTES = 2 ** 19;
+
+type Case = readonly [file: string, damage: Damage];
+
+interface Rig {
+  readonly cluster: BrokerCluster;
+  readonly records: AcknowledgedRecords;
+  readonly victim: BrokerNode;
+  readonly intact: BrokerNode;
+}
+
+/** Keeps a copy of the victim's files for rollbacks, and then changes them. @returns the path of the copy. */
+async function writeHistory({ records, victim, intact }: Rig, sealsSegment: boolean): Promise<string> {
+  const earlier = `${victim.dataPath}-earlier`;
+  rmSync(earlier, { recursive: true, force: true });
+  await retry('the files are copied', async () => {
+    for (const folder of ['journal', 'metadata']) cpSync(join(victim.dataPath, folder), join(earlier, folder), { recursive: true });
+  });
+  await records.addTopic(victim);
+  const sealing = sealsSegment ? [SHORT_BYTES, HALF_SEGMENT_BYTES, HALF_SEGMENT_BYTES] : [];
+  for (const bytes of [...sealing, SHORT_BYTES, LONG_BYTES, SHORT_BYTES]) await records.write(intact, bytes);
+  return earlier;
+}
+
+/** Clients read only from leaders, so the files show whether a follower is repaired. */
+async function expectEqualCopies({ victim, intact }: Rig, lanes: Iterable<readonly [number, Case]>): Promise<void> {
+  for (const [lane, damaged] of lanes)
+    await retry(`the copies of lane ${lane} are equal (${damaged.join(', ')})`, async () =>
+      assert.deepEqual(await contentOfCopy(victim, lane), await contentOfCopy(intact, lane)),
+    );
+}
+
+async function expectNoLoss({ cluster, records, victim }: Rig): Promise<void> {
+  await records.write(victim, SHORT_BYTES);
+  await records.expectAll(victim);
+  await cluster.healthy(); // The victim leads its lanes again.
+  await records.write(victim, SHORT_BYTES);
+  await records.expectAll(victim);
+}
+
+/** Applies each case to a lane that the victim leads and to one that it follows. @param signal null leaves the victim running. */
+async function damageLanes(rig: Rig, cases: readonly Case[], signal: 'SIGKILL' | 'SIGTERM' | null): Promise<void> {
+  const { cluster, victim } = rig;
+  const sealsSegment = cases.some(([file]) => /^(sealed|table)/.test(file));
+  const earlier = await writeHistory(rig, sealsSegment);
+  await cluster.healthy();
+  const { lanes } = await victim.lanes();
+  const assigned = [true, false].flatMap((isLed) => {
+    const inRole = lanes.filter(({ preferredLeader }) => (preferredLeader === victim.name) === isLed);
+    return cases.map((each, at) => [inRole[at].lane, each] as const);
+  });
+  await expectEqualCopies(rig, assigned);
+  if (signal !== null) await victim.end(signal);
+  for (const [lane, [file, damage]] of assigned) {
+    const folder = join('journal', `lane-${lane}`);
+    const path = join(folder, LANE_FILES[file](join(victim.dataPath, folder)));
+    damageFile(join(victim.dataPath, path), damage, join(earlier, path));
+  }
+  if (signal !== null) await victim.start();
+  else await expectEqualCopies(rig, assigned); // No client reads, so only the scrub can find the damage.
+  await expectNoLoss(rig);
+  await expectEqualCopies(rig, assigned);
+}
+
+/** Damages a file that the node has only once. @returns the outcome. */
+async function damageNode(rig: Rig, [file, damage]: Case, catalogueLeader: BrokerNode): Promise<string> {
+  const { victim, intact, records } = rig;
+  await retry('the lead of the catalogue moves', async () => {
+    await intact.ask({ verb: 'cluster-transfer', node: catalogueLeader.name });
+  });
+  const earlier = await writeHistory(rig, false);
+  await victim.end('SIGKILL');
+  const path = join(victim.dataPath, file);
+  const undamaged = readFileSync(path);
+  damageFile(path, damage, join(earlier, file));
+  const refusal = await victim.start().then(() => null, String);
+  if (refusal !== null) {
+    assert.match(refusal, /exited with [1-9].*RMQ-10(18|27|35)/s);
+    await records.expectAll(intact);
+    // A refused start must leave the other files usable.
+    victim.crash = null;
+    writeFileSync(path, undamaged);
+    await victim.start();
+  }
+  await expectNoLoss(rig);
+  return refusal === null ? 'started' : 'refused';
+}
+
+async function runSample(rig: Rig): Promise<void> {
+  const { complaints } = rig.victim;
+  const alarms = (): number => complaints.filter(({ alarm }) => alarm === 'journal-damaged').length;
+  const stopped: Case[] = [
+    ['table', 'roll back'],
+    ['Raft write-ahead log', 'empty'],
+  ];
+  await damageLanes(rig, stopped, 'SIGKILL');
+  await eventually('each damaged lane has an alarm', () => alarms() === 4);
+  const running: Case[] = [
+    ['sealed data', 'flip'],
+    ['sealed segment', 'remove'],
+  ];
+  await damageLanes(rig, running, null);
+}
+
+async function runMatrix(rig: Rig, pattern: RegExp): Promise<void> {
+  for (const file of Object.keys(LANE_FILES).filter((name) => pattern.test(name))) {
+    const cases = DAMAGES.map((damage): Case => [file, damage]);
+    // An orderly stop moves the entries of a write-ahead log into the open segment, which would otherwise be empty.
+    await damageLanes(rig, cases, /^(open|Raft) segment/.test(file) ? 'SIGTERM' : 'SIGKILL');
+    console.log(`${file}: nothing is lost`);
+  }
+  for (const file of NODE_FILES.filter((name) => pattern.test(name)))
+    for (const leader of file === 'metadata/table.mdb' ? [rig.victim, rig.intact] : [rig.victim])
+      for (const damage of DAMAGES)
+        console.log(`${file}, ${damage}, led by ${leader.name}: ${await damageNode(rig, [file, damage], leader)}`);
+}
+
+test('cluster: a node with damaged files loses no record, uses no offset twice, and is repaired or refuses to start', {
+  timeout: MATRIX === undefined ? 300_000 : 3_600_000,
+}, async () => {
+  await BrokerCluster.use('loopback', async (cluster) => {
+    await cluster.startThree(undefined, () => SETTINGS);
+    const [victim, intact] = cluster.members;
+    const rig = { cluster, records: new AcknowledgedRecords(3 * LANES_PER_NODE), victim, intact };
+    // One shard starts faster.
+    victim.settings.push('runtime.shards=1', 'journal.scrub_interval=3s', 'journal.scrub_rate=32MiB');
+    await rig.records.addTopic(intact);
+    if (MATRIX === undefined) await runSample(rig);
+    else await runMatrix(rig, new RegExp(MATRIX === 'all' ? '' : MATRIX));
+  });
+});
