@@ -1,4 +1,5 @@
 import { SeededRandom } from '../../../src/base/random.js';
+import { drawDamagePlan } from './damage/draw-damage.js';
 import { ORDERS } from './machine/settings.js';
 import {
   type Action,
@@ -38,6 +39,7 @@ export interface Choices {
   readonly nodes?: number;
   /** Each stream gets one of these tiers; absent for a broker without a remote store. */
   readonly tiers?: readonly Tier[];
+  readonly hasDamage?: boolean;
   readonly hasQueues?: boolean;
   readonly hasTopology?: boolean;
   readonly hasCrossing?: boolean;
@@ -48,7 +50,10 @@ export interface Choices {
 export const ANY: Choices = { faults: FAULTS, shards: null };
 
 export function drawPlan(seed: number, choices: Choices = ANY): Plan {
-  const drawn = new Planner(seed, choices).plan();
+  const drawn =
+    choices.hasDamage === true
+      ? drawDamagePlan(seed, choices.faults, choices.nodes ?? 3, choices.shards ?? 1)
+      : new Planner(seed, choices).plan();
   const { hasQueues = false, hasTopology = false, hasCrossing = false, hasRocketMq = false, hasConnectors = false } = choices;
   const plan =
     hasQueues || hasTopology || hasCrossing || hasRocketMq || hasConnectors

@@ -102,6 +102,8 @@ export interface Fetched {
 }
 
 export class History {
+  /** How many files were damaged, and how many were spared because no node could have noticed the loss. */
+  readonly damage: { done: number; spared: number } = { done: 0, spared: 0 };
   readonly faults: (Span & { readonly kind: Fault })[] = [];
   /** The most shards that a process of the run had. */
   shardsMax = 0;

@@ -23,9 +23,25 @@ export const FAULTS = [
 export const NODE_FAULTS = ['kill-node', 'restart-node', 'pause-node', 'cut', 'break-link', 'move-leads', 'resize', 'lose-copy'] as const;
 /** Those that only a run with tiered streams has. */
 export const TIER_FAULTS = ['store-away', 'store-slow', 'store-flaky', 'change-tier'] as const;
+/** The faults that only a run with `--damage` has. */
+export const DAMAGE_FAULTS = ['damage', 'skew-clock', 'stale-catalogue'] as const;
+export const DAMAGE_RUN_FAULTS: readonly Fault[] = [...DAMAGE_FAULTS, 'kill-node', 'restart-node', 'move-leads'];
+export const DAMAGES = ['flip', 'truncate', 'empty', 'remove', 'roll-back'] as const;
+export type DamageKind = (typeof DAMAGES)[number];
+export const STORED_FILES = [
+  'sealed-segment',
+  'active-segment',
+  'write-ahead-log',
+  'table',
+  'raft-segment',
+  'raft-write-ahead-log',
+  'raft-directory',
+  'lane-directory',
+] as const;
+export type StoredFile = (typeof STORED_FILES)[number];
 export type StoreFault = Exclude<(typeof TIER_FAULTS)[number], 'change-tier'>;
 export type BrokerFault = (typeof FAULTS)[number] | (typeof NODE_FAULTS)[number];
-export type Fault = BrokerFault | (typeof TIER_FAULTS)[number];
+export type Fault = BrokerFault | (typeof TIER_FAULTS)[number] | (typeof DAMAGE_FAULTS)[number];
 /** In a cluster, `kill-process` cuts the power of all nodes, and `full-disk` strikes one. */
 export const CLUSTER_FAULTS: readonly Fault[] = [
   ...FAULTS.filter((fault) => !['restart', 'reshard', 'end-lead'].includes(fault)),
@@ -64,6 +80,8 @@ export interface Setup {
   readonly cacheBytes: number;
   /** Absent for a broker by itself. `shards` is then of each node. */
   readonly nodes?: number;
+  /** The size of a segment of a lane's Raft log, if it is not the simulator's usual one. */
+  readonly logSegmentBytes?: number;
   /** The first node is a broker by itself until others join. */
   readonly beginsAlone?: boolean;
   /** Some nodes have only the role broker, or only the role journal. */
@@ -159,6 +177,13 @@ export type Action =
   | { readonly kind: 'resize'; readonly node: number; readonly how: 'join' | 'leave'; readonly cuts: boolean }
   /** `machine`: an empty node replaces it. `journal`: it comes back without its lanes. `bit`: stored entries are damaged. */
   | { readonly kind: 'lose-copy'; readonly node: number; readonly how: 'machine' | 'journal' | 'bit' }
+  /** The node is killed, and one file of each of its lanes is damaged. A rollback returns to the last `snapshot-files`. */
+  | { readonly kind: 'damage'; readonly node: number; readonly file: StoredFile; readonly how: DamageKind; readonly forMs: number }
+  | { readonly kind: 'snapshot-files'; readonly node: number }
+  /** The node's wall clock jumps to this distance from the true time. */
+  | { readonly kind: 'skew-clock'; readonly node: number; readonly byMs: number }
+  /** A retention limit is lifted while the node is away. It starts with its old catalogue, and reaches no newer one until `forMs` is over. */
+  | { readonly kind: 'stale-catalogue'; readonly node: number; readonly awayMs: number; readonly forMs: number }
   /** `store-flaky`: half of the requests time out. They take effect all the same, some of them seconds later. */
   | { readonly kind: StoreFault; readonly forMs: number }
   | { readonly kind: 'change-tier'; readonly stream: string; readonly tier: Tier | 'off' }
@@ -184,7 +209,7 @@ export interface Plan {
 }
 
 export function isFault(kind: string): kind is Fault {
-  return isBrokerFault(kind) || TIER_FAULTS.some((fault) => fault === kind);
+  return isBrokerFault(kind) || [...TIER_FAULTS, ...DAMAGE_FAULTS].some((fault) => fault === kind);
 }
 
 export function isBrokerFault(kind: string): kind is BrokerFault {

@@ -2,7 +2,18 @@ import { parseArgs } from 'node:util';
 import type { Finding } from './checkers/finding.js';
 import { type Choices, drawPlan } from './draw-plan.js';
 import type { History } from './history.js';
-import { CLUSTER_FAULTS, describePlan, FAULTS, isFault, NODE_FAULTS, type Plan, TIER_FAULTS, TIERS, type Tier } from './plan.js';
+import {
+  CLUSTER_FAULTS,
+  DAMAGE_RUN_FAULTS,
+  describePlan,
+  FAULTS,
+  isFault,
+  NODE_FAULTS,
+  type Plan,
+  TIER_FAULTS,
+  TIERS,
+  type Tier,
+} from './plan.js';
 import { type Outcome, play } from './play.js';
 import { shrink } from './shrink.js';
 
@@ -16,6 +27,7 @@ const HELP = `${PROGRAM} [options]
   --seed N         this seed alone
   --faults A,B     only these faults, or "none": ${FAULTS.join(', ')}
   --nodes N        a cluster of so many nodes, which also has the faults ${NODE_FAULTS.join(', ')}
+  --damage         short runs of three nodes or more, with damaged files on one. Their faults are ${DAMAGE_RUN_FAULTS.join(', ')}
   --tiers A,B      a remote store, and streams with these tiers: ${TIERS.join(', ')}. It also has the faults ${TIER_FAULTS.join(', ')}
   --queues         each front also publishes to queues and consumes from them
   --topology       each front also declares and deletes exchanges, queues, bindings and policies of AMQP
@@ -38,6 +50,7 @@ const { values } = parseArgs({
     faults: { type: 'string' },
     nodes: { type: 'string' },
     tiers: { type: 'string' },
+    damage: { type: 'boolean', default: false },
     queues: { type: 'boolean', default: false },
     connectors: { type: 'boolean', default: false },
     crossing: { type: 'boolean', default: false },
@@ -69,10 +82,8 @@ function tierOf(word: string): Tier {
 }
 
 function readChoices(): Choices {
-  const known: readonly string[] = [
-    ...(values.nodes === undefined ? FAULTS : CLUSTER_FAULTS),
-    ...(values.tiers === undefined ? [] : TIER_FAULTS),
-  ];
+  const usual = values.nodes === undefined ? FAULTS : CLUSTER_FAULTS;
+  const known: readonly string[] = [...(values.damage ? DAMAGE_RUN_FAULTS : usual), ...(values.tiers === undefined ? [] : TIER_FAULTS)];
   const words = values.faults?.split(',').filter((word) => word !== 'none') ?? known;
   const unknown = words.find((word) => !known.includes(word));
   if (unknown !== undefined) throw new Error(`there is no fault "${unknown}"; there are ${known.join(', ')}`);
@@ -80,6 +91,7 @@ function readChoices(): Choices {
   const choices = {
     faults: words.filter(isFault),
     shards,
+    hasDamage: values.damage,
     hasQueues: values.queues,
     hasTopology: values.topology,
     hasConnectors: values.connectors,
@@ -87,7 +99,7 @@ function readChoices(): Choices {
     hasRocketMq: values.rocketmq,
     ...(values.tiers === undefined ? {} : { tiers: values.tiers.split(',').map(tierOf) }),
   };
-  return values.nodes === undefined ? choices : { ...choices, nodes: wholeNumber('nodes', values.nodes, 2) };
+  return values.nodes === undefined ? choices : { ...choices, nodes: wholeNumber('nodes', values.nodes, values.damage ? 3 : 2) };
 }
 
 function failuresOf({ failures }: Outcome): readonly Finding[] {
@@ -99,7 +111,7 @@ function commandOf(seed: number): string {
   const flags = (['nodes', 'tiers', 'faults', 'shards', 'only'] as const).flatMap((flag) =>
     values[flag] === undefined ? [] : [`--${flag} '${values[flag]}'`],
   );
-  const switches = (['queues', 'topology', 'crossing', 'rocketmq', 'connectors'] as const)
+  const switches = (['damage', 'queues', 'topology', 'crossing', 'rocketmq', 'connectors'] as const)
     .filter((flag) => values[flag])
     .map((flag) => `--${flag}`);
   return [PROGRAM, '--seed', seed, ...flags, ...switches].join(' ');
@@ -135,6 +147,7 @@ async function main(): Promise<number> {
   const kept = values.steps?.split(',').map((text) => wholeNumber('steps', text, 0));
   const shrinkPlays = wholeNumber('shrink', values.shrink, 0);
   const totals = { seeds: 0, failed: 0, messages: 0, faults: 0, events: 0, cpuMs: 0 };
+  const damage = { done: 0, spared: 0 };
   const stored = { objects: 0, deleted: 0, evictions: 0, loads: 0 };
   for (let seed = first; seed < first + count && !(values['first-failure'] && totals.failed > 0); seed += 1) {
     const whole = drawPlan(seed, choices);
@@ -151,6 +164,8 @@ async function main(): Promise<number> {
       outcome.history.rocketMq.messages;
     totals.faults += outcome.history.faults.length;
     totals.events += outcome.events;
+    damage.done += outcome.history.damage.done;
+    damage.spared += outcome.history.damage.spared;
     const { objects, evictions, loads } = outcome.history.store;
     stored.objects += objects.size;
     stored.deleted += [...objects.values()].filter(({ deletedMs }) => deletedMs !== null).length;
@@ -164,6 +179,7 @@ async function main(): Promise<number> {
   }
   if (values.tiers !== undefined)
     print(`${stored.objects} uploads, ${stored.deleted} deletions, ${stored.evictions} evictions, ${stored.loads} ranges read back`);
+  if (values.damage) print(`${damage.done} files damaged; ${damage.spared} spared, because no node could have noticed the loss`);
   const { seeds, failed, messages, faults, events, cpuMs } = totals;
   print(
     `${seeds} seeds, ${failed} failed; ${messages} messages, ${faults} faults, ${events} events; ${Math.round(cpuMs / seeds)} ms of CPU a seed`,

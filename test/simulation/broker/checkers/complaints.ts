@@ -6,7 +6,7 @@ const UNFOUNDED = /set-aside|corrupt|damaged|journal\.failed|\.hung|\.stuck/;
 
 export function checkComplaints({ complaints, faults }: History): Finding[] {
   // Damage that was planted in a copy is found and reported.
-  const damagedMs = faults.find(({ kind, toMs }) => kind === 'lose-copy' && toMs === NEVER)?.fromMs ?? NEVER;
+  const damagedMs = faults.find(({ kind, toMs }) => kind === 'damage' || (kind === 'lose-copy' && toMs === NEVER))?.fromMs ?? NEVER;
   return complaints
     .filter(({ event, atMs }) => UNFOUNDED.test(event) && !(atMs >= damagedMs && /corrupt|damaged/.test(event)))
     .map(({ event, text, atMs }) => ({ kind: `logged: ${event}`, text, fromMs: 0, toMs: atMs }));

@@ -2,7 +2,17 @@ import { type History, NEVER } from '../history.js';
 import { type Fault, NODE_FAULTS } from '../plan.js';
 import { DISK_LOOK_MS, describeMessage, type Finding, roomSeenMs } from './finding.js';
 
-const EXCUSES: readonly Fault[] = ['full-disk', 'full-link', 'kill-shard', 'end-lead', 'restart', 'reshard', ...NODE_FAULTS];
+const EXCUSES: readonly Fault[] = [
+  'full-disk',
+  'full-link',
+  'kill-shard',
+  'end-lead',
+  'restart',
+  'reshard',
+  'damage',
+  'stale-catalogue',
+  ...NODE_FAULTS,
+];
 
 /** A publish is refused only when the broker cannot store it. In particular, none is refused because streams change. */
 export function checkRefusals({ messages, faults }: History): Finding[] {

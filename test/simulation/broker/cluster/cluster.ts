@@ -3,10 +3,12 @@ import { laneHealth } from '../../../../src/runtime/formation/lane-health.js';
 import { placeLanes, takesCopies } from '../../../../src/runtime/formation/placement.js';
 import type { ClusterPlan, NodeMode, PlanNode } from '../../../../src/runtime/formation/ports.js';
 import type { StreamCatalogue } from '../../../../src/runtime/operators/stream-catalogue.js';
+import { DiskDamage } from '../damage/disk-damage.js';
 import type { History } from '../history.js';
 import type { Protocol } from '../machine/broker-process.js';
 import { StoredCatalogue } from '../machine/metadata.js';
 import type { Endpoint, Link } from '../machine/network.js';
+import { ORDERS } from '../machine/settings.js';
 import { GROUPS, type Setup, type Step } from '../plan.js';
 import { Actor, type Scheduler } from '../scheduler.js';
 import { damageEntry, differenceOf } from './copies.js';
@@ -16,6 +18,8 @@ import { ClusterNode, type NodeSurroundings } from './node.js';
 /** After a fault in a cluster, it may take so long until silence is noticed, a leader is elected and the leads are balanced again. */
 export const FAIL_OVER_MS = 3500;
 const REFUSAL_MS = 1;
+/** A change of the catalogue has reached every node after so long. */
+const CATALOGUE_MS = 50;
 const REPLICAS = 3;
 const ALL_ROLES: PlanNode['roles'] = ['broker', 'journal'];
 /** A fault that destroys a copy waits so long for the other copies to be whole. */
@@ -33,6 +37,7 @@ export class Cluster {
   readonly #setup: Setup;
   readonly #history: History;
   readonly #around: NodeSurroundings;
+  readonly #disks: DiskDamage;
   #planned: PlanNode[];
   /** Moves the planned lead of every lane to a later one of its copies. */
   #leadShift = 0;
@@ -49,6 +54,7 @@ export class Cluster {
     this.#actor = new Actor(scheduler, 'cluster');
     this.#setup = setup;
     this.#history = history;
+    this.#disks = new DiskDamage(scheduler, history, setup.lanes);
     this.#around = {
       scheduler,
       setup,
@@ -149,6 +155,18 @@ export class Cluster {
         this.#waitingLosses += 1;
         this.#loseCopy(node, step.how, WHOLE_TRIES);
         break;
+      case 'snapshot-files':
+        this.#disks.snapshot(node);
+        break;
+      case 'damage':
+        this.#disks.damage(node, others, step);
+        break;
+      case 'skew-clock':
+        node.skewMs = step.byMs;
+        break;
+      case 'stale-catalogue':
+        void this.#liftLimitWithout(node, step);
+        break;
       default:
         return false;
     }
@@ -248,6 +266,17 @@ export class Cluster {
   #cut(node: ClusterNode, other: number, { how, forMs }: Extract<Step, { kind: 'cut' }>): void {
     this.network.cut(node.id, other, forMs, how === 'slow' ? how : 'cut');
     if (how === 'reset') this.nodes.find(({ id }) => id === other)?.breakLink(node.id);
+  }
+
+  /** The stream must still be empty, so that the limit deletes nothing while it is in force. */
+  async #liftLimitWithout(node: ClusterNode, { awayMs, forMs }: Extract<Step, { kind: 'stale-catalogue' }>): Promise<void> {
+    await this.changeStreams((streams) => streams.alter(ORDERS.name, { retention_records: 1 }));
+    node.staleCatalogue = this.#around.catalogue.encodeFull();
+    node.kill(true, awayMs);
+    await this.#actor.sleep(CATALOGUE_MS);
+    await this.changeStreams((streams) => streams.alter(ORDERS.name, { retention_records: 0 }));
+    await this.#actor.sleep(forMs);
+    node.staleCatalogue = null;
   }
 
   #fillDisk({ disk }: ClusterNode, { space, forMs }: Extract<Step, { kind: 'full-disk' }>): void {

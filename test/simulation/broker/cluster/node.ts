@@ -38,6 +38,10 @@ export class ClusterNode {
   /** It has left the cluster, or its machine is lost. */
   isGone = false;
   shards: number;
+  /** The distance of the node's wall clock from the true time. */
+  skewMs = 0;
+  /** While this is set, the node starts with this encoded catalogue and hears of no newer one. */
+  staleCatalogue: readonly Uint8Array[] | null = null;
   readonly #around: NodeSurroundings;
   readonly #actor: Actor;
   #hub: SimulatedHub;
@@ -108,7 +112,10 @@ export class ClusterNode {
       settings: { ...settings, roles: [...this.roles], cluster: { ...settings.cluster, copy_rate: 2 ** 20 } },
       shape,
       catalogue,
-      hearsCatalogue: () => hearsCatalogue(this.id),
+      clock: { nowMs: () => scheduler.nowMs() + this.skewMs, monotonicMs: () => scheduler.monotonicMs() },
+      logSegmentBytes: setup.logSegmentBytes,
+      staleCatalogue: this.staleCatalogue,
+      hearsCatalogue: () => this.staleCatalogue === null && hearsCatalogue(this.id),
       disk: this.disk,
       lanes: this.lanes,
       tiered,

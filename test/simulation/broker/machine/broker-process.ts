@@ -1,3 +1,4 @@
+import type { Clock } from '../../../../src/base/clock.js';
 import { describeError } from '../../../../src/base/errors.js';
 import { LOG_LEVELS, type LogFields, type Logger, SILENT_LOGGER } from '../../../../src/base/logger.js';
 import type { JournalShape } from '../../../../src/journal/placement.js';
@@ -18,11 +19,15 @@ const SILENCE_MS_MAX = 60_000;
 
 export type Protocol = Exclude<ListenerDefinition['protocol'], 'amqp'>;
 
-export interface ProcessOptions extends Pick<Surroundings, 'disk' | 'lanes' | 'tiered'> {
+export interface ProcessOptions extends Pick<Surroundings, 'disk' | 'lanes' | 'tiered' | 'logSegmentBytes'> {
   readonly scheduler: Scheduler;
   readonly settings: Settings;
   readonly shape: JournalShape;
   readonly catalogue: StoredCatalogue;
+  /** The machine's clock, if it can differ from the true time. */
+  readonly clock?: Clock;
+  /** The process starts with this encoded catalogue, which no leader has confirmed. */
+  readonly staleCatalogue?: readonly Uint8Array[] | null;
   /** The next three are those of a node of a cluster. The name goes before those of its threads. */
   readonly name?: string;
   readonly hearsCatalogue?: () => boolean;
@@ -43,10 +48,10 @@ export class BrokerProcess {
   readonly #listeners: readonly ListenerDefinition[];
 
   constructor(options: ProcessOptions) {
-    const { scheduler, settings, shape, disk, lanes, tiered, name = '', membershipOf } = options;
+    const { scheduler, settings, shape, disk, lanes, tiered, name = '', membershipOf, clock = scheduler, logSegmentBytes } = options;
     const main = new Actor(scheduler, `${name}main`);
-    const surroundings: Surroundings = { name, main, doorbells: new Doorbells(), disk, lanes, tiered };
-    const metadata = new MetadataThread(options.catalogue, main, options.hearsCatalogue);
+    const surroundings: Surroundings = { name, main, clock, logSegmentBytes, doorbells: new Doorbells(), disk, lanes, tiered };
+    const metadata = new MetadataThread(options.catalogue, main, options.hearsCatalogue, options.staleCatalogue);
     const cells = ThreadCells.create(settings.runtime.shards);
     cells.logLevel = LOG_LEVELS.indexOf(scheduler.trace === null ? 'warn' : 'info');
     this.main = main;
@@ -70,13 +75,13 @@ export class BrokerProcess {
       },
       ...(membershipOf === undefined ? {} : { membership: membershipOf(main) }),
       silenceMsMax: SILENCE_MS_MAX,
-      clock: scheduler,
-      clockAnchor: { epochUs: EPOCH_MS * 1000, monotonicUs: 0 },
+      clock,
+      clockAnchor: { epochUs: (EPOCH_MS + clock.nowMs() - scheduler.nowMs()) * 1000, monotonicUs: 0 },
       random: main.random,
       loop: main,
       log: complaintsTo(options.onComplaint, (line) => scheduler.trace?.(`${name}log ${line}`)),
     });
-    metadata.onFull = (chunks) => this.shards.onFull(chunks, true);
+    metadata.onFull = (chunks, isConfirmed) => this.shards.onFull(chunks, isConfirmed);
     metadata.onDelta = (delta) => this.shards.onDelta(delta);
     main.every(TICK_MS, () => this.shards.tick());
     this.shards.start().then(() => {

@@ -55,15 +55,18 @@ export class StoredCatalogue {
 /** The metadata thread of one process, as the main thread sees it. */
 export class MetadataThread implements ShardMetadata {
   readonly catalogue: ThreadCatalogue = new ThreadCatalogue();
-  onFull: (chunks: readonly Uint8Array[]) => void = () => {};
+  onFull: (chunks: readonly Uint8Array[], isConfirmed: boolean) => void = () => {};
   onDelta: (bytes: Uint8Array) => void = () => {};
   readonly #stored: StoredCatalogue;
   readonly #main: Actor;
   readonly #orders: Channel;
   readonly #notices: Pick<Channel, 'send'>;
+  /** The catalogue that the node serves from until it hears of the current one. */
+  #stale: readonly Uint8Array[] | null;
 
   /** @param hears false while the node is cut off, and learns of no change. */
-  constructor(stored: StoredCatalogue, main: Actor, hears: () => boolean = () => true) {
+  constructor(stored: StoredCatalogue, main: Actor, hears: () => boolean = () => true, stale: readonly Uint8Array[] | null = null) {
+    this.#stale = stale;
     this.#stored = stored;
     this.#main = main;
     this.#orders = new Channel('the metadata log', main, COMMIT_MS);
@@ -76,6 +79,7 @@ export class MetadataThread implements ShardMetadata {
     this.#notices = { send: (notice) => held.push(notice) === 1 && release() };
     stored.followers.set(main, (bytes) =>
       this.#notices.send(() => {
+        if (this.#stale !== null) return;
         this.catalogue.apply(bytes);
         this.onDelta(bytes);
       }),
@@ -84,15 +88,21 @@ export class MetadataThread implements ShardMetadata {
 
   ready(): Promise<void> {
     this.wantFull();
+    if (this.#stale !== null) return new Promise((resolve) => this.#orders.send(resolve));
     return new Promise((resolve) => this.#orders.send(() => this.#notices.send(resolve)));
   }
 
   wantFull(): void {
     this.#orders.send(() => {
+      if (this.#stale !== null) {
+        this.catalogue.load(this.#stale);
+        this.onFull(this.#stale, false);
+      }
       const chunks = this.#stored.encodeFull();
       this.#notices.send(() => {
+        this.#stale = null;
         this.catalogue.load(chunks);
-        this.onFull(chunks);
+        this.onFull(chunks, true);
       });
     });
   }

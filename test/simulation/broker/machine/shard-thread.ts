@@ -1,5 +1,6 @@
 import { basename } from 'node:path';
 import { ArrivalClock } from '../../../../src/base/arrival-clock.js';
+import type { Clock } from '../../../../src/base/clock.js';
 import { BrokerError } from '../../../../src/base/errors.js';
 import type { GroupId } from '../../../../src/journal/ports.js';
 import type { ReplicaLimits } from '../../../../src/journal/replication/limits.js';
@@ -11,7 +12,9 @@ import { startShard } from '../../../../src/runtime/shard/thread.js';
 import type { LoopTime } from '../../../../src/runtime/threads/busy-meter.js';
 import type { Thread, ThreadEvents } from '../../../../src/runtime/threads/worker.js';
 import { MemoryDisk } from '../../../../src/storage/memory-disk.js';
+import { StoreError } from '../../../../src/storage/ports.js';
 import { SimulatedPort } from '../cluster/network.js';
+import { UnreadableDisk } from '../damage/files.js';
 import { Actor, Channel } from '../scheduler.js';
 import type { TieredWorld } from '../store/tiered-world.js';
 import type { Doorbells } from './doorbells.js';
@@ -41,6 +44,8 @@ export interface Surroundings {
   /** Empty for a broker by itself. */
   readonly name: string;
   readonly main: Actor;
+  readonly clock: Clock;
+  readonly logSegmentBytes?: number | undefined;
   readonly doorbells: Doorbells;
   readonly disk: DiskState;
   /** What is on the disk, by the name of a lane's directory. */
@@ -114,10 +119,11 @@ export class ShardThread implements Thread<ShardOrder> {
     }
   }
 
-  #platform({ doorbells, disk, lanes, tiered }: Surroundings): ShardPlatform {
+  #platform({ clock, doorbells, disk, lanes, tiered, logSegmentBytes = SMALL_LIMITS.logSegmentBytes }: Surroundings): ShardPlatform {
     const { actor } = this;
     const open = (name: string): LaneStore => {
       const content = lanes.get(name) ?? new MemoryDisk();
+      if (content instanceof UnreadableDisk) throw new StoreError('corrupt', `${name} cannot be read`);
       lanes.set(name, content);
       const store = new LaneStore(content, disk, actor);
       if (tiered !== null && name.startsWith('lane-')) store.onStored = (entries) => tiered.watch.onStored(entries);
@@ -129,7 +135,7 @@ export class ShardThread implements Thread<ShardOrder> {
       if (part === 'all') lanes.delete(`lane-${lane}`);
     };
     return {
-      clock: actor.scheduler,
+      clock,
       random: actor.scheduler.randomFor(`${actor.name} product`),
       loop: actor,
       waits: doorbells.waitsOf(actor),
@@ -144,7 +150,7 @@ export class ShardThread implements Thread<ShardOrder> {
         return this.transport;
       },
       openBareTransport: (options) => new SimulatedTransport(options, actor),
-      replicaLimits: SMALL_LIMITS,
+      replicaLimits: { ...SMALL_LIMITS, logSegmentBytes },
       openLaneDisks: () => ({
         has: (lane) => lanes.has(`lane-${lane}`),
         openCopy: (lane) => open(`lane-${lane}`),
