@@ -81,7 +81,7 @@ export function lastSegmentChange(id: SegmentId): TableChange {
 }
 
 /** Whether a segment that is not sealed is what was left of a rewrite that was given up: the write-ahead log may bring that back when its note is gone. */
-export function isGivenUp(segment: WritableSegment): boolean {
+export function isGivenUp(segment: Pick<WritableSegment, 'scan'>): boolean {
   let isAllCopies = false;
   segment.scan((group, index, bytes) => {
     isAllCopies = checkEntry(bytes, group, index) === null && isRewritten(bytes);

@@ -1,5 +1,6 @@
+import { assert } from '../../base/assert.js';
 import type { EventLoop, Timer } from '../../base/event-loop.js';
-import type { SegmentEntry, SegmentId, StoreError } from '../../storage/ports.js';
+import { type SegmentEntry, type SegmentId, StoreError } from '../../storage/ports.js';
 import type { LaneCopy } from './lane-copy.js';
 import type { ReplicaLimits } from './limits.js';
 import type { LogMark } from './log-record.js';
@@ -18,6 +19,8 @@ interface Committed {
 }
 
 export interface ApplierEvents {
+  /** The operation is about to be applied. @param term of its entry. @throws StoreError to refuse it. */
+  check(operation: Operation, term: number): void;
   /** The store durably has everything up to the mark. */
   onApplied(mark: LogMark): void;
   /** Nothing is applied any more. @param segment the one that was written; null for the table. */
@@ -55,6 +58,8 @@ export class Applier {
   }
 
   add(mark: LogMark, operation: Operation | null, bytes: number): void {
+    const last = this.#queue.at(-1)?.mark;
+    assert(last === undefined || (mark.index === last.index + 1 && mark.term >= last.term), 'committed entries come in order');
     this.#queue.push({ mark, operation, bytes });
     this.bytes += bytes;
     if (operation?.kind !== 'append') this.#urgent = this.#queue.length;
@@ -86,12 +91,23 @@ export class Applier {
     this.#state = 'writing';
     const { operation, count } = this.#nextBatch();
     const onDone = (error: StoreError | null): void => this.#onDone(count, operation, error);
+    const refusal = operation === null ? null : this.#refusalOf(operation);
     // The answer always comes later, so that a long queue does not deepen the stack.
-    if (operation === null) this.#loop.soon(() => onDone(null));
+    if (operation === null || refusal !== null) this.#loop.soon(() => onDone(refusal));
     else {
       let isWithinCall = true;
       this.#copy.apply(operation, (error) => (isWithinCall ? this.#loop.soon(() => onDone(error)) : onDone(error)));
       isWithinCall = false;
+    }
+  }
+
+  #refusalOf(operation: Operation): StoreError | null {
+    try {
+      this.#events.check(operation, this.#queue[0].mark.term);
+      return null;
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      return error;
     }
   }
 

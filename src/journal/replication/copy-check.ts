@@ -1,5 +1,7 @@
-import { type SegmentEntry, type SegmentId, StoreError } from '../../storage/ports.js';
-import { type Extents, extentsOf, type Inventory } from './inventory.js';
+import { type SegmentId, StoreError } from '../../storage/ports.js';
+import { isGivenUp } from '../log/rewrite.js';
+import { isInGap } from './gaps.js';
+import { type Extents, extentsOf, hasSealed, type Inventory } from './inventory.js';
 import type { LaneCopy } from './lane-copy.js';
 import type { ReplicaLog } from './replica-log.js';
 
@@ -26,15 +28,19 @@ export function checkCopy(copy: LaneCopy, log: ReplicaLog): CopyCheck {
     }
   };
   // Opening an unsealed segment also counts its entries for the next inventory.
-  for (const { id, isSealed } of copy.list()) if (!isSealed) expect(id, () => copy.reader(id).id === id);
+  // An unreadable segment is listed as sealed, so a sealed one is opened too unless the inventory has it.
+  for (const { id, isSealed } of copy.list()) {
+    if (!isSealed || inventory === null || !hasSealed(inventory, id)) expect(id, () => copy.reader(id).id === id);
+    copy.release(id);
+  }
   if (inventory === null) return { lost, isLogBehind: false };
 
   for (const [first, last] of inventory.sealed) for (let id = first; id <= last; id += 1) expect(id, () => copy.isSealed(id));
   for (const [id, extents] of inventory.unsealed) expect(id, () => copy.has(id) && hasExtents(copy, id, extents));
 
-  const unexplained = changesSince(inventory, copy, lost);
+  const unexplained = inventory.isFilling === true ? new Set<string>() : changesSince(inventory, copy, lost);
   for (const operation of log.unappliedOperations()) {
-    if (operation.kind === 'remove') lost.delete(operation.segment);
+    if (operation.kind === 'remove' && !copy.has(operation.segment)) lost.delete(operation.segment);
     if (operation.kind === 'seal') unexplained.delete(`${operation.segment}/sealed`);
     if (operation.kind !== 'append') continue;
     const { segment: id, entries } = operation;
@@ -45,15 +51,21 @@ export function checkCopy(copy: LaneCopy, log: ReplicaLog): CopyCheck {
   return { lost, isLogBehind: unexplained.size > 0 };
 }
 
-/** Names the latest changes to the inventory's unsealed segments: `segment/sealed`, or `segment/log group/index` for an entry. */
-function changesSince({ unsealed }: Inventory, copy: LaneCopy, lost: ReadonlySet<SegmentId>): Set<string> {
+/** Names the latest changes that the inventory lacks: `segment/sealed`, or `segment/log group/index` for an entry. */
+function changesSince(inventory: Inventory, copy: LaneCopy, lost: ReadonlySet<SegmentId>): Set<string> {
   const changes = new Set<string>();
+  const idLast = Math.max(inventory.sealed.at(-1)?.[1] ?? 0, ...inventory.unsealed.keys());
   const current = copy.inventory([]).unsealed;
-  for (const [id, recorded] of unsealed) {
+  for (const { id } of copy.list()) {
+    if (hasSealed(inventory, id) || inventory.lost.includes(id)) continue;
+    const recorded = inventory.unsealed.get(id);
+    // After a crash, the write-ahead log can bring back a removed segment: an earlier one, or the target of an abandoned compaction.
+    if (recorded === undefined && id < idLast) continue;
+    if (recorded === undefined && !lost.has(id) && isGivenUp(copy.reader(id))) continue;
     // An unreadable segment is listed as sealed.
     if (copy.isSealed(id) && !lost.has(id)) changes.add(`${id}/sealed`);
     for (const [group, { last }] of current.get(id) ?? [])
-      if (last > (recorded.get(group)?.last ?? 0)) changes.add(`${id}/${group}/${last}`);
+      if (last > (recorded?.get(group)?.last ?? 0)) changes.add(`${id}/${group}/${last}`);
   }
   return changes;
 }
@@ -61,9 +73,4 @@ function changesSince({ unsealed }: Inventory, copy: LaneCopy, lost: ReadonlySet
 function hasExtents(copy: LaneCopy, id: SegmentId, expected: Extents): boolean {
   const found = extentsOf(copy.reader(id), expected);
   return [...expected].every(([group, { count }]) => (found.get(group)?.count ?? 0) >= count);
-}
-
-/** A replay skips an entry if the segment has a later one, so it does not close a gap. */
-function isInGap(copy: LaneCopy, id: SegmentId, { group, index }: SegmentEntry): boolean {
-  return index < copy.lastIndexOf(id, group) && copy.reader(id).read(group, index) === null;
 }

@@ -1,35 +1,43 @@
 import type { Logger } from '../../base/logger.js';
+import type { ConfigurationState, NodeId } from '../../raft/messages.js';
 import type { SegmentId } from '../../storage/ports.js';
-
-/** A damaged copy that is elected so often has no better one beside it. */
-const LEADS_MAX = 3;
 
 /** What has been found damaged in this node's copy of a lane, until the copy is filled again. */
 export class Damage {
   readonly segments: Set<SegmentId> = new Set();
-  /** The subset of `segments` that was missing or incomplete when the copy was opened. A reader would not notice these gaps. */
+  /** The subset of `segments` that is missing or incomplete. A reader would not notice these gaps. */
   readonly lost: Set<SegmentId> = new Set();
+  /** The subset of `segments` that was lost while the lane had no other copy. Copies that are added later cannot have them. */
+  readonly writtenOff: Set<SegmentId> = new Set();
   isTableDamaged = false;
   /** No other copy can serve, so this one does without what is lost, as a node without copies would. */
   isTolerated = false;
+  /** The voters that got the lead from this damaged copy while all voters were in sync. If one had served, this copy would be repaired. */
+  readonly successors: Set<NodeId> = new Set();
   readonly #log: Logger;
-  readonly #isOnlyVoter: () => boolean;
-  #leads = 0;
+  readonly #members: () => ConfigurationState;
 
-  constructor(log: Logger, isOnlyVoter: () => boolean) {
+  constructor(log: Logger, members: () => ConfigurationState) {
     this.#log = log;
-    this.#isOnlyVoter = isOnlyVoter;
+    this.#members = members;
   }
 
   get isFound(): boolean {
     return this.isTableDamaged || this.segments.size > 0;
   }
 
-  /** The copy must not serve. With lost segments it waits for another voter however long that takes. */
+  /** As a leader, the copy must not serve. With lost segments it waits however long that takes. */
   get isBlocking(): boolean {
-    if (this.isTableDamaged) return true;
-    if (this.lost.size > 0) return !this.#isOnlyVoter();
-    return this.isFound && !this.isTolerated;
+    if (this.isTableDamaged || this.lost.size > 0) return true;
+    return this.isFound && !this.isTolerated && this.#members().voters.length > 1;
+  }
+
+  /** A leader that has the only copy of its lane has nothing to wait for. */
+  maybeWriteOff(): void {
+    const { voters, learners } = this.#members();
+    if (voters.length + learners.length > 1) return;
+    for (const segment of this.lost) this.writtenOff.add(segment);
+    this.lost.clear();
   }
 
   noteLost(segment: SegmentId): void {
@@ -46,12 +54,5 @@ export class Damage {
       code: 'RMQ-1021',
       segment: segment ?? 'table',
     });
-  }
-
-  onElected(): void {
-    this.isTolerated = false;
-    if (!this.isFound) return;
-    this.#leads += 1;
-    this.isTolerated = this.#leads >= LEADS_MAX;
   }
 }

@@ -3,6 +3,7 @@ import type { LogIndex } from '../../raft/messages.js';
 import type { SegmentId, TableChange } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import { isIntact } from './checked-bytes.js';
+import { GapError, isInGap } from './gaps.js';
 import type { LaneCopy } from './lane-copy.js';
 import type { LogMark } from './log-record.js';
 import { decodeOperation, type Operation } from './operation.js';
@@ -28,11 +29,13 @@ export interface FillHost {
   ask(request: FillRequest): Promise<FillAnswer>;
   /** Rejects with FillEnded or a StoreError. */
   apply(operation: Operation): Promise<void>;
+  /** Takes a segment out of the copy, and keeps its file. Rejects like `apply`. */
+  setAside(segment: SegmentId): Promise<void>;
 }
 
 /*
-  Brings a copy up to its leader's, when the Raft log does not reach back far enough. It takes only what the copy lacks, so a node that was
-  away for a day, and one that was interrupted, copy no more than is new.
+  Brings a copy up to its leader's, when the Raft log does not reach back far enough. It skips the segments that the copy has
+  sealed, so a node that was away for a day, and one that was interrupted, copy little more than is new.
 
     rounds        remove the segments that the leader no longer has; copy the sealed ones that are missing
     last round    also the entries of unsealed segments, and the table. The log is replayed from this round's mark.
@@ -53,8 +56,7 @@ export class Fill {
   /** @throws FillEnded, StoreError, WireViolation. */
   async run(): Promise<FillResult> {
     for (;;) {
-      const manifest = await this.#host.ask({ kind: 'manifest' });
-      if (manifest.kind !== 'manifest') throw new FillEnded();
+      const manifest = await this.#askManifest();
       if (await this.#copyRound(manifest)) return { mark: decodeMark(manifest.mark), commit: manifest.commit };
     }
   }
@@ -70,11 +72,24 @@ export class Fill {
     for (const [id, bytes, isSealed] of missing) {
       if (!isSealed && !isLast) continue;
       const end = this.copiedBytes + bytes;
-      if (!(await this.#copySegment(id, isSealed, end))) await this.#host.apply({ kind: 'remove', segment: id });
+      const hadSegment = copy.has(id);
+      if (!(await this.#copySegment(id, isSealed, end))) await this.#giveUp(id, hadSegment);
       this.copiedBytes = end;
     }
     if (isLast) await this.#copyTable();
     return isLast;
+  }
+
+  /** The leader cannot send the segment. If it still lists it, no removal was committed, and this copy's entries may be the last ones. */
+  async #giveUp(segment: SegmentId, hadSegment: boolean): Promise<void> {
+    if (hadSegment && (await this.#askManifest()).segments.some(([id]) => id === segment)) await this.#host.setAside(segment);
+    else await this.#host.apply({ kind: 'remove', segment });
+  }
+
+  async #askManifest(): Promise<Manifest> {
+    const manifest = await this.#host.ask({ kind: 'manifest' });
+    if (manifest.kind !== 'manifest') throw new FillEnded();
+    return manifest;
   }
 
   /** @param end the value of `copiedBytes` when the segment is done. @returns false if the leader has removed the segment. */
@@ -88,9 +103,9 @@ export class Fill {
       if (part.kind !== 'append' || part.segment !== segment) throw new WireViolation('a part is not what was asked for');
       const last = part.entries.at(-1);
       if (last === undefined) break;
-      // The next part travels while this one is written. It skips what the copy has of the group already.
-      const index = Math.max(last.index, this.#copy.lastIndexOf(segment, last.group)) + 1;
-      next = this.#askPart({ kind: 'entries', segment, group: last.group, index });
+      if (part.entries.some((entry) => isInGap(this.#copy, segment, entry))) throw new GapError(segment);
+      // The next part travels while this one is written.
+      next = this.#askPart({ kind: 'entries', segment, group: last.group, index: last.index + 1 });
       next.catch(() => {}); // It is awaited above, unless the write fails first.
       await apply(part);
       this.copiedBytes = Math.min(

@@ -1,5 +1,6 @@
+import { assert } from '../../base/assert.js';
 import type { NodeId } from '../../raft/messages.js';
-import type { StoreError } from '../../storage/ports.js';
+import type { SegmentId, StoreError } from '../../storage/ports.js';
 import { Fill, FillEnded, type FillResult } from './fill.js';
 import type { LaneCopy } from './lane-copy.js';
 import type { Operation } from './operation.js';
@@ -8,8 +9,8 @@ import type { FillAnswer, FillRequest, ReplicaNetwork } from './ports.js';
 export interface FillerParts {
   readonly copy: LaneCopy;
   readonly network: ReplicaNetwork;
-  /** Calls back when the copy may be changed by writes that are not in its Raft log. */
-  prepare(done: () => void): void;
+  /** Calls back when the copy may be changed by writes that are not in its Raft log. @param going a segment that it will lose. */
+  prepare(going: SegmentId | null, done: () => void): void;
   /** Calls back when the speed limit allows more, after so many bytes were copied. */
   pace(bytes: number, resume: () => void): void;
 }
@@ -40,9 +41,14 @@ export class Filler {
 
   /** Neither callback is called after `cancel`. */
   start(leader: NodeId, done: (result: FillResult) => void, failed: (error: unknown) => void): void {
+    assert(this.#fill === null && !this.#isWriting, 'one fill runs at a time');
     const fill: Fill = new Fill(this.#parts.copy, {
       ask: (request) => this.#ask(fill, leader, request),
       apply: (operation) => this.#apply(fill, operation),
+      setAside: async (segment) => {
+        await this.#prepare(fill, segment);
+        this.#parts.copy.setAside(segment, 'lost by the leader');
+      },
     });
     const end = (tell: () => void): void => {
       if (this.#fill !== fill) return;
@@ -50,8 +56,7 @@ export class Filler {
       tell();
     };
     this.#fill = fill;
-    const prepared = new Promise<void>((resolve) => this.#parts.prepare(resolve));
-    prepared
+    this.#prepare(fill, null)
       .then(() => fill.run())
       .then(
         (result) => end(() => done(result)),
@@ -72,6 +77,11 @@ export class Filler {
     this.#asked = null;
   }
 
+  async #prepare(fill: Fill, going: SegmentId | null): Promise<void> {
+    if (this.#fill === fill) await new Promise<void>((resolve) => this.#parts.prepare(going, resolve));
+    if (this.#fill !== fill) throw new FillEnded();
+  }
+
   async #ask(fill: Fill, leader: NodeId, request: FillRequest): Promise<FillAnswer> {
     const { network, pace } = this.#parts;
     await new Promise<void>((resolve) => pace(this.#lastBytes, resolve));
@@ -87,6 +97,7 @@ export class Filler {
   }
 
   async #apply(fill: Fill, operation: Operation): Promise<void> {
+    if (operation.kind === 'remove') await this.#prepare(fill, operation.segment);
     if (this.#fill !== fill) throw new FillEnded();
     this.#isWriting = true;
     const error = await new Promise<StoreError | null>((resolve) => this.#parts.copy.apply(operation, resolve));

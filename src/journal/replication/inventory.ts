@@ -20,6 +20,8 @@ export type SegmentRange = readonly [first: SegmentId, last: SegmentId];
     unsealed    segment u64 | count u32 | (log group u16 | last index u64 | entries u32) *
 */
 export interface Inventory {
+  /** The store may have more than this, because the writes of a fill are not in the Raft log. log-record.ts stores the flag. */
+  readonly isFilling?: boolean;
   readonly sealed: readonly SegmentRange[];
   readonly unsealed: ReadonlyMap<SegmentId, Extents>;
   /** Segments that are known to be missing or incomplete, and are not repaired yet. */
@@ -36,6 +38,20 @@ export function rangesOf(ids: readonly SegmentId[]): SegmentRange[] {
     else ranges.push([id, id]);
   }
   return ranges;
+}
+
+export function hasSealed({ sealed }: Inventory, id: SegmentId): boolean {
+  return sealed.some(([first, last]) => first <= id && id <= last);
+}
+
+export function withoutSegment(inventory: Inventory, id: SegmentId): Inventory {
+  const sealed = inventory.sealed
+    .flatMap(([first, last]): SegmentRange[] => [
+      [first, Math.min(last, id - 1)],
+      [Math.max(first, id + 1), last],
+    ])
+    .filter(([first, last]) => first <= last);
+  return { ...inventory, sealed, unsealed: new Map([...inventory.unsealed].filter(([other]) => other !== id)) };
 }
 
 export function countEntry(extents: Map<GroupId, Extent>, group: GroupId, index: number): void {

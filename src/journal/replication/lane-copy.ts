@@ -25,7 +25,7 @@ interface Unsealed {
   is filled while the lane changes. So what is there already is skipped: an existing segment, an entry at or below a group's last one, and
   anything for a segment that is sealed or gone. Rows of the table end with their latest value. Whatever the store had, it is right once the
   log has been replayed as far as the newest thing in it, and a copy is opened only by a leader that has replayed all.
-  Skipping would hide a lost file, so copy-check.ts looks for losses before the first operation.
+  Skipping would hide a lost file, so copy-check.ts looks for losses before the first operation, and gaps.ts before each one.
 */
 export class LaneCopy {
   readonly store: SegmentStore;

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.js';
 import { decodeChange } from '../../raft/change-codec.js';
 import { membersOf } from '../../raft/configuration-change.js';
 import { decodeMark, snapshotOf } from '../../raft/driver/snapshot-mark.js';
@@ -12,9 +13,11 @@ import { Damage } from './damage.js';
 import { Elections } from './elections.js';
 import { FillEnded, type FillResult } from './fill.js';
 import { Filler } from './filler.js';
+import { GapError, GapWatch } from './gaps.js';
+import { type Inventory, withoutSegment } from './inventory.js';
 import { LaneCopy } from './lane-copy.js';
 import { Lead } from './lead.js';
-import { NO_MARK } from './log-record.js';
+import { type LogMark, NO_MARK } from './log-record.js';
 import { MessageOutbox } from './message-outbox.js';
 import { decodeOperation } from './operation.js';
 import type { ReplicaHost, ReplicaNote } from './ports.js';
@@ -43,6 +46,7 @@ export class LaneReplica {
   readonly #node: RaftNode;
   readonly #applier: Applier;
   readonly #filler: Filler;
+  readonly #gaps: GapWatch;
   readonly #elections: Elections;
   readonly #outbox: MessageOutbox;
   /** The members as of the last committed entry that the core has handed out. */
@@ -63,26 +67,28 @@ export class LaneReplica {
     this.#configuration = this.#log.configuration;
     this.#node = new RaftNode(raftOptions(host, this.#log));
     this.copy = new LaneCopy(store);
-    this.damage = new Damage(host.log, () => this.#isOnlyVoter);
+    this.damage = new Damage(host.log, () => this.#configuration);
+    this.#gaps = new GapWatch(this.copy);
     if (isTableBehind(store, this.#log)) throw new TableBehind();
     const { lost, isLogBehind } = checkCopy(this.copy, this.#log);
     if (isLogBehind) throw new StoreError('corrupt', 'the Raft log has lost entries that were already applied');
     for (const segment of lost) this.damage.noteLost(segment);
     this.#takeInventory();
     this.#applier = new Applier(this.copy, limits, loop, {
-      onApplied: (mark) => {
-        this.#log.applied = mark;
-        this.#takeInventory();
-        this.#wantTurn();
+      check: (operation, term) => {
+        // A leader's own operations follow from its copy, and a known loss is repaired anyway.
+        if (term !== this.lead?.term && !this.#isOnlyVoter && this.damage.lost.size === 0) this.#gaps.check(operation);
       },
+      onApplied: (mark) => this.#onApplied(mark),
       onFault: (error, segment) => this.#onCopyFault(error, segment),
     });
     this.#filler = new Filler(
       {
         copy: this.copy,
         network,
-        prepare: (done) => {
-          this.#log.inventory = null;
+        prepare: (going, done) => {
+          const inventory = { ...this.#takeInventory(), isFilling: true };
+          this.#log.inventory = going === null ? inventory : withoutSegment(inventory, going);
           this.#log.append([], done);
         },
         pace: (bytes, resume) => host.pace(bytes, resume),
@@ -152,7 +158,7 @@ export class LaneReplica {
     this.#log.votesFrom = Math.max(this.#log.votesFrom, this.#node.commitIndex);
     this.#log.onFault = done;
     // The inventory names the damaged segments until they are set aside, so that a crash in between does not hide them.
-    this.#log.inventory = { sealed: [], unsealed: new Map(), lost: [...this.damage.segments], tableVersion: 0 };
+    this.#log.inventory = { isFilling: true, sealed: [], unsealed: new Map(), lost: [...this.damage.segments], tableVersion: 0 };
     this.#log.reset(NO_MARK, () => {
       try {
         for (const segment of this.damage.segments) this.copy.setAside(segment, 'damaged');
@@ -170,9 +176,23 @@ export class LaneReplica {
     await this.copy.store.close();
   }
 
-  #takeInventory(): void {
+  #onApplied(mark: LogMark): void {
+    assert(mark.index <= this.#node.commitIndex, 'only committed entries are applied');
+    assert(mark.index > this.#log.applied.index, 'the applied mark only advances');
+    assert(!this.#filler.isWriting, 'a fill and the applier never write side by side');
+    this.#log.applied = mark;
+    if (this.lead !== null) this.#gaps.onLeader(this.lead.term, 0);
+    for (const segment of this.#gaps.takeLost(mark)) this.damage.noteLost(segment);
+    this.#takeInventory();
+    this.#wantTurn();
+  }
+
+  #takeInventory(): Inventory {
     const { copy, damage } = this;
-    this.#log.inventory = copy.inventory([...damage.segments].filter((id) => damage.lost.has(id) || !copy.has(id)));
+    this.#log.inventory = copy.inventory(
+      [...damage.segments].filter((id) => damage.lost.has(id) || !(copy.has(id) || damage.writtenOff.has(id))),
+    );
+    return this.#log.inventory;
   }
 
   #stop(): void {
@@ -192,7 +212,8 @@ export class LaneReplica {
   #onCopyFault(error: StoreError, segment: SegmentId | null): void {
     if (error.fault !== 'corrupt' || this.#isOnlyVoter) this.#fail(error, 'copy');
     else {
-      this.damage.note(segment);
+      if (error instanceof GapError) this.damage.noteLost(error.segment);
+      else this.damage.note(segment);
       this.#node.stepDown();
       this.#wantTurn();
     }
@@ -212,10 +233,16 @@ export class LaneReplica {
   }
 
   #step(message: Message): void {
-    const { type, from, snapshot } = message;
+    const { type, from, term, commit, snapshot } = message;
     if (VOTING.has(type) && !this.#mayVote) return;
     if (type === 'heartbeat-response' || message.isReject) this.#outbox.expectProbe(from);
     this.lead?.followers.onHeard(from);
+    if (type === 'append' && term >= this.#node.term && !this.#filler.isRunning) this.#gaps.onLeader(term, commit);
+    // A heartbeat names only entries that this copy has acknowledged. The core stops voting if they are gone, but forgets that at a restart.
+    if (type === 'heartbeat' && !this.#log.isEmpty && commit > Math.max(this.#node.lastIndex, this.#log.votesFrom)) {
+      this.#log.votesFrom = commit;
+      this.#log.append([], () => {});
+    }
     // The core must not hear of a snapshot before the lane's store has it.
     if (snapshot !== null && snapshot.index > this.#node.commitIndex) this.#offer = message;
     else this.#node.step(message);
@@ -247,6 +274,7 @@ export class LaneReplica {
     if (this.lead !== null && (node.role !== 'leader' || node.term !== this.lead.term)) this.#endLead();
     if (this.lead !== null || node.role !== 'leader' || this.#isStopped) return;
     const { copy, damage } = this;
+    assert(!this.#log.isEmpty, 'a copy without a Raft log is never elected');
     this.#host.log.info('lane.leading', 'this node was elected leader of a lane', { term: node.term });
     this.lead = new Lead({
       host: this.#host,
@@ -308,6 +336,7 @@ export class LaneReplica {
     const log = this.#log;
     const done = (): void => this.#guard(() => this.#respond([...late, ...responses]));
     for (const { type, index } of entries) if (type === 'configuration') this.#outbox.expectChange(index);
+    assert(term === 0 || term >= log.hardState.term, 'the stored term never decreases');
     if (term > 0) log.hardState = { term, vote, commit };
     if (snapshot !== null) {
       this.#configuration = snapshot.configuration;
@@ -325,7 +354,9 @@ export class LaneReplica {
         this.#log.append([], () => {});
       }
       const operation = type === 'normal' && data.length > 0 ? decodeOperation(data) : null;
-      this.#applier.add({ index, term, configuration: this.#configuration }, operation, data.length);
+      // An incomplete segment stays unsealed. A fill would take it for whole if the inventory were lost too.
+      const isSkipped = operation?.kind === 'seal' && this.damage.lost.has(operation.segment) && !this.#isOnlyVoter;
+      this.#applier.add({ index, term, configuration: this.#configuration }, isSkipped ? null : operation, data.length);
     }
     this.#followRole();
     if (this.#applier.bytes > this.#host.limits.unappliedBytesMax) this.#heldResponses.push(...responses);
@@ -347,6 +378,7 @@ export class LaneReplica {
     if (offer.term < this.#node.term || (offer.snapshot?.index ?? 0) <= this.#node.commitIndex) this.#endFill();
     else if (!this.#filler.isRunning && this.#applier.isIdle && !this.damage.isFound) {
       this.#host.log.info('lane.filling', "this node's copy of a lane is being filled from the leader", { leader: offer.from });
+      this.#gaps.onFill();
       this.#filler.start(
         offer.from,
         (result) => this.#guard(() => this.#onFilled(offer, result)),

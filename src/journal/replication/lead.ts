@@ -58,6 +58,9 @@ export class Lead {
   #phase: Phase = { kind: 'waiting' };
   #phaseMs: number;
   #notBeforeMs = 0;
+  /** When a voter was last out of reach. */
+  #voterAwayMs = 0;
+  #hasReportedWait = false;
   /** When this node was last not partly cut off. */
   #wellLinkedMs: number;
 
@@ -68,7 +71,8 @@ export class Lead {
     this.#beganMs = parts.host.clock.monotonicMs();
     this.#phaseMs = this.#beganMs;
     this.#wellLinkedMs = this.#beganMs;
-    parts.damage.onElected();
+    parts.damage.isTolerated = false;
+    parts.damage.maybeWriteOff();
     this.followers.look();
   }
 
@@ -97,9 +101,9 @@ export class Lead {
       if (elapsedMs >= (phase.server.isQuiet ? CLOSING_MS_MIN : CLOSING_MS_MAX)) this.#transfer(phase.to);
     } else if (phase.kind === 'transferring') {
       if (elapsedMs >= TRANSFER_MS_MAX) this.#giveUpTransfer(phase.to);
-    } else if (!this.#maybeHandOver()) {
-      if (elapsedMs >= SUCCESSOR_MS_MAX && phase.kind === 'waiting') this.#parts.damage.isTolerated = true;
-      this.advance();
+    } else {
+      if (phase.kind === 'waiting' && this.#parts.damage.isBlocking) this.#maybeTolerate(elapsedMs);
+      if (!this.#maybeHandOver()) this.advance();
     }
   }
 
@@ -133,8 +137,26 @@ export class Lead {
     phase.server.end();
   }
 
+  /** Damaged entries are skipped only after every other voter had the chance to serve. One that is away may have an intact copy. */
+  #maybeTolerate(waitedMs: number): void {
+    const { host, damage } = this.#parts;
+    const nowMs = host.clock.monotonicMs();
+    const others = this.followers.copies.filter(({ node, isVoter }) => isVoter && node !== host.self);
+    if (others.some(({ state }) => state === 'unreachable')) this.#voterAwayMs = nowMs;
+    else if (others.every(({ node }) => damage.successors.has(node))) damage.isTolerated = true;
+    else if (Math.min(waitedMs, nowMs - this.#voterAwayMs) >= SUCCESSOR_MS_MAX) damage.isTolerated = true;
+    if (!damage.isBlocking || waitedMs < SUCCESSOR_MS_MAX || this.#hasReportedWait) return;
+    this.#hasReportedWait = true;
+    host.log.error(
+      'lane.waiting',
+      "a lane is not served, because its leader's copy is damaged and no other copy can take over; start the other nodes, " +
+        'or run "robust-ctl cluster begin-anew" on a node with an intact copy',
+      { code: 'RMQ-1021' },
+    );
+  }
+
   #maybeServe(): void {
-    const { host, copy, damage, node, wantTurn } = this.#parts;
+    const { host, copy, damage, node, log, wantTurn } = this.#parts;
     const nowMs = host.clock.monotonicMs();
     if (damage.isBlocking || nowMs < this.#notBeforeMs || (host.network.isStopping(host.self) && this.mayHandOver)) return;
     const planned = host.placement().replicas.length;
@@ -147,7 +169,8 @@ export class Lead {
         wantTurn();
         return outcome.index;
       },
-      onDamage: (segment) => {
+      onDamage: (segment, extent) => {
+        if (extent === 'all' && log.configuration.voters.length === 1 && !damage.writtenOff.has(segment)) damage.noteLost(segment);
         const isTolerated = this.#onDamage(segment);
         if (!isTolerated) void store.close();
         return isTolerated;
@@ -168,10 +191,12 @@ export class Lead {
   #onDamage(segment: SegmentId | null): boolean {
     const { damage, log, host } = this.#parts;
     damage.note(segment);
+    damage.maybeWriteOff();
     if (log.configuration.voters.length === 1) damage.isTolerated = true;
     if (!damage.isBlocking) return true;
     if ('store' in this.#phase) this.#enter({ kind: 'waiting' });
-    if (log.configuration.voters.length === 1) host.onFault(new StoreError('corrupt', 'the table of the only copy is damaged'), 'copy');
+    if (damage.isTableDamaged && log.configuration.voters.length === 1)
+      host.onFault(new StoreError('corrupt', 'the table of the only copy is damaged'), 'copy');
     return false;
   }
 
@@ -184,7 +209,8 @@ export class Lead {
     const mustGo = network.isStopping(self) || damage.isBlocking || applier.isStalled || step?.kind === 'hand-over';
     const to = mustGo ? this.#successor() : (this.#betterLinkedSuccessor() ?? this.#plannedSuccessor());
     if (to === null) {
-      if (step?.kind !== 'change') return false;
+      // An incomplete leader must not remove a copy, which may be the last intact one.
+      if (step?.kind !== 'change' || (damage.lost.size > 0 && step.type === 'remove')) return false;
       const changes = [{ type: step.type, node: step.node }];
       if (node.proposeChange({ transition: 'auto', changes, context: NO_BYTES }).kind !== 'accepted') return false;
       host.log.info('lane.membership', 'the copies of a lane are changing', { change: step.type, copy: step.node });
@@ -211,6 +237,8 @@ export class Lead {
     const able = wellLinked.length > 0 ? wellLinked : inSync;
     // With a fixed choice, two incomplete copies could pass the lead to each other forever.
     if (damage.lost.size > 0 && able.length > 0) return able[host.random.below(able.length)];
+    const untried = able.filter((node) => !damage.successors.has(node));
+    if (damage.successors.size > 0 && untried.length > 0) return untried[0];
     const planned = able.filter((node) => replicas.includes(node));
     const choice = planned.length > 0 ? planned : able;
     return able.includes(leader) ? leader : (choice[host.lane % choice.length] ?? null);
@@ -233,7 +261,8 @@ export class Lead {
   }
 
   #transfer(to: NodeId): void {
-    const { host, node, wantTurn } = this.#parts;
+    const { host, node, damage, wantTurn } = this.#parts;
+    if (damage.isFound && this.followers.copies.every(({ isVoter, state }) => !isVoter || state === 'in-sync')) damage.successors.add(to);
     host.log.info('lane.handing-over', 'the lead of a lane moves to another node', { to });
     this.#enter({ kind: 'transferring', to });
     node.transferLeadership(to);
@@ -241,7 +270,8 @@ export class Lead {
   }
 
   #giveUpTransfer(to: NodeId): void {
-    const { host, node } = this.#parts;
+    const { host, node, damage } = this.#parts;
+    damage.successors.delete(to);
     node.transferLeadership(host.self);
     this.followers.distrust(to);
     this.#enter({ kind: 'waiting' });

@@ -17,8 +17,11 @@ import { decodeOperation, encodeOperation, type Operation } from './operation.js
 export interface LeaderStoreHost {
   /** Appends to the Raft log. @returns the entry's index. */
   propose(data: Uint8Array): LogIndex;
-  /** The journal has found a segment damaged. @returns true if it should go on without what is lost, because no other copy can serve. */
-  onDamage(segment: SegmentId): boolean;
+  /**
+   * The journal has found a part of a segment damaged, or all of it.
+   * @returns true if it should go on without what is lost, because no other copy can serve.
+   */
+  onDamage(segment: SegmentId, extent: 'part' | 'all'): boolean;
 }
 
 /** An operation that this node's copy does not have yet. */
@@ -126,11 +129,11 @@ export class LeaderStore implements SegmentStore {
   }
 
   onDamage(id: SegmentId): void {
-    if (!this.isClosed) this.#host.onDamage(id);
+    if (!this.isClosed) this.#host.onDamage(id, 'part');
   }
 
   quarantine(id: SegmentId, why: string): null {
-    if (this.isClosed || !this.#host.onDamage(id)) return null;
+    if (this.isClosed || !this.#host.onDamage(id, 'all')) return null;
     this.#copy.setAside(id, why);
     this.#setAside.push({ id, bytes: 0, isSealed: true, isQuarantined: true });
     return null;

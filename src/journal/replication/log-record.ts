@@ -46,12 +46,13 @@ export interface LogRecord {
 
 /*
     record    'RMQH', as in checked-bytes.ts | term, vote, commit, votes from, first: u64 | reset u8 | length u32 | mark | count u32 | entry *
-              then nothing (no inventory), 0 (unchanged), or 1 | inventory, as in inventory.ts
+              then nothing (no inventory), 0 (unchanged), or 1 | inventory, as in inventory.ts; 2 instead of 1 during a fill
     entry     term u64 | is configuration u8 | stored u64 | length u32 | inline data
 
   Older versions ignore what follows the entries and write nothing there, so their first record voids the inventory.
 */
 const MAGIC = 0x524d_5148;
+const INVENTORY = { unchanged: 0, exact: 1, filling: 2 } as const;
 
 export function encodeLogMark({ index, term, configuration }: LogMark): Uint8Array {
   return encodeMark({ index, term, configuration, chunkCount: 0, bytes: 0, checksum: 0 });
@@ -74,8 +75,11 @@ export function encodeLogRecord({ hardState, votesFrom, applied, inventory, isRe
       writeSized(writer, inline);
     }
     if (inventory === null) return;
-    writer.writeU8(Number(inventory !== 'unchanged'));
-    if (inventory !== 'unchanged') writeInventory(writer, inventory);
+    if (inventory === 'unchanged') writer.writeU8(INVENTORY.unchanged);
+    else {
+      writer.writeU8(inventory.isFilling === true ? INVENTORY.filling : INVENTORY.exact);
+      writeInventory(writer, inventory);
+    }
   });
 }
 
@@ -94,6 +98,9 @@ export function decodeLogRecord(bytes: Uint8Array): LogRecord {
     entries.push({ term, type, stored: readWhole(reader), inline: new Uint8Array(readSized(reader)) });
   }
   let inventory: LogRecord['inventory'] = null;
-  if (reader.remaining > 0) inventory = reader.readU8() === 0 ? 'unchanged' : readInventory(reader);
+  if (reader.remaining > 0) {
+    const form = reader.readU8();
+    inventory = form === INVENTORY.unchanged ? 'unchanged' : { ...readInventory(reader), isFilling: form === INVENTORY.filling };
+  }
   return { hardState, votesFrom, applied, inventory, isReset, first, entries };
 }

@@ -72,6 +72,8 @@ export class ReplicaLog implements LogReader {
   #waitingBytes = 0;
   #flights = 0;
   #hasFailed = false;
+  /** While the log is read: records are missing, and no later one has said where the entries end. */
+  #isEndUnknown = false;
 
   /** Reads what the store has. @throws StoreError. */
   constructor(store: SegmentStore, limits: ReplicaLimits) {
@@ -288,7 +290,11 @@ export class ReplicaLog implements LogReader {
       if (group !== RECORDS) return false;
       const record = readRecord(bytes);
       // Earlier segments were removed, so what came before this record is not known.
-      if (number !== this.#recordLast + 1) entries.reset(0, UNKNOWN_TERM);
+      if (number !== this.#recordLast + 1) {
+        entries.reset(0, UNKNOWN_TERM);
+        this.#isEndUnknown = true;
+      }
+      if (record.isReset || record.entries.length > 0) this.#isEndUnknown = false;
       const { first } = record;
       if (record.entries.length > 0 && (first <= entries.baseIndex || first > entries.lastIndex + 1))
         entries.reset(first - 1, UNKNOWN_TERM);
@@ -306,6 +312,8 @@ export class ReplicaLog implements LogReader {
   #anchor(): void {
     const entries = this.#entries;
     const { index, term } = this.applied;
+    // `trim` never removes the segment of the last entry.
+    if (this.#isEndUnknown && index > 0) throw new StoreError('corrupt', 'the Raft log lacks the segment of its last entry');
     if (entries.baseIndex > index) throw new StoreError('corrupt', 'the Raft log lacks entries that are not applied yet');
     if (entries.lastIndex < index) entries.reset(index, term);
     else if (entries.baseIndex === index) entries.baseTerm = term;

@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LOST_SPAN } from '../../../src/journal/log/recovery.js';
 import { Fill } from '../../../src/journal/replication/fill.js';
 import { readPart } from '../../../src/journal/replication/fill-source.js';
+import { GapError, GapWatch } from '../../../src/journal/replication/gaps.js';
 import { LaneCopy } from '../../../src/journal/replication/lane-copy.js';
 import { encodeLogMark, NO_MARK } from '../../../src/journal/replication/log-record.js';
 import { decodeOperation, encodeOperation, type Operation } from '../../../src/journal/replication/operation.js';
 import type { FillAnswer, FillRequest } from '../../../src/journal/replication/ports.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import { WireViolation } from '../../../src/wire/violation.js';
-import { applyTo, bytesOf, contentOf, lifeOfLane, storesOnDisk } from './stores.js';
+import { applyTo, bytesOf, contentOf, entryOf, lifeOfLane, storesOnDisk } from './stores.js';
 
 const LIFE = lifeOfLane(7);
 
@@ -67,7 +69,11 @@ async function fillWhileChanging(target: LaneCopy, source: LaneCopy, from: numbe
     const segments = source.list().map(({ id, bytes, isSealed }) => [id, bytes, isSealed] as const);
     return { kind: 'manifest', mark: encodeLogMark({ ...NO_MARK, index: applied }), commit: applied, segments };
   };
-  const { mark } = await new Fill(target, { ask, apply: (operation) => applyTo(target, operation) }).run();
+  const { mark } = await new Fill(target, {
+    ask,
+    apply: (operation) => applyTo(target, operation),
+    setAside: () => assert.fail('nothing is lost'),
+  }).run();
   await applyAll(target, LIFE.slice(mark.index));
   return partBytes;
 }
@@ -89,4 +95,46 @@ test('fill: between LMDB stores, a copy that was away takes only what it lacks',
   const lackingBytes = await fillWhileChanging(behind, source, LIFE.length);
   assert.deepEqual([contentOf(empty), contentOf(behind)], [WANTED, WANTED]);
   assert.ok(lackingBytes < wholeBytes / 3, `${lackingBytes} of ${wholeBytes} bytes`);
+});
+
+function appendOf(segment: number, ...indexes: number[]): Operation {
+  return { kind: 'append', segment, entries: indexes.map((index) => entryOf(0, index)) };
+}
+
+function copyWith(...indexes: number[]): Promise<LaneCopy> {
+  return applyAll(new LaneCopy(openMemoryStore()), [{ kind: 'create', segment: 1 }, appendOf(1, ...indexes)]);
+}
+
+test('gaps: an append is refused if it would leave a gap or pass one', async () => {
+  const watch = new GapWatch(await copyWith(1, 2, 4));
+  for (const index of [3, 6]) assert.throws(() => watch.check(appendOf(1, index)), GapError);
+  for (const index of [2, 4, 5, 5 + LOST_SPAN]) assert.doesNotThrow(() => watch.check(appendOf(1, index)));
+});
+
+test('gaps: an append to a missing segment is a loss once the copy has caught up, unless a removal followed', async () => {
+  const watch = new GapWatch(await copyWith(1));
+  const lostAt = (term: number, index: number): number[] => watch.takeLost({ ...NO_MARK, term, index });
+  for (const operation of [appendOf(2, 2), appendOf(3, 3), { kind: 'remove', segment: 2 } as const]) watch.check(operation);
+  assert.deepEqual(lostAt(2, 10), [], 'no leader was heard');
+  watch.onLeader(2, 10);
+  assert.deepEqual([lostAt(1, 10), lostAt(2, 9), lostAt(2, 10)], [[], [], [3]]);
+});
+
+test('fill: a gap in an unsealed segment of the copy is found', async () => {
+  await assert.rejects(fillWhileChanging(await copyWith(1, 2, 4), await copyWith(1, 2, 3, 4), LIFE.length), GapError);
+});
+
+test('fill: a segment that the leader has lost is set aside, and not deleted', async () => {
+  const target = await copyWith(1, 2);
+  const source = { copy: new LaneCopy(openMemoryStore()), partBytes: 300, onDamage: () => true };
+  const manifest: FillAnswer = { kind: 'manifest', mark: encodeLogMark(NO_MARK), commit: 0, segments: [[1, 0, false]] };
+  await new Fill(target, {
+    ask: async (request) => (request.kind === 'manifest' ? manifest : readPart(source, request)),
+    apply: (operation) => applyTo(target, operation),
+    setAside: async (segment) => target.setAside(segment, 'lost'),
+  }).run();
+  assert.deepEqual(
+    target.store.list().map(({ id, isQuarantined }) => [id, isQuarantined]),
+    [[1, true]],
+  );
 });

@@ -10,6 +10,7 @@ import { SeededRandom } from '../../../src/base/random.js';
 import { foundLane, releaseLane } from '../../../src/journal/replication/founding.js';
 import { LaneCopy } from '../../../src/journal/replication/lane-copy.js';
 import { LaneReplica } from '../../../src/journal/replication/lane-replica.js';
+import type { Lead } from '../../../src/journal/replication/lead.js';
 import { REPLICA_LIMITS } from '../../../src/journal/replication/limits.js';
 import { encodeOperation, type Operation } from '../../../src/journal/replication/operation.js';
 import type { ReplicaHost } from '../../../src/journal/replication/ports.js';
@@ -39,6 +40,10 @@ const HOST: ReplicaHost = {
 /** Segments 1 and 2 are sealed, and segment 3 is active. */
 const LIFE = lifeOfLane(3);
 const APPENDS = [10, 11, 12].map((index): Operation => ({ kind: 'append', segment: 3, entries: [entryOf(0, index)] }));
+const NEXT_SEGMENT: Operation[] = [
+  { kind: 'create', segment: 4 },
+  { kind: 'append', segment: 4, entries: [entryOf(0, 10)] },
+];
 
 /** The files of one copy of a lane. */
 class LaneFiles {
@@ -80,13 +85,14 @@ interface History {
   readonly unmarked?: readonly Operation[];
   /** Operations that the store has and the Raft log has lost. */
   readonly unlogged?: readonly Operation[];
+  readonly learners?: readonly number[];
   readonly voters?: readonly number[];
 }
 
 /** @returns the files as a killed process leaves them. */
 async function killedAfter(
   t: TestContext,
-  { marked = LIFE, unmarked = [], unlogged = [], voters = [1, 2, 3] }: History = {},
+  { marked = LIFE, unmarked = [], unlogged = [], voters = [1, 2, 3], learners = [] }: History = {},
 ): Promise<LaneFiles> {
   const running = new LaneFiles(t);
   const copy = new LaneCopy(running.openStore(''));
@@ -95,7 +101,7 @@ async function killedAfter(
   const log = new ReplicaLog(logStore, REPLICA_LIMITS);
   for (const operation of marked) await applyTo(copy, operation);
   await summed(running.directory, [1, 2]);
-  log.applied = { ...log.applied, configuration: { ...log.configuration, voters } };
+  log.applied = { ...log.applied, configuration: { ...log.configuration, voters, learners } };
   log.inventory = copy.inventory([]);
   await new Promise<void>((resolve) => log.append([], resolve));
   for (const operation of unmarked) {
@@ -170,18 +176,34 @@ test('lost files: a record without an inventory, as older versions write it, voi
   assert.equal(files.openReplica().damage.isFound, false);
 });
 
-test('lost files: the only voter serves, and lists its lost segment for fills after each restart', async (t) => {
+async function leadOf(replica: LaneReplica): Promise<Lead> {
+  await eventually('the copy leads', () => {
+    replica.onTick();
+    return replica.lead !== null;
+  });
+  assert.ok(replica.lead !== null);
+  return replica.lead;
+}
+
+const ASK_MANIFEST = { kind: 'fill', ticket: 1, request: { kind: 'manifest' }, copiedBytes: 0, totalBytes: 0 } as const;
+
+test('lost files: the only copy of a lane serves without its lost segment, and still lists it for fills', async (t) => {
   const files = await killedAfter(t, { voters: [SELF] });
+  rmSync(files.path(segmentName(2)));
+  const lead = await leadOf(files.openReplica());
+  await eventually('the copy serves', () => lead.isServing);
+  const manifest = lead.answerFill(2, ASK_MANIFEST);
+  assert.ok(manifest.kind === 'manifest');
+  assert.deepEqual(manifest.segments.map(([id]) => id).sort(), [1, 2, 3]);
+});
+
+test('lost files: the only voter of two copies is blocked by a lost segment and fills nobody, after each restart', async (t) => {
+  const files = await killedAfter(t, { voters: [SELF], learners: [2] });
   rmSync(files.path(segmentName(2)));
   for (let start = 0; start < 2; start += 1) {
     const replica = files.openReplica();
-    await eventually('the copy serves', () => {
-      replica.onTick();
-      return replica.lead?.isServing === true;
-    });
-    const manifest = replica.lead?.answerFill(2, { kind: 'fill', ticket: 1, request: { kind: 'manifest' }, copiedBytes: 0, totalBytes: 0 });
-    assert.ok(manifest?.kind === 'manifest');
-    assert.deepEqual(manifest.segments.map(([id]) => id).sort(), [1, 2, 3]);
+    const lead = await leadOf(replica);
+    assert.deepEqual([replica.damage.isBlocking, lead.isServing, lead.answerFill(2, ASK_MANIFEST)], [true, false, { kind: 'refused' }]);
     await files.close();
   }
 });
@@ -208,7 +230,7 @@ for (const [name, damage] of Object.entries(RAFT_LOSSES))
   });
 
 test('lost files: a Raft log that is behind its store is refused', async (t) => {
-  for (const unlogged of [APPENDS, [{ kind: 'seal', segment: 3, footers: [] } as const]]) {
+  for (const unlogged of [APPENDS, NEXT_SEGMENT, [{ kind: 'seal', segment: 3, footers: [] } as const]]) {
     const files = await killedAfter(t, { unlogged });
     assert.throws(() => files.openReplica(), { fault: 'corrupt', message: /already applied/ });
   }

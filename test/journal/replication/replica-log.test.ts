@@ -62,6 +62,16 @@ test('replica log: segments go only when they are applied and no copy needs them
   assert.deepEqual([again.applied.index, again.termAt(again.firstIndex - 1), all(again)], [75, 1, range(again.firstIndex, 100, 1)]);
 });
 
+test('replica log: a log without the segment of its last entries is refused, although later records exist', async () => {
+  const disk = new MemoryDisk();
+  const log = new ReplicaLog(openMemoryStore(disk), LIMITS);
+  log.applied = { ...NO_MARK, index: 1, term: 1 };
+  await append(log, range(1, 3, 1));
+  while (disk.segments.size < 2) await append(log, []);
+  disk.segments.delete(1);
+  assert.throws(() => new ReplicaLog(openMemoryStore(disk), LIMITS), { fault: 'corrupt', message: /last entry/ });
+});
+
 test('replica log: a damaged record is refused at the start, and a damaged entry when it is read', async () => {
   const disk = new MemoryDisk();
   await append(new ReplicaLog(openMemoryStore(disk), LIMITS), range(1, 3, 1));

@@ -76,7 +76,7 @@ function isSurvivable({ store, log: logDisk }: LaneFiles, peers: readonly Memory
 function hasUnloggedEntry(store: MemoryDisk, log: ReplicaLog): boolean {
   const { inventory } = log;
   // The writes of a fill are never in the log.
-  if (inventory === null || inventory.unsealed.size === 0) return false;
+  if (inventory === null || inventory.isFilling === true) return false;
   const logged = [...log.unappliedOperations()].flatMap((operation) => (operation.kind === 'append' ? operation.entries : []));
   const firstUnsealed = Math.min(...inventory.unsealed.keys());
   return [...store.segments.values()]

@@ -49,6 +49,7 @@ export function damageFiles(files: LaneFiles, earlier: LaneFiles, file: StoredFi
     case 'table':
       if (how === 'flip' || how === 'truncate') return { store: new UnreadableDisk(), log };
       for (const { key } of [...store.table.rows]) store.table.delete(key);
+      store.tableVersion = how === 'roll-back' ? earlier.store.tableVersion : 0;
       if (how === 'roll-back') for (const { key, value } of earlier.store.table.rows) store.table.set(key, value);
       break;
     case 'raft-segment':
@@ -105,6 +106,7 @@ export function entriesOf({ groups }: MemorySegment): SegmentEntry[] {
 function cloneDisk(disk: MemoryDisk): MemoryDisk {
   if (disk instanceof UnreadableDisk) return new UnreadableDisk();
   const clone = new MemoryDisk();
+  clone.tableVersion = disk.tableVersion;
   for (const [id, segment] of disk.segments) clone.segments.set(id, cloneSegment(segment));
   for (const { key, value } of disk.table.rows) clone.table.set(key, value);
   return clone;

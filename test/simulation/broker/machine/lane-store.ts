@@ -59,6 +59,9 @@ export class LaneStore implements SegmentStore {
     });
     const { table } = this.#inner;
     this.table = {
+      get version() {
+        return table.version ?? 0;
+      },
       get: (key) => table.get(key),
       scan: (prefix, visit, from) => table.scan(prefix, visit, from),
       apply: (changes, done) => this.#add(this.#tableWrites, (answer) => table.apply(changes, answer), done),
