@@ -41,8 +41,6 @@ export class MetadataStore {
       throw new StoreError('corrupt', `metadata/table.mdb was replaced by an earlier copy and lacks confirmed changes; ${advice}`);
     }
     this.queue.onWritten = () => versionFile?.write(this.#table.version ?? 0);
-    // A new table must not be compared with the version of a lost one.
-    if (this.identity === null) this.queue.onWritten();
   }
 
   /** @throws StoreError corrupt. */
@@ -74,6 +72,8 @@ export class MetadataStore {
   }
 
   #apply(rows: readonly TableChange[]): Promise<void> {
+    // A new table must not be compared with the version of a lost one.
+    this.queue.onWritten();
     return new Promise((resolve, reject) => {
       this.#table.apply(rows, (error) => (error === null ? resolve() : reject(error)));
     });

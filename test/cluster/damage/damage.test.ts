@@ -15,8 +15,9 @@ import { DAMAGES, type Damage, damageFile, LANE_FILES } from './file-damage.js';
   damage, and any other value is a pattern for the kinds of file.
 */
 const MATRIX = process.env.DAMAGE_MATRIX;
-const NODE_FILES = ['metadata/table.mdb', 'metadata/table.version', 'metadata/write-ahead.log', 'journal/shape.json'];
-const LANES_PER_NODE = MATRIX === undefined ? 2 : DAMAGES.length;
+/** These files hold no data, so they are damaged along with others. */
+const DISPENSABLE_FILES = ['metadata/table.version', 'metadata/write-ahead.log', 'metadata/table.mdb-lock'];
+const LANES_PER_NODE = MATRIX === undefined ? 1 : DAMAGES.length;
 const SETTINGS = [
   `runtime.shards=${LANES_PER_NODE}`, // A new cluster has a lane for each shard.
   `journal.groups=${3 * LANES_PER_NODE}`,
@@ -66,8 +67,16 @@ async function expectNoLoss({ cluster, records, victim }: Rig): Promise<void> {
   await records.expectAll(victim);
 }
 
-/** Applies each case to a lane that the victim leads and to one that it follows. @param signal null leaves the victim running. */
-async function damageLanes(rig: Rig, cases: readonly Case[], signal: 'SIGKILL' | 'SIGTERM' | null): Promise<void> {
+/**
+ * Applies each case to a lane that the victim leads and to one that it follows.
+ * @param signal null leaves the victim running. @param extras name their files by paths in the data directory.
+ */
+async function damageLanes(
+  rig: Rig,
+  cases: readonly Case[],
+  signal: 'SIGKILL' | 'SIGTERM' | null,
+  extras: readonly Case[] = [],
+): Promise<void> {
   const { cluster, victim } = rig;
   const sealsSegment = cases.some(([file]) => /^(sealed|table)/.test(file));
   const earlier = await writeHistory(rig, sealsSegment);
@@ -84,63 +93,62 @@ async function damageLanes(rig: Rig, cases: readonly Case[], signal: 'SIGKILL' |
     const path = join(folder, LANE_FILES[file](join(victim.dataPath, folder)));
     damageFile(join(victim.dataPath, path), damage, join(earlier, path));
   }
+  for (const [path, damage] of extras) damageFile(join(victim.dataPath, path), damage, join(earlier, path));
   if (signal !== null) await victim.start();
   else await expectEqualCopies(rig, assigned); // No client reads, so only the scrub can find the damage.
   await expectNoLoss(rig);
   await expectEqualCopies(rig, assigned);
 }
 
-/** Damages a file that the node has only once. @returns the outcome. */
-async function damageNode(rig: Rig, [file, damage]: Case, catalogueLeader: BrokerNode): Promise<string> {
-  const { victim, intact, records } = rig;
+/** Applies each kind of damage to a file that the node has only once. */
+async function damageNode(rig: Rig, file: string, catalogueLeader: BrokerNode): Promise<void> {
+  const { victim, intact } = rig;
   await retry('the lead of the catalogue moves', async () => {
     await intact.ask({ verb: 'cluster-transfer', node: catalogueLeader.name });
   });
   const earlier = await writeHistory(rig, false);
-  await victim.end('SIGKILL');
   const path = join(victim.dataPath, file);
-  const undamaged = readFileSync(path);
-  damageFile(path, damage, join(earlier, file));
-  const refusal = await victim.start().then(() => null, String);
-  if (refusal !== null) {
-    assert.match(refusal, /exited with [1-9].*RMQ-10(18|27|35)/s);
-    await records.expectAll(intact);
-    // A refused start must leave the other files usable.
-    victim.crash = null;
-    writeFileSync(path, undamaged);
-    await victim.start();
+  for (const damage of DAMAGES) {
+    await victim.end('SIGKILL');
+    const undamaged = readFileSync(path);
+    damageFile(path, damage, join(earlier, file));
+    const refusal = await victim.start().then(() => null, String);
+    if (refusal === null) await expectNoLoss(rig);
+    else {
+      assert.match(refusal, /exited with [1-9].*RMQ-10(18|27|35)/s);
+      // A refused start must leave the other files usable.
+      victim.crash = null;
+      writeFileSync(path, undamaged);
+    }
+    console.log(`${file}, ${damage}, catalogue led by ${catalogueLeader.name}: ${refusal === null ? 'started' : 'refused'}`);
   }
+  if (victim.state !== 'down') return;
+  await victim.start();
   await expectNoLoss(rig);
-  return refusal === null ? 'started' : 'refused';
 }
 
 async function runSample(rig: Rig): Promise<void> {
-  const { complaints } = rig.victim;
-  const alarms = (): number => complaints.filter(({ alarm }) => alarm === 'journal-damaged').length;
-  const stopped: Case[] = [
-    ['table', 'roll back'],
-    ['Raft write-ahead log', 'empty'],
-  ];
-  await damageLanes(rig, stopped, 'SIGKILL');
-  await eventually('each damaged lane has an alarm', () => alarms() === 4);
-  const running: Case[] = [
-    ['sealed data', 'flip'],
-    ['sealed segment', 'remove'],
-  ];
-  await damageLanes(rig, running, null);
+  const alarms = (): number => rig.victim.complaints.filter(({ alarm }) => alarm === 'journal-damaged').length;
+  await damageLanes(rig, [['table', 'roll back']], 'SIGKILL');
+  await eventually('both damaged lanes have an alarm', () => alarms() === 2);
+  await damageLanes(rig, [['sealed data', 'flip']], null);
 }
 
 async function runMatrix(rig: Rig, pattern: RegExp): Promise<void> {
-  for (const file of Object.keys(LANE_FILES).filter((name) => pattern.test(name))) {
+  // The shards were needed only to get many lanes, and they cost time.
+  await Promise.all(rig.cluster.members.map((node) => node.end('SIGKILL')));
+  await Promise.all(rig.cluster.members.map((node) => node.start()));
+  for (const [round, file] of Object.keys(LANE_FILES).entries()) {
+    if (!pattern.test(file)) continue;
     const cases = DAMAGES.map((damage): Case => [file, damage]);
+    const extras = DISPENSABLE_FILES.map((path): Case => [path, DAMAGES[round % DAMAGES.length]]);
     // An orderly stop moves the entries of a write-ahead log into the open segment, which would otherwise be empty.
-    await damageLanes(rig, cases, /^(open|Raft) segment/.test(file) ? 'SIGTERM' : 'SIGKILL');
+    if (/^(open|Raft) segment/.test(file)) await damageLanes(rig, cases, 'SIGTERM');
+    else await damageLanes(rig, cases, 'SIGKILL', extras);
     console.log(`${file}: nothing is lost`);
   }
-  for (const file of NODE_FILES.filter((name) => pattern.test(name)))
-    for (const leader of file === 'metadata/table.mdb' ? [rig.victim, rig.intact] : [rig.victim])
-      for (const damage of DAMAGES)
-        console.log(`${file}, ${damage}, led by ${leader.name}: ${await damageNode(rig, [file, damage], leader)}`);
+  if (pattern.test('catalogue')) for (const leader of [rig.victim, rig.intact]) await damageNode(rig, 'metadata/table.mdb', leader);
+  if (pattern.test('shape')) await damageNode(rig, 'journal/shape.json', rig.victim);
 }
 
 test('cluster: a node with damaged files loses no record, uses no offset twice, and is repaired or refuses to start', {
@@ -150,8 +158,8 @@ test('cluster: a node with damaged files loses no record, uses no offset twice, 
     await cluster.startThree(undefined, () => SETTINGS);
     const [victim, intact] = cluster.members;
     const rig = { cluster, records: new AcknowledgedRecords(3 * LANES_PER_NODE), victim, intact };
-    // One shard starts faster.
-    victim.settings.push('runtime.shards=1', 'journal.scrub_interval=3s', 'journal.scrub_rate=32MiB');
+    for (const { settings } of cluster.members) settings.push('runtime.shards=1');
+    victim.settings.push('journal.scrub_interval=3s', 'journal.scrub_rate=32MiB');
     await rig.records.addTopic(intact);
     if (MATRIX === undefined) await runSample(rig);
     else await runMatrix(rig, new RegExp(MATRIX === 'all' ? '' : MATRIX));

@@ -16,17 +16,16 @@ function newestSegment(directory: string, isSealed: boolean): string {
 
 /** Finds each kind of file in the directory of a lane. The results are relative to that directory. */
 export const LANE_FILES: Readonly<Record<string, (directory: string) => string>> = {
-  table: () => TABLE_FILE,
-  'sealed segment': (directory) => newestSegment(directory, true),
-  'sealed data': (directory) => dataName(newestSegment(directory, true)),
   'open segment': (directory) => newestSegment(directory, false),
   'open data': (directory) => dataName(newestSegment(directory, false)),
   'write-ahead log': () => AHEAD_FILE,
-  'lock file': () => `${TABLE_FILE}-lock`,
   'Raft segment': (directory) => join('raft', newestSegment(join(directory, 'raft'), false)),
   'Raft data': (directory) => join('raft', dataName(newestSegment(join(directory, 'raft'), false))),
   'Raft write-ahead log': () => join('raft', AHEAD_FILE),
   'Raft table': () => join('raft', TABLE_FILE),
+  table: () => TABLE_FILE,
+  'sealed segment': (directory) => newestSegment(directory, true),
+  'sealed data': (directory) => dataName(newestSegment(directory, true)),
 };
 
 /** @param earlierPath an earlier copy of the file, if the file existed at that time. */

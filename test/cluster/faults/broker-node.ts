@@ -94,6 +94,7 @@ export class BrokerNode {
     const kill = (): void => void child.kill('SIGKILL');
     this.#child = child;
     this.state = 'starting';
+    this.#tail.length = 0;
     process.once('exit', kill);
     for (const input of [child.stdout, child.stderr])
       createInterface({ input }).on('line', (line) => {

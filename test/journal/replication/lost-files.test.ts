@@ -15,8 +15,9 @@ import { REPLICA_LIMITS } from '../../../src/journal/replication/limits.js';
 import { encodeOperation, type Operation } from '../../../src/journal/replication/operation.js';
 import type { ReplicaHost } from '../../../src/journal/replication/ports.js';
 import { ReplicaLog } from '../../../src/journal/replication/replica-log.js';
+import { TableBehind } from '../../../src/journal/replication/table-check.js';
 import { openLmdbStore } from '../../../src/storage/lmdb/lmdb-store.js';
-import { AHEAD_FILE, segmentName } from '../../../src/storage/lmdb/names.js';
+import { AHEAD_FILE, segmentName, TABLE_FILE } from '../../../src/storage/lmdb/names.js';
 import type { SegmentStore } from '../../../src/storage/ports.js';
 import { eventually } from '../../resilience/deadline.js';
 import { flipBit, summed } from '../../storage/lmdb/lane-directory.js';
@@ -122,6 +123,16 @@ function damageMiddleAppend(path: string): void {
   assert.ok(at > 0, 'the file has the entry');
   flipBit(path, 8 * at);
 }
+
+test('lost files: a copy without its table is not opened at any start, and is not released as whole', async (t) => {
+  const files = await killedAfter(t);
+  rmSync(files.path(TABLE_FILE));
+  for (let start = 0; start < 2; start += 1) {
+    assert.throws(() => files.openReplica(), TableBehind);
+    await files.close();
+  }
+  assert.equal(await releaseLane(files.openStore(''), files.openStore('raft')), false);
+});
 
 const LOSSES: readonly (readonly [name: string, segment: number, damage: (files: LaneFiles) => void])[] = [
   ['a missing sealed segment', 2, (files) => rmSync(files.path(segmentName(2)))],

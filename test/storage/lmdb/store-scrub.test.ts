@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { checkEntry } from '../../../src/journal/log/entry.js';
 import { LaneCopy } from '../../../src/journal/replication/lane-copy.js';
 import { LiveWalk } from '../../../src/storage/lmdb/live-walk.js';
@@ -12,8 +12,7 @@ import { damageFile } from '../../cluster/damage/file-damage.js';
 import { applyTo, bytesOf, lifeOfLane } from '../../journal/replication/stores.js';
 import { newDirectory, summed } from './lane-directory.js';
 
-async function withLane(context: TestContext, use: (copy: LaneCopy, directory: string) => Promise<void>): Promise<void> {
-  const directory = newDirectory(context);
+async function withLane(directory: string, use: (copy: LaneCopy, directory: string) => Promise<void>): Promise<void> {
   const store = openLmdbStore({
     directory,
     flushDeadlineMs: 60_000,
@@ -28,10 +27,14 @@ async function findingsOf({ store }: LaneCopy, beforeRead = async (): Promise<vo
   return found;
 }
 
-test('store scrub: names exactly the segment or table whose file is damaged or missing', (context) =>
-  withLane(context, async (copy, directory) => {
+test('store scrub: names exactly the segment or table whose file is damaged or missing', async (context) => {
+  const directory = newDirectory(context);
+  // Closing the store moves the entries of the open segment 3 into its file.
+  await withLane(directory, async (copy) => {
     for (const operation of lifeOfLane(3)) await applyTo(copy, operation);
     await summed(directory, [1, 2]);
+  });
+  await withLane(directory, async (copy) => {
     const files = [1, 3].flatMap((id) => [segmentName(id), dataName(segmentName(id))].map((name) => [name, id] as const));
     for (const [name, id] of [...files, [TABLE_FILE, null] as const]) {
       const path = join(directory, name);
@@ -44,10 +47,11 @@ test('store scrub: names exactly the segment or table whose file is damaged or m
       }
     }
     assert.deepEqual(await findingsOf(copy), []);
-  }));
+  });
+});
 
 test('store scrub: finds nothing while segments are written, sealed and removed between its reads', (context) =>
-  withLane(context, async (copy) => {
+  withLane(newDirectory(context), async (copy) => {
     const operations = lifeOfLane(8);
     for (const operation of operations.splice(0, 24)) await applyTo(copy, operation);
     const changeLane = async (): Promise<void> => {
@@ -58,7 +62,7 @@ test('store scrub: finds nothing while segments are written, sealed and removed 
   }));
 
 test('live walk: visits each row once, in short steps, while the table is rewritten', (context) =>
-  withLane(context, async (copy, directory) => {
+  withLane(newDirectory(context), async (copy, directory) => {
     const keys = Array.from({ length: 2000 }, (_, at) => String(at).padStart(200, '0'));
     const rewrite = (): Promise<void> =>
       applyTo(copy, { kind: 'table', changes: keys.map((key) => ({ key: bytesOf(key), value: bytesOf('value') })) });
