@@ -8,22 +8,20 @@ import type { Ready } from '../../raft/ready.js';
 import { type SegmentId, type SegmentStore, StoreError } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import { Applier } from './applier.js';
-import { checkCopy } from './copy-check.js';
+import { CopyGuard } from './copy-guard.js';
 import { Damage } from './damage.js';
 import { Elections } from './elections.js';
 import { FillEnded, type FillResult } from './fill.js';
 import { Filler } from './filler.js';
 import { GapError, GapWatch } from './gaps.js';
-import { type Inventory, withoutSegment } from './inventory.js';
 import { LaneCopy } from './lane-copy.js';
 import { Lead } from './lead.js';
-import { type LogMark, NO_MARK } from './log-record.js';
+import type { LogMark } from './log-record.js';
 import { MessageOutbox } from './message-outbox.js';
 import { decodeOperation } from './operation.js';
 import type { ReplicaHost, ReplicaNote } from './ports.js';
 import { raftOptions } from './raft-options.js';
 import { ReplicaLog } from './replica-log.js';
-import { isTableBehind, TableBehind } from './table-check.js';
 
 /** Rounds of work in one turn. What is left waits for the next, so that the thread's other work goes on. */
 const ROUNDS_MAX = 16;
@@ -46,6 +44,7 @@ export class LaneReplica {
   readonly #node: RaftNode;
   readonly #applier: Applier;
   readonly #filler: Filler;
+  readonly #copyGuard: CopyGuard;
   readonly #gaps: GapWatch;
   readonly #elections: Elections;
   readonly #outbox: MessageOutbox;
@@ -69,11 +68,7 @@ export class LaneReplica {
     this.copy = new LaneCopy(store);
     this.damage = new Damage(host.log, () => this.#configuration);
     this.#gaps = new GapWatch(this.copy);
-    if (isTableBehind(store, this.#log)) throw new TableBehind();
-    const { lost, isLogBehind } = checkCopy(this.copy, this.#log);
-    if (isLogBehind) throw new StoreError('corrupt', 'the Raft log has lost entries that were already applied');
-    for (const segment of lost) this.damage.noteLost(segment);
-    this.#takeInventory();
+    this.#copyGuard = new CopyGuard(this.copy, this.#log, this.damage);
     this.#applier = new Applier(this.copy, limits, loop, {
       check: (operation, term) => {
         // A leader's own operations follow from its copy, and a known loss is repaired anyway.
@@ -86,11 +81,7 @@ export class LaneReplica {
       {
         copy: this.copy,
         network,
-        prepare: (going, done) => {
-          const inventory = { ...this.#takeInventory(), isFilling: true };
-          this.#log.inventory = going === null ? inventory : withoutSegment(inventory, going);
-          this.#log.append([], done);
-        },
+        prepare: (going, done) => this.#copyGuard.prepareFill(going, done),
         pace: (bytes, resume) => host.pace(bytes, resume),
       },
       host.random.nextU32(),
@@ -157,17 +148,7 @@ export class LaneReplica {
     this.#stop();
     this.#log.votesFrom = Math.max(this.#log.votesFrom, this.#node.commitIndex);
     this.#log.onFault = done;
-    // The inventory names the damaged segments until they are set aside, so that a crash in between does not hide them.
-    this.#log.inventory = { isFilling: true, sealed: [], unsealed: new Map(), lost: [...this.damage.segments], tableVersion: 0 };
-    this.#log.reset(NO_MARK, () => {
-      try {
-        for (const segment of this.damage.segments) this.copy.setAside(segment, 'damaged');
-        this.#log.inventory = null;
-      } catch (error) {
-        if (!(error instanceof StoreError)) throw error; // The damage is found again.
-      }
-      this.#log.append([], done);
-    });
+    this.#copyGuard.prepareRepair(done);
   }
 
   async close(): Promise<void> {
@@ -183,16 +164,8 @@ export class LaneReplica {
     this.#log.applied = mark;
     if (this.lead !== null) this.#gaps.onLeader(this.lead.term, 0);
     for (const segment of this.#gaps.takeLost(mark)) this.damage.noteLost(segment);
-    this.#takeInventory();
+    this.#copyGuard.takeInventory();
     this.#wantTurn();
-  }
-
-  #takeInventory(): Inventory {
-    const { copy, damage } = this;
-    this.#log.inventory = copy.inventory(
-      [...damage.segments].filter((id) => damage.lost.has(id) || !(copy.has(id) || damage.writtenOff.has(id))),
-    );
-    return this.#log.inventory;
   }
 
   #stop(): void {
@@ -390,7 +363,7 @@ export class LaneReplica {
   #onFilled(offer: Message, { mark, commit }: FillResult): void {
     this.#offer = null;
     if (offer.term < this.#node.term) return;
-    this.#takeInventory();
+    this.#copyGuard.takeInventory();
     if (this.#log.isEmpty) this.#log.votesFrom = Math.max(this.#log.votesFrom, commit);
     this.#host.log.info('lane.filled', "this node's copy of a lane is filled, and catches up from the log", { index: mark.index });
     this.#node.step({ ...offer, snapshot: snapshotOf({ ...mark, chunkCount: 0, bytes: 0, checksum: 0 }) });

@@ -1,0 +1,59 @@
+import { type SegmentId, StoreError } from '../../storage/ports.js';
+import { checkCopy } from './copy-check.js';
+import type { Damage } from './damage.js';
+import { type Inventory, withoutSegment } from './inventory.js';
+import type { LaneCopy } from './lane-copy.js';
+import { NO_MARK } from './log-record.js';
+import type { ReplicaLog } from './replica-log.js';
+import { isTableBehind, TableBehind } from './table-check.js';
+
+/** Checks a copy against the inventory in its Raft log when it opens, and keeps that inventory true through fills and repairs. */
+export class CopyGuard {
+  readonly #copy: LaneCopy;
+  readonly #log: ReplicaLog;
+  readonly #damage: Damage;
+
+  /** @throws StoreError if the table or the Raft log has lost writes. */
+  constructor(copy: LaneCopy, log: ReplicaLog, damage: Damage) {
+    this.#copy = copy;
+    this.#log = log;
+    this.#damage = damage;
+    if (isTableBehind(copy.store, log)) throw new TableBehind();
+    const { lost, isLogBehind } = checkCopy(copy, log);
+    if (isLogBehind) throw new StoreError('corrupt', 'the Raft log has lost entries that were already applied');
+    for (const segment of lost) damage.noteLost(segment);
+    this.takeInventory();
+  }
+
+  /** The next record of the Raft log stores the result. */
+  takeInventory(): Inventory {
+    const { segments, lost, writtenOff } = this.#damage;
+    const isLost = (id: SegmentId): boolean => lost.has(id) || !(this.#copy.has(id) || writtenOff.has(id));
+    this.#log.inventory = this.#copy.inventory([...segments].filter(isLost));
+    return this.#log.inventory;
+  }
+
+  /** Calls back when the stored inventory allows a fill to add to the store, and to remove the given segment. */
+  prepareFill(going: SegmentId | null, done: () => void): void {
+    const inventory = { ...this.takeInventory(), isFilling: true };
+    this.#log.inventory = going === null ? inventory : withoutSegment(inventory, going);
+    this.#log.append([], done);
+  }
+
+  /** Voids the Raft log, and sets the damaged segments aside. */
+  prepareRepair(done: () => void): void {
+    const log = this.#log;
+    const { segments } = this.#damage;
+    // The inventory names the damaged segments until they are set aside, so that a crash in between does not hide them.
+    log.inventory = { isFilling: true, sealed: [], unsealed: new Map(), lost: [...segments], tableVersion: 0 };
+    log.reset(NO_MARK, () => {
+      try {
+        for (const segment of segments) this.#copy.setAside(segment, 'damaged');
+        log.inventory = null;
+      } catch (error) {
+        if (!(error instanceof StoreError)) throw error; // The damage is found again.
+      }
+      log.append([], done);
+    });
+  }
+}
