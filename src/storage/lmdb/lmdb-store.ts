@@ -158,8 +158,9 @@ class LmdbStore implements SegmentStore {
       const quarantined = QUARANTINE_FILE.exec(name);
       if (segment !== null) {
         const id = Number(segment[1]);
-        const isSealed = this.#isSealed(id);
-        if (isSealed) this.#sums.want(id);
+        const sealed = this.#readSealed(id);
+        if (sealed === true) this.#sums.want(id);
+        const isSealed = sealed ?? true; // Opening an unreadable segment reports the damage.
         listings.push({ id, bytes: this.#sealedBytes.get(id) ?? this.#bytesOf(segmentName(id)), isSealed, isQuarantined: false });
       } else if (quarantined !== null) {
         listings.push({ id: Number(quarantined[1]), bytes: this.#bytesOf(name), isSealed: true, isQuarantined: true });
@@ -272,10 +273,6 @@ class LmdbStore implements SegmentStore {
     await Promise.all(this.#closing);
     await this.#tableEnvironment.close();
     this.#laneDirectory.close();
-  }
-
-  #isSealed(id: SegmentId): boolean {
-    return this.#readSealed(id) ?? true; // Whoever opens it will hear what is wrong.
   }
 
   /** Null: it cannot be read. */

@@ -158,6 +158,7 @@ test('cluster: a node with damaged files loses no record, uses no offset twice, 
     await cluster.startThree(undefined, () => SETTINGS);
     const [victim, intact] = cluster.members;
     const rig = { cluster, records: new AcknowledgedRecords(3 * LANES_PER_NODE), victim, intact };
+    // One shard: a node restarts faster.
     for (const { settings } of cluster.members) settings.push('runtime.shards=1');
     victim.settings.push('journal.scrub_interval=3s', 'journal.scrub_rate=32MiB');
     await rig.records.addTopic(intact);

@@ -12,7 +12,7 @@ test(
   { timeout: 240_000 },
   () =>
     BrokerCluster.use('loopback', async (cluster) => {
-      // With one shard the records are in lane 0.
+      // One shard: the records are in lane 0.
       const node = await cluster.add(async ({ settings }) => void settings.push('runtime.shards=1', 'journal.scrub_interval=1s'));
       const records = new AcknowledgedRecords(1);
       await records.addTopic(node);

@@ -4,12 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { SeededRandom } from '../../../src/base/random.js';
-import { contentOf } from '../../../src/storage/lmdb/checked-value.js';
+import { contentOf, storedValue } from '../../../src/storage/lmdb/checked-value.js';
+import { bufferOf, openEnvironment, writeBatch } from '../../../src/storage/lmdb/environment.js';
 import { checkLmdbFile, LmdbFile } from '../../../src/storage/lmdb/file-check.js';
 import { openLmdbStore } from '../../../src/storage/lmdb/lmdb-store.js';
 import type { SegmentEntry, TableChange } from '../../../src/storage/ports.js';
 import { crc32c } from '../../../src/wire/crc32c.js';
-import { append, apply, bytesOf, seal, textOf } from '../conformance/under-test.js';
+import { append, bytesOf, seal, textOf } from '../conformance/under-test.js';
 
 const SEED = Number(process.env.SEED ?? Math.trunc(Math.random() * 1e6));
 /** Its file is 3 pages short for a while. */
@@ -34,7 +35,8 @@ async function changeAtRandom(context: TestContext, seed: number): Promise<void>
   const random = new SeededRandom(seed);
   const directory = directoryOf(context);
   const path = join(directory, 'table.mdb');
-  const store = openLmdbStore({ directory, flushDeadlineMs: 5000 });
+  // Without a store, no row with a version changes the pages that a seed gives.
+  const environment = openEnvironment(path, 2 ** 34);
   for (let round = 0; round < 80; round += 1) {
     const count = 1 + random.below(random.below(8) === 0 ? 400 : 12);
     const changes: TableChange[] = [];
@@ -43,18 +45,20 @@ async function changeAtRandom(context: TestContext, seed: number): Promise<void>
       const value = random.below(3) === 0 ? null : randomBytes(random, LENGTHS[random.below(LENGTHS.length - (count > 20 ? 3 : 0))]);
       changes.push({ key, value });
     }
-    await apply(store.table, changes);
+    await writeBatch(environment, (put) => {
+      for (const { key, value } of changes) put(bufferOf(key), value === null ? null : storedValue(key, value));
+    });
     checkLmdbFile(path, 'table');
   }
   const expected: string[] = [];
-  store.table.scan(new Uint8Array(0), (key, value) => expected.push(lineOf(key, value)) > 0);
+  for (const { key, value } of environment.getRange()) expected.push(lineOf(key, contentOf(value)));
   const found: string[] = [];
   const file = new LmdbFile(path, 'table');
   file.walk((node) => found.push(lineOf(node.key, contentOf(node.value()))) > 0);
   file.close();
   assert.ok(expected.length > 50);
   assert.deepEqual(found, expected);
-  await store.close();
+  await environment.close();
 }
 
 test(`page tree: finds nothing wrong with a table that changes at random, and reads what LMDB reads (seed ${SEED})`, (context) =>
