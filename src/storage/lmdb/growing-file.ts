@@ -19,6 +19,11 @@ export class GrowingFile {
     return statSync(this.path, { throwIfNoEntry: false })?.size ?? 0;
   }
 
+  /** The greatest size that the file was seen to have. */
+  get bytesSeen(): number {
+    return this.#seen;
+  }
+
   /** @throws StoreError corrupt. */
   mustBeWhole(): void {
     const { bytes } = this;

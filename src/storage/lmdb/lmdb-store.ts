@@ -238,7 +238,7 @@ class LmdbStore implements SegmentStore {
     for (const { id, isQuarantined } of this.list()) if (!isQuarantined) this.#scrubbed.set(id, this.#sums.has(id));
     const entriesAhead = (id: SegmentId): readonly SegmentEntry[] => this.#ahead?.entriesOf(id) ?? [];
     return scrubStore(
-      { directory: this.#directory, segments: this.#scrubbed, isEntry: this.#isEntry, entriesAhead },
+      { directory: this.#directory, tableBytes: this.table.bytesSeen, segments: this.#scrubbed, isEntry: this.#isEntry, entriesAhead },
       {
         startShare,
         pace: async (bytes) => (await pace(bytes)) && this.#closed === null,

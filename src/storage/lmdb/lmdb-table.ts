@@ -27,6 +27,10 @@ export class LmdbTable implements StateTableStore {
     this.#versionStarted = this.version;
   }
 
+  get bytesSeen(): number {
+    return this.#file.bytesSeen;
+  }
+
   get(key: Uint8Array): Uint8Array | null {
     this.#file.mustBeWhole();
     const stored = this.#environment.getBinary(bufferOf(key));

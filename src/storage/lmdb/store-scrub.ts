@@ -18,6 +18,8 @@ const SHORTAGES = /^(EMFILE|ENFILE|ENOMEM|EAGAIN|EINTR)$/;
 /** The state of an open store that its files do not show. */
 export interface ScrubbedStore {
   readonly directory: string;
+  /** The least size of the table's file. A truncation may cut off only pages that no row is on. */
+  readonly tableBytes: number;
   /** The segments to read, and whether each has checksums. The store deletes a segment from this map when it removes the files. */
   readonly segments: ReadonlyMap<SegmentId, boolean>;
   isEntry(entry: SegmentEntry): boolean;
@@ -27,7 +29,7 @@ export interface ScrubbedStore {
 
 /** Reads the table and all segments of a store that is in use, and checks every checksum. */
 export async function scrubStore(store: ScrubbedStore, host: ScrubHost): Promise<void> {
-  const sums = await scrubTable(store.directory, host);
+  const sums = await scrubTable(store.directory, host, store.tableBytes);
   const segments = [...store.segments];
   const first = Math.floor(host.startShare * segments.length);
   for (const [id, hasSums] of [...segments.slice(first), ...segments.slice(0, first)]) {
@@ -38,10 +40,12 @@ export async function scrubStore(store: ScrubbedStore, host: ScrubHost): Promise
 }
 
 /** Checks the table of a store, which another thread may have open. @returns the checksums of its sealed segments. */
-export async function scrubTable(directory: string, host: ScrubHost): Promise<Map<SegmentId, FileSums>> {
+export async function scrubTable(directory: string, host: ScrubHost, bytesMin = 0): Promise<Map<SegmentId, FileSums>> {
   const sums = new Map<SegmentId, FileSums>();
   const read = async (): Promise<void> => {
-    for await (const rows of rowsOf(join(directory, TABLE_FILE), 'table', undefined, host))
+    const path = join(directory, TABLE_FILE);
+    if (sizeOf(path) < bytesMin) throw corrupt(path, 'is missing or truncated');
+    for await (const rows of rowsOf(path, 'table', undefined, host))
       for (const [key, value] of rows) {
         const id = segmentOfSums(key);
         const decoded = id === 0 ? null : decodeSums(contentOf(value));

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { FORMAT_NEWEST, writeShape } from '../../../src/runtime/data-directory/journal-shape.js';
 import { eventually } from '../../resilience/deadline.js';
 import { BrokerCluster } from '../faults/broker-cluster.js';
 import type { BrokerNode } from '../faults/broker-node.js';
@@ -17,10 +18,10 @@ import { DAMAGES, type Damage, damageFile, LANE_FILES } from './file-damage.js';
 const MATRIX = process.env.DAMAGE_MATRIX;
 /** These files hold no data, so they are damaged along with others. */
 const DISPENSABLE_FILES = ['metadata/table.version', 'metadata/write-ahead.log', 'metadata/table.mdb-lock'];
-const LANES_PER_NODE = MATRIX === undefined ? 1 : DAMAGES.length;
+const LANES = MATRIX === undefined ? 3 : 3 * DAMAGES.length;
 const SETTINGS = [
-  `runtime.shards=${LANES_PER_NODE}`, // A new cluster has a lane for each shard.
-  `journal.groups=${3 * LANES_PER_NODE}`,
+  'runtime.shards=1', // One shard: a node restarts faster.
+  `journal.groups=${LANES}`,
   'journal.segment_bytes=1MiB',
   'journal.flush_deadline=60s',
 ];
@@ -36,6 +37,23 @@ interface Rig {
   readonly records: AcknowledgedRecords;
   readonly victim: BrokerNode;
   readonly intact: BrokerNode;
+}
+
+/** A cluster that grows from one node keeps that node's lanes, so it can have many lanes with few threads. */
+async function startRig(cluster: BrokerCluster): Promise<Rig> {
+  const records = new AcknowledgedRecords(LANES);
+  const victim = await cluster.add(async ({ settings, dataPath }) => {
+    settings.push(...SETTINGS);
+    writeShape(dataPath, FORMAT_NEWEST, { groups: LANES, groupLanes: LANES, lanes: LANES });
+  });
+  await records.addTopic(victim);
+  await records.write(victim, SHORT_BYTES);
+  const addNode = (): Promise<BrokerNode> => cluster.add(async ({ settings }) => void settings.push(...SETTINGS));
+  const intact = await addNode();
+  await addNode();
+  await cluster.healthy();
+  victim.settings.push('journal.scrub_interval=3s', 'journal.scrub_rate=32MiB');
+  return { cluster, records, victim, intact };
 }
 
 /** Keeps a copy of the victim's files for rollbacks, and then changes them. @returns the path of the copy. */
@@ -135,9 +153,6 @@ async function runSample(rig: Rig): Promise<void> {
 }
 
 async function runMatrix(rig: Rig, pattern: RegExp): Promise<void> {
-  // The shards were needed only to get many lanes, and they cost time.
-  await Promise.all(rig.cluster.members.map((node) => node.end('SIGKILL')));
-  await Promise.all(rig.cluster.members.map((node) => node.start()));
   for (const [round, file] of Object.keys(LANE_FILES).entries()) {
     if (!pattern.test(file)) continue;
     const cases = DAMAGES.map((damage): Case => [file, damage]);
@@ -155,13 +170,7 @@ test('cluster: a node with damaged files loses no record, uses no offset twice, 
   timeout: MATRIX === undefined ? 300_000 : 3_600_000,
 }, async () => {
   await BrokerCluster.use('loopback', async (cluster) => {
-    await cluster.startThree(undefined, () => SETTINGS);
-    const [victim, intact] = cluster.members;
-    const rig = { cluster, records: new AcknowledgedRecords(3 * LANES_PER_NODE), victim, intact };
-    // One shard: a node restarts faster.
-    for (const { settings } of cluster.members) settings.push('runtime.shards=1');
-    victim.settings.push('journal.scrub_interval=3s', 'journal.scrub_rate=32MiB');
-    await rig.records.addTopic(intact);
+    const rig = await startRig(cluster);
     if (MATRIX === undefined) await runSample(rig);
     else await runMatrix(rig, new RegExp(MATRIX === 'all' ? '' : MATRIX));
   });
