@@ -177,6 +177,7 @@ const SLOW = [
   'test/runtime/tls/tls-node.test.ts',
   'test/runtime/watch/listener-samples.test.ts',
   'test/simulation/broker/cluster/cluster.test.ts',
+  'test/simulation/broker/damage/damage.test.ts',
   'test/simulation/broker/seeds.test.ts',
   'test/simulation/broker/store/tiers.test.ts',
   'test/storage/objects/engines.test.ts',

@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util';
 import { CLUSTER_MUTANTS } from './cluster/mutants.js';
 import { CONNECTOR_MUTANTS } from './connectors/mutants.js';
 import { CROSSING_MUTANTS } from './crossing/mutants.js';
+import { DAMAGE_MUTANTS } from './damage/mutants.js';
 import { flagsFor } from './mutant-hooks.js';
 import { type BrokerMutant, MUTANTS } from './mutants.js';
 import { QUEUE_MUTANTS } from './queues/mutants.js';
@@ -12,11 +13,12 @@ import { TIERING_MUTANTS } from './store/mutants.js';
 import { TOPOLOGY_MUTANTS } from './topology/mutants.js';
 
 /*
-  node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults] [--cluster | --tiering | --queues | --topology | --crossing | --rocketmq | --connectors] [WORD...]
+  node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults]
+    [--cluster | --damage | --tiering | --queues | --topology | --crossing | --rocketmq | --connectors] [WORD...]
 
   Plants each bug in turn (or those with a WORD in their names), and plays seeds until one fails: first the known one, then N from 1 on.
   Fails if a bug survives. --all-faults draws from all faults, as a normal run does, and not only from those that the bug needs.
-  --cluster hunts the bugs of a cluster, in three nodes. The other switches hunt their own, in a broker by itself.
+  --cluster and --damage hunt the bugs of a cluster, in three nodes. The other switches hunt their own, in a broker by itself.
 */
 
 const RUNNER = fileURLToPath(new URL('./run.js', import.meta.url));
@@ -60,6 +62,7 @@ const { values, positionals: words } = parseArgs({
     seeds: { type: 'string', default: '200' },
     'all-faults': { type: 'boolean', default: false },
     cluster: { type: 'boolean', default: false },
+    damage: { type: 'boolean', default: false },
     queues: { type: 'boolean', default: false },
     connectors: { type: 'boolean', default: false },
     crossing: { type: 'boolean', default: false },
@@ -70,6 +73,7 @@ const { values, positionals: words } = parseArgs({
 });
 const MODES: readonly (readonly [isChosen: boolean, mutants: readonly BrokerMutant[], flags: readonly string[]])[] = [
   [values.cluster, CLUSTER_MUTANTS, ['--nodes', '3']],
+  [values.damage, DAMAGE_MUTANTS, ['--damage']],
   [values.tiering, TIERING_MUTANTS, ['--tiers', 'behind']],
   [values.queues, QUEUE_MUTANTS, ['--queues']],
   [values.topology, TOPOLOGY_MUTANTS, ['--topology']],
@@ -81,7 +85,8 @@ const [, mutants, modeFlags] = MODES.find(([isChosen]) => isChosen) ?? [true, MU
 const chosen = mutants.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)));
 let survivors = 0;
 for (const mutant of chosen) {
-  const flags = [...modeFlags, ...(values['all-faults'] ? [] : ['--faults', mutant.faults.join(',')])];
+  const damage = mutant.damage === undefined ? [] : ['--file', mutant.damage];
+  const flags = [...modeFlags, ...(values['all-faults'] ? [] : ['--faults', mutant.faults.join(','), ...damage])];
   const known = values['all-faults'] ? null : search(mutant, flags, mutant.seed, mutant.seed);
   const found = known ?? search(mutant, flags, 1, Number(values.seeds));
   if (found === null) survivors += 1;

@@ -1,5 +1,5 @@
 import type { Mutant } from '../mutants.js';
-import type { Fault } from './plan.js';
+import type { DamageKind, Fault, StoredFile } from './plan.js';
 
 /*
   Planted bugs, each one change of the compiled broker. They break the five rules of src/ARCHITECTURE.md in ways that are easy to write.
@@ -11,6 +11,8 @@ export interface BrokerMutant extends Mutant {
   readonly rule: 1 | 2 | 3 | 4 | 5;
   /** The faults that bring it out. With only these, many seeds find it, so that the search stays short when the broker's timing changes. */
   readonly faults: readonly Fault[];
+  /** The damage that brings it out, in a run with `--damage`. */
+  readonly damage?: `${StoredFile}:${DamageKind}`;
   /** One that finds it with these faults. */
   readonly seed: number;
 }

@@ -1,15 +1,18 @@
 import { parseArgs } from 'node:util';
 import type { Finding } from './checkers/finding.js';
+import { type FileDamage, withOnlyDamage } from './damage/draw-damage.js';
 import { type Choices, drawPlan } from './draw-plan.js';
 import type { History } from './history.js';
 import {
   CLUSTER_FAULTS,
   DAMAGE_RUN_FAULTS,
+  DAMAGES,
   describePlan,
   FAULTS,
   isFault,
   NODE_FAULTS,
   type Plan,
+  STORED_FILES,
   TIER_FAULTS,
   TIERS,
   type Tier,
@@ -28,6 +31,7 @@ const HELP = `${PROGRAM} [options]
   --faults A,B     only these faults, or "none": ${FAULTS.join(', ')}
   --nodes N        a cluster of so many nodes, which also has the faults ${NODE_FAULTS.join(', ')}
   --damage         short runs of three nodes or more, with damaged files on one. Their faults are ${DAMAGE_RUN_FAULTS.join(', ')}
+  --file FILE:HOW  with --damage, only this damage. FILE: ${STORED_FILES.join(', ')}. HOW: ${DAMAGES.join(', ')}
   --tiers A,B      a remote store, and streams with these tiers: ${TIERS.join(', ')}. It also has the faults ${TIER_FAULTS.join(', ')}
   --queues         each front also publishes to queues and consumes from them
   --topology       each front also declares and deletes exchanges, queues, bindings and policies of AMQP
@@ -51,6 +55,7 @@ const { values } = parseArgs({
     nodes: { type: 'string' },
     tiers: { type: 'string' },
     damage: { type: 'boolean', default: false },
+    file: { type: 'string' },
     queues: { type: 'boolean', default: false },
     connectors: { type: 'boolean', default: false },
     crossing: { type: 'boolean', default: false },
@@ -81,6 +86,11 @@ function tierOf(word: string): Tier {
   return tier;
 }
 
+function damageOf(text: string): FileDamage {
+  for (const file of STORED_FILES) for (const how of DAMAGES) if (text === `${file}:${how}`) return { file, how };
+  throw new Error(`there is no damage "${text}"; --help lists the files and the kinds of damage`);
+}
+
 function readChoices(): Choices {
   const usual = values.nodes === undefined ? FAULTS : CLUSTER_FAULTS;
   const known: readonly string[] = [...(values.damage ? DAMAGE_RUN_FAULTS : usual), ...(values.tiers === undefined ? [] : TIER_FAULTS)];
@@ -108,7 +118,7 @@ function failuresOf({ failures }: Outcome): readonly Finding[] {
 }
 
 function commandOf(seed: number): string {
-  const flags = (['nodes', 'tiers', 'faults', 'shards', 'only'] as const).flatMap((flag) =>
+  const flags = (['nodes', 'tiers', 'faults', 'file', 'shards', 'only'] as const).flatMap((flag) =>
     values[flag] === undefined ? [] : [`--${flag} '${values[flag]}'`],
   );
   const switches = (['damage', 'queues', 'topology', 'crossing', 'rocketmq', 'connectors'] as const)
@@ -150,7 +160,8 @@ async function main(): Promise<number> {
   const damage = { done: 0, spared: 0 };
   const stored = { objects: 0, deleted: 0, evictions: 0, loads: 0 };
   for (let seed = first; seed < first + count && !(values['first-failure'] && totals.failed > 0); seed += 1) {
-    const whole = drawPlan(seed, choices);
+    const drawn = drawPlan(seed, choices);
+    const whole = values.file === undefined ? drawn : withOnlyDamage(drawn, damageOf(values.file));
     const plan = { ...whole, steps: whole.steps.filter((_step, at) => kept?.includes(at) ?? true) };
     const before = process.cpuUsage();
     const outcome = await play(plan, values.trace ? print : null);

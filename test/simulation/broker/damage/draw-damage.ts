@@ -1,6 +1,17 @@
 import { SeededRandom } from '../../../../src/base/random.js';
 import { ORDERS } from '../machine/settings.js';
-import { type Action, DAMAGES, type Fault, type MqttProfile, type Plan, type Setup, STORED_FILES, type Step } from '../plan.js';
+import {
+  type Action,
+  DAMAGES,
+  type DamageKind,
+  type Fault,
+  type MqttProfile,
+  type Plan,
+  type Setup,
+  STORED_FILES,
+  type Step,
+  type StoredFile,
+} from '../plan.js';
 
 const PROFILE: MqttProfile = { version: 5, isPersistent: true, latencyMs: 0.5, receiveMax: 20, will: null };
 const BURST_MS = 400;
@@ -11,9 +22,19 @@ const VERY_LATE_MS = 13_000;
 /** A node with an old catalogue needs this time to catch up, take the lead and run a round of retention. */
 const STALE_MS = 4000;
 
+export interface FileDamage {
+  readonly file: StoredFile;
+  readonly how: DamageKind;
+}
+
 /** Draws a short plan with few clients, in which the files of one node are damaged. */
 export function drawDamagePlan(seed: number, faults: readonly Fault[], nodes: number, shards: number): Plan {
   return new DamagePlanner(seed, faults, nodes).plan(shards);
+}
+
+/** Makes all damage of a plan the same. */
+export function withOnlyDamage(plan: Plan, damage: FileDamage): Plan {
+  return { ...plan, steps: plan.steps.map((step) => (step.kind === 'damage' ? { ...step, ...damage } : step)) };
 }
 
 class DamagePlanner {
@@ -51,7 +72,10 @@ class DamagePlanner {
       this.#addBurst();
       this.#atMs += STALE_MS;
     }
-    for (let count = this.#pick([1, 2, 2, 3]); count > 0; count -= 1) this.#addEpisode();
+    for (let count = this.#pick([1, 2, 2, 3]); count > 0; count -= 1) {
+      if (this.#faults.includes('damage') && this.#draws('kill-node', 5)) this.#addNarrowElection();
+      else this.#addEpisode();
+    }
     this.#addBurst();
     const steps = this.#steps.sort((left, right) => left.atMs - right.atMs);
     return { seed: this.#random.seed, setup, profiles: { witness: PROFILE, writer: PROFILE }, steps };
@@ -83,6 +107,24 @@ class DamagePlanner {
     if (this.#draws('move-leads', 2)) this.#add({ kind: 'move-leads' }, LATE_MS);
     this.#add({ kind: 'read-offsets' }, LATE_MS);
     this.#atMs += this.#pick([0, 800, LATE_MS]);
+  }
+
+  /** Only the damaged node and one that is behind are there to elect a leader. The nodes with intact, complete copies return late. */
+  #addNarrowElection(): void {
+    const node = this.#victim;
+    const behind = (node + 1 + this.#random.below(this.#nodes - 1)) % this.#nodes;
+    this.#addBurst();
+    this.#add({ kind: 'kill-node', node: behind, how: 'process', shards: null, forMs: 3 * BURST_MS });
+    this.#add({ kind: 'snapshot-files', node }, BURST_MS);
+    this.#addBurst();
+    this.#addBurst();
+    const anyDamage = [this.#pick(STORED_FILES), this.#pick(DAMAGES)] as const;
+    const [file, how] = this.#pick([anyDamage, ['raft-write-ahead-log', 'roll-back'], ['active-segment', 'flip']] as const);
+    this.#add({ kind: 'damage', node, file, how, forMs: 0 });
+    const forMs = this.#pick([LATE_MS, LATE_MS, LATE_MS, VERY_LATE_MS]);
+    for (let other = 0; other < this.#nodes; other += 1)
+      if (other !== node && other !== behind) this.#add({ kind: 'kill-node', node: other, how: 'process', shards: null, forMs });
+    this.#atMs += LATE_MS;
   }
 
   #addBurst(): void {
