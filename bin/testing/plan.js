@@ -182,8 +182,8 @@ const SLOW = [
   'test/storage/objects/engines.test.ts',
   'test/storage/objects/faulty-proxy.test.ts',
 ];
-/** Each of these runs up to five brokers under load for minutes. They come last, one at a time, with nothing beside them. */
-const ALONE = SLOW.filter((test) => test.startsWith('test/cluster/faults/'));
+/** These run up to five brokers under load for minutes, or add network interfaces. They come last, one at a time, with nothing beside them. */
+const ALONE = SLOW.filter((test) => test.startsWith('test/cluster/faults/') || test === 'test/cluster/outage.test.ts');
 /** Each of these takes minutes, which would bring a shared process near its time limit. They have their own processes and start first. */
 const UNSHARED = ['test/connectors/suite/all-sinks.test.ts', 'test/dashboard/every-page.test.ts'];
 /** A change to one of them may reach everything. */

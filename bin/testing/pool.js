@@ -7,7 +7,7 @@
 
 const { spawn } = require('node:child_process');
 const fs = require('node:fs');
-const { availableParallelism, cpus } = require('node:os');
+const { availableParallelism, cpus, getPriority } = require('node:os');
 const path = require('node:path');
 const { ROOT } = require('../build.js');
 
@@ -75,7 +75,7 @@ function startJob(job, { flags, env, timeoutMs }, onEnd) {
   // A group of its own: what a test leaves behind ends with it.
   const child = spawn(process.execPath, [...flags, ...programOf(job)], {
     cwd: ROOT,
-    env,
+    env: { ...env, TEST_RUNS_ALONE: String(job.isAlone) },
     stdio: ['ignore', 'pipe', 'pipe'],
     detached: true,
   });
@@ -118,7 +118,8 @@ function processorTimes() {
   let idle = 0;
   let all = 0;
   for (const { times } of cpus()) {
-    idle += times.idle;
+    // Work of a lower priority, such as the simulations of CI, gives way to tests.
+    idle += times.idle + (getPriority() > 0 ? 0 : times.nice);
     all += times.idle + times.user + times.nice + times.sys + times.irq;
   }
   return { idle, all };

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { freePort } from '../resilience/free-port.js';
 
@@ -34,6 +35,8 @@ export async function makeHosts(count: number): Promise<Hosts> {
 
 export function canMakeNamespaces(): boolean {
   if (process.getuid?.() !== 0) return false;
+  // Chromium aborts its requests when a network address of the machine changes, so no browser test may run at the same time.
+  assert.notEqual(process.env['TEST_RUNS_ALONE'], 'false', 'A test that adds network interfaces belongs in ALONE of bin/testing/plan.js.');
   const name = `rmqtry${process.pid}`;
   const made = run('ip', 'netns', 'add', name) && run('ip', 'link', 'add', `${name}b`.slice(-15), 'type', 'bridge');
   run('ip', 'link', 'del', `${name}b`.slice(-15));
