@@ -22,6 +22,7 @@ import { OperatorAccounts } from '../operators/operator-accounts.js';
 import { SignInLinks } from '../operators/sign-in-links.js';
 import type { Propose, StreamCatalogue } from '../operators/stream-catalogue.js';
 import { type SpawnShard, spawnShard } from '../shard/spawn.js';
+import { askOtherNodes } from '../storage/ask-other-nodes.js';
 import { CatalogueCheckpoints } from '../storage/catalogue-checkpoints.js';
 import type { StorageConfig } from '../storage/orders.js';
 import { spawnStorage } from '../storage/spawn.js';
@@ -126,7 +127,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     isServing: (shard) => supervisor.isServing(shard),
     postToShard: (shard, order, ports) => supervisor.post(shard, order, ports),
   });
-  const storage = startStorage(opened, supervisor, membership, clock);
+  const storage = startStorage(opened, shards, membership, clock);
   const connectors = new ConnectorThreads({
     settings: inForce,
     cells,
@@ -211,7 +212,12 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
   return parts;
 }
 
-function startStorage(opened: OpenedParts, supervisor: Supervisor, membership: Membership, clock: Clock): StorageSupervisor | null {
+function startStorage(
+  opened: OpenedParts,
+  { supervisor, cluster }: ShardSet,
+  membership: Membership,
+  clock: Clock,
+): StorageSupervisor | null {
   const { storageConfig, settings, cells, metadata, log } = opened;
   if (storageConfig === null) return null;
   const storage = new StorageSupervisor({
@@ -219,6 +225,7 @@ function startStorage(opened: OpenedParts, supervisor: Supervisor, membership: M
     dataPath: settings.inForce.data_path,
     cells: cells.memory,
     spawn: spawnStorage,
+    askOtherNodes: (name) => askOtherNodes(cluster, name),
     // While a node joins a cluster, its catalogue and its identity change one after the other.
     clusterId: () => {
       const id = metadata.catalogue.reader.get('cluster', {})?.id;

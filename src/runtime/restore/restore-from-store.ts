@@ -47,6 +47,7 @@ async function restore(settings: Settings, config: StorageConfig, store: ObjectS
   const { isDryRun } = request;
   const [clock, random] = [new SystemClock(), new SystemRandom()];
   const remote = new GuardedStorage({
+    askOtherNodes: async () => ({ seenBy: [], missedBy: [] }),
     store: () => Promise.resolve(store),
     limits: () => ({ ...config, cacheBytes: 0 }),
     cacheDirectory: join(settings.data_path, STAGE, 'no-cache'),

@@ -16,6 +16,7 @@ import { Gate } from './gate.js';
 import type { StorageConfig } from './orders.js';
 import { Ownership } from './ownership.js';
 import { RangeLoader } from './range-loader.js';
+import { type AskOtherNodes, SharingCheck } from './sharing.js';
 import type { StorageStatus } from './status.js';
 import { StoreHealth } from './store-health.js';
 import { type Call, isFaultOfObject, StoreRequests } from './store-requests.js';
@@ -35,6 +36,7 @@ export interface GuardedStorageOptions {
   readonly limits: () => Omit<StorageConfig, 'store'>;
   readonly cacheDirectory: string;
   readonly freeBytes: () => number | null;
+  readonly askOtherNodes: AskOtherNodes;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -43,6 +45,7 @@ export interface GuardedStorageOptions {
 /** The remote storage of a node, on the storage thread: an engine with limits, deadlines, verification, a cache and the check of its owner. */
 export class GuardedStorage implements Omit<RemoteStorage, 'settleMs'> {
   readonly ownership: Ownership;
+  readonly #sharing: SharingCheck;
   readonly #health: StoreHealth;
   readonly #requests: StoreRequests;
   readonly #cache: DiskCache;
@@ -51,17 +54,19 @@ export class GuardedStorage implements Omit<RemoteStorage, 'settleMs'> {
   readonly #wholeReads = new Gate(WHOLE_READS_MAX);
   readonly #small = new Gate(SMALL_REQUESTS_MAX);
 
-  constructor({ store, limits, cacheDirectory, freeBytes, clock, random, log }: GuardedStorageOptions) {
+  constructor({ store, limits, cacheDirectory, freeBytes, askOtherNodes, clock, random, log }: GuardedStorageOptions) {
     this.#health = new StoreHealth(clock, log);
     this.#requests = new StoreRequests({ store, timeoutMs: () => limits().requestTimeoutMs, health: this.#health, clock, random });
     this.#cache = new DiskCache({ directory: cacheDirectory, limits, freeBytes, clock, log });
     this.#loader = new RangeLoader(this.#requests, this.#health, this.#cache);
     this.ownership = new Ownership(this.#requests, clock, log);
+    this.#sharing = new SharingCheck(askOtherNodes, clock, log);
   }
 
   status(): Omit<StorageStatus, 'url' | 'engine'> {
     const { failure, lastFault, badObjects } = this.#health;
-    const { foreign, hasChecked } = this.ownership;
+    const { hasChecked } = this.ownership;
+    const foreign = this.ownership.foreign ?? this.#sharing.fault;
     return {
       state: failure !== null ? 'failing' : foreign !== null ? 'foreign' : hasChecked ? 'ok' : 'starting',
       lastFault: failure ?? foreign ?? lastFault,
@@ -86,12 +91,23 @@ export class GuardedStorage implements Omit<RemoteStorage, 'settleMs'> {
     const bytes = lengthOf(pieces);
     return this.#uploads.run(bytes, UPLOAD_WAIT_MS_MAX, async () => {
       await this.ownership.confirm();
+      if (!this.#sharing.isDue) this.#refuseIfUnshared();
       const object = { name, bytes, checksum: pieces.reduce((sum, piece) => checksum(piece, 0, piece.length, sum), 0) };
       await this.#requests.once(call, (store, signal) => store.put(name, pieces, signal), bytes);
       await this.#compare(call, object, (why) => new ObjectError('damaged', `an upload did not read back as written: ${why}`));
       this.#requests.succeed(call);
+      await this.#sharing.onUploaded(name);
+      // If the removal fails, the collector finds the object as an orphan.
+      if (this.#sharing.fault !== null) await this.remove(name).catch(() => {});
+      this.#refuseIfUnshared();
       return object;
     });
+  }
+
+  has(name: string): Promise<boolean> {
+    return this.#run(this.#small, 'list', (call) =>
+      this.#requests.retrying(call, async (store, signal) => (await store.head(name, signal)) !== null),
+    );
   }
 
   async load(range: ObjectRange): Promise<Uint8Array> {
@@ -132,6 +148,13 @@ export class GuardedStorage implements Omit<RemoteStorage, 'settleMs'> {
       this.#cache.dropObject(name);
       this.#health.forget(name);
     });
+  }
+
+  #refuseIfUnshared(): void {
+    const { fault } = this.#sharing;
+    if (fault === null) return;
+    this.#requests.counts.failures.foreign += 1;
+    throw new ObjectError('foreign', fault.message);
   }
 
   #run<Result>(gate: Gate, activity: Call['activity'], task: (call: Call) => Promise<Result>): Promise<Result> {

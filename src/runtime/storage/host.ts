@@ -5,7 +5,7 @@ import { SystemClock } from '../../base/clock.js';
 import { SystemRandom } from '../../base/random.js';
 import { openObjectStore } from '../../storage/objects/open-store.js';
 import { ObjectError, type ObjectStore } from '../../storage/objects/ports.js';
-import { type ProbeResult, probeStore } from '../../storage/objects/probe.js';
+import { type ProbeResult, probeStore, type Sightings } from '../../storage/objects/probe.js';
 import { freeBytesOf } from '../data-directory/free-space.js';
 import { PortLogger } from '../threads/port-logger.js';
 import { ThreadCells } from '../threads/thread-cells.js';
@@ -33,6 +33,8 @@ export class StorageHost {
   readonly #callers = new Set<MessagePort>();
   /** A closed port. Memory that is transferred to it is freed at once, without waiting for a garbage collection. */
   readonly #sink: MessagePort = new MessageChannel().port1;
+  /** The open questions to the other nodes, by the name of the object. */
+  readonly #questions = new Map<string, (sightings: Sightings) => void>();
   #config: StorageConfig;
   /** Null until the engine is needed, and again after it could not be opened. */
   #store: Promise<ObjectStore> | null = null;
@@ -48,6 +50,7 @@ export class StorageHost {
       limits: () => this.#config,
       cacheDirectory,
       freeBytes: () => freeBytesOf(dirname(cacheDirectory)),
+      askOtherNodes: (name) => this.#askOtherNodes(name),
       clock: new SystemClock(),
       random: new SystemRandom(),
       log: new PortLogger(post, new ThreadCells(cells)),
@@ -68,10 +71,19 @@ export class StorageHost {
       case 'cluster':
         this.#storage.ownership.clusterId = order.clusterId;
         return;
+      case 'sightings':
+        this.#questions.get(order.name)?.(order.sightings);
+        this.#questions.delete(order.name);
+        return;
       case 'stop':
         // Nothing needs finishing: an object that no manifest names is an orphan, and the next start clears the cache.
         process.exit(0);
     }
+  }
+
+  #askOtherNodes(name: string): Promise<Sightings> {
+    this.#post({ kind: 'ask-other-nodes', name });
+    return new Promise((resolve) => this.#questions.set(name, resolve));
   }
 
   #tick(): void {
@@ -134,6 +146,8 @@ export class StorageHost {
         return this.#storage.load(call.range);
       case 'verify':
         return this.#storage.verify(call.object);
+      case 'has':
+        return this.#storage.has(call.name);
       case 'read':
         return this.#storage.read(call.name);
       case 'list':
@@ -148,7 +162,7 @@ export class StorageHost {
   /** Callers that ask while a probe runs share its result. */
   #probe(): Promise<readonly ProbeResult[]> {
     this.#probing ??= this.#openStore()
-      .then((store) => probeStore(store, { deadlineMs: PROBE_MS_MAX }))
+      .then((store) => probeStore(store, { deadlineMs: PROBE_MS_MAX, askOtherNodes: (name) => this.#askOtherNodes(name) }))
       .finally(() => {
         this.#probing = null;
       });

@@ -1,5 +1,6 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { ObjectFault, ObjectRange, ObjectStoreOptions, StoredObject } from '../../storage/objects/ports.js';
+import type { Sightings } from '../../storage/objects/probe.js';
 import type { ThreadNotice } from '../threads/worker.js';
 import type { StorageStatus } from './status.js';
 
@@ -36,15 +37,21 @@ export type StorageOrder =
   | { readonly kind: 'caller'; readonly port: MessagePort }
   | { readonly kind: 'config'; readonly config: StorageConfig }
   | { readonly kind: 'cluster'; readonly clusterId: string | null }
+  | { readonly kind: 'sightings'; readonly name: string; readonly sightings: Sightings }
   | { readonly kind: 'stop' };
 
 /** The thread reports each second, which is also its sign of life. */
-export type StorageNotice = { readonly kind: 'status'; readonly status: StorageStatus } | ThreadNotice;
+export type StorageNotice =
+  | { readonly kind: 'status'; readonly status: StorageStatus }
+  /** Main asks the other nodes whether they see this object, and answers with `sightings`. */
+  | { readonly kind: 'ask-other-nodes'; readonly name: string }
+  | ThreadNotice;
 
 export type StorageCall =
   | { readonly verb: 'upload'; readonly name: string; readonly pieces: readonly Uint8Array[] }
   | { readonly verb: 'load'; readonly range: ObjectRange }
   | { readonly verb: 'verify'; readonly object: StoredObject }
+  | { readonly verb: 'has'; readonly name: string }
   | { readonly verb: 'read'; readonly name: string }
   | { readonly verb: 'list'; readonly folder: string; readonly next: string | null }
   | { readonly verb: 'remove'; readonly name: string }

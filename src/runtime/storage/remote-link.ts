@@ -54,6 +54,10 @@ export class RemoteLink implements RemoteStorage {
     return this.#call({ verb: 'verify', object: { name, bytes, checksum } });
   }
 
+  has(name: string): Promise<boolean> {
+    return this.#call({ verb: 'has', name });
+  }
+
   read(name: string): Promise<Uint8Array | null> {
     return this.#call({ verb: 'read', name });
   }

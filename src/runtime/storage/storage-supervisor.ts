@@ -12,6 +12,7 @@ import { ThreadCells } from '../threads/thread-cells.js';
 import type { CatalogueCheckpoints } from './catalogue-checkpoints.js';
 import type { StorageConfig, StorageNotice, StorageOrder } from './orders.js';
 import { RemoteLink } from './remote-link.js';
+import type { AskOtherNodes } from './sharing.js';
 import type { SpawnStorage } from './spawn.js';
 import { firstStatus, type StorageStatus } from './status.js';
 
@@ -31,6 +32,8 @@ export interface NodeStorage {
   readonly status: StorageStatus;
   /** The checkpoints of the catalogue. */
   readonly checkpoints?: { readonly status: CheckpointStatus | undefined } | null;
+  /** Whether the store has an object. It rejects with an ObjectError. */
+  has(name: string): Promise<boolean>;
   /** Tests what the store really does. It rejects with an ObjectError if the engine cannot be opened or the thread is replaced. */
   probe(): Promise<readonly ProbeResult[]>;
 }
@@ -43,6 +46,7 @@ export interface StorageSupervisorOptions {
   readonly spawn: SpawnStorage;
   /** Null while the node's cluster is not settled. */
   readonly clusterId: () => string | null;
+  readonly askOtherNodes: AskOtherNodes;
   readonly isServing: (shard: ShardId) => boolean;
   /** Gives a shard its port, or null when the storage thread has died. */
   readonly connectShard: (shard: ShardId, port: MessagePort | null) => void;
@@ -84,6 +88,7 @@ export class StorageSupervisor implements NodeStorage {
       onNotice: (notice) => {
         this.#thread.becomeServing();
         if (notice.kind === 'status') this.status = notice.status;
+        else if (notice.kind === 'ask-other-nodes') void this.#askOtherNodes(notice.name);
       },
       onExit: (exit) => this.#onExit(exit),
     });
@@ -92,6 +97,10 @@ export class StorageSupervisor implements NodeStorage {
 
   probe(): Promise<readonly ProbeResult[]> {
     return this.remote.probe();
+  }
+
+  has(name: string): Promise<boolean> {
+    return this.remote.has(name);
   }
 
   takeConfig(config: StorageConfig): void {
@@ -120,6 +129,11 @@ export class StorageSupervisor implements NodeStorage {
     this.checkpoints = null;
     this.remote.close();
     return this.#thread.stop({ kind: 'stop' }, STOP_MS_MAX);
+  }
+
+  async #askOtherNodes(name: string): Promise<void> {
+    const sightings = await this.#options.askOtherNodes(name);
+    this.#thread.post({ kind: 'sightings', name, sightings });
   }
 
   #followCluster(): void {

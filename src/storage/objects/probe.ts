@@ -14,6 +14,18 @@ export interface ProbeResult {
   readonly milliseconds: number;
 }
 
+/** The names of the other nodes whose stores have an object, and of those whose stores lack it. */
+export interface Sightings {
+  readonly seenBy: readonly string[];
+  readonly missedBy: readonly string[];
+}
+
+export interface ProbeOptions {
+  /** The time for all checks together. Cleaning up may take five seconds more. */
+  readonly deadlineMs: number;
+  readonly askOtherNodes?: (name: string) => Promise<Sightings>;
+}
+
 type Finding = Pick<ProbeResult, 'outcome' | 'detail'>;
 
 const FOLDER = 'probe/';
@@ -25,11 +37,8 @@ const LIST_PAGES_MAX = 100;
 /** Cleaning up has time of its own, so that a probe that ran out of time leaves nothing behind. */
 const CLEAN_UP_MS_MAX = 5000;
 
-/**
- * It never rejects because of the store. If the first write fails, that is the only result.
- * @param options `deadlineMs` is the time for all checks together. Cleaning up may take five seconds more.
- */
-export async function probeStore(store: ObjectStore, options: { readonly deadlineMs: number }): Promise<readonly ProbeResult[]> {
+/** It never rejects because of the store. If the first write fails, that is the only result. */
+export async function probeStore(store: ObjectStore, options: ProbeOptions): Promise<readonly ProbeResult[]> {
   const signal = AbortSignal.timeout(options.deadlineMs);
   const probe = new Probe(store, signal);
   const results = [await timed('put', () => probe.put())];
@@ -44,6 +53,7 @@ export async function probeStore(store: ObjectStore, options: { readonly deadlin
     delete: () => probe.delete(),
   };
   const isWritten = results[0].outcome === 'ok';
+  if (isWritten && options.askOtherNodes !== undefined) results.push(...(await probe.checkShared(options.askOtherNodes)));
   if (isWritten) for (const [check, run] of Object.entries(checks)) results.push(await timed(check, run));
   const cleaning = await timed('clean up', () => probe.cleanUp(AbortSignal.timeout(Math.min(options.deadlineMs, CLEAN_UP_MS_MAX))));
   if (isWritten && cleaning.outcome !== 'ok') {
@@ -77,6 +87,18 @@ class Probe {
   async put(): Promise<Finding> {
     await this.#store.put(this.#name, [this.#bytes], this.#signal);
     return ok(`The store accepted an object of ${OBJECT_BYTES} bytes.`);
+  }
+
+  /** There is no result if no other node answers, as on a single node. */
+  async checkShared(askOtherNodes: (name: string) => Promise<Sightings>): Promise<ProbeResult[]> {
+    const began = performance.now();
+    const { seenBy, missedBy } = await askOtherNodes(this.#name);
+    if (seenBy.length + missedBy.length === 0) return [];
+    const finding =
+      missedBy.length === 0
+        ? ok(`The object is also in the store of ${seenBy.join(', ')}.`)
+        : failed(`The object is not in the store of ${missedBy.join(', ')}. All nodes need the same store.`);
+    return [{ check: 'shared', ...finding, milliseconds: Math.round(performance.now() - began) }];
   }
 
   async readBack(): Promise<Finding> {

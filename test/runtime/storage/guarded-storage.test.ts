@@ -28,6 +28,35 @@ test('upload: it stores the pieces as one object, reads it back, and counts the 
   assert.equal(await storage.read('none'), null);
 });
 
+test('upload: it is refused and removed until most nodes see the same store', async (context) => {
+  const rig = new StorageRig(context);
+  const { storage, store, otherStores } = rig;
+  otherStores.set('n2', new FaultyStore()).set('n3', new FaultyStore());
+  const refusal = { fault: 'foreign', message: /not in the store of n2, n3/ };
+  await Promise.all(['a', 'b'].map((name) => assert.rejects(storage.upload(name, [HELLO]), refusal)));
+  await assert.rejects(storage.upload('c', [HELLO]), refusal);
+  assert.deepEqual([...store.objects.keys()], ['identity/00000001']);
+  assert.deepEqual([storage.status().state, storage.status().requests.put], ['foreign', 2]);
+  otherStores.clear();
+  await rig.elapse(5000);
+  await assert.rejects(storage.upload('d', [HELLO]), refusal, 'silent nodes do not lift a refusal');
+  otherStores.set('n2', store).set('n3', new FaultyStore());
+  await rig.elapse(5000);
+  await storage.upload('e', [HELLO]);
+  assert.equal(storage.status().state, 'ok', 'one node with another store does not stop the majority');
+});
+
+test('upload: a store that stops being shared is noticed after a minute', async (context) => {
+  const rig = new StorageRig(context);
+  rig.otherStores.set('n2', rig.store);
+  await rig.storage.upload('a', [HELLO]);
+  rig.otherStores.set('n2', new FaultyStore());
+  await rig.elapse(60_000);
+  await rig.storage.upload('b', [HELLO]).catch(() => {});
+  await settle();
+  await assert.rejects(rig.storage.upload('c', [HELLO]), { fault: 'foreign' });
+});
+
 test('upload: a store that keeps nothing or flips a bit is failing until an upload reads back', async (context) => {
   const rig = new StorageRig(context);
   const { storage, store } = rig;

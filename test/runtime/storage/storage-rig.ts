@@ -114,6 +114,8 @@ export class StorageRig {
   readonly cacheDirectory: string;
   /** The space that the cache's files and the free space have together. */
   diskBytes: number = 2 ** 40;
+  /** The stores of the other nodes that answer, by the name of the node. */
+  readonly otherStores: Map<string, FaultyStore> = new Map();
 
   constructor(context: TestContext, store: FaultyStore = new FaultyStore(), clusterId: string | null = 'ours') {
     const folder = mkdtempSync(join(tmpdir(), 'robustmq-cache-'));
@@ -123,6 +125,11 @@ export class StorageRig {
     this.storage = new GuardedStorage({
       store: async () => store,
       limits: () => this.limits,
+      askOtherNodes: async (name) => {
+        const nodesWith = (has: boolean) =>
+          [...this.otherStores].filter(([, { objects }]) => objects.has(name) === has).map(([node]) => node);
+        return { seenBy: nodesWith(true), missedBy: nodesWith(false) };
+      },
       cacheDirectory: this.cacheDirectory,
       freeBytes: () => (this.diskBytes === 2 ** 40 ? this.diskBytes : this.diskBytes - this.bytesOnDisk()),
       clock: this.clock,

@@ -22,6 +22,21 @@ test('probe: an honest folder passes', async (t) => {
   assert.deepEqual(await complaintsOf(t, () => ({})), []);
 });
 
+test('probe: it fails if another node does not see its object', async (t) => {
+  const store = new FolderStore(temporaryFolder(t));
+  const outcomeWith = async (seenBy: string[], missedBy: string[]) => {
+    const askOtherNodes = async (name: string) => {
+      assert.notEqual(await store.head(name, patient()), null);
+      return { seenBy, missedBy };
+    };
+    return (await probeStore(store, { deadlineMs: 300_000, askOtherNodes })).find(({ check }) => check === 'shared')?.outcome;
+  };
+  assert.deepEqual(
+    [await outcomeWith([], []), await outcomeWith(['n2'], []), await outcomeWith(['n2'], ['n3'])],
+    [undefined, 'ok', 'failed'],
+  );
+});
+
 test('probe: a store that keeps nothing fails', async (t) => {
   const complaints = await complaintsOf(t, () => ({ put: async () => undefined }));
   assert.deepEqual(complaints, ['read back: failed', 'range: failed', 'head: failed', 'list: warning']);

@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
 import { BrokerError, ERROR_TABLE } from '../../../base/errors.js';
 import type { ShardId } from '../../../broker/model.js';
+import { isObjectName } from '../../../storage/objects/object-names.js';
 import { WATCH_REQUEST } from '../../watch/watch-wire.js';
 import { OWN_REPORTS_ANSWER } from '../connectors/reports.js';
 import { OWN_ALARM_ANSWERS } from './alarm-answers.js';
@@ -18,6 +19,7 @@ import { OWN_TRACE_ANSWERS } from './trace-answers.js';
     ask        an operator's question, answered for this node alone          operators/other-nodes.ts
     catch-up   answered when the threads have a revision of the catalogue    operators/other-nodes.ts
     watch      the packets and events that the other node wants              watch/peer-feeds.ts
+    has-object whether this node's remote store has an object; null if unknown  storage/ask-other-nodes.ts
 
   The reply is { body } or { error: { code, detail, cure } }.
 */
@@ -30,6 +32,7 @@ const REQUEST = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('ask'), question: z.string(), ask: z.unknown() }),
   z.object({ kind: z.literal('catch-up'), revision: z.int().min(0) }),
   z.object({ kind: z.literal('watch'), watch: WATCH_REQUEST, waitsForShards: z.boolean() }),
+  z.object({ kind: z.literal('has-object'), name: z.string().refine(isObjectName) }),
 ]);
 
 /** Other nodes can ask nothing else. None of these passes the question on, so a request cannot circle. */
@@ -65,6 +68,8 @@ async function bodyOf(node: AskedNode, threadsDone: ThreadsDone, request: z.infe
     }
     case 'catch-up':
       return (await hasRevision(node, request.revision)) && (await threadsDone()).length === 0;
+    case 'has-object':
+      return (await node.storage?.has(request.name).catch(() => null)) ?? null;
     case 'watch': {
       const member = await node.watch.asMember?.();
       if (member === undefined) throw new BrokerError('RMQ-1036', '(this node has no shards to watch)');
