@@ -1,34 +1,54 @@
+import assert from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { checkEntry } from '../../../src/journal/log/entry.js';
+import { isIntact } from '../../../src/journal/replication/checked-bytes.js';
 import { checksum } from '../../../src/storage/checksum.js';
 import { openLmdbStore } from '../../../src/storage/lmdb/lmdb-store.js';
+import type { ReadableSegment, SegmentEntry, SegmentStore } from '../../../src/storage/ports.js';
 import type { BrokerNode } from '../faults/broker-node.js';
+
+/* Reads duplicates of a running node's files. That may fail while the files change, so callers retry. */
 
 const EVERYTHING = new Uint8Array(0);
 
-/** Lists the entries, footers and rows of a running node's copy of a lane, with their checksums. It may throw while the copy changes. */
-export async function contentOfCopy({ dataPath }: BrokerNode, lane: number): Promise<string[]> {
-  const directory = `${dataPath}-scratch`;
-  rmSync(directory, { recursive: true, force: true });
-  const filter = (path: string): boolean => !/^raft$|^quarantine|-lock$/.test(basename(path));
-  cpSync(join(dataPath, 'journal', `lane-${lane}`), directory, { recursive: true, filter });
-  const store = openLmdbStore({
-    directory,
-    flushDeadlineMs: 60_000,
-    isEntry: ({ group, index, bytes }) => checkEntry(bytes, group, index) === null,
-  });
+/** Lists the entries, footers and rows of a node's copy of a lane, with their checksums. */
+export async function contentOfCopy(node: BrokerNode, lane: number): Promise<string[]> {
+  const store = openDuplicate(node, `lane-${lane}`, ({ group, index, bytes }) => checkEntry(bytes, group, index) === null);
   const lines: string[] = [];
   const add = (name: string, bytes: Uint8Array): boolean => lines.push(`${name}: ${checksum(bytes, 0, bytes.length)}`) > 0;
   try {
     store.table.scan(EVERYTHING, (key, value) => add(`row ${key.join('.')}`, value));
-    for (const { id } of store.list().filter(({ isQuarantined }) => !isQuarantined)) {
-      const segment = store.open(id);
-      segment.scan((group, index, bytes) => add(`segment ${id}, entry ${group}/${index}`, bytes));
-      segment.scanFooters(EVERYTHING, (key, value) => add(`segment ${id}, footer ${key.join('.')}`, value));
+    for (const segment of segmentsOf(store)) {
+      segment.scan((group, index, bytes) => add(`segment ${segment.id}, entry ${group}/${index}`, bytes));
+      segment.scanFooters(EVERYTHING, (key, value) => add(`segment ${segment.id}, footer ${key.join('.')}`, value));
     }
     return lines;
   } finally {
     await store.close();
   }
+}
+
+/** Raft logs differ between nodes, so only their checksums can be checked. */
+export async function expectIntactLog(node: BrokerNode, lane: number): Promise<void> {
+  const store = openDuplicate(node, `lane-${lane}/raft`, ({ bytes }) => isIntact(bytes));
+  const results: boolean[] = [];
+  try {
+    for (const segment of segmentsOf(store)) segment.scan((_group, _index, bytes) => results.push(isIntact(bytes)) > 0);
+    assert.ok(results.length > 0 && !results.includes(false), 'the Raft log is empty or has a damaged entry');
+  } finally {
+    await store.close();
+  }
+}
+
+function openDuplicate({ dataPath }: BrokerNode, folder: string, isEntry: (entry: SegmentEntry) => boolean): SegmentStore {
+  const [original, directory] = [join(dataPath, 'journal', folder), `${dataPath}-duplicate`];
+  const filter = (path: string): boolean => path === original || !/^raft$|^quarantine|-lock$/.test(basename(path));
+  rmSync(directory, { recursive: true, force: true });
+  cpSync(original, directory, { recursive: true, filter });
+  return openLmdbStore({ directory, flushDeadlineMs: 60_000, isEntry });
+}
+
+function segmentsOf(store: SegmentStore): ReadableSegment[] {
+  return store.list().flatMap(({ id, isQuarantined }) => (isQuarantined ? [] : [store.open(id)]));
 }

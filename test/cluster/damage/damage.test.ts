@@ -7,7 +7,7 @@ import { eventually } from '../../resilience/deadline.js';
 import { BrokerCluster } from '../faults/broker-cluster.js';
 import type { BrokerNode } from '../faults/broker-node.js';
 import { AcknowledgedRecords, retry } from './acknowledged-records.js';
-import { contentOfCopy } from './copy-content.js';
+import { contentOfCopy, expectIntactLog } from './copy-content.js';
 import { DAMAGES, type Damage, damageFile, LANE_FILES } from './file-damage.js';
 
 /*
@@ -72,9 +72,10 @@ async function writeHistory({ records, victim, intact }: Rig, sealsSegment: bool
 /** Clients read only from leaders, so the files show whether a follower is repaired. */
 async function expectEqualCopies({ victim, intact }: Rig, lanes: Iterable<readonly [number, Case]>): Promise<void> {
   for (const [lane, damaged] of lanes)
-    await retry(`the copies of lane ${lane} are equal (${damaged.join(', ')})`, async () =>
-      assert.deepEqual(await contentOfCopy(victim, lane), await contentOfCopy(intact, lane)),
-    );
+    await retry(`the copy of lane ${lane} is whole (${damaged.join(', ')})`, async () => {
+      if (damaged[0].startsWith('Raft')) await expectIntactLog(victim, lane);
+      assert.deepEqual(await contentOfCopy(victim, lane), await contentOfCopy(intact, lane));
+    });
 }
 
 async function expectNoLoss({ cluster, records, victim }: Rig): Promise<void> {
