@@ -40,7 +40,7 @@ export function checkCopy(copy: LaneCopy, log: ReplicaLog): CopyCheck {
 
   const unexplained = inventory.isFilling === true ? new Set<string>() : changesSince(inventory, copy, lost);
   for (const operation of log.unappliedOperations()) {
-    if (operation.kind === 'remove' && !copy.has(operation.segment)) lost.delete(operation.segment);
+    if (operation.kind === 'remove') lost.delete(operation.segment);
     if (operation.kind === 'seal') unexplained.delete(`${operation.segment}/sealed`);
     if (operation.kind !== 'append') continue;
     const { segment: id, entries } = operation;

@@ -69,13 +69,15 @@ export class GapWatch {
   #continues(id: SegmentId, entries: readonly SegmentEntry[]): boolean {
     const checkedGroups = new Set<number>();
     for (const entry of entries) {
+      // Compaction leaves entries out, and a crash can bring back a part of a target that was abandoned.
+      if (isRewritten(entry.bytes)) continue;
       if (isInGap(this.#copy, id, entry)) return false;
       if (checkedGroups.has(entry.group)) continue;
       checkedGroups.add(entry.group);
       const last = this.#copy.lastIndexOf(id, entry.group);
       const missing = entry.index - last - 1;
-      // Compaction leaves entries out, and a journal that opens with damage skips a long range of indexes.
-      if (last > 0 && missing > 0 && missing < LOST_SPAN && !isRewritten(entry.bytes)) return false;
+      // A journal that opens with damage skips a long range of indexes.
+      if (last > 0 && missing > 0 && missing < LOST_SPAN) return false;
     }
     return true;
   }
