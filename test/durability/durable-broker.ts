@@ -32,6 +32,8 @@ export interface LogLine {
   readonly msg: string;
   readonly name?: string | undefined;
   readonly url?: string | undefined;
+  readonly alarm?: string;
+  readonly subject?: string;
 }
 
 const STATUS: z.ZodType<BrokerStatus> = z.object({
