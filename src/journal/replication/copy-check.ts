@@ -57,8 +57,8 @@ function changesSince(inventory: Inventory, copy: LaneCopy, lost: ReadonlySet<Se
   const idLast = Math.max(inventory.sealed.at(-1)?.[1] ?? 0, ...inventory.unsealed.keys());
   const current = copy.inventory([]).unsealed;
   for (const { id } of copy.list()) {
-    if (hasSealed(inventory, id) || inventory.lost.includes(id)) continue;
     const recorded = inventory.unsealed.get(id);
+    if (hasSealed(inventory, id) || (recorded === undefined && inventory.lost.includes(id))) continue;
     // After a crash, the write-ahead log can bring back a removed segment: an earlier one, or the target of an abandoned compaction.
     if (recorded === undefined && id < idLast) continue;
     if (recorded === undefined && !lost.has(id) && isGivenUp(copy.reader(id))) continue;

@@ -85,6 +85,8 @@ interface History {
   readonly unmarked?: readonly Operation[];
   /** Operations that the store has and the Raft log has lost. */
   readonly unlogged?: readonly Operation[];
+  /** Segments that the inventory lists as incomplete. */
+  readonly lost?: readonly number[];
   readonly learners?: readonly number[];
   readonly voters?: readonly number[];
 }
@@ -92,7 +94,7 @@ interface History {
 /** @returns the files as a killed process leaves them. */
 async function killedAfter(
   t: TestContext,
-  { marked = LIFE, unmarked = [], unlogged = [], voters = [1, 2, 3], learners = [] }: History = {},
+  { marked = LIFE, unmarked = [], unlogged = [], voters = [1, 2, 3], learners = [], lost = [] }: History = {},
 ): Promise<LaneFiles> {
   const running = new LaneFiles(t);
   const copy = new LaneCopy(running.openStore(''));
@@ -102,7 +104,7 @@ async function killedAfter(
   for (const operation of marked) await applyTo(copy, operation);
   await summed(running.directory, [1, 2]);
   log.applied = { ...log.applied, configuration: { ...log.configuration, voters, learners } };
-  log.inventory = copy.inventory([]);
+  log.inventory = copy.inventory(lost);
   await new Promise<void>((resolve) => log.append([], resolve));
   for (const operation of unmarked) {
     const entry = { index: log.lastIndex + 1, term: 1, type: 'normal', data: encodeOperation(operation) } as const;
@@ -228,6 +230,11 @@ for (const [name, damage] of Object.entries(RAFT_LOSSES))
     for (let start = 0; start < 2; start += 1) assert.throws(() => files.openStore('raft'), { fault: 'corrupt' });
     assert.doesNotThrow(() => files.openStore('raft', false));
   });
+
+test('lost files: later entries in an incomplete segment also show that the Raft log is behind', async (t) => {
+  const files = await killedAfter(t, { unlogged: APPENDS, lost: [3] });
+  assert.throws(() => files.openReplica(), { fault: 'corrupt', message: /already applied/ });
+});
 
 test('lost files: a Raft log that is behind its store is refused', async (t) => {
   for (const unlogged of [APPENDS, NEXT_SEGMENT, [{ kind: 'seal', segment: 3, footers: [] } as const]]) {
