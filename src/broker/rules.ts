@@ -1,7 +1,7 @@
 import type { ShardContext } from './context.js';
-import { countAgain } from './flow/entry.js';
 import type { OverloadLimits } from './flow/overload.js';
 import { resumeByMeter } from './flow/throttle.js';
+import { countAgain } from './gate/connections.js';
 import type { ShardLimits } from './limits.js';
 import { type SlowSettings, SlowSubscriptions } from './observe/slow-subscriptions.js';
 import type { ClientQuota } from './quotas/client-quotas.js';

@@ -5,7 +5,7 @@ import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import { authenticationSlot } from '../../telemetry/metrics/protocol-slots.js';
 import type { Connection } from '../clients/connection.js';
 import type { ShardContext } from '../context.js';
-import { enterByIdentity, enterByOrigin } from '../flow/entry.js';
+import { enterByIdentity, enterByOrigin } from '../gate/connections.js';
 import { banOf, takeAccount } from '../sessions/entry-checks.js';
 import { chooseTenant } from '../tenants/tenant-choice.js';
 import { ConnectionEntry } from './deferred-entry.js';

@@ -5,7 +5,7 @@ import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ConnectionId } from '../../transport/ports.js';
 import type { Connection } from '../clients/connection.js';
 import type { ShardContext } from '../context.js';
-import { leaveQuotas } from '../flow/entry.js';
+import { leaveQuotas } from '../gate/connections.js';
 import { ConnectionLogin } from './login.js';
 import type { Admission, Login } from './ports.js';
 

@@ -14,7 +14,7 @@ export interface ShardUsage {
   storageBytes: number;
 }
 
-/** Counts what the quotas count (flow/entry.ts, flow/storage.ts), but also for tenants without quotas. @returns the usage in their order. */
+/** Counts what the quotas count (gate/connections.ts, gate/storage.ts), but also for tenants without quotas. @returns the usage in their order. */
 export async function countTenantUsage(context: ShardContext, tenants: readonly string[]): Promise<readonly ShardUsage[]> {
   const { broker } = context;
   const stored = context.storageUse();

@@ -13,7 +13,7 @@ import { isDelayedTopic } from '../delayed/delayed-topic.js';
 import { mayFlow } from '../flow/input.js';
 import { SHED } from '../flow/overload.js';
 import { isShed } from '../flow/shedding.js';
-import { isKept } from '../flow/storage.js';
+import { isKept } from '../gate/storage.js';
 import { isForgedEvent } from '../intake/frame-checks.js';
 import { splitRun } from '../intake/split-run.js';
 import { mayBeInvalid, type RunNote } from '../intake/verdicts.js';

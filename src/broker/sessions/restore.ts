@@ -3,7 +3,7 @@ import type { GroupId } from '../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { noteRecord } from '../cursors/turn.js';
-import { countInTenant } from '../flow/entry.js';
+import { countInTenant } from '../gate/connections.js';
 import type { Restore } from '../homes/requests.js';
 import { restartRetained } from '../retained/retained-replay.js';
 import { DurableSession } from './durable-session.js';

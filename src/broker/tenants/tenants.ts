@@ -24,7 +24,7 @@ export interface Tenant {
   quotaRow: number;
   /** What this shard has counted of its storage to the row. */
   storageKiB: number;
-  /** It stores as much as it may, or more: see flow/storage.ts. */
+  /** It stores as much as it may, or more: see gate/storage.ts. */
   isStorageFull: boolean;
 }
 

@@ -1,5 +1,5 @@
 import { routingFilter } from '../../base/tenant-names.js';
-import { subscriptionsLeft } from '../../broker/flow/entry.js';
+import { subscriptionsLeft } from '../../broker/gate/connections.js';
 import type { SubscribeRequest, SubscriptionOptions } from '../../broker/model.js';
 import { isReplay } from '../../broker/replay/replay-filter.js';
 import { replayRetained, subscribeInOrder } from '../../broker/retained/retained-replay.js';

@@ -1,4 +1,4 @@
-import { leaveQuotas } from '../../broker/flow/entry.js';
+import { leaveQuotas } from '../../broker/gate/connections.js';
 import { detachSession } from '../../broker/sessions/attach.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ProtocolViolation } from '../../wire/frame/violation.js';

@@ -1,5 +1,5 @@
 import { isRoutingName, routingFilter } from '../../base/tenant-names.js';
-import { subscriptionsLeft } from '../../broker/flow/entry.js';
+import { subscriptionsLeft } from '../../broker/gate/connections.js';
 import type { SubscribeRequest } from '../../broker/model.js';
 import { noteSubscribeAnswer } from '../../broker/observe/note-refusals.js';
 import type { SubscribeRefusal } from '../../broker/observe/session-refusals.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ClusterStorage } from '../../../src/broker/flow/cluster-storage.js';
+import { ClusterStorage } from '../../../src/broker/gate/cluster-storage.js';
 import { Peers } from '../../../src/broker/peers/peers.js';
 import type { FrontKind, PeerRequestMessage, RequestKind } from '../../../src/broker/peers/ports.js';
 

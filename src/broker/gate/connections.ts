@@ -3,9 +3,9 @@ import { COUNT } from '../../telemetry/metrics/slots.js';
 import { CAUSE, type Refusal } from '../cause.js';
 import type { Connection } from '../clients/connection.js';
 import type { ShardContext } from '../context.js';
+import { ConnectionMeter, tickOf } from '../flow/meter.js';
 import { GAUGE, METER, NO_ROW, type SharedLimits } from '../quotas/ports.js';
 import type { Tenant } from '../tenants/tenants.js';
-import { ConnectionMeter, tickOf } from './meter.js';
 
 /*
   A connection counts where it is limited: for the node and its address before anybody asks who it is, for its user and tenant when that is known. It
