@@ -220,7 +220,9 @@ export class QuotaTable implements QuotaRows {
       const rate = cells[base + RATES + meter];
       if (rate === 0) continue;
       const at = base + TOKENS + meter;
-      const gained = Math.floor((Math.min(ticks, TICKS_PER_SECOND * 60) * rate) / TICKS_PER_SECOND);
+      // Counted from the start of a second, so that the fractions of single ticks add up. A rate below 10 has nothing but fractions.
+      const phase = last % TICKS_PER_SECOND;
+      const gained = Math.floor(((phase + ticks) * rate) / TICKS_PER_SECOND) - Math.floor((phase * rate) / TICKS_PER_SECOND);
       const before = Atomics.load(cells, at);
       Atomics.add(cells, at, Math.min(gained, Math.max(0, rate - before)));
     }

@@ -116,3 +116,11 @@ test('quota table: shards that ask for a new name at the same moment get the sam
   );
   assert.deepEqual(first, second);
 });
+
+test('quota table: a rate below one for each tick refills, however often it is asked', () => {
+  const [shard] = open().shards;
+  const row = shard.hold('slow', [0, 2, 0, 0, 0], 1003);
+  assert.equal(shard.take(row, METER.messagesIn, 6, 1003), 2000);
+  for (let tick = 1004; tick < 1013; tick += 1) shard.take(row, METER.messagesIn, 0, tick);
+  assert.equal(shard.take(row, METER.messagesIn, 0, 1013), 1000);
+});
