@@ -238,6 +238,8 @@ export interface StreamIndex {
   ofTopic(tenant: string, topic: string): readonly IndexedStream[];
   /** Without the stream of retained messages, which has no topics of its own. */
   ofTenant(tenant: string): Iterable<IndexedStream>;
+  /** The tenants that have a stream of dead letters or other copies (base/copy-streams.ts). */
+  tenantsWithCopies(): ReadonlySet<string>;
   byId(id: number): IndexedStream | undefined;
   /** All topic filters whose messages can be in the stream. */
   filtersOf(stream: IndexedStream): readonly string[];

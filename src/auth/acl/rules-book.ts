@@ -12,13 +12,20 @@ import {
   type VhostPermission,
 } from '../ports.js';
 import { ClientRights } from './client-rights.js';
+import { CopyRights } from './copy-rights.js';
 import { NamedRights } from './named-rights.js';
 import { byOrder, type ParsedRule, parseRule, ruleFor } from './parsed-rule.js';
 import { concerns, RuleSet, type TenantRules } from './rule-set.js';
 import { StreamNames } from './stream-names.js';
 import { StreamRights } from './stream-rights.js';
 
-const NO_STREAMS: StreamIndex = { ofTopic: () => [], ofTenant: () => [], byId: () => undefined, filtersOf: () => [] };
+const NO_STREAMS: StreamIndex = {
+  ofTopic: () => [],
+  ofTenant: () => [],
+  tenantsWithCopies: () => new Set(),
+  byId: () => undefined,
+  filtersOf: () => [],
+};
 
 /** So that explain() does not say that there are no rules. */
 const SUPERUSER: Rights = {
@@ -39,6 +46,7 @@ export class RulesBook implements RightsBook {
   #isDirty = false;
   readonly #tenants = new Map<string, RuleSet>();
   #streams: StreamIndex = NO_STREAMS;
+  #tenantsWithCopies: ReadonlySet<string> = new Set();
   /** Some rights that were compiled since the last change must be compiled again when the streams change. */
   #dependsOnStreams = false;
 
@@ -92,7 +100,9 @@ export class RulesBook implements RightsBook {
   /** The streams have changed, so topics may belong to other streams now. */
   takeStreams(streams: StreamIndex): void {
     this.#streams = streams;
-    if (this.#dependsOnStreams) this.#raiseVersion();
+    const before = this.#tenantsWithCopies;
+    this.#tenantsWithCopies = streams.tenantsWithCopies();
+    if (this.#dependsOnStreams || [...this.#tenantsWithCopies].some((tenant) => !before.has(tenant))) this.#raiseVersion();
   }
 
   #raiseVersion(): void {
@@ -103,7 +113,7 @@ export class RulesBook implements RightsBook {
 
   compile(identity: Identity): Rights {
     const rights = this.#permitted(this.#compileWith(this.#tenants.get(identity.tenant), identity), identity);
-    if (rights instanceof StreamRights || rights instanceof PermittedRights) this.#dependsOnStreams = true;
+    if (rights instanceof StreamRights || rights instanceof CopyRights || rights instanceof PermittedRights) this.#dependsOnStreams = true;
     return rights;
   }
 
@@ -148,21 +158,37 @@ export class RulesBook implements RightsBook {
     const base: Rights = hasTopicRules
       ? new ClientRights(rules, unfit, named)
       : { ...UNLIMITED, rulingOn: (action, name) => named.rulingOn(action, name), explain: () => 'there are no rules about topics' };
-    if (!speaksOf('stream')) return base;
+    const protectCopies = (rights: Rights): Rights => {
+      const { tenant } = identity;
+      if (rights.isUnlimited || !this.#tenantsWithCopies.has(tenant) || (hasTopicRules && !all.some(readsByWildcard))) return rights;
+      const specific = (): Rights => {
+        const ofStreams = all.filter((rule) => rule.thing === 'stream' && !readsByWildcard(rule));
+        return new ClientRights(rules.filter(isSpecific), unfit, new NamedRights(ofStreams, speaksOf, identity));
+      };
+      return new CopyRights({ tenant, streams: this.#streams, base: rights, specific });
+    };
+    if (!speaksOf('stream')) return protectCopies(base);
     const ownNames = streamNamesOf(own);
-    return new StreamRights({
+    const withStreams = new StreamRights({
       tenant: identity.tenant,
       streams: this.#streams,
       base,
       specific: new ClientRights(rules.filter(isSpecific), unfit, named),
       ruleNaming: (stream, isExact) => ownNames?.ruleNaming(stream, isExact) ?? set?.ruleNaming(stream, isExact) ?? null,
     });
+    return protectCopies(withStreams);
   }
 }
 
 /** Rules that deny always count; one that allows must name part of the topic. A client picks its own identifier, so that names nothing. */
 function isSpecific({ isAllowing, filter }: ParsedRule): boolean {
   return !isAllowing || /[^+#/]/.test(filter.replaceAll('${clientid}', ''));
+}
+
+/** Whether the rule allows reading without naming any part of a topic or stream. */
+function readsByWildcard(rule: ParsedRule): boolean {
+  if (rule.thing === 'topic') return rule.isOfSubscribe && !isSpecific(rule);
+  return rule.isAllowing && rule.filter === '*' && rule.actions.includes('read-stream');
 }
 
 /** @returns null if none of the rules is about streams. */

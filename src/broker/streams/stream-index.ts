@@ -1,4 +1,5 @@
 import type { IndexedStream, StreamIndex } from '../../auth/ports.js';
+import { isCopyStream } from '../../base/copy-streams.js';
 import { isReservedTopic } from '../topics/topic-syntax.js';
 import { RETAINED } from './definition.js';
 import { heldTopics, ownTopicOf } from './held-topics.js';
@@ -23,6 +24,12 @@ export class ResolvedStreams implements StreamIndex {
 
   *ofTenant(tenant: string): Iterable<IndexedStream> {
     for (const stream of this.#resolver.streams) if (stream.tenant === tenant && stream.name !== RETAINED) yield stream;
+  }
+
+  tenantsWithCopies(): ReadonlySet<string> {
+    const tenants = new Set<string>();
+    for (const { tenant, name } of this.#resolver.streams) if (isCopyStream(name)) tenants.add(tenant);
+    return tenants;
   }
 
   byId(id: number): IndexedStream | undefined {
