@@ -46,6 +46,10 @@ export class IdentityGrants implements Grants {
     return isAllowed;
   }
 
+  isAllowedByRule(action: NamedAction, name: string): boolean {
+    return this.rightsBy().rulingOn(action, name).verdict === 'allow';
+  }
+
   mayPublish(topic: string, qos: 0 | 1): boolean {
     return this.rightsBy().mayPublish(topic, qos, false);
   }

@@ -5,6 +5,7 @@ import type { SendReceipt } from '../model/produce.js';
 import { endTransaction, produce, recall } from '../model/produce.js';
 import { PROPERTY } from '../model/properties.js';
 import { quoted, Refusal } from '../model/refusal.js';
+import { requireRetryWritable } from '../model/retries.js';
 import type { Task } from '../model/task.js';
 import { settleEach } from '../model/task.js';
 import { decodeMessage, type GrpcCall, OK, overallStatusOf, statusOf } from './call.js';
@@ -37,6 +38,8 @@ export function* onSendMessage(call: GrpcCall, bytes: Buffer): Task<void> {
   const messages = request.messages.map((sent) => {
     if (sent.topic?.name !== resource?.name) throw new Refusal('bad-message', 'the messages of a request must have one topic');
     const message = fromWireMessage(session, sent);
+    const origin = message.properties.get(PROPERTY.retryTopic);
+    if (topic.retryGroup !== null && origin !== undefined) requireRetryWritable(session, topic.retryGroup, origin, false);
     const type = messageTypeOf(message.properties);
     if (type !== (topic.messageType ?? type))
       throw new Refusal('wrong-message-type', `topic ${quoted(topic.name)} takes messages of type ${topic.messageType}, not ${type}`);

@@ -2,7 +2,7 @@ import type { AppendedRecord } from '../../../broker/partitions/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import type { NewMessage, StoredMessage } from './message.js';
 import { offsetIdOf } from './message.js';
-import { DEAD_LETTER_PREFIX, findStreamName, RETRY_PREFIX, withoutNamespace } from './names.js';
+import { DEAD_LETTER_PREFIX, findStreamName, RETRY_PREFIX, streamNameOf, withoutNamespace } from './names.js';
 import { appendMessages, checkStorage, delayMessage, delayOfLevel } from './produce.js';
 import { PROPERTY, parseProperties, propertyIn } from './properties.js';
 import type { Session } from './session.js';
@@ -16,8 +16,25 @@ const FIRST_RETRY_LEVEL = 3;
 const RETRIES_MAX = 2 ** 31 - 1;
 
 /** The right to a consumer group must not open the topics that its retries came from. */
-export function requireOriginReadable(session: Session, topic: Topic, origin: string | null): void {
-  session.require('read-stream', (origin === null ? null : findStreamName(withoutNamespace(session.tenant, origin))) ?? topic.stream.name);
+function requireOriginReadable(session: Session, topic: Topic, origin: string | null): void {
+  session.require('read-stream', streamOfOrigin(session, origin) ?? topic.stream.name);
+}
+
+/** @param origin the property RETRY_TOPIC of a message. */
+function streamOfOrigin(session: Session, origin: string | null): string | null {
+  return origin === null ? null : findStreamName(withoutNamespace(session.tenant, origin));
+}
+
+/**
+ * Consumers take a message of their retry topic for one of the topic that it names, but the sender may have invented it. So the sender
+ * needs a rule that allows it the consumer group, or the right to write to that topic.
+ * @param isGivingUp a member of the group sends a dead letter, which no consumer gets.
+ */
+export function requireRetryWritable(session: Session, group: string, origin: string | null, isGivingUp: boolean): void {
+  const stream = streamOfOrigin(session, origin) ?? streamNameOf(RETRY_PREFIX + group);
+  session.require('read-stream', stream);
+  if (!isGivingUp && !session.model.parts.grantsOf(session.identity).isAllowedByRule('use-group', group))
+    session.require('write-stream', stream);
 }
 
 /** Rights may have changed while a request has waited, so this is checked when the messages leave. */

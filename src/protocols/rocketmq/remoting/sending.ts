@@ -8,7 +8,7 @@ import type { SendReceipt } from '../model/produce.js';
 import { checkMessage, checkStorage, endTransaction, plainBodyOf, produce, recall } from '../model/produce.js';
 import { PROPERTY, parseProperties } from '../model/properties.js';
 import { quoted, Refusal } from '../model/refusal.js';
-import { bury, requireOriginReadable } from '../model/retries.js';
+import { bury, requireRetryWritable } from '../model/retries.js';
 import type { Session } from '../model/session.js';
 import type { RocketMqModel } from '../model/shard-model.js';
 import type { Task } from '../model/task.js';
@@ -19,6 +19,7 @@ import { REQUEST, RESPONSE } from './codes.js';
 import type { Content } from './command.js';
 import { decodeBatch, REGION, SYSTEM_FLAG } from './message-codec.js';
 import { replyTopicOf, systemQueuesOf } from './name-server.js';
+import { memberIn } from './pulling.js';
 import type { RemotingRequest } from './request.js';
 
 /** The names of a send's fields, and the letters that its second version has for them. */
@@ -59,18 +60,21 @@ export function* onSend(request: RemotingRequest): Task<Content> {
   const names = namesOf(request);
   const name = fields.text(names.topic);
   const session = yield* request.logIn(name);
-  const topic = model.topics.find(session, name, 'write-stream') ?? (yield* createOnSend(session, name, fields.integer(names.queues, 1)));
-  const message = messageIn(request, session);
+  const known = model.topics.find(session, name, 'write-stream');
   const isBatch = fields.flag(names.isBatch);
-  const { retryGroup } = topic;
+  const plainName = session.plainName(name);
+  const retryGroup = plainName.startsWith(RETRY_PREFIX) ? plainName.slice(RETRY_PREFIX.length) : null;
+  // A refused send must not create the topic. Whether it is a dead letter is known only later.
+  if (retryGroup !== null) checkRetry(request, session, retryGroup, true);
+  const topic = known ?? (yield* createOnSend(session, name, fields.integer(names.queues, 1)));
+  const message = messageIn(request, session);
   if (retryGroup !== null) {
-    if (isBatch) throw new Refusal('bad-message', 'a batch cannot be sent to a retry topic');
-    requireOriginReadable(session, topic, message.properties.get(PROPERTY.retryTopic) ?? null);
     if (yield* isDeadLetter(request, session, retryGroup, message)) {
       checkStorage(session);
       session.countReceived(topic.stream, 1, checkMessage(topic, message));
       return receiptOf(model, 0, message, [yield* bury(session, retryGroup, message)]);
     }
+    checkRetry(request, session, retryGroup, false);
   }
   listProducer(request, session, message);
   const chosen = fields.integer(names.queue);
@@ -166,6 +170,14 @@ function messageIn(request: RemotingRequest, session: Session): NewMessage {
   };
 }
 
+function checkRetry(request: RemotingRequest, session: Session, group: string, mayBeDeadLetter: boolean): void {
+  const { fields } = request;
+  const names = namesOf(request);
+  if (fields.flag(names.isBatch)) throw new Refusal('bad-message', 'a batch cannot be sent to a retry topic');
+  const origin = parseProperties(fields.text(names.properties, '')).get(PROPERTY.retryTopic) ?? null;
+  requireRetryWritable(session, group, origin, mayBeDeadLetter && memberIn(session, group) !== undefined);
+}
+
 /** Later sends of the connection wait meanwhile, so that they keep their order. */
 function* createOnSend(session: Session, clientName: string, queues: number): Task<Topic> {
   const { topics, parts } = session.model;
@@ -175,6 +187,7 @@ function* createOnSend(session: Session, clientName: string, queues: number): Ta
   if (isReservedTopic(session, name)) throw new Refusal('forbidden', `topic ${quoted(name)} is reserved`);
   if (!isRetry && !autoCreatesTopics) throw missingTopic(clientName);
   if (!isRetry) session.require('create-stream', streamNameOf(name));
+  checkStorage(session);
   session.socket.hold();
   try {
     return yield* topics.ensure(session, name, isRetry ? 1 : Math.max(1, Math.min(queues, defaultQueues)));
