@@ -155,6 +155,7 @@ export class MqttStage {
       streams: { streams: [] },
       replayLogs: () => [],
       storageUse: () => new Map(),
+      countsHeldBytes: () => false,
       retained: { resolve: unused, targets: () => [], allowsBatches: () => true },
     });
     this.#engine = new MqttEngine(engine, { limits: LIMITS, connectionsOfNode: () => 0, clientEvents: null });

@@ -24,6 +24,7 @@ const SLOW = [
   'test/admin/amqp/management-guards.test.ts',
   'test/admin/amqp/management.test.ts',
   'test/auth/acl-matrix.test.ts',
+  'test/auth/entries.test.ts',
   'test/auth/operations.test.ts',
   'test/schemas/formats/fuzz.test.ts',
   'test/schemas/whole-broker.test.ts',

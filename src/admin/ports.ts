@@ -1,3 +1,4 @@
+import type { GateRefusal } from '../broker/gate/ports.js';
 import type { Labels } from '../telemetry/metrics/exposition.js';
 import type { ShardMetrics } from '../telemetry/metrics/shard-metrics.js';
 import type { EventsAsk, NodeEvent } from './questions/events.js';
@@ -70,8 +71,13 @@ export interface HttpSource {
   readonly id: string;
   readonly token: string;
   readonly isPaused: boolean;
-  /** Resolves after the flush. @returns why none was stored, if one is invalid. @throws BrokerError. */
-  push(values: readonly Uint8Array[], key: string | null, contentType: string | null): Promise<string | null>;
+  /** Resolves after the flush. @returns why none was stored; a text if one is invalid. @throws BrokerError. */
+  push(
+    values: readonly Uint8Array[],
+    key: string | null,
+    contentType: string | null,
+    address: string,
+  ): Promise<GateRefusal | string | null>;
 }
 
 /** A request to Confluent's registry API. */

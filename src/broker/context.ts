@@ -23,6 +23,8 @@ import type { DirectAppends } from './direct/ports.js';
 import { StreamChanges } from './filters/stream-changes.js';
 import { Watches } from './filters/watches.js';
 import { Overload, type OverloadLimits } from './flow/overload.js';
+import type { Gate } from './gate/ports.js';
+import { ShardGate } from './gate/shard-gate.js';
 import type { ConsumerGroups, CoordinatedTransaction, GuestGroups } from './groups/ports.js';
 import type { Homes } from './homes/ports.js';
 import type { Intake } from './intake/ports.js';
@@ -94,6 +96,8 @@ export interface BrokerParts {
   readonly replayLogs: ReplayLogs;
   readonly streams: { readonly streams: Iterable<StreamDefinition> };
   readonly storageUse: StorageUse;
+  /** Whether all nodes count held messages to the storage quotas. */
+  readonly countsHeldBytes: () => boolean;
   /** Where the retained message of a topic is kept, and all those places. */
   readonly retained: RetainedStream;
   readonly limits: ShardLimits;
@@ -182,6 +186,7 @@ export class ShardContext {
   currentValues: CurrentValues = new Map();
   /** The tenants of the node. */
   readonly tenants: Tenants;
+  readonly gate: Gate;
   readonly quotas: NodeQuotas;
   readonly clientQuotas: ClientQuotas = new ClientQuotas();
   readonly plans: Plans;
@@ -275,6 +280,7 @@ export class ShardContext {
     this.memberChoice = new MemberChoice(isKeptFrom);
     const { journal, broker, clock, random } = parts;
     this.leadership = new Leadership(journal.groups);
+    this.gate = new ShardGate(this, parts.countsHeldBytes);
     this.peers = new Peers({
       self: broker.shard,
       members: () => broker.members,

@@ -231,6 +231,7 @@ export class BrokerEngine {
   /** The engine is thrown away while its thread lives on. What it has counted leaves the node's quotas. */
   close(): void {
     releaseTenants(this.context);
+    this.context.gate.close();
   }
 
   get sessionCount(): number {
@@ -361,6 +362,7 @@ export class BrokerEngine {
     this.#batches.onTick();
     publishDue(context);
     if (this.#ticks % TRIM_TICKS === 0) context.delayed.trim();
+    context.gate.onTick();
     measureStorage(context, this.#storage, this.#ticks);
     this.#ticks += 1;
     context.memberChoice.askForAny();

@@ -15,7 +15,7 @@ import type { CatalogueReader } from './ports.js';
     3   AMQP: lanes have queues and exchanges, and shards ask each other about them; the catalogue has permissions, tags and vhosts
     4   RocketMQ: lanes have leases, held records and its consumer groups, and shards ask each other about them
     5   connectors: lanes have the positions of sinks and sources; the catalogue has secrets and the schema registry
-    6   batches: retained messages travel in batches, in outboxes and in requests
+    6   batches: retained messages travel in batches, in outboxes and in requests; log groups count the held bytes of each tenant
 */
 
 /** The first version of each level from 1 on, as major and minor number. */

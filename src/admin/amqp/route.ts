@@ -17,7 +17,7 @@ export interface ManagementUser {
   readonly tags: readonly string[];
   /** Names the user in the field `user` of a question, so that the shard applies the user's permissions. */
   readonly key: string;
-  /** The names of the vhosts in which the user has permissions. */
+  /** The names of the vhosts in which the user has permissions and is not banned. */
   readonly vhosts: readonly string[];
 }
 

@@ -13,10 +13,13 @@ const LINE_TYPE = /^application\/(?:x-)?(?:ndjson|jsonl|jsonlines)$/;
 
 export class IngestRefusal extends Error {
   readonly statusCode: number;
+  /** Sent with the statuses 429 and 503. */
+  readonly retryAfterSeconds: number;
 
-  constructor(statusCode: number, reason: string) {
+  constructor(statusCode: number, reason: string, retryAfterSeconds = 1) {
     super(reason);
     this.statusCode = statusCode;
+    this.retryAfterSeconds = retryAfterSeconds;
   }
 }
 

@@ -34,7 +34,7 @@ export function addIngestRoute(app: FastifyInstance, access: AdminAccess): void 
         const { statusCode, message } = error;
         request.raw.resume();
         if (statusCode === 401) reply.header('www-authenticate', 'Bearer');
-        if (statusCode === 429 || statusCode === 503) reply.header('retry-after', '1');
+        if (statusCode === 429 || statusCode === 503) reply.header('retry-after', String(error.retryAfterSeconds));
         const title = STATUS_CODES[statusCode]?.toLowerCase() ?? '';
         return reply
           .code(statusCode)
@@ -56,15 +56,19 @@ async function sourceOf(access: AdminAccess, request: FastifyRequest<Ingest>): P
 }
 
 async function store(access: AdminAccess, request: FastifyRequest<Ingest>): Promise<number> {
-  const { headers, raw } = request;
+  const { headers, raw, ip: address } = request;
+  // A closed socket has no address, so bans could not be checked.
+  if (address === undefined) throw new IngestRefusal(400, 'the connection was closed');
   const key = parameterOf(request, 'key');
   if (Buffer.byteLength(key ?? '') > KEY_BYTES_MAX) throw new IngestRefusal(400, `the key has more than ${KEY_BYTES_MAX} bytes`);
   const body = await inflateBody(await readBody(raw), headers['content-encoding']);
   const { values, contentType } = splitBody(body, headers['content-type'] ?? null);
   const source = await sourceOf(access, request); // A body may come long after its headers.
-  const reason = values.length === 0 ? null : await source.push(values, key, contentType).catch(refuseForNow);
-  if (reason !== null) throw new IngestRefusal(400, reason);
-  return values.length;
+  const refusal = values.length === 0 ? null : await source.push(values, key, contentType, address).catch(refuseForNow);
+  if (refusal === null) return values.length;
+  if (typeof refusal === 'string') throw new IngestRefusal(400, refusal);
+  if (refusal.check === 'bans') throw new IngestRefusal(403, 'the address is banned');
+  throw new IngestRefusal(429, 'a message or byte rate is exceeded', Math.ceil(refusal.waitMs / 1000));
 }
 
 function refuseForNow(error: unknown): never {

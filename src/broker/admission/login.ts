@@ -6,7 +6,7 @@ import { authenticationSlot } from '../../telemetry/metrics/protocol-slots.js';
 import type { Connection } from '../clients/connection.js';
 import type { ShardContext } from '../context.js';
 import { enterByIdentity, enterByOrigin } from '../gate/connections.js';
-import { banOf, takeAccount } from '../sessions/entry-checks.js';
+import { takeAccount } from '../sessions/entry-checks.js';
 import { chooseTenant } from '../tenants/tenant-choice.js';
 import { ConnectionEntry } from './deferred-entry.js';
 import type { DeferredEntry, Login, LoginOutcome } from './ports.js';
@@ -183,10 +183,7 @@ export class ConnectionLogin implements Login {
 
   #isBanned(identity: Identity): boolean {
     const context = this.#context;
-    const { tenant, clientId, user, address } = identity;
-    const ban = banOf(context, identity);
-    if (ban === null) return false;
-    context.accessEvents.refused({ what: 'ban', why: ban.reason, tenant, clientId, user, address });
+    if (context.gate.refuseIfBanned(identity) === null) return false;
     context.turnedAway.note('refused', identity, 'banned', context.nowMs);
     return true;
   }

@@ -102,7 +102,7 @@ function refusalOf({ context, records, relays }: HomeParts, request: Push, log: 
   if (!context.tenants.facts.has(tenant)) return 'no-stream';
   if (request.records.some(([destination, { key }]) => records.placeOf(tenant, destination, key) === null)) return 'no-stream';
   // Dead letters pass, because a sink that waited here would keep holding the very records that use up the quota.
-  return context.tenantOf(tenant).isStorageFull && request.records.some(([{ kind }]) => kind !== 'log') ? 'over-quota' : null;
+  return context.gate.isStorageFull(tenant) && request.records.some(([{ kind }]) => kind !== 'log') ? 'over-quota' : null;
 }
 
 function rowOf(log: GroupLog, { id, revision }: ConnectorOwner): StateRow {

@@ -1,3 +1,4 @@
+import type { GateRefusal, GateRequest } from '../gate/ports.js';
 import type { Destination, NewRecord } from '../records/ports.js';
 
 /* What connectors ask of the broker. Requests and answers are plain data, and work from any shard of any node. See README.md. */
@@ -78,6 +79,8 @@ export interface ConnectorRequests {
   peek(owner: ConnectorOwner): StoredState;
   save(save: Save): SaveOutcome;
   push(push: Push): SaveOutcome;
+  /** Applies the bans and rates of this node to the messages of a source. */
+  admit(request: GateRequest): { readonly refusal: GateRefusal | null };
   /** Makes retention wait at these places, and releases all other holds of the owner. */
   hold(request: { readonly owner: ConnectorOwner; readonly places: readonly ReadPlace[]; readonly bytesMax: number }): true;
   measure(request: PlacesRequest): ByPlace<PartitionExtent>;

@@ -60,7 +60,7 @@ function forgetDeleted(log: GroupLog, isDeleted: IsConnectorDeleted): void {
   forgetDeletedStates(log, isDeleted);
 }
 
-function portOf({ peers, journal }: ShardContext, streams: Streams): ConnectorPort {
+function portOf({ peers, journal, gate }: ShardContext, streams: Streams): ConnectorPort {
   const groupOf = ({ streamId, partition }: ReadPlace): GroupId => journal.groupOf(streamId, partition);
 
   function ask<Request, Answer>(
@@ -100,6 +100,7 @@ function portOf({ peers, journal }: ShardContext, streams: Streams): ConnectorPo
     peek: (owner, done) => ask(PEEK, homeOf(journal, owner.id), owner, done),
     save: (save, done) => ask(SAVE, homeOf(journal, save.owner.id), save, done),
     push: (push, done) => void peers.ask(PUSH, homeOf(journal, push.owner.id), push, (outcome) => done(outcome ?? 'unknown')),
+    admit: (request, done) => done({ refusal: gate.admit(request) }),
     hold(request, done) {
       let open = peers.leaders.length;
       for (const leader of peers.leaders)

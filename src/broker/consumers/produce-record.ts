@@ -2,6 +2,7 @@ import type { StreamIntake } from '../../base/stream-intake.js';
 import { BatchView } from '../../journal/batch/batch-view.js';
 import type { StreamId } from '../../journal/ports.js';
 import type { ShardContext } from '../context.js';
+import { callerIn, type GateRequest } from '../gate/ports.js';
 import { intakeOn } from '../intake/ports.js';
 import { groupsOf } from '../operator/list-consumer-groups.js';
 import { APPENDED } from '../publish/appended.js';
@@ -14,16 +15,29 @@ export interface ProducedBatch extends Omit<BatchRequest, 'target'> {
   /** Keeps the batch away from a newer stream of the same name. */
   readonly stream: StreamId;
   readonly partition: number;
+  /** Earlier versions do not send it, and would not understand `over-rate`. */
+  readonly takesRates?: true;
 }
 
 /** Stores the batch as if a Kafka producer had sent it, and answers when it is durable. Null: the stream was deleted. */
-export function produceBatch(context: ShardContext, { name, stream, partition, ...batch }: ProducedBatch): Promise<StoredBatch> | null {
+export function produceBatch(
+  context: ShardContext,
+  { name, stream, partition, takesRates, ...batch }: ProducedBatch,
+): Promise<StoredBatch> | 'over-rate' | null {
   const { topics } = groupsOf(context);
   const topic = topics.find(batch.tenant, name);
   const target = topic === null ? null : topics.logOf(batch.tenant, topic, partition);
   if (target === null || target.stream !== stream) return null;
   const fault = target.intake === undefined ? null : faultOfRecord(context, target.intake, batch.bytes);
   if (fault !== null) return Promise.resolve({ outcome: APPENDED.failed, baseOffset: -1, fault });
+  const request: GateRequest = {
+    entry: 'operator',
+    caller: callerIn(batch.tenant),
+    direction: 'in',
+    messages: 1,
+    bytes: batch.bytes.length,
+  };
+  if (takesRates === true && context.gate.admit(request) !== null) return 'over-rate';
   return new Promise((resolve) => publishBatch(context, { ...batch, target }, resolve));
 }
 

@@ -17,7 +17,7 @@ export interface ShardUsage {
 /** Counts what the quotas count (gate/connections.ts, gate/storage.ts), but also for tenants without quotas. @returns the usage in their order. */
 export async function countTenantUsage(context: ShardContext, tenants: readonly string[]): Promise<readonly ShardUsage[]> {
   const { broker } = context;
-  const stored = context.storageUse();
+  const stored = context.gate.storedBytes();
   const usages = tenants.map(
     (tenant): ShardUsage => ({
       connections: 0,

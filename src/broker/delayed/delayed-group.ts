@@ -102,7 +102,7 @@ export class DelayedGroup implements DueMessages, GroupRole {
       const place = heap.firstPlace;
       let goesOn = true;
       // Not shifted before: the log may be busy, and says so by an exception.
-      const isThere = this.#read(place, (batch) => {
+      const isThere = this.read(place, (batch) => {
         goesOn = visit(dueMs, batch);
       });
       if (!isThere) goesOn = visit(dueMs, null);
@@ -158,7 +158,7 @@ export class DelayedGroup implements DueMessages, GroupRole {
       this.#chunks[kind].forEachFrom(from, (dueMs, offset) => {
         const place = placeOf(offset, kind);
         if (!this.#waits(dueMs, place)) return true;
-        const isThere = this.#read(place, (batch) => {
+        const isThere = this.read(place, (batch) => {
           goesOn = visit(place, dueMs, batch);
         });
         if (!isThere) goesOn = visit(place, dueMs, null);
@@ -182,7 +182,7 @@ export class DelayedGroup implements DueMessages, GroupRole {
   }
 
   /** @returns false if the record is not there. @throws StoreError busy. */
-  #read(place: number, visit: (batch: RecordBatch) => void): boolean {
+  read(place: number, visit: (batch: RecordBatch) => void): boolean {
     const offset = offsetOf(place);
     let isThere = false;
     this.#partition(classOf(place)).read(offset, READ_BYTES, (batch) => {

@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.js';
-import type { GroupId, GroupLog, JournalView } from '../../journal/ports.js';
+import type { GroupId, GroupLog, JournalView, RecordBatch } from '../../journal/ports.js';
 import type { Leads } from '../leadership/ports.js';
 import { classOf, offsetOf, placeOf } from './delay-classes.js';
 import { DelayedGroup } from './delayed-group.js';
@@ -57,6 +57,11 @@ export class DelayedMessages implements Delayed {
     const [number, place] = partsOf(id);
     const group = this.#groups.get(number);
     return group?.cancel(place) === true ? group.log : null;
+  }
+
+  read(id: string, visit: (batch: RecordBatch) => void): void {
+    const [number, place] = partsOf(id);
+    this.#groups.get(number)?.read(place, visit);
   }
 
   list(after: string, visit: (row: DelayedRow) => boolean): void {

@@ -44,6 +44,8 @@ export interface Delayed {
   trim(): void;
   /** @returns the group whose open entry has the change; null if the message does not wait here, or is being delivered. */
   cancel(id: string): GroupLog | null;
+  /** Calls `visit` with the record of a message, if the log has it. @throws StoreError busy. */
+  read(id: string, visit: (batch: RecordBatch) => void): void;
   /** Rows behind `after` (an id, or '') in an order that stays, until `visit` returns false. */
   list(after: string, visit: (row: DelayedRow) => boolean): void;
 }

@@ -2,6 +2,7 @@ import { isBusy } from '../../storage/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ShardContext } from '../context.js';
+import { delayedBytesOf } from '../messages/append-record.js';
 import { messageOf } from '../messages/record.js';
 import { type GroupPublish, publishInGroup } from '../publish/publish-in-group.js';
 import type { DueMessages } from './ports.js';
@@ -53,6 +54,7 @@ function takeDue(context: ShardContext, group: DueMessages): GroupPublish[] {
   try {
     group.take(nowMs, (dueMs, batch) => {
       const message = batch === null ? null : messageOf(batch, nowMs);
+      if (batch !== null && message !== null) context.gate.held.remove(group.log, message.tenant, delayedBytesOf(batch));
       if (message === null)
         context.log.error('delayed.lost', 'a delayed message could not be read and was skipped', { group: group.log.id, dueMs });
       else if (message.expiresAtMs > 0 && message.expiresAtMs <= nowMs) counts[DROP.expired] += 1;

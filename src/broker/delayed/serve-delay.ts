@@ -73,7 +73,8 @@ function onDelay(context: ShardContext, request: DelayRequest, call: Call<Cause>
 function append(context: ShardContext, log: GroupLog, { frame, version, dueMs, tenant, publisher, origin = null }: DelayRequest): void {
   const { nowMs } = context;
   context.delayed.append(log.id, nowMs, dueMs, (batch, actualDueMs) => {
-    appendDelayed(batch, frame, version, { nowMs, dueMs: actualDueMs, publisher, tenant, origin });
+    const bytes = appendDelayed(batch, frame, version, { nowMs, dueMs: actualDueMs, publisher, tenant, origin });
+    context.gate.held.add(log.onDisk, tenant, bytes, actualDueMs);
   });
   context.counts[COUNT.delayedTaken] += 1;
 }

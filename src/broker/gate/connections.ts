@@ -6,6 +6,7 @@ import type { ShardContext } from '../context.js';
 import { ConnectionMeter, tickOf } from '../flow/meter.js';
 import { GAUGE, METER, NO_ROW, type SharedLimits } from '../quotas/ports.js';
 import type { Tenant } from '../tenants/tenants.js';
+import type { Caller } from './ports.js';
 
 /*
   A connection counts where it is limited: for the node and its address before anybody asks who it is, for its user and tenant when that is known. It
@@ -34,24 +35,34 @@ export function enterByIdentity(
 
 /** Limits are others: a client that is connected counts by them from now on. It is in, so none of them refuses it. */
 export function countAgain(context: ShardContext, connection: Connection): void {
-  const { client, node, address, user } = context.quotas;
+  const { client } = context.quotas;
   const { tenant, session } = connection;
   const identity = session?.identity ?? connection.identity;
   if (identity === null) return;
   leaveQuotas(context, connection);
   connection.meter = null;
   if (client.some((rate) => rate > 0)) meterOf(context, connection);
-  const limited: readonly (readonly [name: string, limits: SharedLimits | null])[] = [
-    ['node', node],
-    [`address ${identity.address}`, identity.address === '' ? null : address],
-    [`user ${identity.tenant} ${identity.user}`, identity.user === '' ? null : user],
-    ...context.clientQuotas.of(identity.tenant, identity.user, identity.clientId).map(({ name, limits }) => [name, limits] as const),
-  ];
-  for (const [name, limits] of limited) {
-    const row = limits === null ? NO_ROW : hold(context, connection, name, limits);
-    if (limits !== null && row !== NO_ROW) join(context, connection, row, limits);
+  for (const { name, limits } of sharedLimitsOf(context, identity)) {
+    const row = hold(context, connection, name, limits);
+    if (row !== NO_ROW) join(context, connection, row, limits);
   }
   if (tenant !== null && tenant.limits !== null && tenant.quotaRow !== NO_ROW) join(context, connection, tenant.quotaRow, tenant.limits);
+}
+
+/** The limits that a client shares with others, apart from those of its tenant, with the names of their quota rows. */
+export function sharedLimitsOf(
+  { quotas, clientQuotas }: ShardContext,
+  { tenant, user, clientId, address }: Caller,
+): readonly { readonly name: string; readonly limits: SharedLimits }[] {
+  const ofSettings = [
+    { name: 'node', limits: quotas.node },
+    { name: `address ${address}`, limits: address === '' ? null : quotas.address },
+    { name: `user ${tenant} ${user}`, limits: user === '' ? null : quotas.user },
+  ];
+  return [
+    ...ofSettings.flatMap(({ name, limits }) => (limits === null ? [] : [{ name, limits }])),
+    ...clientQuotas.of(tenant, user, clientId),
+  ];
 }
 
 /** The connection closes. Idempotent. */

@@ -9,8 +9,8 @@ import type { ClusterStorage } from './cluster-storage.js';
   What a tenant stores, looked at once a second from what the journal and the retained messages know of themselves:
 
     counted       batches in the tenant's streams that can still be read: there is where what waits for its sessions and shared subscriptions is, once;
-                  frames of its retained messages; the messages in its AMQP queues
-    not counted   indexes, cursors, rows of sessions, delayed messages, further copies in a cluster, what segments hold of records that retention gave up
+                  frames of its retained messages; the messages in its AMQP queues; delayed and transactional messages (held-totals.ts)
+    not counted   indexes, cursors, rows of sessions, further copies in a cluster, what segments hold of records that retention gave up
 
   Each shard counts what its own lanes have to the tenant's row, in KiB. While the sum is at the limit or above, nothing that would be kept is taken
   from the tenant's clients; a retained message may still be taken back. So a tenant may be over its limit by what comes within a second or two.
@@ -37,7 +37,7 @@ export function measureStorage(context: ShardContext, cluster: ClusterStorage, t
     if (limits === null || limits.storageBytes === 0) continue;
     const tenant = tenants.of(name);
     if (tenant.quotaRow === NO_ROW) continue;
-    use ??= context.storageUse();
+    use ??= context.gate.storedBytes();
     const kib = Math.min(KIB_MAX, Math.ceil(((use.get(name) ?? 0) + broker.retainedBytesOf(name)) / KIB));
     quotas.rows.add(tenant.quotaRow, GAUGE.storage, kib - tenant.storageKiB);
     tenant.storageKiB = kib;

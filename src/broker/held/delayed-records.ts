@@ -46,7 +46,9 @@ export class DelayedRecords implements GroupRole {
 
   /** The journal must be writable. */
   add(name: DelayedName, record: NewRecord): void {
-    this.#wheel.hold(name.dueMs, pack([name, record] satisfies WheelEntry));
+    const bytes = pack([name, record] satisfies WheelEntry);
+    this.#wheel.hold(name.dueMs, bytes);
+    this.#directory.context.gate.held.add(this.#log, name.address.tenant, bytes.length, name.dueMs);
   }
 
   /** The journal must be writable. */
@@ -99,7 +101,14 @@ export class DelayedRecords implements GroupRole {
   #release(bytes: Uint8Array): boolean {
     const [name, record] = unpack(bytes) as WheelEntry;
     if (record === null) this.#recalls.delete(recallKeyOf(name));
-    if (record === null || (this.#recalls.size > 0 && this.#recalls.get(recallKeyOf(name)) !== undefined)) return true;
+    else if (this.#append(name, record)) this.#directory.context.gate.held.remove(this.#log, name.address.tenant, bytes.length);
+    else return false;
+    return true;
+  }
+
+  /** Skips a record that was recalled, or whose stream was deleted. @returns false if its stream is not known yet. */
+  #append(name: DelayedName, record: NewRecord): boolean {
+    if (this.#recalls.size > 0 && this.#recalls.get(recallKeyOf(name)) !== undefined) return true;
     const place = this.#directory.placeOf(name.address);
     if (place === null) return this.#directory.isDeleted(name.address);
     this.#batches.add(place, record, this.#directory.context.nowMs, null);

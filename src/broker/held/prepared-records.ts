@@ -35,6 +35,8 @@ interface Row extends PreparedName {
   readonly storedMs: number;
   readonly checkAtMs: number;
   readonly checks: number;
+  /** The size that counts to the storage quota. Rows of earlier versions lack it. */
+  readonly bytes?: number;
 }
 
 /** The prepared records of one log group, for one lead. */
@@ -69,13 +71,14 @@ export class PreparedRecords implements GroupRole {
   /** The journal must be writable. */
   add({ address, id, owner }: PreparedName, record: NewRecord, checkAfterMs: number): Position | 'no-room' {
     if (this.#rows.size >= PREPARED_MAX) return 'no-room';
-    const { nowMs, journal } = this.#directory.context;
+    const { nowMs, journal, gate } = this.#directory.context;
     const bytes = pack(record);
     const batch = this.#partitions.open(0).open(nowMs);
     const number = batch.baseOffset + batch.count;
     batch.writer.append(nowMs, null, 0, 0, bytes, 0, bytes.length, null, 0, 0);
     batch.added(1);
-    this.#put(number, { address, id, owner, storedMs: nowMs, checkAtMs: nowMs + checkAfterMs, checks: 0 });
+    this.#put(number, { address, id, owner, storedMs: nowMs, checkAtMs: nowMs + checkAfterMs, checks: 0, bytes: bytes.length });
+    gate.held.add(this.#log, address.tenant, bytes.length, nowMs + AGE_MS_MAX);
     return positionOf(journal, this.#log.id, number, true);
   }
 
@@ -171,6 +174,8 @@ export class PreparedRecords implements GroupRole {
   }
 
   #delete(number: Offset): void {
+    const row = this.#rows.get(number);
+    if (row?.bytes !== undefined) this.#directory.context.gate.held.remove(this.#log, row.address.tenant, row.bytes);
     this.#rows.delete(number);
     this.#table.delete(String(number));
     this.#checks.delete(number);

@@ -121,7 +121,7 @@ export class ShardIntake implements Intake {
 
   mayDivertFrom(log: GroupLog, tenant: string, stream: string): boolean {
     const context = this.#context;
-    return this.#placeOf(tenant, stream) !== null && context.outbox.hasRoom(log.onDisk) && !context.tenantOf(tenant).isStorageFull;
+    return this.#placeOf(tenant, stream) !== null && context.outbox.hasRoom(log.onDisk) && !context.gate.isStorageFull(tenant);
   }
 
   divertFrom(log: GroupLog, tenant: string, { stream, batches }: DivertedBatches, done: () => void = () => {}): void {

@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
-import type { OpenBatch } from '../../journal/ports.js';
+import type { OpenBatch, RecordBatch } from '../../journal/ports.js';
 import { addressChecksumAt, messageChecksum } from '../../journal/record-checksum.js';
 import { behindTopicOf, frameLength, topicOffsetOf } from '../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
@@ -188,13 +188,13 @@ export interface DelayedFacts {
   readonly origin?: Uint8Array | null;
 }
 
-/** A message that is published at `dueMs`: until then its record waits with the topic as its key, and its expiry counts from there on. */
+/** A message that is published at `dueMs`: until then its record waits with the topic as its key, and its expiry counts from there on. @returns its `delayedBytesOf`. */
 export function appendDelayed(
   batch: OpenBatch,
   frame: Uint8Array,
   version: 4 | 5,
   { nowMs, dueMs, publisher, tenant, origin = null }: DelayedFacts,
-): void {
+): number {
   decodePublishProperties(frame, 0, frame.length, version, view);
   headers.begin();
   if (view.qos !== 1) headers.addText(HEADER.qos, String(view.qos));
@@ -209,6 +209,12 @@ export function appendDelayed(
   const { bytes, start, end } = headers;
   batch.writer.append(nowMs, frame, topicOffset, topicLength, frame, payloadOffset, payloadLength, bytes, start, end - start);
   batch.added(1);
+  return topicLength + payloadLength + end - start;
+}
+
+/** The size with which a delayed message counts to the storage quota: its key, value and headers. */
+export function delayedBytesOf({ keyLength, valueLength, headersAt, headersOffset, headersLength }: RecordBatch): number {
+  return keyLength + valueLength + headersOffset + headersLength - headersAt;
 }
 
 /** Appends that the key has no value any more: a retained message was deleted. */

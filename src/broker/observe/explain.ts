@@ -110,7 +110,7 @@ export function explain(context: ShardContext, { tenant, clientId, topic }: Expl
   return {
     session: session === null ? null : explained(context, session, published, log?.group ?? null),
     publisher: session === null ? null : explainPublisher(context, session, route),
-    ban: context.bans.banOf(tenant, clientId, user, address, context.nowMs),
+    ban: context.gate.banOf({ tenant, clientId, user, address }),
     turnedAway,
     events: context.recentEvents.of(key),
     isRetained: context.broker.firstRetained(routing).messages.length > 0,

@@ -2,7 +2,8 @@ import { matchesFilter } from '../../base/filter-match.js';
 import type { RecordBatch } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
 import type { ShardContext } from '../context.js';
-import { messageOf } from '../messages/record.js';
+import { delayedBytesOf } from '../messages/append-record.js';
+import { messageOf, readMessage } from '../messages/record.js';
 import { readLater } from '../read-later.js';
 import type { DelayedFacts } from './ports.js';
 
@@ -57,7 +58,10 @@ export async function clearDelayed(context: ShardContext, match: DelayedMatch): 
 
 /** Cancels the message now. @returns whether it was waiting, once that is committed. A lost commit brings it back, so it is cancelled again. */
 function cancel(context: ShardContext, id: string): Promise<boolean> {
+  const held = unlessBusy(() => heldOf(context, id), 'busy');
+  if (held === 'busy') return new Promise((resolve) => readLater(context, () => resolve(cancel(context, id))));
   const log = context.delayed.cancel(id);
+  if (log !== null && held !== null) context.gate.held.remove(log, held.tenant, held.bytes);
   return new Promise((resolve) => {
     if (log === null) resolve(false);
     else
@@ -67,6 +71,16 @@ function cancel(context: ShardContext, id: string): Promise<boolean> {
         () => resolve(cancel(context, id)),
       );
   });
+}
+
+/** Reads how much a message counts to the storage quota of its tenant. @throws StoreError busy. */
+function heldOf({ delayed }: ShardContext, id: string): { readonly tenant: string; readonly bytes: number } | null {
+  let held: ReturnType<typeof heldOf> = null;
+  delayed.read(id, (batch) => {
+    const headers = readMessage(batch);
+    if (headers !== null) held = { tenant: headers.tenant, bytes: delayedBytesOf(batch) };
+  });
+  return held;
 }
 
 /** @param visit gets what a piece has; returns false when it has enough. */

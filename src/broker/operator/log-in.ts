@@ -1,7 +1,6 @@
-import type { Identity, Origin, Verdict } from '../../auth/ports.js';
+import { type Identity, identityIn, type Origin, type Verdict } from '../../auth/ports.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import type { ShardContext } from '../context.js';
-import { banOf } from '../sessions/entry-checks.js';
 import { chooseTenant } from '../tenants/tenant-choice.js';
 
 export interface LogInAsk {
@@ -12,10 +11,20 @@ export interface LogInAsk {
   readonly credentials: { readonly userName: string; readonly password: string } | null;
   /** A user who may not log in from this address, whatever its password is. */
   readonly refusedUser: string | null;
+  /** Asks for `bannedIn`. Earlier versions neither send nor read it. */
+  readonly listsBans?: true;
+}
+
+export interface LoggedIn extends Identity {
+  /** The other tenants in which the user is banned. */
+  readonly bannedIn?: readonly string[];
 }
 
 /** Checks the credentials of an HTTP request as those of a client, and audits a refusal. @returns null if they are refused. */
-export async function logIn(context: ShardContext, { listener, address, credentials, refusedUser }: LogInAsk): Promise<Identity | null> {
+export async function logIn(
+  context: ShardContext,
+  { listener, address, credentials, refusedUser, listsBans }: LogInAsk,
+): Promise<LoggedIn | null> {
   const origin: Origin = { listener, address, port: 0, isEncrypted: false, certificate: null, pskIdentity: '', tenant: '' };
   const user = credentials?.userName.slice(0, 512) ?? null;
   const choice = chooseTenant(context.tenants.facts, { clientId: '', username: user, tenant: null }, origin);
@@ -33,6 +42,9 @@ export async function logIn(context: ShardContext, { listener, address, credenti
   if (verdict.kind === 'refused') return refuse('authentication', verdict.why);
   const { identity } = verdict;
   if (credentials !== null && identity.source === '') return refuse('authentication', 'bad-credentials'); // No source has checked them.
-  const ban = banOf(context, identity);
-  return ban === null ? identity : refuse('ban', ban.reason);
+  const { gate, tenants } = context;
+  const ban = gate.banOf(identity);
+  if (ban !== null) return refuse('ban', ban.reason);
+  if (listsBans !== true) return identity;
+  return { ...identity, bannedIn: [...tenants.facts.keys()].filter((tenant) => gate.banOf(identityIn(tenant, identity, '')) !== null) };
 }

@@ -3,6 +3,8 @@ import { DROP } from '../../telemetry/metrics/drops.js';
 import { buildPublish } from '../../wire/frame/build-frame.js';
 import { FIELD_BYTES_MAX, PROPERTY } from '../../wire/frame/constants.js';
 import type { ShardContext } from '../context.js';
+import { callerIn } from '../gate/ports.js';
+import { isKept } from '../gate/storage.js';
 import { faultOfFrame, isForgedEvent } from '../intake/frame-checks.js';
 import { intakeOn } from '../intake/ports.js';
 import { APPENDED } from '../publish/appended.js';
@@ -12,7 +14,7 @@ import { retainLast, spread, takeFrame } from '../publish/spread.js';
 import { logOfFrame, routeOf } from '../routes/route.js';
 import { isTopicName } from '../topics/topic-syntax.js';
 
-/* A message that an operator publishes: no session, no rights, no rate; from there on it goes the way of all. */
+/* A message that an operator publishes: it has no session and needs no access rule, but the quotas of its tenant apply. */
 
 export interface OperatorMessage {
   readonly tenant: string;
@@ -25,10 +27,22 @@ export interface OperatorMessage {
   /** Empty: none. */
   readonly contentType: string;
   readonly userProperties: readonly (readonly [name: string, value: string])[];
+  /** Earlier versions do not send it, and would not understand a refusal by a quota. */
+  readonly takesQuotas?: true;
 }
 
 /** unheard: taken, but nobody is subscribed and no stream keeps it. */
-export type OperatorPublished = 'published' | 'unheard' | 'no-tenant' | 'bad-topic' | 'reserved' | 'not-stored' | 'too-large' | 'invalid';
+export type OperatorPublished =
+  | 'published'
+  | 'unheard'
+  | 'no-tenant'
+  | 'bad-topic'
+  | 'reserved'
+  | 'not-stored'
+  | 'too-large'
+  | 'invalid'
+  | 'over-rate'
+  | 'storage-quota';
 
 /** Answers when it is durable, where it goes to a log, and kept, where it is to be retained. */
 export function publishByOperator(context: ShardContext, message: OperatorMessage): Promise<OperatorPublished> {
@@ -68,6 +82,11 @@ function takeMessage(context: ShardContext, message: OperatorMessage, done: Publ
     return 'invalid';
   }
   const isLogged = route.log !== null && (message.qos > 0 || route.log.takesQos0);
+  if (message.takesQuotas === true) {
+    if (context.gate.isStorageFull(tenant) && isKept(context.run, route.log)) return 'storage-quota';
+    if (context.gate.admit({ entry: 'operator', caller: callerIn(tenant), direction: 'in', messages: 1, bytes: frame.length }) !== null)
+      return 'over-rate';
+  }
   const { offset, length } = context.run;
   // A logged message is retained with its record. Any other is stored before anybody hears of it.
   if (!message.retain || isLogged) spreadFrame(context, message, topic, frame, done);

@@ -214,7 +214,7 @@ function refusalOf(context: ShardContext, { tenant }: BatchRequest, partition: P
   if (isTransactional && open?.epoch !== view.producerEpoch) return 'no-transaction';
   // Such a batch would advance the sequence of the transaction's producer, whose next batch would then count as a repetition.
   if (!isTransactional && open !== undefined) return 'outside-transaction';
-  return context.tenantOf(tenant).isStorageFull ? 'storage-quota' : null;
+  return context.gate.isStorageFull(tenant) ? 'storage-quota' : null;
 }
 
 /** Appends the batch in `view`. It is answered when it is durable, and the outbox knows the outcome of its copies and retained messages. */

@@ -2,7 +2,6 @@ import { describeError } from '../../base/errors.js';
 import type { StreamIntake } from '../../base/stream-intake.js';
 import { durableSiblingOf } from '../../journal/placement.js';
 import type { GroupId, GroupLog } from '../../journal/ports.js';
-import { CONNECTOR_HEADER } from '../connectors/ports.js';
 import { DivertedWriter, divertedRecord } from '../intake/diverted-records.js';
 import { intakeOn } from '../intake/ports.js';
 import { type GroupRole, homeOf } from '../leadership/ports.js';
@@ -77,8 +76,6 @@ export class GroupRelay extends Parcels implements GroupRole {
       for (const [at, [tenant, destination, record]] of records.entries()) {
         const place = places[at];
         if (place === null || durableSiblingOf(place.target.group) !== this.#log.id) this.toRecords(tenant, destination, record);
-        else if (context.tenantOf(tenant).isStorageFull && !isOfConnector(record))
-          drop('the storage quota of its tenant is used up', { tenant });
         else if (place.target.intake === undefined || this.#admit(place.target.intake, destination, record))
           batches.add(place, record, context.nowMs, null);
       }
@@ -96,7 +93,10 @@ export class GroupRelay extends Parcels implements GroupRole {
         else if (outcome === 'too-large') drop('it is too large for a queue', { queue });
         else if (outcome === 'no-room') drop('its queue has no room for another priority', { queue });
       }
-    for (const [dueMs, bytes] of held) this.lines.hold(dueMs, bytes);
+    for (const [dueMs, bytes] of held) {
+      this.lines.hold(dueMs, bytes);
+      context.gate.held.add(this.#log, this.#parts.router.tenantNumberOf(bytes), bytes.length, dueMs);
+    }
     return true;
   }
 
@@ -143,7 +143,7 @@ export class GroupRelay extends Parcels implements GroupRole {
       while (progress === 'more' && mayGoOn()) progress = work(mayGoOn);
       if (progress !== 'done' && this.hasRoom) this.#arrangeStep(progress);
     };
-    repeat((mayGoOn) => lines.turn((bytes) => this.#guarded(() => router.onDue(bytes, this)), mayGoOn));
+    repeat((mayGoOn) => lines.turn((bytes) => this.#guarded(() => this.#release(bytes)), mayGoOn));
     repeat((mayGoOn) =>
       lines.takeBacklog((bytes) => {
         this.#guarded(() => router.onTopicMessage(decodeDeferred(bytes), this));
@@ -151,6 +151,12 @@ export class GroupRelay extends Parcels implements GroupRole {
       }),
     );
     this.flush();
+  }
+
+  #release(bytes: Uint8Array): void {
+    const { context, router } = this.#parts;
+    context.gate.held.remove(this.#log, router.tenantNumberOf(bytes), bytes.length);
+    router.onDue(bytes, this);
   }
 
   /** Stored data must not end the thread, because every successor would end at it too. */
@@ -172,9 +178,4 @@ export class GroupRelay extends Parcels implements GroupRole {
     if (why === 'busy') readLater(this.#parts.context, step);
     else this.#parts.context.later(step);
   }
-}
-
-/** A connector checks the quota before its commit, and counts on the record afterwards. */
-function isOfConnector({ ownHeaders }: NewRecord): boolean {
-  return ownHeaders.some(([name]) => name === CONNECTOR_HEADER);
 }

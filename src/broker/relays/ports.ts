@@ -36,6 +36,8 @@ export interface RelayRouter {
   wants(tenant: string, topic: string | null): boolean;
   onTopicMessage(message: TopicMessage, to: Forwarder): void;
   onDue(bytes: Uint8Array, to: Forwarder): void;
+  /** The number of the tenant that a held message belongs to. It is also called while the router is not ready. */
+  tenantNumberOf(bytes: Uint8Array): number;
 }
 
 export interface Relays {
@@ -52,6 +54,8 @@ export interface Relays {
   hold(key: string, dueMs: number, bytes: Uint8Array, done: (isStored: boolean) => void): void;
   /** The forwarder for a dead letter of the queue. Only a `DeadLetterRouter` may use it. */
   forwarderOf(queue: QueueName): Forwarder;
+  /** Whether the storage quota of the tenant has room for a relayed message. If not, the message is counted as dropped. */
+  passesQuota(tenant: string): boolean;
   /** Counts a message that cannot be passed on, and logs the reason unless it has just been logged. */
   drop(why: string, fields: Readonly<Record<string, string>>): void;
 }

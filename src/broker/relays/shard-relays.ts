@@ -131,6 +131,12 @@ export class ShardRelays implements Relays, TopicFeed {
     this.#ofClients.hold(key, dueMs, bytes, done);
   }
 
+  passesQuota(tenant: string): boolean {
+    const isFull = this.#context.gate.isStorageFull(tenant);
+    if (isFull) this.drop('the storage quota of its tenant is used up', { tenant });
+    return !isFull;
+  }
+
   forwarderOf(queue: QueueName): Forwarder {
     return this.#relayOf(groupOfQueue(this.#context.journal, queue));
   }
@@ -172,7 +178,8 @@ export class ShardRelays implements Relays, TopicFeed {
       if (!router.isReady) this.drop('it has QoS 0, and cannot be routed at the moment', { tenant });
       else if (this.#unlogged.bytes >= UNLOGGED_BYTES_MAX)
         this.drop('it has QoS 0, and its queues are slower than its publishers', { tenant });
-      else router.onTopicMessage(topicMessageOf(tenant, topic, frame, frames.version, this.#context.nowMs), this.#unlogged);
+      else if (this.passesQuota(tenant))
+        router.onTopicMessage(topicMessageOf(tenant, topic, frame, frames.version, this.#context.nowMs), this.#unlogged);
     });
     return true;
   }

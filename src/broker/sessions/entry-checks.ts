@@ -1,4 +1,4 @@
-import { type BanVerdict, type Identity, identityIn } from '../../auth/ports.js';
+import { type Identity, identityIn } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
 import type { ConnectionId } from '../../transport/ports.js';
 import { CAUSE } from '../cause.js';
@@ -39,15 +39,8 @@ export function endBanned(context: ShardContext): void {
   for (const connection of context.connections) {
     const identity = connection?.session?.identity ?? connection?.identity ?? null;
     if (connection === null || identity === null || connection.phase !== 'connected') continue;
-    if (banOf(context, identity) !== null) connection.end(CAUSE.administrative, 'banned');
+    if (context.gate.banOf(identity) !== null) connection.end(CAUSE.administrative, 'banned');
   }
-}
-
-/** A ban in the tenant of the client, or in the one that has its account. */
-export function banOf({ bans, nowMs }: ShardContext, { tenant, clientId, user, address, account }: Identity): BanVerdict | null {
-  const ban = bans.banOf(tenant, clientId, user, address, nowMs);
-  if (ban !== null || account === undefined || account.tenant === tenant) return ban;
-  return bans.banOf(account.tenant, clientId, account.user, address, nowMs);
 }
 
 /** A connection that names its tenant after the credentials has logged in, or its account has changed. */

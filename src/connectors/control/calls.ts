@@ -1,12 +1,13 @@
 import { z } from 'zod';
 import { BrokerError } from '../../base/errors.js';
+import { callerIn, type GateRefusal } from '../../broker/gate/ports.js';
 import { ownerOfPlan } from '../delivery/connector-run.js';
 import { deadLetterCursor } from '../delivery/cursors.js';
 import { DEAD_LETTERS_PREFIX, openDeadLetter } from '../delivery/dead-letters.js';
 import { deliveryForm } from '../delivery/delivery-options.js';
 import { redactorOf, textOfFault, withConnection, within } from '../delivery/faults.js';
 import { answersOfAll, placeOfCursor } from '../delivery/log-reader.js';
-import { faultOfMessage, headersOfConnector, outgoingOf, storeRecords } from '../delivery/outgoing.js';
+import { faultOfMessage, headersOfConnector, outgoingOf, passGate, storeRecords } from '../delivery/outgoing.js';
 import type { ConnectorSite } from '../delivery/ports.js';
 import { parseState } from '../delivery/progress.js';
 import { REPUBLISH } from '../delivery/republish.js';
@@ -47,7 +48,7 @@ export function connectorCalls(site: ConnectorSite, plans: () => readonly Connec
     inspect: (plan, shouldConnect) => inspect(site, plan, plans(), shouldConnect),
     dryRun: (request) => dryRun(site, request),
     deadLetters: async (connector, from, countMax) => await deadLetters(site, planOf(connector), from, countMax),
-    push: async (source, messages) => await push(site, planOf(source), messages),
+    push: async (source, messages, address) => await push(site, planOf(source), messages, address),
   };
 }
 
@@ -108,11 +109,18 @@ async function deadLetters(site: ConnectorSite, plan: ConnectorPlan, from: numbe
   return { stream, letters, next: cursor.next < end ? cursor.next : null, end };
 }
 
-async function push(site: ConnectorSite, plan: ConnectorPlan, messages: readonly NewMessage[]): Promise<string | null> {
+async function push(
+  site: ConnectorSite,
+  plan: ConnectorPlan,
+  messages: readonly NewMessage[],
+  address: string,
+): Promise<GateRefusal | string | null> {
   for (const [index, message] of messages.entries()) {
     const fault = faultOfMessage(site, message);
     if (fault !== null) return `message ${index + 1}: ${fault}`;
   }
+  const refusal = await passGate(site, 'http-source', callerIn(plan.tenant, address), messages);
+  if (refusal !== null) return refusal;
   const headers = headersOfConnector(plan.name);
   const records = messages.map((message) => outgoingOf(message, headers));
   await storeRecords(site, plan, records, () => site.ask('push', { owner: ownerOfPlan(site, plan), records }));

@@ -1,3 +1,4 @@
+import type { GateRefusal } from '../../broker/gate/ports.js';
 import type { NewMessage } from '../ports.js';
 
 /* Connectors as operators define and see them. Everything here is plain data. */
@@ -178,8 +179,8 @@ export interface ConnectorCalls {
   dryRun(request: DryRunRequest): Promise<DryRun>;
   /** Lists the dead letters that wait. */
   deadLetters(connector: ConnectorName, from: number, countMax: number): Promise<DeadLetterPage>;
-  /** Stores messages that were pushed to a source, and resolves after the flush. @returns why none was stored, if one is invalid. */
-  push(source: ConnectorName, messages: readonly NewMessage[]): Promise<string | null>;
+  /** Stores messages pushed from `address`, and resolves after the flush. @returns why none was stored; a text if one is invalid. */
+  push(source: ConnectorName, messages: readonly NewMessage[], address: string): Promise<GateRefusal | string | null>;
 }
 
 /** The connectors of a node, on the main thread. */

@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { EntryName } from '../../base/entries.js';
 import type { OutgoingRecord, SaveOutcome } from '../../broker/connectors/ports.js';
 import { CONNECTOR_HEADER } from '../../broker/connectors/ports.js';
+import type { Caller, GateRefusal } from '../../broker/gate/ports.js';
 import type { Header } from '../../broker/records/ports.js';
 import type { ConnectorName } from '../control/ports.js';
 import { type NewMessage, Unavailable } from '../ports.js';
@@ -48,6 +50,21 @@ export function outgoingOf(
     destination,
     { key, value, contentType, userHeaders, ownHeaders, qos: 1, expiresAtMs: 0, responseTopic: null, correlationData: null },
   ];
+}
+
+/** Asks the gate whether a source may store the messages now. */
+export async function passGate(
+  site: ConnectorSite,
+  entry: EntryName,
+  caller: Caller,
+  messages: readonly NewMessage[],
+): Promise<GateRefusal | null> {
+  let bytes = 0;
+  for (const { key, value, userHeaders } of messages) {
+    bytes += (key?.length ?? 0) + value.length;
+    for (const [name, content] of userHeaders) bytes += name.length + content.length;
+  }
+  return (await site.ask('admit', { entry, caller, direction: 'in', messages: messages.length, bytes })).refusal;
 }
 
 /** Creates the streams that the records need, and repeats `store` while the broker is only busy. */

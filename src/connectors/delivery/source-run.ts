@@ -1,17 +1,21 @@
 import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { callerIn } from '../../broker/gate/ports.js';
 import type { StoredRecord } from '../../rules/ports.js';
 import type { ConnectorReport } from '../control/ports.js';
-import type { SourceInlet } from '../ports.js';
+import type { NewMessage, SourceInlet } from '../ports.js';
 import { Unavailable } from '../ports.js';
 import { ConnectorRun } from './connector-run.js';
 import { withConnection, within } from './faults.js';
-import { faultOfMessage, headersOfConnector, outgoingOf } from './outgoing.js';
+import { faultOfMessage, headersOfConnector, outgoingOf, passGate } from './outgoing.js';
 import type { Progress } from './progress.js';
 import { sourceOf } from './targets.js';
 
 const OPEN_MS = 30_000;
 /** A source that has been connected for this time counts as running, even if no message has come. */
 const SETTLED_MS = 1000;
+/** A source that is over its rate asks again after this time, because the rate may have been raised. */
+const RATE_WAIT_MS_MAX = 1000;
 
 /** One source: its reader's messages are stored together with its position. */
 export class SourceRun extends ConnectorRun {
@@ -43,6 +47,15 @@ export class SourceRun extends ConnectorRun {
     this.#pushed = (await this.site.ask('peek', this.owner)).pushed;
   }
 
+  /** Rejects when the source stops. Its position has not moved then, so it reads the messages again. */
+  async #waitForRates(messages: readonly NewMessage[]): Promise<void> {
+    for (;;) {
+      const refusal = await passGate(this.site, 'polling-source', callerIn(this.plan.tenant), messages);
+      if (refusal?.check !== 'rates') return;
+      await sleep(Math.min(refusal.waitMs, RATE_WAIT_MS_MAX), undefined, { signal: this.stopping });
+    }
+  }
+
   #inletOf(progress: Progress): SourceInlet {
     const { state } = progress;
     const headers = headersOfConnector(this.plan.name);
@@ -51,6 +64,7 @@ export class SourceRun extends ConnectorRun {
         return state.sourcePosition;
       },
       store: async (messages, position) => {
+        if (messages.length > 0) await this.#waitForRates(messages);
         for (const message of messages) {
           const fault = faultOfMessage(this.site, message);
           if (fault === null) progress.addRecord(outgoingOf(message, headers));

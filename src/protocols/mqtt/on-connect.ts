@@ -123,9 +123,8 @@ function refusalOf(context: MqttContext, packet: ConnectPacket): Refusal | null 
 /** Refuses who is banned. */
 function isKeptOut(context: MqttContext, connection: MqttConnection, facts: ConnectFacts, user: string): boolean {
   const { tenant, clientId, address } = facts;
-  const ban = context.shard.bans.banOf(tenant, clientId, user, address, context.shard.nowMs);
+  const ban = context.shard.gate.refuseIfBanned({ tenant, clientId, user, address });
   if (ban === null) return false;
-  context.shard.accessEvents.refused({ what: 'ban', why: ban.reason, tenant, clientId, user, address });
   refuseConnect(context, connection, REASON.banned, ban.reason === '' ? 'banned' : `banned: ${ban.reason}`);
   return true;
 }

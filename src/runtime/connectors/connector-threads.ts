@@ -2,6 +2,7 @@ import type { MessagePort } from 'node:worker_threads';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
+import type { GateRefusal } from '../../broker/gate/ports.js';
 import type { ShardId } from '../../broker/model.js';
 import type {
   ConnectorCalls,
@@ -86,8 +87,8 @@ export class ConnectorThreads implements NodeConnectors {
     return this.#call('deadLetters', { tenant, name }, from, countMax);
   }
 
-  push({ tenant, name }: ConnectorName, messages: readonly NewMessage[]): Promise<string | null> {
-    return this.#call('push', { tenant, name }, messages);
+  push({ tenant, name }: ConnectorName, messages: readonly NewMessage[], address: string): Promise<GateRefusal | string | null> {
+    return this.#call('push', { tenant, name }, messages, address);
   }
 
   onFull(chunks: readonly Uint8Array[]): void {

@@ -20,11 +20,11 @@ export function httpSourceOf(reader: CatalogueReader, connectors: ConnectorCalls
     id: definition.id,
     token: options.token,
     isPaused: !isEnabled,
-    push(values, keyText, typeText) {
+    push(values, keyText, typeText, address) {
       const [key, contentType] = [keyText, typeText].map((text) => (text === null ? null : Buffer.from(text)));
       const destination = destinationOf(options, key);
       const messages = values.map((value) => ({ destination, key, value, contentType, userHeaders: [] }));
-      return connectors.push(source, messages);
+      return connectors.push(source, messages, address);
     },
   };
 }

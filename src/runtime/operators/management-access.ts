@@ -3,7 +3,7 @@ import { ANONYMOUS, GUEST, type Identity } from '../../auth/ports.js';
 import { isLocalAddress } from '../../base/ip-network.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import { vhostOfTenant } from '../../base/vhost-names.js';
-import type { LogInAsk } from '../../broker/operator/log-in.js';
+import type { LoggedIn, LogInAsk } from '../../broker/operator/log-in.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
 import { userKeyOf } from '../../protocols/amqp/access/user-key.js';
 import type { Settings } from '../../settings/schema.js';
@@ -20,7 +20,7 @@ export interface ManagementAccessParts {
   readonly reader: CatalogueReader;
   readonly settings: () => Settings;
   /** Asks a shard, which has the chain of sources, the delays after wrong passwords, the bans and the audit. */
-  readonly logIn: (ask: LogInAsk) => Promise<Identity | null>;
+  readonly logIn: (ask: LogInAsk) => Promise<LoggedIn | null>;
 }
 
 /** Who may use RabbitMQ's management API. It runs on the main thread, and checks each request by the catalogue as it is then. */
@@ -45,11 +45,12 @@ export function managementAccess({ reader, settings, logIn }: ManagementAccessPa
         address,
         credentials: isBuiltIn ? null : { userName, password: password.toString('base64') },
         refusedUser: isGuestWelcome ? null : GUEST,
+        listsBans: true,
       });
       if (identity === null) return null;
       const known = accounts();
       const account = { tenant: identity.tenant, name: identity.user };
-      const grants = known.grantsOf(account).filter(({ isGranted }) => isGranted);
+      const grants = known.grantsOf(account).filter(({ isGranted, vhostTenant }) => isGranted && !identity.bannedIn?.includes(vhostTenant));
       return {
         name: known.nameOf(account),
         tags: tagsOf(known, account, identity),

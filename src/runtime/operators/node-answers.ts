@@ -1,10 +1,9 @@
 import type { NodeSample } from '../../admin/ports.js';
-import type { Identity } from '../../auth/ports.js';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { ShardId } from '../../broker/model.js';
 import type { SessionPosition, SessionSummary, SessionsAsk } from '../../broker/operator/inspection.js';
-import type { LogInAsk } from '../../broker/operator/log-in.js';
+import type { LoggedIn, LogInAsk } from '../../broker/operator/log-in.js';
 import type { StreamDefinition } from '../../broker/streams/definition.js';
 import type { JournalShape } from '../../journal/placement.js';
 import type { StreamId } from '../../journal/ports.js';
@@ -125,7 +124,7 @@ export class NodeAnswers {
   }
 
   /** Checks the credentials of a request to RabbitMQ's management API. @throws BrokerError RMQ-1024. */
-  logIn(ask: LogInAsk): Promise<Identity | null> {
+  logIn(ask: LogInAsk): Promise<LoggedIn | null> {
     return this.#asked.askAny('log-in', ask);
   }
 

@@ -27,7 +27,7 @@ export function openAmqpAccess(
     events: context.accessEvents,
     rows,
     holdRow: (name) => rows.hold(name, NO_RATES, tickOf(context.nowMs)),
-    isStorageFull: (tenant) => context.tenantOf(tenant).isStorageFull,
+    gate: context.gate,
     guest: () => settings().amqp.guest,
   });
   books.onChanged = () => access.onChanged(books.limitChanges);

@@ -22,6 +22,7 @@ function siteOf(parts: ShardParts, turns: Turns): OperatorSite {
     topology: amqp.topology,
     queues: amqp.queues,
     vhosts: amqp.access.vhosts,
+    gate: parts.engine.context.gate,
     accessOf: (vhost, user) => amqp.access.operatorAccess(vhost, user),
     connections: () => connectionsOf(parts),
     monotonicMs: () => clock.monotonicMs(),

@@ -15,6 +15,7 @@ import { ShardBroker } from '../../broker/shard-broker.js';
 import { ShardStreams } from '../../broker/streams/shard-streams.js';
 import { StreamResolver } from '../../broker/streams/stream-resolver.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
+import { allowsLevel, LEVEL_BATCHES } from '../../metadata/feature-level.js';
 import { CONNECT_BYTES_MAX } from '../../protocols/mqtt/limits.js';
 import type { MqttRules } from '../../protocols/mqtt/rules.js';
 import type { ProtocolEngine } from '../../protocols/ports.js';
@@ -265,6 +266,7 @@ function openEngine(
     replayLogs: replayLogs(journal, resolver),
     streams: resolver,
     storageUse: storageUse(journal, resolver),
+    countsHeldBytes: () => allowsLevel(catalogue.reader, LEVEL_BATCHES),
     retained: retainedStream(resolver, catalogue),
   });
 }

@@ -100,7 +100,7 @@ export class ClientAccess implements Access {
   }
 
   get isStorageFull(): boolean {
-    return this.#connection?.entry.isStorageFull ?? this.#parts.isStorageFull(this.#vhost.tenant);
+    return this.#connection?.entry.isStorageFull ?? this.#parts.gate.isStorageFull(this.#vhost.tenant);
   }
 
   openChannel(): Refusal | null {

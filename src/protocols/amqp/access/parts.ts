@@ -1,4 +1,5 @@
 import type { AccessEvents, RightsBook } from '../../../auth/ports.js';
+import type { Gate } from '../../../broker/gate/ports.js';
 import type { QuotaRows } from '../../../broker/quotas/ports.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 
@@ -13,7 +14,7 @@ export interface AccessParts {
   readonly rows: QuotaRows;
   /** Holds the row of a name that has no rates. */
   holdRow(name: string): number;
-  isStorageFull(tenant: string): boolean;
+  readonly gate: Pick<Gate, 'isStorageFull' | 'refuseIfBanned'>;
   /** The setting `amqp.guest`. */
   guest(): 'loopback' | 'anywhere' | 'off';
 }

@@ -48,7 +48,7 @@ export class ShardAccess {
     const identity = identityIn(vhost.tenant, account, 'management API');
     const name = account.tenant === DEFAULT_TENANT ? account.user : `${account.tenant}@${account.user}`;
     const user = account.user === ANONYMOUS ? GUEST : name;
-    if (parts.rights.permissionOf(identity)?.isGranted === false)
+    if (parts.rights.permissionOf(identity)?.isGranted === false || parts.gate.refuseIfBanned({ ...identity, clientId: '' }) !== null)
       return new Refusal('ACCESS_REFUSED', `access to vhost '${vhost.name}' refused for user '${user}'`);
     return new ClientAccess(parts, parts.vhosts, vhost, identity, user, null);
   }

@@ -68,6 +68,10 @@ export function decodeDelayed(bytes: Uint8Array): Delayed {
   return { vhostId, exchange, principal: principal ?? undefined, topic, message: messageOf({ key, headers: null, value }) };
 }
 
+export function vhostIdOfDelayed(bytes: Uint8Array): number {
+  return (unpack(bytes) as Stored)[0];
+}
+
 /** All messages of one exchange wait in one log group, so that they come back in order. */
 export function delayKeyOf({ vhostId, exchange }: Delayed): string {
   return `${vhostId}/${exchange}`;

@@ -7,7 +7,7 @@ import type { QueueEntry, Routing } from '../topology/ports.js';
 import { delayOf } from '../topology/routing.js';
 import { longField, type Properties, withField } from '../wire/fields.js';
 import { decodeProperties, encodeProperties } from '../wire/properties.js';
-import { decodeDelayed, delayKeyOf, encodeDelayed, recordDestinations } from './destinations.js';
+import { decodeDelayed, delayKeyOf, encodeDelayed, recordDestinations, vhostIdOfDelayed } from './destinations.js';
 import { messageOfTopic, propertiesOfTopicMessage } from './from-records.js';
 import type { CrossingParts } from './parts.js';
 import type { Principals } from './principals.js';
@@ -33,6 +33,8 @@ interface Origin {
   readonly principal: string | undefined;
   /** The topic under which it has been in MQTT's topic tree already. It does not go there again. */
   readonly topic: string | null;
+  /** It leaves a delayed exchange, where it has counted to the storage quota already. */
+  readonly isDue?: true;
 }
 
 /** Routes the messages that no client waits for: those of MQTT topics, delayed messages that are due, and dead letters. */
@@ -112,11 +114,16 @@ export class AmqpRelayRouter implements RelayRouter {
     const queues =
       principal === undefined && topic !== null ? routing.queues.filter((queue) => this.#mayReceive(queue, topic)) : routing.queues;
     this.#toQueues(queues, message, properties, to);
-    this.cross({ vhost, principal, topic }, { ...routing, queues }, message, to);
+    this.cross({ vhost, principal, topic, isDue: true }, { ...routing, queues }, message, to);
+  }
+
+  /** The id of a vhost is the number of its tenant. */
+  tenantNumberOf(bytes: Uint8Array): number {
+    return vhostIdOfDelayed(bytes);
   }
 
   /** Forwards a message to the streams, the topic and the delayed exchanges of its routing. */
-  cross({ vhost, principal, topic: known }: Origin, routing: Routing, message: Message, to: Forwarder): void {
+  cross({ vhost, principal, topic: known, isDue }: Origin, routing: Routing, message: Message, to: Forwarder): void {
     const { records, relays, clock } = this.#parts;
     if (routing.isCutShort) relays.drop('routing it needs too many comparisons, so some queues may not get it', { vhost: vhost.name });
     const reachesTopics = routing.reachesTopics && known === null;
@@ -135,7 +142,8 @@ export class AmqpRelayRouter implements RelayRouter {
     const topic = known ?? (mayPublish ? named : null);
     const part = topic === null ? null : { topic, isPublished: known !== null, grants };
     for (const destination of recordDestinations(this.#parts, vhost, { ...routing, queues }, part))
-      to.toRecords(vhost.tenant, destination, converter.recordFor(destination, message, clock.nowMs()));
+      if (isDue === true || relays.passesQuota(vhost.tenant))
+        to.toRecords(vhost.tenant, destination, converter.recordFor(destination, message, clock.nowMs()));
     for (const { name } of routing.delayedBy) {
       const delayed = { vhostId: vhost.id, exchange: name, principal, topic, message };
       to.hold(delayKeyOf(delayed), clock.nowMs() + delayOf(converter.of(message).properties), encodeDelayed(delayed));

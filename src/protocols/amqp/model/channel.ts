@@ -84,7 +84,7 @@ export class ModelChannel implements Channel {
     const bytes = message.body.length + message.properties.length;
     access.meter(1, bytes);
     context.parts.counts[COUNT.amqpMessagesReceived] += 1;
-    if (access.isStorageFull && routing.queues.some(({ storage }) => storage !== '')) {
+    if (access.isStorageFull && (routing.delayedBy.length > 0 || routing.queues.some(({ storage }) => storage !== ''))) {
       publisher.report(receipts, sequence, 'refused', null);
       return;
     }

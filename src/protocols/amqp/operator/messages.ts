@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import type { GateRequest } from '../../../broker/gate/ports.js';
 import type { Settlement } from '../../../broker/queues/ports.js';
 import type { Message, Outcome } from '../message/ports.js';
 import { Refusal } from '../message/refusal.js';
@@ -35,10 +36,27 @@ const SETTLEMENTS: Readonly<Record<Taking['mode'], Settlement>> = {
   reject: { kind: 'reject' },
 };
 
-function withChannel<Value>(site: OperatorSite, { tenant, user }: Acting, work: (channel: Channel) => Promise<Value>): Promise<Value> {
-  return withClient(site, vhostOf(site, tenant), user, async (client) =>
-    work(await inModel<Channel>(site, (done) => done(client.openChannel(() => REPORT)))),
-  );
+/** The caller is over one of its rates. AMQP has no reply code for that, because it pauses the connection instead. */
+export class RateRefusal extends Refusal {}
+
+type Sender = Pick<GateRequest, 'entry' | 'caller'>;
+
+function withChannel<Value>(
+  site: OperatorSite,
+  { tenant, user }: Acting,
+  work: (channel: Channel, sender: Sender) => Promise<Value>,
+): Promise<Value> {
+  return withClient(site, vhostOf(site, tenant), user, async (client) => {
+    const channel = await inModel<Channel>(site, (done) => done(client.openChannel(() => REPORT)));
+    return work(channel, { entry: user === '' ? 'operator' : 'management', caller: { ...client.access.identity, clientId: '' } });
+  });
+}
+
+function passGate({ gate }: OperatorSite, request: GateRequest): Refusal | null {
+  const refusal = gate.admit(request);
+  if (refusal === null) return null;
+  if (refusal.check === 'bans') return new Refusal('ACCESS_REFUSED', 'the user is banned');
+  return new RateRefusal('RESOURCE_ERROR', `a message or byte rate is exceeded; try again in ${Math.ceil(refusal.waitMs / 1000)} s`);
 }
 
 /** Answers when every queue has the message durably. @returns whether it was routed. */
@@ -52,10 +70,12 @@ export async function publish(site: OperatorSite, ask: Publishing): Promise<bool
   };
   if (message.properties.length > PROPERTIES_BYTES_MAX)
     throw new Refusal('PRECONDITION_FAILED', `the properties and headers are larger than ${PROPERTIES_BYTES_MAX} bytes`);
-  const outcome = await withChannel(site, ask, (channel) =>
+  const outcome = await withChannel(site, ask, (channel, sender) =>
     inModel<Outcome>(site, (done) => {
       const prepared = channel.prepare(message);
-      if (prepared instanceof Refusal) done(prepared);
+      if (prepared instanceof Refusal) return done(prepared);
+      const refusal = passGate(site, { ...sender, direction: 'in', messages: 1, bytes: message.body.length + message.properties.length });
+      if (refusal !== null) done(refusal);
       else if (!prepared.isRouted) done('released');
       else channel.publish(prepared, { onOutcome: (_, result) => done(result), onOutcomesEnd: () => {} }, 1);
     }),
@@ -68,22 +88,26 @@ export async function publish(site: OperatorSite, ask: Publishing): Promise<bool
 
 /** Settles only after the last message, so that a requeued one is not taken twice. */
 export function take(site: OperatorSite, ask: Taking): Promise<readonly TakenMessage[]> {
-  return withChannel(site, ask, async (channel) => {
+  return withChannel(site, ask, async (channel, sender) => {
+    const request: GateRequest = { ...sender, direction: 'out', messages: 0, bytes: 0 };
     const untilMs = site.monotonicMs() + TAKING_MS_MAX;
     const deliveries: Delivery[] = [];
     const taken: TakenMessage[] = [];
     let bytes = 0;
     const takeOne = (): Promise<boolean> =>
-      inModel<boolean>(site, (done) =>
+      inModel<boolean>(site, (done) => {
+        const refusal = passGate(site, request);
+        if (refusal !== null) return done(taken.length === 0 ? refusal : false);
         channel.get(ask.name, false, (result) => {
           if (result === null || result instanceof Refusal) return done(result ?? false);
           const message = takenOf(result.delivery, result.ready, ask);
           deliveries.push(result.delivery);
           taken.push(message);
           bytes += message.payload.length + result.delivery.message.properties.length;
+          site.gate.charge({ ...request, messages: 1, bytes: message.bytes });
           return done(true);
-        }),
-      );
+        });
+      });
     while (taken.length < ask.count && bytes < TAKEN_BYTES_MAX && site.monotonicMs() < untilMs) if (!(await takeOne())) break;
     if (deliveries.length > 0) await inModel<boolean>(site, (done) => channel.settle(deliveries, SETTLEMENTS[ask.mode], done));
     return taken;

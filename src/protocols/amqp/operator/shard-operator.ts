@@ -11,7 +11,7 @@ import {
   unbind,
 } from './changes.js';
 import { closeConnections, countClients, listChannels, listConnections, listConsumers, listRights } from './connection-rows.js';
-import { publish, take } from './messages.js';
+import { publish, RateRefusal, take } from './messages.js';
 import type { OperatorReply, RequestName, RequestOf, ResultOf } from './ports.js';
 import { QueueRows } from './queue-rows.js';
 import { explainRoute } from './route-findings.js';
@@ -71,7 +71,7 @@ export class ShardOperator {
       const answer = this.#answers[name] as (site: OperatorSite, ask: unknown) => unknown;
       return { result: await answer(this.#site, ask) };
     } catch (error) {
-      if (error instanceof Refusal) return { refusal: error.reply, text: error.text };
+      if (error instanceof Refusal) return { refusal: error instanceof RateRefusal ? 'RATE_EXCEEDED' : error.reply, text: error.text };
       throw error;
     }
   }

@@ -1,4 +1,5 @@
 import { matchesTenant } from '../../../base/tenant-patterns.js';
+import type { Gate } from '../../../broker/gate/ports.js';
 import type { Queues } from '../../../broker/queues/ports.js';
 import type { Access, Vhost, Vhosts } from '../access/ports.js';
 import { Refusal, resourceText } from '../message/refusal.js';
@@ -35,6 +36,7 @@ export interface OperatorSite {
   readonly topology: Topology;
   readonly queues: Queues;
   readonly vhosts: Vhosts;
+  readonly gate: Pick<Gate, 'admit' | 'charge'>;
   /** @param user empty for an operator. */
   accessOf(vhost: Vhost, user: string): Access | Refusal;
   connections(): Iterable<OpenConnection>;

@@ -16,6 +16,8 @@ function resultOf<Name extends RequestName>(reply: OperatorReply<unknown>): Resu
     case 'ACCESS_REFUSED':
     case 'NOT_ALLOWED':
       throw new BrokerError('RMQ-1040', detail, { cure: 'Check the name, and the permissions of the user' });
+    case 'RATE_EXCEEDED':
+      throw new BrokerError('RMQ-1033', detail, { cure: 'Send more slowly, or raise the rate' });
     case 'INTERNAL_ERROR':
       throw new BrokerError('RMQ-1024', detail);
     default:

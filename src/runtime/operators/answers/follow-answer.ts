@@ -42,7 +42,17 @@ async function follow(node: AskedNode, ask: FollowAsk): Promise<FollowAnswer> {
       throw new BrokerError('RMQ-1024', '(too many messages are being followed; try again in a few seconds)');
     const logGroup = begun.bodies.find(([, body]) => body.logGroup !== null)?.[1].logGroup ?? null;
     const owner = logGroup === null ? null : node.shardOfGroup(logGroup);
-    const message = { ...{ tenant, topic, payload, qos, retain }, expirySeconds: 0, contentType: '', userProperties: [] };
+    const message = {
+      tenant,
+      topic,
+      payload,
+      qos,
+      retain,
+      expirySeconds: 0,
+      contentType: '',
+      userProperties: [],
+      takesQuotas: true,
+    } as const;
     const published = owner === null ? await node.askAny('follow-publish', message) : await node.askOne(owner, 'follow-publish', message);
     const { outcome } = published;
     if (outcome !== 'published' && outcome !== 'unheard') throw REFUSALS[outcome]();

@@ -10,7 +10,7 @@ import { rulesOf } from '../../../protocols/kafka/answers/topic-rules.js';
 import { NO_TOPIC_ID } from '../../../protocols/kafka/ports.js';
 import { definitionOf } from '../../threads/thread-catalogue.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
-import { bytesOfPayload } from './message-answers.js';
+import { bytesOfPayload, REFUSALS } from './message-answers.js';
 
 /** The record goes the way of a Kafka producer's batch: the stream's limits apply, and MQTT subscribers get it. */
 async function produce(node: AskedNode, ask: ProduceAsk): Promise<Produced> {
@@ -28,7 +28,7 @@ async function produce(node: AskedNode, ask: ProduceAsk): Promise<Produced> {
   if (checked.fault !== null) throw new BrokerError('RMQ-1036', `(${checked.why})`);
   const { bytes, recordCount, maxTimestampMs, mayRetain } = checked;
   const batch = { tenant, name, stream: stream.id, partition, bytes, recordCount, maxTimestampMs, mayRetain, topics: topic.records };
-  const offset = offsetOf(await node.askAny('produce', batch), ask);
+  const offset = offsetOf(await node.askAny('produce', { ...batch, takesRates: true }), ask);
   return { text: `produced a record to partition ${partition} of "${name}" at offset ${offset}`, partition, offset };
 }
 
@@ -41,7 +41,8 @@ function recordOf(key: Uint8Array | null, { payload, headers }: ProduceAsk): Sin
 }
 
 /** @throws BrokerError if the record was not stored, or if that is unknown. */
-function offsetOf(stored: StoredBatch | null, { name, tenant }: ProduceAsk): number {
+function offsetOf(stored: StoredBatch | 'over-rate' | null, { name, tenant }: ProduceAsk): number {
+  if (stored === 'over-rate') throw REFUSALS[stored]();
   if (stored === null) throw new BrokerError('RMQ-1023', `(stream "${name}")`);
   if (stored.outcome === APPENDED.durable) return stored.baseOffset;
   if (stored.fault !== undefined)
