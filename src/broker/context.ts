@@ -24,7 +24,6 @@ import { StreamChanges } from './filters/stream-changes.js';
 import { Watches } from './filters/watches.js';
 import { Overload, type OverloadLimits } from './flow/overload.js';
 import type { Gate } from './gate/ports.js';
-import { ShardGate } from './gate/shard-gate.js';
 import type { ConsumerGroups, CoordinatedTransaction, GuestGroups } from './groups/ports.js';
 import type { Homes } from './homes/ports.js';
 import type { Intake } from './intake/ports.js';
@@ -125,7 +124,7 @@ export interface Extension {
 /** The parts of the context that need the context themselves. The engine makes them. */
 export type ContextFeatures = Pick<
   ShardContext,
-  'plans' | 'deliveries' | 'receiverLag' | 'homes' | 'holder' | 'led' | 'remoteAppends' | 'linkWaiters' | 'direct'
+  'plans' | 'deliveries' | 'receiverLag' | 'homes' | 'holder' | 'led' | 'remoteAppends' | 'linkWaiters' | 'direct' | 'gate'
 >;
 
 /** The state of the broker of one shard, handed to each of its parts. Protocols have it too. */
@@ -280,7 +279,6 @@ export class ShardContext {
     this.memberChoice = new MemberChoice(isKeptFrom);
     const { journal, broker, clock, random } = parts;
     this.leadership = new Leadership(journal.groups);
-    this.gate = new ShardGate(this, parts.countsHeldBytes);
     this.peers = new Peers({
       self: broker.shard,
       members: () => broker.members,
@@ -296,6 +294,7 @@ export class ShardContext {
     const { inFlight } = broker.retained;
     this.retainedBatches = new OutgoingBatches({ stream: parts.retained, outbox: this.outbox, peers: this.peers, inFlight });
     const features = openFeatures(this);
+    this.gate = features.gate;
     this.plans = features.plans;
     this.deliveries = features.deliveries;
     this.receiverLag = features.receiverLag;

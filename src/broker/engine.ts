@@ -99,7 +99,7 @@ export class BrokerEngine {
     const context: ShardContext = new ShardContext(
       parts,
       (session, message) => isKeptFrom(context, session, message),
-      (opening) => openFeatures(opening, (group) => parts.journal.ownerOf(group)),
+      (opening) => openFeatures(opening, (group) => parts.journal.ownerOf(group), parts.countsHeldBytes),
     );
     this.context = context;
     this.#retained = parts.retained.targets;

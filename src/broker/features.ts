@@ -1,6 +1,7 @@
 import type { GroupId } from '../journal/ports.js';
 import type { ContextFeatures, ShardContext } from './context.js';
 import { DirectLine } from './direct/direct-line.js';
+import { ShardGate } from './gate/shard-gate.js';
 import { SessionHomes } from './homes/session-homes.js';
 import { LinkWaiters } from './peers/link-waiters.js';
 import { RemoteAppends } from './peers/remote-appends.js';
@@ -13,9 +14,10 @@ import { SessionHolder } from './sessions/holder.js';
 import { GroupPartitions } from './streams/group-partitions.js';
 
 /** Makes the parts of the context that need the context themselves. The plans come first, because they must hear of every filter. */
-export function openFeatures(context: ShardContext, leaderOf: (group: GroupId) => number): ContextFeatures {
+export function openFeatures(context: ShardContext, leaderOf: (group: GroupId) => number, countsHeldBytes: () => boolean): ContextFeatures {
   return {
     plans: new ShardPlans(context),
+    gate: new ShardGate(context, countsHeldBytes),
     deliveries: new BatchedDeliveries(context),
     receiverLag: new LaggingReceivers(context),
     homes: new SessionHomes(context),

@@ -185,6 +185,17 @@ suite('entries', { concurrency: 3 }, () => {
     await client.expect(200, 'POST', '/queues/home/jobs/get', take);
   });
 
+  test('entries: the management API shares the rates of its user with other protocols, in each direction', async (context) => {
+    const { scene, node } = await openStage(context, 'metered');
+    const client = new ManagementClient(node, 'metered@user', scene.amqp('user').password);
+    const message = { routing_key: 'jobs', payload: 'x', payload_encoding: 'string', properties: {} };
+    await QUOTA_COLUMNS.consumer_byte_rate(scene);
+    await client.expect(200, 'POST', '/exchanges/metered/amq.default/publish', message);
+    await client.expect(429, 'POST', '/queues/metered/jobs/get', { count: 1, ackmode: 'ack_requeue_false', encoding: 'auto' });
+    await QUOTA_COLUMNS.producer_byte_rate(scene);
+    await client.expect(429, 'POST', '/exchanges/metered/amq.default/publish', message);
+  });
+
   test('entries: a reader cannot invent a retry for a consumer group, and a refused retry creates no stream', async (context) => {
     const { scene, node } = await openStage(context, 'retries');
     await addRule(scene, 'allow', 'read-stream', scene.stream);

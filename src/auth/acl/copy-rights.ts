@@ -62,7 +62,8 @@ export class CopyRights implements Rights {
   }
 
   mayReplay(streamId: number, topic: string): boolean {
-    return this.#base.mayReplay(streamId, topic) && !this.#isClosed(this.#parts.streams.byId(streamId)?.name ?? '');
+    if (this.#isClosed(this.#parts.streams.byId(streamId)?.name ?? '')) return false;
+    return this.#base.mayReplay(streamId, topic) && this.#closedStreamOf(topic) === undefined;
   }
 
   mayReadEveryStream(): boolean {

@@ -188,7 +188,10 @@ export interface DelayedFacts {
   readonly origin?: Uint8Array | null;
 }
 
-/** A message that is published at `dueMs`: until then its record waits with the topic as its key, and its expiry counts from there on. @returns its `delayedBytesOf`. */
+/**
+ * A message that is published at `dueMs`: until then its record waits with the topic as its key, and its expiry counts from there on.
+ * @returns the size that `delayedBytesOf` gives for the record.
+ */
 export function appendDelayed(
   batch: OpenBatch,
   frame: Uint8Array,
