@@ -1,4 +1,4 @@
-import type { GateRefusal } from '../broker/gate/ports.js';
+import type { GateRefusal } from '../base/entries.js';
 import type { Labels } from '../telemetry/metrics/exposition.js';
 import type { ShardMetrics } from '../telemetry/metrics/shard-metrics.js';
 import type { EventsAsk, NodeEvent } from './questions/events.js';

@@ -8,6 +8,9 @@ export const CHECKS = ['rights', 'bans', 'rates', 'storage'] as const;
 
 export type Check = (typeof CHECKS)[number];
 
+/** Why the gate refuses a request. */
+export type GateRefusal = { readonly check: 'bans' } | { readonly check: 'rates'; readonly waitMs: number };
+
 export interface Entry {
   /** The listeners that lead to it, by their sections in the settings. Empty if the broker fetches or moves the messages itself. */
   readonly listeners: readonly string[];

@@ -1,4 +1,5 @@
-import type { GateRefusal, GateRequest } from '../gate/ports.js';
+import type { GateRefusal } from '../../base/entries.js';
+import type { GateRequest } from '../gate/ports.js';
 import type { Destination, NewRecord } from '../records/ports.js';
 
 /* What connectors ask of the broker. Requests and answers are plain data, and work from any shard of any node. See README.md. */

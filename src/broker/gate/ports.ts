@@ -1,5 +1,5 @@
 import type { BanVerdict, Identity } from '../../auth/ports.js';
-import type { EntryName } from '../../base/entries.js';
+import type { EntryName, GateRefusal } from '../../base/entries.js';
 import type { GroupLog } from '../../journal/ports.js';
 
 /** The sender of a request. The fields that its entry does not know are empty. */
@@ -13,8 +13,6 @@ export interface GateRequest {
   readonly messages: number;
   readonly bytes: number;
 }
-
-export type GateRefusal = { readonly check: 'bans' } | { readonly check: 'rates'; readonly waitMs: number };
 
 /** Counts delayed and transactional messages to the storage of their tenants. Each change commits with the open entry of `log`. */
 export interface HeldBytes {

@@ -1,13 +1,13 @@
 import type { BanVerdict } from '../../auth/ports.js';
 import { DeadlineHeap } from '../../base/deadline-heap.js';
-import { takesCheck } from '../../base/entries.js';
+import { type GateRefusal, takesCheck } from '../../base/entries.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ShardContext } from '../context.js';
 import { tickOf } from '../flow/meter.js';
 import { METER, NO_ROW } from '../quotas/ports.js';
 import { sharedLimitsOf } from './connections.js';
 import { HeldTotals } from './held-totals.js';
-import type { Caller, Gate, GateRefusal, GateRequest } from './ports.js';
+import type { Caller, Gate, GateRequest } from './ports.js';
 
 /** Paused connections keep a busy rate slightly in debt. Requests are admitted up to this debt, so that they get a share of the rate. */
 const DEBT_MS_MAX = 1000;

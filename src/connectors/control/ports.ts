@@ -1,4 +1,4 @@
-import type { GateRefusal } from '../../broker/gate/ports.js';
+import type { GateRefusal } from '../../base/entries.js';
 import type { NewMessage } from '../ports.js';
 
 /* Connectors as operators define and see them. Everything here is plain data. */

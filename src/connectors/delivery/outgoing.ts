@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EntryName } from '../../base/entries.js';
+import type { EntryName, GateRefusal } from '../../base/entries.js';
 import type { OutgoingRecord, SaveOutcome } from '../../broker/connectors/ports.js';
 import { CONNECTOR_HEADER } from '../../broker/connectors/ports.js';
-import type { Caller, GateRefusal } from '../../broker/gate/ports.js';
+import type { Caller } from '../../broker/gate/ports.js';
 import type { Header } from '../../broker/records/ports.js';
 import type { ConnectorName } from '../control/ports.js';
 import { type NewMessage, Unavailable } from '../ports.js';

@@ -1,8 +1,8 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { Clock } from '../../base/clock.js';
+import type { GateRefusal } from '../../base/entries.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
-import type { GateRefusal } from '../../broker/gate/ports.js';
 import type { ShardId } from '../../broker/model.js';
 import type {
   ConnectorCalls,
