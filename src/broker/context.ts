@@ -23,6 +23,7 @@ import type { DirectAppends } from './direct/ports.js';
 import { StreamChanges } from './filters/stream-changes.js';
 import { Watches } from './filters/watches.js';
 import { Overload, type OverloadLimits } from './flow/overload.js';
+import type { Gate } from './gate/ports.js';
 import type { ConsumerGroups, CoordinatedTransaction, GuestGroups } from './groups/ports.js';
 import type { Homes } from './homes/ports.js';
 import type { Intake } from './intake/ports.js';
@@ -94,6 +95,8 @@ export interface BrokerParts {
   readonly replayLogs: ReplayLogs;
   readonly streams: { readonly streams: Iterable<StreamDefinition> };
   readonly storageUse: StorageUse;
+  /** Whether all nodes count held messages to the storage quotas. */
+  readonly countsHeldBytes: () => boolean;
   /** Where the retained message of a topic is kept, and all those places. */
   readonly retained: RetainedStream;
   readonly limits: ShardLimits;
@@ -121,7 +124,7 @@ export interface Extension {
 /** The parts of the context that need the context themselves. The engine makes them. */
 export type ContextFeatures = Pick<
   ShardContext,
-  'plans' | 'deliveries' | 'receiverLag' | 'homes' | 'holder' | 'led' | 'remoteAppends' | 'linkWaiters' | 'direct'
+  'plans' | 'deliveries' | 'receiverLag' | 'homes' | 'holder' | 'led' | 'remoteAppends' | 'linkWaiters' | 'direct' | 'gate'
 >;
 
 /** The state of the broker of one shard, handed to each of its parts. Protocols have it too. */
@@ -182,6 +185,7 @@ export class ShardContext {
   currentValues: CurrentValues = new Map();
   /** The tenants of the node. */
   readonly tenants: Tenants;
+  readonly gate: Gate;
   readonly quotas: NodeQuotas;
   readonly clientQuotas: ClientQuotas = new ClientQuotas();
   readonly plans: Plans;
@@ -290,6 +294,7 @@ export class ShardContext {
     const { inFlight } = broker.retained;
     this.retainedBatches = new OutgoingBatches({ stream: parts.retained, outbox: this.outbox, peers: this.peers, inFlight });
     const features = openFeatures(this);
+    this.gate = features.gate;
     this.plans = features.plans;
     this.deliveries = features.deliveries;
     this.receiverLag = features.receiverLag;

@@ -12,13 +12,13 @@ import { publishDue } from './delayed/publish-due.js';
 import { serveDelays } from './delayed/serve-delay.js';
 import { openFeatures } from './features.js';
 import { serveWatches } from './filters/serve-watches.js';
-import { ClusterStorage } from './flow/cluster-storage.js';
-import { countInTenant, countTenant, releaseTenants } from './flow/entry.js';
 import { answerLate } from './flow/patience.js';
 import { releaseMetered } from './flow/release.js';
 import { watchOverload } from './flow/shedding.js';
-import { measureStorage } from './flow/storage.js';
 import { releaseJournal, releaseStalled } from './flow/throttle.js';
+import { ClusterStorage } from './gate/cluster-storage.js';
+import { countInTenant, countTenant, releaseTenants } from './gate/connections.js';
+import { measureStorage } from './gate/storage.js';
 import type { LogTarget, ShardId } from './model.js';
 import { currentValues } from './observe/current-values.js';
 import { passedOver } from './observe/drop-for.js';
@@ -99,7 +99,7 @@ export class BrokerEngine {
     const context: ShardContext = new ShardContext(
       parts,
       (session, message) => isKeptFrom(context, session, message),
-      (opening) => openFeatures(opening, (group) => parts.journal.ownerOf(group)),
+      (opening) => openFeatures(opening, (group) => parts.journal.ownerOf(group), parts.countsHeldBytes),
     );
     this.context = context;
     this.#retained = parts.retained.targets;
@@ -231,6 +231,7 @@ export class BrokerEngine {
   /** The engine is thrown away while its thread lives on. What it has counted leaves the node's quotas. */
   close(): void {
     releaseTenants(this.context);
+    this.context.gate.close();
   }
 
   get sessionCount(): number {
@@ -361,6 +362,7 @@ export class BrokerEngine {
     this.#batches.onTick();
     publishDue(context);
     if (this.#ticks % TRIM_TICKS === 0) context.delayed.trim();
+    context.gate.onTick();
     measureStorage(context, this.#storage, this.#ticks);
     this.#ticks += 1;
     context.memberChoice.askForAny();

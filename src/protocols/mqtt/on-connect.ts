@@ -4,8 +4,8 @@ import { sessionKey } from '../../base/tenant-names.js';
 import { silenceTicksOf } from '../../broker/clients/keep-alive.js';
 import { EXPIRY_NEVER } from '../../broker/clients/session.js';
 import { topicToAsk } from '../../broker/delayed/delayed-topic.js';
-import { enterByIdentity, enterByOrigin, mayOpenSession } from '../../broker/flow/entry.js';
 import { SHED } from '../../broker/flow/overload.js';
+import { enterByIdentity, enterByOrigin, mayOpenSession } from '../../broker/gate/connections.js';
 import { REFUSED } from '../../broker/homes/ports.js';
 import { rewriteWill } from '../../broker/rewrite/rewrite-names.js';
 import { attachSession, bringOnline, claimSession, whenReady } from '../../broker/sessions/attach.js';
@@ -123,9 +123,8 @@ function refusalOf(context: MqttContext, packet: ConnectPacket): Refusal | null 
 /** Refuses who is banned. */
 function isKeptOut(context: MqttContext, connection: MqttConnection, facts: ConnectFacts, user: string): boolean {
   const { tenant, clientId, address } = facts;
-  const ban = context.shard.bans.banOf(tenant, clientId, user, address, context.shard.nowMs);
+  const ban = context.shard.gate.refuseIfBanned({ tenant, clientId, user, address });
   if (ban === null) return false;
-  context.shard.accessEvents.refused({ what: 'ban', why: ban.reason, tenant, clientId, user, address });
   refuseConnect(context, connection, REASON.banned, ban.reason === '' ? 'banned' : `banned: ${ban.reason}`);
   return true;
 }
