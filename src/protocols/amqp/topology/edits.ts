@@ -3,7 +3,7 @@ import type { GroupLog, StateTable } from '../../../journal/ports.js';
 import type { VhostFacts } from './declarations.js';
 import { type Few, itemsOf, withItem, withoutItem } from './few.js';
 import { type Binding, type Exchange, type Graph, isPredeclared, NO_ROW, policyKey, type Queue } from './graph.js';
-import { memoryOf } from './limits.js';
+import { RowMemory } from './limits.js';
 import { matchPolicies } from './policies.js';
 import type { Change, OwnerId } from './ports.js';
 import { completeQueue, typeIn } from './queue-arguments.js';
@@ -35,8 +35,7 @@ export class Edits {
   /** The exclusive queues of each connection. */
   readonly owned: Map<OwnerId, Few<Queue>> = new Map();
   revision: number;
-  /** The sum of `memoryOf` over all rows. */
-  bytes = 0;
+  readonly memory: RowMemory = new RowMemory();
   readonly #host: TopologyHost;
   readonly #log: GroupLog;
   readonly #table: StateTable;
@@ -62,7 +61,7 @@ export class Edits {
       this.revision = Math.max(this.revision, id);
       try {
         this.state.put(id, row);
-        this.bytes += memoryOf(row);
+        this.memory.count(row, 1);
       } catch (error) {
         this.#host.log.error('amqp.topology-damaged', 'a stored exchange, queue, binding or policy cannot be read, and is ignored', {
           id,
@@ -232,7 +231,8 @@ export class Edits {
   }
 
   #note(id: number, row: Uint8Array | null): void {
-    this.bytes += memoryOf(row) - memoryOf(this.rowOf(id));
+    this.memory.count(this.rowOf(id), -1);
+    this.memory.count(row, 1);
     this.revision += 1;
     this.#table.put(REVISION_KEY, new TextEncoder().encode(String(this.revision)));
     this.releases.add([id, row]);

@@ -148,6 +148,8 @@ export class Graph {
   readonly queues: Map<string, Queue> = new Map();
   /** By `policyKey`. */
   readonly policies: Map<string, Policy> = new Map();
+  /** Predeclared exchanges do not count. */
+  readonly counts: { exchanges: number; bindings: number } = { exchanges: 0, bindings: 0 };
   rowCount = 0;
 
   constructor(vhostId: number) {

@@ -6,6 +6,8 @@ import { Refusal } from '../message/refusal.js';
 import { decodeTable } from '../wire/tables.js';
 import { judge, type Verdict, type VhostFacts } from './declarations.js';
 import { Edits, type Steps } from './edits.js';
+import { itemsOf } from './few.js';
+import { JobLines } from './job-lines.js';
 import { checkRoom, LIMITS } from './limits.js';
 import { OwnerWatch } from './owners.js';
 import type { Change, OwnerId } from './ports.js';
@@ -31,13 +33,16 @@ const SWEEP_TICKS = 5;
 type Ending = readonly [kind: 'answer' | 'page', done: () => void] | undefined;
 type Job = Steps<Ending>;
 
-/** The topology in its log group, for one lead. It does one job at a time, in the order of their arrival. */
+/** The id of the vhost whose rows a job may change. Jobs that change no rows share a line, and so does the recovery, which runs alone. */
+type Line = number | 'shared';
+
+/** The topology in its log group, for one lead. The jobs of a vhost run in the order of their arrival, and vhosts take turns. */
 export class TopologyHome implements GroupRole {
   readonly #host: TopologyHost;
   readonly #log: GroupLog;
   readonly #edits: Edits;
   readonly #owners: OwnerWatch;
-  readonly #jobs = new Set<Job>();
+  readonly #jobs = new JobLines<Line, Job>();
   /** Where the next page of each loading front begins. */
   readonly #readers = new Map<Front, { readonly after: number; readonly ids: Iterator<number> }>();
   /** The queues that the broker has deleted, and whose entries wait for their job. */
@@ -45,6 +50,7 @@ export class TopologyHome implements GroupRole {
   /** A turn is working on the jobs, or one is arranged. */
   #isBusy = true;
   #hasRestored = false;
+  #hasRecovered = false;
   #isSweeping = false;
   #hasEnded = false;
   #ticks = 0;
@@ -54,33 +60,36 @@ export class TopologyHome implements GroupRole {
     this.#host = host;
     this.#log = log;
     this.#edits = new Edits(host, log);
-    this.#owners = new OwnerWatch(host, this.#edits.owned, (dead) => this.#add(this.#releaseOwners(dead)));
-    this.#jobs.add(this.#recover(onRestarted));
+    this.#owners = new OwnerWatch(host, this.#edits.owned, (dead) => this.#onOwnersDead(dead));
+    this.#jobs.add('shared', this.#recover(onRestarted));
     host.later(() => this.#work());
   }
 
   change(request: ChangeRequest, call: Call<ChangeAnswer>): void {
-    this.#add(this.#change(request, call));
+    this.#add(request.vhost.id, this.#change(request, call));
   }
 
   load(request: LoadRequest, call: Call<Page>): void {
-    this.#add(this.#load(request, call));
+    this.#add('shared', this.#load(request, call));
   }
 
   /** Receives `QUEUE_DELETED`. The message counts as taken only when the entry is gone, which may need several turns. */
   onQueueDeleted(storage: QueueName): true | 'soon' {
-    if (this.#leaving.has(storage)) return 'soon';
-    const isGone = (): boolean => this.#hasRestored && !this.#edits.state.byStorage.has(storage);
-    if (isGone()) return true;
+    if (!this.#hasRestored || this.#leaving.has(storage)) return 'soon';
+    const { byStorage } = this.#edits.state;
+    const queue = byStorage.get(storage);
+    if (queue === undefined) return true;
     this.#leaving.add(storage);
-    this.#add(this.#forget(storage));
-    return isGone() || 'soon';
+    this.#add(queue.entry.vhostId, this.#forget(storage));
+    return !byStorage.has(storage) || 'soon';
   }
 
   onFrontLost(front: Front): void {
     this.#readers.delete(front);
-    // As a job it comes after the declarations that the front has sent.
-    if (this.#edits.owned.size > 0 || this.#jobs.size > 0) this.#add(this.#checkOwners(front));
+    // A check at the end of each line comes after the declarations that the front has sent.
+    const lines = new Set(this.#jobs.keys);
+    if (this.#edits.owned.size > 0) lines.add('shared');
+    for (const line of lines) this.#add(line, this.#checkOwners(front));
   }
 
   onTick(): void {
@@ -92,7 +101,7 @@ export class TopologyHome implements GroupRole {
     for (const id of this.#edits.state.graphs.keys()) {
       if (!this.#host.vhosts.isDeleted(id)) continue;
       this.#isSweeping = true;
-      this.#add(this.#deleteVhost(id));
+      this.#add(id, this.#deleteVhost(id));
       return;
     }
   }
@@ -102,8 +111,20 @@ export class TopologyHome implements GroupRole {
     this.#edits.releases.end();
   }
 
-  #add(job: Job): void {
-    this.#jobs.add(job);
+  /** An owner is a connection, so all its queues are in one vhost. */
+  #onOwnersDead(owners: readonly OwnerId[]): void {
+    const byVhost = new Map<number, Set<OwnerId>>();
+    for (const owner of owners) {
+      const [queue] = itemsOf(this.#edits.owned.get(owner));
+      if (queue === undefined) continue;
+      const { vhostId } = queue.entry;
+      byVhost.set(vhostId, (byVhost.get(vhostId) ?? new Set<OwnerId>()).add(owner));
+    }
+    for (const [vhostId, dead] of byVhost) this.#add(vhostId, this.#releaseOwners(dead));
+  }
+
+  #add(line: Line, job: Job): void {
+    this.#jobs.add(line, job);
     if (!this.#isBusy) this.#work();
   }
 
@@ -114,17 +135,21 @@ export class TopologyHome implements GroupRole {
     const endMs = clock.monotonicMs() + TURN_MS_MAX;
     let steps = 0;
     this.#isBusy = true;
-    for (const job of this.#jobs) {
+    let servedLine: Line = 'shared';
+    for (let next = this.#jobs.current; next !== undefined; next = this.#jobs.current) {
+      const [line, job] = next;
       for (;;) {
         if (steps >= TURN_STEPS_MAX || (steps > 0 && clock.monotonicMs() > endMs)) {
           if (edits.releases.hasOpenRows) edits.releases.close(edits.revision, 'step', null);
+          if (this.#hasRecovered) this.#jobs.passTurn(servedLine);
           this.#host.later(() => this.#work());
           return;
         }
         steps += 1;
+        servedLine = line;
         const { done, value } = job.next();
         if (!done) continue;
-        this.#jobs.delete(job);
+        this.#jobs.delete(line, job);
         edits.releases.close(edits.revision, value?.[0] ?? 'step', value?.[1] ?? null);
         break;
       }
@@ -141,12 +166,18 @@ export class TopologyHome implements GroupRole {
     if (this.#host.journal.hasReserve) {
       for (const graph of edits.state.graphs.values()) {
         if (onRestarted !== null) yield* edits.sweep(graph, ({ isDurable }) => !isDurable);
-        // The previous lead may have ended in the middle of a change of policies.
-        yield* edits.applyPolicies(graph.vhostId);
+        this.#jobs.addFirst(graph.vhostId, this.#completePolicies(graph.vhostId));
       }
     }
+    this.#hasRecovered = true;
     this.#owners.checkAll();
     return onRestarted === null ? undefined : ['answer', onRestarted];
+  }
+
+  /** The previous lead may have ended in the middle of a change of policies. */
+  *#completePolicies(vhostId: number): Job {
+    if (this.#host.journal.hasReserve) yield* this.#edits.applyPolicies(vhostId);
+    return undefined;
   }
 
   *#change(request: ChangeRequest, call: Call<ChangeAnswer>): Job {
@@ -166,9 +197,9 @@ export class TopologyHome implements GroupRole {
   }
 
   #judge(vhost: VhostFacts, change: Change): Verdict {
-    const { state, bytes } = this.#edits;
+    const { state, memory } = this.#edits;
     const verdict = judge(state, vhost, change);
-    return verdict === 'needed' ? (checkRoom(LIMITS, state, bytes, vhost, change) ?? verdict) : verdict;
+    return verdict === 'needed' ? (checkRoom(LIMITS, state, memory.usageOf(vhost.id), vhost, change) ?? verdict) : verdict;
   }
 
   /** An addition that cannot complete would hold up all later changes. A deletion is never refused, and waits for room. */
@@ -216,7 +247,7 @@ export class TopologyHome implements GroupRole {
     return undefined;
   }
 
-  *#releaseOwners(owners: readonly OwnerId[]): Job {
+  *#releaseOwners(owners: Iterable<OwnerId>): Job {
     for (const owner of owners) yield* this.#edits.releaseOwner(owner);
     return undefined;
   }

@@ -4,7 +4,7 @@ import { encodeText } from '../wire/text.js';
 import type { VhostFacts } from './declarations.js';
 import { policyKey } from './graph.js';
 import type { Change } from './ports.js';
-import { readArguments, unpackRow } from './rows.js';
+import { type Row, readArguments, unpackRow } from './rows.js';
 import type { TopologyState } from './state.js';
 import { hasWildcard } from './topic-patterns.js';
 import { failed } from './values.js';
@@ -25,14 +25,46 @@ export const LIMITS: TopologyLimits = { queues: 200_000, exchanges: 100_000, bin
 export const ARGUMENT_BYTES_MAX: number = 16 * 1024;
 const NAME_BYTES_MAX = 255;
 const OBJECT_BYTES = 256;
+/** The size of the reserve beyond each shared limit, as a share of that limit. */
+const RESERVE_SHARE = 1 / 4;
+
+/** How much of a shared limit all vhosts use, and how much of that one vhost uses. */
+export interface Usage {
+  readonly all: number;
+  readonly own: number;
+}
+
+/** The sums of `memoryOf`, over all rows and over those of each vhost. */
+export class RowMemory {
+  readonly #byVhost = new Map<number, number>();
+  #all = 0;
+
+  count(bytes: Uint8Array | null, sign: 1 | -1): void {
+    if (bytes === null) return;
+    const row = unpackRow(bytes);
+    const [, vhostId] = row;
+    const change = sign * memoryOf(row, bytes.length);
+    const own = this.usageOf(vhostId).own + change;
+    this.#all += change;
+    if (own === 0) this.#byVhost.delete(vhostId);
+    else this.#byVhost.set(vhostId, own);
+  }
+
+  usageOf(vhostId: number): Usage {
+    return { all: this.#all, own: this.#byVhost.get(vhostId) ?? 0 };
+  }
+}
+
+/** Beyond a shared limit, a vhost may grow while it has less than what is left of the reserve. So it takes at most half of that rest. */
+function hasRoom({ all, own }: Usage, limit: number): boolean {
+  return all < limit || own < limit * (1 + RESERVE_SHARE) - all;
+}
 
 /** An estimate of the bytes that a row takes in a copy. A field, or a word of a pattern, takes far more there than in the row. */
-export function memoryOf(bytes: Uint8Array | null): number {
-  if (bytes === null) return 0;
-  const row = unpackRow(bytes);
+function memoryOf(row: Row, packedBytes: number): number {
   const fields = row[0] === 'p' ? 0 : countValues({ type: 'F', value: readArguments(row[4]) }) - 1;
   const words = row[0] === 'b' && hasWildcard(row[6]) ? row[6].split('.').length : 0;
-  return ((row[0] === 'x' ? 3 : 1) + 1.5 * fields + words) * OBJECT_BYTES + 2 * bytes.length;
+  return ((row[0] === 'x' ? 3 : 1) + 1.5 * fields + words) * OBJECT_BYTES + 2 * packedBytes;
 }
 
 function countValues(field: FieldValue): number {
@@ -57,25 +89,33 @@ export function checkSizes(vhost: string, change: Change, argumentBytes: number)
   return failed(`the arguments of ${what} have ${argumentBytes} bytes, and at most ${ARGUMENT_BYTES_MAX} are allowed`);
 }
 
-/** Refuses a valid change that would add a row beyond a limit. @param bytes the memory of all rows. */
-export function checkRoom(limits: TopologyLimits, state: TopologyState, bytes: number, vhost: VhostFacts, change: Change): Refusal | null {
+/** Refuses a valid change that would add a row beyond a limit. */
+export function checkRoom(limits: TopologyLimits, state: TopologyState, memory: Usage, vhost: VhostFacts, change: Change): Refusal | null {
   const graph = state.graphOf(vhost.id);
-  const check = (action: string, kind: string, count: number, limit: number): Refusal | null => {
-    if (count >= limit) return failed(`cannot ${action}: ${kind} (${limit}) is reached`);
-    return bytes < limits.bytes ? null : failed(`cannot ${action}: memory limit of all definitions (${limits.bytes} bytes) is reached`);
+  const check = (action: string, kind: string, own: number, limit: number, all = own): Refusal | null => {
+    if (!hasRoom({ all, own }, limit)) return failed(`cannot ${action}: ${kind} (${limit}) is reached`);
+    return hasRoom(memory, limits.bytes)
+      ? null
+      : failed(`cannot ${action}: memory limit of all definitions (${limits.bytes} bytes) is reached`);
   };
   switch (change.kind) {
     case 'declare-queue': {
       const action = `declare queue '${change.queue.name}'`;
       return (
         check(action, `queue limit in vhost '${vhost.name}'`, graph.queues.size, vhost.queuesMax ?? Number.POSITIVE_INFINITY) ??
-        check(action, 'queue limit in cluster', state.byStorage.size, limits.queues)
+        check(action, 'queue limit in cluster', graph.queues.size, limits.queues, state.byStorage.size)
       );
     }
     case 'declare-exchange':
-      return check(`declare exchange '${change.exchange.name}'`, 'exchange limit in cluster', state.counts.exchanges, limits.exchanges);
+      return check(
+        `declare exchange '${change.exchange.name}'`,
+        'exchange limit in cluster',
+        graph.counts.exchanges,
+        limits.exchanges,
+        state.counts.exchanges,
+      );
     case 'bind':
-      return check('add binding', 'binding limit in cluster', state.counts.bindings, limits.bindings);
+      return check('add binding', 'binding limit in cluster', graph.counts.bindings, limits.bindings, state.counts.bindings);
     case 'put-policy':
       if (graph.policies.has(policyKey(change.policy))) return null;
       return check(`add policy '${change.policy.name}'`, `policy limit in vhost '${vhost.name}'`, graph.policies.size, limits.policies);

@@ -69,7 +69,7 @@ export class TopologyState {
     this.items.delete(id);
     if (item instanceof Binding) {
       item.source.remove(item);
-      this.counts.bindings -= 1;
+      this.#count(graph, 'bindings', -1);
     } else if (item instanceof Queue) {
       graph.queues.delete(item.entry.name);
       this.byStorage.delete(item.entry.storage);
@@ -77,10 +77,15 @@ export class TopologyState {
     else if (isPredeclared(item.entry.name)) this.#setExchange(item, NO_ROW, item.entry, '');
     else {
       graph.exchanges.delete(item.entry.name);
-      this.counts.exchanges -= 1;
+      this.#count(graph, 'exchanges', -1);
     }
     graph.rowCount -= 1;
     if (graph.rowCount === 0) this.graphs.delete(graph.vhostId);
+  }
+
+  #count(graph: Graph, kind: 'exchanges' | 'bindings', change: 1 | -1): void {
+    this.counts[kind] += change;
+    graph.counts[kind] += change;
   }
 
   #read(graph: Graph, id: number, row: Row): Item {
@@ -113,7 +118,7 @@ export class TopologyState {
     };
     const exchange = graph.exchanges.get(name) ?? new Exchange(graph.vhostId, entry);
     this.#setExchange(exchange, id, entry, applied);
-    if (!graph.exchanges.has(name)) this.counts.exchanges += 1;
+    if (!graph.exchanges.has(name)) this.#count(graph, 'exchanges', 1);
     graph.exchanges.set(name, exchange);
     return exchange;
   }
@@ -172,7 +177,7 @@ export class TopologyState {
     const shared = this.#bindingArguments.get(args, () => new BindingArguments(readArguments(args)));
     const binding = new Binding(id, source, destination, routingKey, shared);
     source.add(binding);
-    this.counts.bindings += 1;
+    this.#count(graph, 'bindings', 1);
     return binding;
   }
 }

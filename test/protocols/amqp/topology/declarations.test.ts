@@ -221,7 +221,7 @@ test('amqp declarations: limits refuse what is new, and not what exists', () =>
     const { state } = at.stored;
     const changes = [queue('new'), exchange('new'), bind('x', 'q', 'new'), policy('new', '', {}), policy('p', '', {}), deleteExchange('x')];
     assert.deepEqual(
-      changes.map((change) => checkRoom(limits, state, 0, VHOST, change)?.text),
+      changes.map((change) => checkRoom(limits, state, { all: 0, own: 0 }, VHOST, change)?.text),
       [
         "cannot declare queue 'new': queue limit in cluster (1) is reached",
         "cannot declare exchange 'new': exchange limit in cluster (1) is reached",
@@ -231,5 +231,12 @@ test('amqp declarations: limits refuse what is new, and not what exists', () =>
         undefined,
       ],
     );
-    assert.match(checkRoom(LIMITS, state, LIMITS.bytes, VHOST, queue('new'))?.text ?? '', /memory limit of all definitions/);
+    const other = { ...VHOST, id: VHOST.id + 1 };
+    for (const change of changes) assert.equal(checkRoom(limits, state, { all: 1000, own: 0 }, other, change), null);
+    const takes = (all: number, own: number): boolean => checkRoom(limits, state, { all, own }, other, queue('new')) === null;
+    assert.deepEqual([takes(1124, 124), takes(1125, 125), takes(1125, 0), takes(1250, 0)], [true, false, true, false]);
+    assert.match(
+      checkRoom(LIMITS, state, { all: LIMITS.bytes, own: LIMITS.bytes }, VHOST, queue('new'))?.text ?? '',
+      /memory limit of all definitions/,
+    );
   }));

@@ -227,3 +227,19 @@ test('amqp topology: names that are not UTF-8 stay apart', () =>
     await at.scene.killProcess();
     for (const name of names) assert.deepEqual(at.view().route('amq.direct', [name], () => ({})).queues, [at.entry(name)]);
   }));
+
+test('amqp topology: a long change of policies holds up later changes of its vhost, and none of another vhost', () =>
+  TopologyScene.play(async (at) => {
+    await at.makeAtOnce(many(60, (number) => policy(`p${number}`, '^none$', { 'max-length': 1 })));
+    await at.makeAtOnce(many(100, (number) => queue(`q${number}`)));
+    const answered: string[] = [];
+    const make = (name: string, change: Change): Promise<number> => at.make(change).then(() => answered.push(name));
+    const own = [make('policy', policy('last', '^q99$', { 'max-length': 2 })), make('own', queue('late'))];
+    at.vhost = { ...VHOST, id: VHOST.id + 1, name: 'other' };
+    await Promise.all([...own, make('other', queue('q'))]);
+    assert.deepEqual(answered, ['other', 'policy', 'own']);
+    at.assertConsistent();
+    at.vhost = VHOST;
+    assert.equal(at.entry('q99').policy, 'last');
+    at.assertConsistent();
+  }));
