@@ -7,6 +7,7 @@ import type { Settings } from '../../settings/schema.js';
 import { AuditLog } from '../../telemetry/audit/audit-log.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import { AUDITED_KINDS, type AuditedQuestion, changedBy, recordOf, type WitnessedChange } from './audited-changes.js';
+import { boundedEntry } from './bounded-entry.js';
 
 const QUEUE_MAX = 10_000;
 
@@ -91,8 +92,9 @@ export class AuditTrail {
 
   #record(event: string, fields: object): void {
     if (!this.#parts.settings().audit.enabled) return;
-    this.#open().record(event, fields);
-    this.#parts.tell(event, fields);
+    const entry = boundedEntry(event, fields);
+    this.#open().record(event, entry);
+    this.#parts.tell(event, entry);
   }
 
   #open(): AuditLog {
