@@ -1,5 +1,15 @@
 import { assert } from '../base/assert.js';
-import { COUNTER, type ConnectionId, type InputAccount, type OversizeLock, TRAFFIC, TRAFFIC_CELLS, type Transport } from './ports.js';
+import { LOGIN_INPUT_SHARE } from '../base/before-login.js';
+import {
+  type BufferBudgets,
+  COUNTER,
+  type ConnectionId,
+  type InputAccount,
+  type OversizeLock,
+  TRAFFIC,
+  TRAFFIC_CELLS,
+  type Transport,
+} from './ports.js';
 
 /*
   The memory for the input of all connections of one transport.
@@ -8,6 +18,7 @@ import { COUNTER, type ConnectionId, type InputAccount, type OversizeLock, TRAFF
 
   A grant reserves the whole frame, so half-read frames never wait for each other. A frame that does not fit beside others goes alone.
   Shorter frames need no grant. While a frame waits, a sender with a grant has to keep a pace that ends its frame within a minute.
+  Connections that have yet to log in wait in a smaller pool of their own, so they delay no client that has logged in.
 */
 
 /** The pace of a sender is checked after this many ticks of 100 ms. */
@@ -33,6 +44,56 @@ interface Grant {
 }
 
 export class InputBudget implements InputAccount {
+  readonly #admitted: InputPool;
+  readonly #beforeLogin: InputPool;
+  #awaitsLogin: BufferBudgets['awaitsLogin'];
+
+  constructor(transport: Transport, gate: InputGate) {
+    this.#admitted = new InputPool(transport, gate);
+    this.#beforeLogin = new InputPool(transport, gate);
+  }
+
+  get bytesMax(): number {
+    return this.#admitted.bytesMax;
+  }
+
+  get isFull(): boolean {
+    return this.#admitted.isFull;
+  }
+
+  resize({ inputBytes, oversizeLock, awaitsLogin }: BufferBudgets): void {
+    this.#awaitsLogin = awaitsLogin;
+    this.#admitted.resize(inputBytes, oversizeLock);
+    // With the lock, a connection without a login could hold up the long frames of every shard.
+    this.#beforeLogin.resize(inputBytes * LOGIN_INPUT_SHARE, null);
+  }
+
+  hold(bytes: number): void {
+    this.#admitted.hold(bytes);
+  }
+
+  release(bytes: number): void {
+    this.#admitted.release(bytes);
+  }
+
+  onRequest(connection: ConnectionId, frameBytes: number): void {
+    const pool = this.#awaitsLogin?.(connection) === true ? this.#beforeLogin : this.#admitted;
+    pool.onRequest(connection, frameBytes);
+  }
+
+  /** The frame was handed to the protocol, or its connection is closed. */
+  onFrameEnd(connection: ConnectionId): void {
+    this.#admitted.onFrameEnd(connection);
+    this.#beforeLogin.onFrameEnd(connection);
+  }
+
+  onTick(): void {
+    this.#admitted.onTick();
+    this.#beforeLogin.onTick();
+  }
+}
+
+class InputPool {
   bytesMax: number = Number.POSITIVE_INFINITY;
   readonly #transport: Transport;
   readonly #gate: InputGate;
@@ -77,7 +138,6 @@ export class InputBudget implements InputAccount {
     this.#grantWaiting();
   }
 
-  /** The frame was handed to the protocol, or its connection is closed. */
   onFrameEnd(connection: ConnectionId): void {
     this.#waiting.delete(connection);
     this.#grantedBytes -= this.#grants.get(connection)?.bytes ?? 0;

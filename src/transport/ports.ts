@@ -277,6 +277,8 @@ export interface BufferBudgets {
   readonly inputBytes: number;
   readonly outputBytes: number;
   readonly oversizeLock: OversizeLock | null;
+  /** Whether a connection has yet to log in. It is asked for each long frame. By default no connection has to. */
+  readonly awaitsLogin?: (connection: ConnectionId) => boolean;
 }
 
 export interface Transport {

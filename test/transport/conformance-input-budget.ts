@@ -117,6 +117,22 @@ export function inputBudgetConformance(name: string, create: CreateUnderTest): v
       assert.ok((await probe.untilRow(sender.connection, EVENT.frame, 2)).bytes.equals(frameOf(MIB)));
     });
 
+    scene('unfinished frames before a login wait for each other, and delay no client that has logged in', async (probe, open) => {
+      const [first, second, user] = [await open(), await open(), await open()];
+      const awaitsLogin = (connection: ConnectionId): boolean => connection !== user.connection;
+      probe.transport.setBudgets({ inputBytes: 3 * MIB, outputBytes: 64 * MIB, oversizeLock: null, awaitsLogin });
+      const frame = frameOf(2 * MIB);
+      first.send(frame.subarray(0, MIB));
+      await untilReceived(probe, first, MIB);
+      second.send(frame);
+      await untilReceived(probe, second, 128 * KIB);
+      user.send(frame);
+      await probe.untilRow(user.connection, EVENT.frame);
+      assert.ok(receivedOf(probe, second) < MIB);
+      first.send(frame.subarray(MIB));
+      await probe.untilRow(second.connection, EVENT.frame);
+    });
+
     scene('a frame above a limit that stays is a fault that has its length', async (probe, open) => {
       const sender = await open(KIB);
       sender.send(Buffer.concat([frameOf(20), frameOf(2 * KIB)]));

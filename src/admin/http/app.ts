@@ -56,7 +56,6 @@ const TO_SCRAPERS: Need = { role: 'viewer', tenant: 'none' };
 
 /** Largest body: a message with its payload as base64. */
 const BODY_BYTES_MAX = 4 * 1024 * 1024;
-const REQUEST_MS_MAX = 30_000;
 const NODE_CHECKS = ['shards', 'journal', 'descriptors'];
 const CLUSTER_CHECKS = ['metadata'];
 /** Methods that change nothing. */
@@ -91,13 +90,11 @@ export async function openAdminApp({
   const options: FastifyHttpOptions<Server> = {
     logger: false,
     bodyLimit: BODY_BYTES_MAX,
-    requestTimeout: REQUEST_MS_MAX,
     trustProxy: isBehindProxy && ((_address, hop) => hop === 0), // What the proxy itself saw: a browser may write other addresses before it.
     routerOptions: { maxParamLength: PARAMETER_LENGTH_MAX },
   };
   if (server !== null)
     options.serverFactory = (onRequest) => {
-      server.requestTimeout = REQUEST_MS_MAX; // Fastify sets it on servers of its own alone.
       onRequests(onRequest);
       return server;
     };

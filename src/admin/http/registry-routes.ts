@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { LOGIN_BYTES_MAX, LOGIN_POOL_BYTES } from '../../base/before-login.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { AdminAccess, RegistryRequest, RegistryResponse } from '../ports.js';
@@ -24,6 +25,7 @@ export interface RegistryRoutesOptions {
 export function addRegistry(app: FastifyInstance, options: RegistryRoutesOptions): void {
   let inFlight = 0;
   app.register(async (scope) => {
+    limitBodiesBeforeLogin(scope);
     scope.removeAllContentTypeParsers();
     scope.addContentTypeParser(BODY_TYPES, { parseAs: 'buffer' }, (_request, body, done) => done(null, body));
     scope.setErrorHandler((error, _request, reply) => {
@@ -42,6 +44,26 @@ export function addRegistry(app: FastifyInstance, options: RegistryRoutesOptions
           inFlight -= 1;
         }
       });
+  });
+}
+
+/** The password of a client is checked only when its body has arrived, so long bodies share a budget until then. */
+function limitBodiesBeforeLogin(scope: FastifyInstance): void {
+  let reservedBytes = 0;
+  scope.addHook('onRequest', async ({ caller, headers, raw }, reply) => {
+    const announced = headers['transfer-encoding'] === undefined ? Number(headers['content-length'] ?? 0) : BODY_BYTES_MAX;
+    if (caller !== null || announced <= LOGIN_BYTES_MAX.http || announced > BODY_BYTES_MAX || raw.socket.destroyed) return;
+    if (reservedBytes + announced > LOGIN_POOL_BYTES) return await send(reply, refusal(429, 'Too many long requests; try again'));
+    reservedBytes += announced;
+    // A request that was answered before its end has no event of its own when the socket closes.
+    const { socket } = raw;
+    const release = (): void => {
+      raw.off('end', release);
+      socket.off('close', release);
+      reservedBytes -= announced;
+    };
+    raw.on('end', release);
+    socket.on('close', release);
   });
 }
 

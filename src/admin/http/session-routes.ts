@@ -1,5 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';
+import { LOGIN_BYTES_MAX } from '../../base/before-login.js';
 import { BrokerError, describeError } from '../../base/errors.js';
 import type { AdminAccess } from '../ports.js';
 import type { AccessToken } from './access-token.js';
@@ -63,7 +64,7 @@ export function addSessionRoutes(app: FastifyInstance, { access, token, callers,
     }
   };
 
-  app.post(url, { config }, async (request, reply) => {
+  app.post(url, { config, bodyLimit: LOGIN_BYTES_MAX.http }, async (request, reply) => {
     if (isCrossOrigin(request.headers)) throw new BrokerError('RMQ-1040', '(cross-origin request)');
     callers.checkSecretsSafe(request.raw);
     const words = WORDS.safeParse(request.body);

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import { LOGIN_BYTES_MAX } from '../../base/before-login.js';
 import type { Connection, HostedClient, ProtocolHost } from '../../broker/host/ports.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ConnectionId, PeerAddress } from '../../transport/ports.js';
@@ -12,7 +13,7 @@ import { chooseWire, HEADER_BYTES } from './protocol-header.js';
 
 const KIB = 1024;
 /** Input that a connection may buffer until its handshake is complete. */
-const HANDSHAKE_BYTES_MAX = 16 * KIB;
+const HANDSHAKE_BYTES_MAX = LOGIN_BYTES_MAX.amqp;
 /** The wire gets its input in steps of this size, and the turn's time is checked between them. */
 const STEP_BYTES = 32 * KIB;
 /** So much of a read is copied behind an incomplete frame. That mostly completes it, and the rest is read in place. */

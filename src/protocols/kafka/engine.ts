@@ -1,3 +1,4 @@
+import { LOGIN_BYTES_MAX, LoginDeadlines } from '../../base/before-login.js';
 import type { Admission } from '../../broker/admission/ports.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import type { Streams } from '../../broker/streams/ports.js';
@@ -23,7 +24,6 @@ import { type FrameReader, KafkaConnection, LONG_FRAME_BYTES, type Place } from 
 import { ERROR } from './error-codes.js';
 import { FetchRoom } from './fetch-room.js';
 import { serveInPieces, serveLarge } from './large-requests.js';
-import { LoginDeadlines } from './login-deadlines.js';
 import { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './messages/connection.js';
 import { FETCH, PRODUCE } from './messages/records.js';
 import type { KafkaCatalogue, KafkaNode } from './ports.js';
@@ -39,8 +39,6 @@ import { KafkaReader } from './wire/kafka-reader.js';
 
 const LENGTH_BYTES = 4;
 const MIB = 2 ** 20;
-/** The longest request of a client that has yet to log in, as Kafka's `sasl.server.max.receive.size`. */
-const LOGIN_REQUEST_BYTES_MAX = 512 * 1024;
 /** An estimate of the memory of one decoded element. */
 const ELEMENT_BYTES = 256;
 /** These requests change nothing, so they are dropped when their client has gone. */
@@ -50,7 +48,7 @@ const REFUSAL_LOG_MS = 1000;
 const FIRST_KEYS: ReadonlySet<number> = new Set([API_VERSIONS, SASL_HANDSHAKE, SASL_AUTHENTICATE].map(({ definition }) => definition.key));
 const OPTIONS: ConnectionOptions = {
   framing: FRAMING.u32be,
-  frameBytesMax: LENGTH_BYTES + LOGIN_REQUEST_BYTES_MAX,
+  frameBytesMax: LENGTH_BYTES + LOGIN_BYTES_MAX.kafka,
   gated: false,
   highMarkBytes: MIB,
   lowMarkBytes: MIB / 4,
@@ -180,7 +178,7 @@ export class KafkaEngine implements ProtocolEngine {
   #refuseLong(connection: KafkaConnection, bytes: number): void {
     const { requestBytesMax } = connection;
     const limit =
-      requestBytesMax === null ? `${LOGIN_REQUEST_BYTES_MAX} are allowed before login` : `kafka.request_bytes_max is ${requestBytesMax}`;
+      requestBytesMax === null ? `${LOGIN_BYTES_MAX.kafka} are allowed before login` : `kafka.request_bytes_max is ${requestBytesMax}`;
     this.#refuse(connection, `its request has ${bytes} bytes, and ${limit}`);
   }
 

@@ -1,3 +1,4 @@
+import { LOGIN_BYTES_MAX } from '../../base/before-login.js';
 import type { ShardLimits } from '../../broker/limits.js';
 import type { MqttOffer } from './offer.js';
 
@@ -23,8 +24,4 @@ export interface MqttLimits extends ShardLimits {
   readonly replaysMax: number;
 }
 
-/**
- * A CONNECT is at most this long: no peer makes us keep more before we know who it is. A will with the longest payload there is, 64 KiB,
- * fits in, with 32 KiB for names, password and properties.
- */
-export const CONNECT_BYTES_MAX: number = 96 * 1024;
+export const CONNECT_BYTES_MAX: number = LOGIN_BYTES_MAX.mqtt;

@@ -1,4 +1,5 @@
 import type { Origin } from '../../auth/ports.js';
+import { LoginDeadlines } from '../../base/before-login.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ConnectionId, ConnectionOptions } from '../../transport/ports.js';
 import { EVENT, FRAMING, ROW_CONNECTION, ROW_INTS, ROW_KIND, ROW_LENGTH, ROW_OFFSET } from '../../transport/ports.js';
@@ -34,6 +35,8 @@ export class RocketMqEngine implements ProtocolEngine, SocketShard {
   readonly model: RocketMqModel;
   onReleased: (connection: ConnectionId) => void = () => {};
   openBytes = 0;
+  openBytesBeforeLogin = 0;
+  readonly loginDeadlines: LoginDeadlines<RocketMqSocket> = new LoginDeadlines();
   readonly #sockets = new Map<ConnectionId, RocketMqSocket>();
   /** The connections of further sessions on a socket. They have no bytes of their own. */
   readonly #companions = new Map<ConnectionId, Session>();
@@ -83,6 +86,7 @@ export class RocketMqEngine implements ProtocolEngine, SocketShard {
   onTick(): void {
     const nowMs = this.model.host.clock.monotonicMs();
     this.model.onTick();
+    if (this.#sockets.size > 0) this.loginDeadlines.closeLate(nowMs);
     if (nowMs < this.#sweepAtMs) return;
     this.#sweepAtMs = nowMs + SWEEP_MS;
     for (const socket of this.#sockets.values()) socket.dropSilent(nowMs);

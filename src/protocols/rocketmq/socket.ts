@@ -1,4 +1,5 @@
 import type { Origin } from '../../auth/ports.js';
+import { LOGIN_BYTES_MAX, LOGIN_POOL_BYTES, type LoginDeadlines } from '../../base/before-login.js';
 import type { Connection } from '../../broker/host/ports.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ConnectionId, PeerAddress } from '../../transport/ports.js';
@@ -39,6 +40,9 @@ export interface Wire {
 export interface SocketShard {
   readonly model: RocketMqModel;
   openBytes: number;
+  /** The open requests of sockets that have yet to log in. They are no part of `openBytes`. */
+  openBytesBeforeLogin: number;
+  readonly loginDeadlines: LoginDeadlines<RocketMqSocket>;
   openCompanion(socket: RocketMqSocket, origin: Origin): Session | null;
   logClosed(socket: RocketMqSocket, reason: string): void;
   forget(socket: RocketMqSocket): void;
@@ -66,6 +70,8 @@ export class RocketMqSocket implements SessionSocket {
   /** gone: the transport has closed the socket, and the requests that came before are still started. */
   #state: 'open' | 'closing' | 'gone' | 'closed' = 'open';
   #heardAtMs: number;
+  /** The listener asks for credentials, and no request has had good ones yet. */
+  #awaitsLogin: boolean;
 
   constructor(id: ConnectionId, listenerTag: number, shard: SocketShard, openWire: (socket: RocketMqSocket) => Wire) {
     this.#shard = shard;
@@ -77,6 +83,8 @@ export class RocketMqSocket implements SessionSocket {
     this.peer = origin;
     this.logins = new Logins(this, first, () => shard.openCompanion(this, origin));
     this.#heardAtMs = shard.model.host.clock.monotonicMs();
+    this.#awaitsLogin = !first.entry.takesAnonymous;
+    if (this.#awaitsLogin) shard.loginDeadlines.add(this, true, this.#heardAtMs);
     this.wire = openWire(this);
   }
 
@@ -87,6 +95,14 @@ export class RocketMqSocket implements SessionSocket {
   onInput(bytes: Buffer, nowMs: number): void {
     this.#heardAtMs = nowMs;
     if (this.isOpen) this.wire.onInput(bytes);
+  }
+
+  onLoggedIn(): void {
+    if (!this.#awaitsLogin) return;
+    this.#awaitsLogin = false;
+    this.#shard.loginDeadlines.delete(this);
+    this.#shard.openBytesBeforeLogin -= this.#openBytes;
+    this.#shard.openBytes += this.#openBytes;
   }
 
   /** Starts a request now, or behind those that wait. */
@@ -102,14 +118,19 @@ export class RocketMqSocket implements SessionSocket {
 
   /** Counts the memory of an open request. @returns false if there is no room for it. */
   reserve(bytes: number): boolean {
-    if (this.#openBytes + bytes > OPEN_BYTES_MAX || this.#shard.openBytes + bytes > OPEN_BYTES_OF_SHARD_MAX) return false;
+    const own = this.#openBytes + bytes;
+    const hasRoom = this.#awaitsLogin
+      ? own <= LOGIN_BYTES_MAX.rocketmq || this.#shard.openBytesBeforeLogin + bytes <= LOGIN_POOL_BYTES
+      : own <= OPEN_BYTES_MAX && this.#shard.openBytes + bytes <= OPEN_BYTES_OF_SHARD_MAX;
+    if (!hasRoom) return false;
     this.unreserve(-bytes);
     return true;
   }
 
   unreserve(bytes: number): void {
     this.#openBytes -= bytes;
-    this.#shard.openBytes -= bytes;
+    if (this.#awaitsLogin) this.#shard.openBytesBeforeLogin -= bytes;
+    else this.#shard.openBytes -= bytes;
   }
 
   /** Runs a task that reads the log, when the client has room for the result. */
@@ -154,7 +175,7 @@ export class RocketMqSocket implements SessionSocket {
   }
 
   /** @param reason for the log; empty if it is no fault of the client. */
-  close(reason: string): void {
+  close(reason = ''): void {
     this.#backlog.clear();
     this.#arrangeStep();
     if (!this.isOpen) return;
@@ -242,6 +263,7 @@ export class RocketMqSocket implements SessionSocket {
       for (const client of session.clients.values()) this.model.clients.remove(client);
     }
     this.wire.onClosed();
+    this.#shard.loginDeadlines.delete(this);
     this.#shard.forget(this);
   }
 }

@@ -8,6 +8,7 @@ import type { Logger } from '../../base/logger.js';
 import type { HttpSettings } from '../../settings/http-schema.js';
 import type { TlsMaterial } from '../../transport/tls/material.js';
 import { keptToken } from '../data-directory/kept-token.js';
+import { HTTP_DEADLINES, limitConnections } from './http-limits.js';
 
 /** While the node starts: alive, and not more. */
 const ALIVE = '/health/live';
@@ -42,7 +43,8 @@ export class HttpPort {
   static async claim(settings: HttpSettings): Promise<HttpPort> {
     const { host, port } = settings;
     const tls = settings.tls.enabled ? (await import('./https-server.js')).openTls(settings.tls) : null;
-    const server = tls?.server ?? createServer({ maxHeaderSize: HEADER_BYTES_MAX });
+    const server = tls?.server ?? createServer({ ...HTTP_DEADLINES, maxHeaderSize: HEADER_BYTES_MAX });
+    limitConnections(server);
     await new Promise<void>((resolve, reject) => {
       server.once('error', (error) => {
         const why = systemCodeOf(error) === 'EADDRINUSE' ? 'in use' : error.message;

@@ -1,8 +1,10 @@
 import type { Server } from 'node:http';
 import { createServer } from 'node:https';
 import { HEADER_BYTES_MAX } from '../../admin/http/request-limits.js';
+import { LOGIN_MS_MAX } from '../../base/before-login.js';
 import type { HttpTlsSettings } from '../../settings/http-schema.js';
 import { contextOptionsOf, ServerNames, type TlsMaterial } from '../../transport/tls/material.js';
+import { HTTP_DEADLINES } from './http-limits.js';
 
 /** A server that refuses everybody until it has a certificate. */
 export interface HttpsServer {
@@ -14,7 +16,12 @@ export interface HttpsServer {
 export function openTls({ version_min: versionMin, version_max: versionMax, ciphers }: HttpTlsSettings): HttpsServer {
   const rules = { verify: 'none', versionMin, versionMax, ciphers } as const;
   let names: ServerNames | null = null;
-  const server = createServer({ maxHeaderSize: HEADER_BYTES_MAX, SNICallback: (name, done) => done(null, names?.contextOf(name)) });
+  const server = createServer({
+    ...HTTP_DEADLINES,
+    handshakeTimeout: LOGIN_MS_MAX,
+    maxHeaderSize: HEADER_BYTES_MAX,
+    SNICallback: (name, done) => done(null, names?.contextOf(name)),
+  });
   return {
     server,
     secure(material) {

@@ -5,11 +5,9 @@ import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { AmqpManagementSettings } from '../../settings/amqp-schema.js';
 import type { TlsMaterial } from '../../transport/tls/material.js';
+import { HTTP_DEADLINES, limitConnections } from './http-limits.js';
 import { placeOf } from './http-port.js';
 
-/** Sockets of this port, so that it cannot use up the descriptors of clients. */
-const CONNECTIONS_MAX = 1024;
-const REQUEST_MS_MAX = 30_000;
 const IDLE_MS_MAX = 120_000;
 
 export type LoadManagement = () => Promise<ManagementAppOptions>;
@@ -88,7 +86,8 @@ export class ManagementPort {
     if (settings === null) return null;
     const { host, port } = settings;
     const tls = settings.tls.enabled ? (await import('./https-server.js')).openTls(settings.tls) : null;
-    const server = tls?.server ?? createServer();
+    const server = tls?.server ?? createServer(HTTP_DEADLINES);
+    limitConnections(server);
     try {
       await new Promise<void>((resolve, reject) => server.once('error', reject).listen({ host, port, exclusive: true }, resolve));
     } catch (error) {
@@ -99,8 +98,6 @@ export class ManagementPort {
       this.#log.info('listener.left-out', `amqp.management is not open: ${told.message}`, { name: 'amqp.management', host, port });
       return null;
     }
-    server.maxConnections = CONNECTIONS_MAX;
-    server.requestTimeout = REQUEST_MS_MAX;
     server.timeout = IDLE_MS_MAX;
     server.on('error', (error) => this.#log.warn('listener.failed', 'the management port could not accept a connection', { error }));
     server.on('request', (request, response) => void this.#onRequest(request, response));

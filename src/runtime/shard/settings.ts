@@ -42,6 +42,12 @@ export function setBudgets({ transport, engine, cells }: ShardParts, { settings,
   transport.setBudgets({
     inputBytes,
     outputBytes,
+    awaitsLogin: (id) => {
+      const { context } = engine;
+      const connection = context.connections[id] ?? null;
+      if (connection === null || connection.phase === 'connected') return false;
+      return !context.authenticator.takesAnonymous(context.originOf(id).listener);
+    },
     oversizeLock: {
       tryLock: () => cells.tryLockOversize(shard),
       unlock: () => cells.unlockOversize(shard),

@@ -121,7 +121,7 @@ export class NativeTransport implements Transport {
   }
 
   setBudgets(budgets: BufferBudgets): void {
-    this.inputBudget.resize(budgets.inputBytes, budgets.oversizeLock);
+    this.inputBudget.resize(budgets);
     this.#outputBudgetBytes = budgets.outputBytes;
     this.#reactor.setOutputBudget(budgets.outputBytes);
   }

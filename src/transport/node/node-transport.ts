@@ -121,7 +121,7 @@ export class NodeTransport implements Transport {
   }
 
   setBudgets(budgets: BufferBudgets): void {
-    this.inputBudget.resize(budgets.inputBytes, budgets.oversizeLock);
+    this.inputBudget.resize(budgets);
     this.#reactor.outputBudget.bytesMax = budgets.outputBytes;
   }
 

@@ -93,3 +93,10 @@ test('rocketmq access: a vhost permission limits sending, reading and deleting i
   assert.equal((await client.ask(215, { topic: 'payroll' })).code, 16);
   assert.equal((await grpc.send('payroll', 'x')).status.code, 'FORBIDDEN');
 });
+
+test('rocketmq access: the first request of a connection may be a long message', async (context) => {
+  const { stage } = await openWithUsers(context, 'long');
+  const body = 'x'.repeat(2 ** 20);
+  await ok(stage.remoting(['long@shop', 'secret of long']).send('orders', body));
+  assert.equal((await stage.remoting(['long@shop', 'guess']).send('orders', body)).code, 16);
+});

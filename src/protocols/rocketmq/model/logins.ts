@@ -92,6 +92,7 @@ export class Logins {
     session.namespace = credentials.isInNames ? (tenant ?? '') : '';
     session.connection.software = credentials.software;
     this.#admitted.set(key, { session, secretKey });
+    socket.onLoggedIn();
     return session;
   }
 

@@ -21,6 +21,8 @@ export interface SessionSocket {
   /** Further requests of the socket wait until every `hold` has had its `release`. */
   hold(): void;
   release(): void;
+  /** A session has been admitted, which ends the limits before a login. */
+  onLoggedIn(): void;
   /** Counts the bytes of messages that wait to be stored; negative when they are. */
   countUnstored(bytes: number): void;
   close(reason: string): void;

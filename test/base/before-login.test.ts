@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LoginDeadlines } from '../../../src/protocols/kafka/login-deadlines.js';
+import { LoginDeadlines } from '../../src/base/before-login.js';
 
 test('login deadlines: a silent connection is closed after 30 s if it must log in, after 10 minutes if not, and never once it is in', () => {
   const closed: string[] = [];
