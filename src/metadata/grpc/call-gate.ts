@@ -174,18 +174,18 @@ export class CallGate {
 
   #faultOf(call: AnyCall, isOpen: boolean): CallFailure | null {
     if (this.#isClosed) return shuttingDown();
-    return this.#faultOfCaller(call) ?? (isOpen ? null : starting());
+    return this.faultOfCaller(call) ?? (isOpen ? null : starting());
   }
 
   /** A certificate does not replace the token, because its CA may also sign for devices and other services. */
-  #faultOfCaller(call: AnyCall): CallFailure | null {
+  faultOfCaller(call: Pick<AnyCall, 'metadata' | 'getAuthContext'>): CallFailure | null {
     // gRPC reports a certificate only if TLS has verified it.
     if (this.#options.asksForCertificates && call.getAuthContext().sslPeerCertificate === undefined)
       return notAuthenticated('a client certificate of the cluster is required');
     return this.#faultOfToken(call);
   }
 
-  #faultOfToken(call: AnyCall): CallFailure | null {
+  #faultOfToken(call: Pick<AnyCall, 'metadata'>): CallFailure | null {
     if (this.#tokenHash === null) return null;
     const given = tokenOf(call.metadata);
     if (given === '') return notAuthenticated('a token is required');

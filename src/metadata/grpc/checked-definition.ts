@@ -1,4 +1,5 @@
 import type { ServiceDefinition as Definition } from '@grpc/grpc-js';
+import { decodeBounded } from '../../wire/bounded-protobuf.js';
 import { CallFailure, invalidRequest, tooMuch } from './error-status.js';
 
 /** Of a request of the public API. Peers may send more by the same port, so the server's own limit is not enough. */
@@ -7,10 +8,13 @@ export const REQUEST_BYTES_MAX: number = 4 * 1024 * 1024;
 /** A request, or why it is none: the library would call both a fault of ours. */
 export type Checked<Q> = Q | CallFailure;
 
-/** The same methods, whose requests arrive as `Checked`. */
-export function checkedDefinition(definition: Definition): Definition {
+/** The same methods, whose requests arrive as `Checked`. @param decode runs the deserializer of a method. */
+export function checkedDefinition(definition: Definition, decode: typeof decodeBounded = decodeBounded): Definition {
   return Object.fromEntries(
-    Object.entries(definition).map(([name, method]) => [name, { ...method, requestDeserialize: checked(method.requestDeserialize) }]),
+    Object.entries(definition).map(([name, method]) => [
+      name,
+      { ...method, requestDeserialize: checked((bytes) => decode(method.requestDeserialize, bytes)) },
+    ]),
   );
 }
 

@@ -14,6 +14,8 @@ export const CURE_KEY = 'rmq-cure';
 const DETAILS_KEY = 'grpc-status-details-bin';
 const ERROR_INFO_TYPE = 'type.googleapis.com/google.rpc.ErrorInfo';
 const DOMAIN = 'robustmq.io';
+/** A status travels in headers, of which clients take 8 KiB by default. */
+const MESSAGE_BYTES_MAX = 1024;
 
 /** A call that does not get what it wants. */
 export class CallFailure extends Error {
@@ -111,7 +113,9 @@ export function brokerFailure(error: BrokerError): CallFailure {
 export function statusOf(error: unknown): Pick<CallError, 'code' | 'details' | 'metadata'> {
   if (!(error instanceof CallFailure))
     return { code: status.INTERNAL, details: 'internal error; see the log of the node', metadata: new Metadata() };
-  const { code: errorCode, cure, message } = error.error;
+  const { code: errorCode, cure } = error.error;
+  // The message may quote the request. The buffer replaces lone surrogates, on which the library's `encodeURI` would throw.
+  const message = Buffer.from(error.error.message).toString('utf8', 0, MESSAGE_BYTES_MAX);
   const metadata = new Metadata();
   metadata.set(CODE_KEY, errorCode);
   metadata.set(CURE_KEY, toAscii(cure));

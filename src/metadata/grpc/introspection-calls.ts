@@ -9,6 +9,10 @@ import type { Introspection } from './introspection.js';
 
 const HEALTH = '/grpc.health.v1.Health/';
 const REFLECTIONS = ['v1', 'v1alpha'].map((version) => `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`);
+const HEALTH_CHECKS = [`${HEALTH}Check`, `${HEALTH}List`];
+const HEALTH_WATCH = `${HEALTH}Watch`;
+/** These calls need no credentials. */
+export const INTROSPECTION_PATHS: readonly string[] = [...HEALTH_CHECKS, HEALTH_WATCH, ...REFLECTIONS];
 
 export type StreamCall = ServerDuplexStream<Buffer, Buffer> | ServerWritableStream<Buffer, Buffer>;
 
@@ -30,8 +34,8 @@ export class IntrospectionCalls {
         (error: unknown) => call.emit('error', unavailable(error)),
       );
     };
-    for (const verb of ['Check', 'List']) server.register(HEALTH + verb, answer(HEALTH + verb), asItIs, asItIs, 'unary');
-    server.register(`${HEALTH}Watch`, stream(`${HEALTH}Watch`), asItIs, asItIs, 'serverStream');
+    for (const path of HEALTH_CHECKS) server.register(path, answer(path), asItIs, asItIs, 'unary');
+    server.register(HEALTH_WATCH, stream(HEALTH_WATCH), asItIs, asItIs, 'serverStream');
     for (const path of REFLECTIONS) server.register(path, stream(path), asItIs, asItIs, 'bidi');
   }
 

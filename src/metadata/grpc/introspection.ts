@@ -3,6 +3,7 @@ import type { sendUnaryData as Answer, MethodDefinition } from '@grpc/grpc-js';
 import { ReflectionService as Reflection } from '@grpc/reflection';
 import { HealthImplementation as Health, service as healthDefinition } from 'grpc-health-check';
 import { assert } from '../../base/assert.js';
+import { invalidRequest, statusOf } from './error-status.js';
 import { DESCRIPTORS } from './generated/descriptors.js';
 import type { StreamCall } from './introspection-calls.js';
 
@@ -12,6 +13,8 @@ import type { StreamCall } from './introspection-calls.js';
 const PARTS = ['', 'robustmq.v1.Cluster', 'robustmq.v1.Catalogue', 'robustmq.v1.Streams', 'robustmq.v1.Mqtt'];
 /** Of a FileDescriptorSet: `repeated FileDescriptorProto file = 1`, length-delimited. */
 const FILE_TAG = 0x0a;
+/** A request has only a name, and the libraries repeat it in their errors. */
+const REQUEST_BYTES_MAX = 1024;
 
 export interface Introspection {
   setServing(isServing: boolean): void;
@@ -56,21 +59,42 @@ export function openIntrospection(isServing: boolean): Introspection {
     setServing,
     answer(path, request, callback) {
       const { definition, run } = methodOf(path);
-      run({ request: definition.requestDeserialize(request) }, (error: Parameters<Answer<Buffer>>[0], value: unknown) =>
+      const decoded = decode(definition, request);
+      if (decoded === null) return callback(malformed());
+      run({ request: decoded }, (error: Parameters<Answer<Buffer>>[0], value: unknown) =>
         callback(error, error === null ? definition.responseSerialize(value) : null),
       );
     },
     stream(path, call) {
       const { definition, run } = methodOf(path);
-      run({
-        ...('request' in call ? { request: definition.requestDeserialize(call.request) } : {}),
+      const withRequest = (bytes: Buffer, take: (request: unknown) => void): void => {
+        const request = decode(definition, bytes);
+        if (request === null) call.emit('error', malformed());
+        else take(request);
+      };
+      const stream = {
         on: (event: string, take: (message?: unknown) => void) =>
-          call.on(event, event === 'data' ? (bytes: Buffer) => take(definition.requestDeserialize(bytes)) : () => take()),
+          call.on(event, event === 'data' ? (bytes: Buffer) => withRequest(bytes, take) : () => take()),
         write: (message: unknown) => call.write(definition.responseSerialize(message)),
         end: () => call.end(),
-      });
+      };
+      if ('request' in call) withRequest(call.request, (request) => run({ ...stream, request }));
+      else run(stream);
     },
   };
+}
+
+/** @returns null if the request is too long or malformed. */
+function decode(definition: Method['definition'], bytes: Buffer): unknown {
+  try {
+    return bytes.length > REQUEST_BYTES_MAX ? null : definition.requestDeserialize(bytes);
+  } catch {
+    return null;
+  }
+}
+
+function malformed(): ReturnType<typeof statusOf> {
+  return statusOf(invalidRequest(`the request is malformed, or has more than ${REQUEST_BYTES_MAX} bytes`));
 }
 
 function isDefinition(value: object): value is MethodDefinition<unknown, unknown> {

@@ -12,6 +12,7 @@ import { catalogueCalls } from './catalogue-calls.js';
 import { ChangeHistory } from './change-history.js';
 import { checkedDefinition, REQUEST_BYTES_MAX } from './checked-definition.js';
 import { clusterCalls } from './cluster-calls.js';
+import { checkCallersEarly } from './early-check.js';
 import { CatalogueService as catalogueDefinition } from './generated/robustmq/v1/catalogue.js';
 import { ClusterService as clusterDefinition } from './generated/robustmq/v1/cluster.js';
 import { StreamsService as streamsDefinition } from './generated/robustmq/v1/streams.js';
@@ -86,11 +87,21 @@ export class GrpcServer {
       'grpc.max_concurrent_streams': CONNECTION_STREAMS_MAX,
       'grpc.keepalive_time_ms': KEEPALIVE_MS,
       'grpc.keepalive_timeout_ms': KEEPALIVE_ANSWER_MS,
+      interceptors: [
+        checkCallersEarly(
+          gate,
+          offers.flatMap(({ definition }) => Object.values(definition).map(({ path }) => path)),
+        ),
+      ],
     });
     server.addService(checkedDefinition(clusterDefinition), clusterCalls(access, gate));
     server.addService(checkedDefinition(catalogueDefinition), catalogueCalls(access, gate, history));
     server.addService(checkedDefinition(streamsDefinition), streamCalls(access, gate, options.streamDefaults));
-    server.addService(checkedDefinition(MQTT_DEFINITION), mqttCalls(options.mqtt, gate));
+    // These requests stay bytes here, and the main thread decodes them.
+    server.addService(
+      checkedDefinition(MQTT_DEFINITION, (asIs, bytes) => asIs(bytes)),
+      mqttCalls(options.mqtt, gate),
+    );
     for (const { definition, implementation } of offers) server.addService(definition, implementation);
     const credentials = credentialsOf(tls);
     const port = await bind(server, options, credentials);

@@ -145,3 +145,16 @@ test('grpc server: a port that is taken is an error with a code', async (context
     return true;
   });
 });
+
+test('authentication: unfinished requests without the token are refused at once, and few of them stay open as health checks', async (context) => {
+  const { address } = await startStub(context, { token: TOKEN, allowsStrangers: false });
+  const client = openClient(context, address);
+  const asIs = (bytes: Buffer): Buffer => bytes;
+  const begin = (path: string) => client.makeBidiStreamRequest(path, asIs, asIs).resume();
+  assert.equal((await endOf(begin(cluster.status.path))).status, status.UNAUTHENTICATED);
+  const checks = Array.from({ length: 17 }, () => begin('/grpc.health.v1.Health/Check'));
+  const [oldest, ...others] = checks.map((check) => endOf(check));
+  assert.equal((await oldest).status, status.RESOURCE_EXHAUSTED);
+  for (const check of checks.slice(1)) check.end(Buffer.from([0x0a, 0xff]));
+  for (const malformed of others) assert.equal((await malformed).status, status.INVALID_ARGUMENT);
+});

@@ -1,5 +1,6 @@
 import { createHmac } from 'node:crypto';
-import { BinaryReader, type BinaryWriter } from '@bufbuild/protobuf/wire';
+import type { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BoundedReader } from '../../../wire/bounded-protobuf.js';
 import { CLIENT_ID_LENGTH_MAX } from '../model/clients.js';
 import type { RequestCredentials } from '../model/logins.js';
 import { isSameSignature } from '../model/logins.js';
@@ -12,8 +13,6 @@ import type { RocketMqSocket } from '../socket.js';
 import type { Resource, Status, Time } from './generated/messaging.js';
 import type { Renewals } from './renewals.js';
 
-/** A message of 4 MiB can have two million empty fields, and each would become an object. A field takes two steps. */
-const DECODING_STEPS_MAX = 200_000;
 const AUTHORIZATION = /Credential=([^,]*),.*Signature=([\dA-Fa-f]*)/;
 const HEADER_LENGTH_MAX = 1024;
 const TIMEOUT_UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 };
@@ -40,19 +39,6 @@ export interface CallStream {
 
 /** Serves one message of a call. A refusal that it throws becomes the response. */
 export type GrpcMethod = (call: GrpcCall, message: Buffer) => Task<void>;
-
-class BoundedReader extends BinaryReader {
-  constructor(bytes: Uint8Array) {
-    super(bytes);
-    const read = this.uint32.bind(this);
-    let stepsLeft = DECODING_STEPS_MAX;
-    this.uint32 = (): number => {
-      stepsLeft -= 1;
-      if (stepsLeft < 0) throw new RangeError('it has too many fields');
-      return read();
-    };
-  }
-}
 
 /** Bytes in the result are views of the input. */
 export function decodeMessage<Message>(codec: Codec<Message>, bytes: Buffer): Message {

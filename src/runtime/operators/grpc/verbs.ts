@@ -25,6 +25,7 @@ import {
 } from '../../../metadata/grpc/generated/robustmq/v1/mqtt.js';
 import { PAGE_BYTES_MAX } from '../../../metadata/grpc/pages.js';
 import type { MqttCall, MqttMethod } from '../../../metadata/grpc/ports.js';
+import { decodeBounded } from '../../../wire/bounded-protobuf.js';
 import { filled, given, numberOf, tailOf, wordOf } from './conversion.js';
 
 /*
@@ -72,7 +73,7 @@ function rowsOfPage(answer: object): number {
 
 function read<Q>(parse: (bytes: Buffer) => Q, bytes: Uint8Array): Q {
   try {
-    return parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength));
+    return decodeBounded(parse, Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength));
   } catch (error) {
     throw new BrokerError('RMQ-1036', `(the request is malformed: ${error instanceof Error ? error.message : ''})`, { cause: error });
   }
