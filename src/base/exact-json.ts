@@ -1,3 +1,4 @@
+import { PAYLOAD_VALUES_MAX } from './bounded-json.js';
 import { BadValue, ExactNumber, type Fields, isFields, type Value } from './values.js';
 
 /*
@@ -6,8 +7,6 @@ import { BadValue, ExactNumber, type Fields, isFields, type Value } from './valu
 */
 
 export const JSON_DEPTH_MAX = 128;
-/** Parsed values take up to 30 times the memory of their text. */
-const VALUES_MAX = 500_000;
 /** The time to convert digits grows faster than their count. */
 const NUMBER_LENGTH_MAX = 1000;
 /** A double holds every number of this many digits. */
@@ -94,7 +93,7 @@ function quoteWideNumbers(text: string, subject: string): string | null {
       values += 1;
       if (unit !== COMMA) depth += 1;
       if (depth > JSON_DEPTH_MAX) throw new BadValue(`${subject} is nested more than ${JSON_DEPTH_MAX} levels deep`);
-      if (values > VALUES_MAX) throw new BadValue(`${subject} has more than ${VALUES_MAX} values`);
+      if (values > PAYLOAD_VALUES_MAX) throw new BadValue(`${subject} has more than ${PAYLOAD_VALUES_MAX} values`);
     }
   }
   return copied === 0 ? null : quoted + text.slice(copied);

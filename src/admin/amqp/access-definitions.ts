@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { z } from 'zod';
 import { BrokerError } from '../../base/errors.js';
 import {
@@ -67,24 +68,34 @@ export async function exportAccess(ask: Ask): Promise<Readonly<Record<Kind | 'pa
 }
 
 /** Checks all entries, and changes nothing. Import the kinds in the order of the result. @throws BrokerError RMQ-1036. */
-export function planAccess(lists: Readonly<Record<Kind, readonly unknown[]>>): readonly (readonly [Kind, readonly AccessEntry[]])[] {
-  const plan = <Key, Body>(
+export async function planAccess(lists: Readonly<Record<Kind, readonly unknown[]>>): Promise<(readonly [Kind, readonly AccessEntry[]])[]> {
+  const plan = async <Key, Body>(
     kind: Kind,
     keyForm: z.ZodType<Key>,
     bodyForm: z.ZodType<Body>,
     entryOf: (key: Key, body: Body) => AccessEntry,
-  ): readonly [Kind, readonly AccessEntry[]] => [
-    kind,
-    lists[kind].map((json, at) => entryOf(checked(keyForm, json, `${kind}[${at}]`), checked(bodyForm, json, `${kind}[${at}]`))),
-  ];
+  ): Promise<readonly [Kind, readonly AccessEntry[]]> => {
+    const entries: AccessEntry[] = [];
+    for (const [at, json] of lists[kind].entries()) {
+      await nextTurn();
+      entries.push(entryOf(checked(keyForm, json, `${kind}[${at}]`), checked(bodyForm, json, `${kind}[${at}]`)));
+    }
+    return [kind, entries];
+  };
   return [
-    plan('vhosts', named, VHOST_BODY, (key, body) => ({ what: `vhost '${key.name}'`, put: (ask) => ask(VHOST_PUT, { ...body, ...key }) })),
-    plan('users', named, USER_BODY, (key, body) => ({ what: `user '${key.name}'`, put: (ask) => ask(AMQP_USER_PUT, { ...body, ...key }) })),
-    plan('permissions', userInVhost, PERMISSION_BODY, (key, body) => ({
+    await plan('vhosts', named, VHOST_BODY, (key, body) => ({
+      what: `vhost '${key.name}'`,
+      put: (ask) => ask(VHOST_PUT, { ...body, ...key }),
+    })),
+    await plan('users', named, USER_BODY, (key, body) => ({
+      what: `user '${key.name}'`,
+      put: (ask) => ask(AMQP_USER_PUT, { ...body, ...key }),
+    })),
+    await plan('permissions', userInVhost, PERMISSION_BODY, (key, body) => ({
       what: `permission of user '${key.user}' in vhost '${key.vhost}'`,
       put: (ask) => ask(PERMISSION_PUT, { ...body, ...key }),
     })),
-    plan('topic_permissions', userInVhost, TOPIC_PERMISSION_BODY, (key, body) => ({
+    await plan('topic_permissions', userInVhost, TOPIC_PERMISSION_BODY, (key, body) => ({
       what: `topic permission of user '${key.user}' in vhost '${key.vhost}'`,
       put: (ask) => ask(TOPIC_PERMISSION_PUT, { ...body, ...key }),
     })),

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { RequestListener } from 'node:http';
 import { hostname } from 'node:os';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
-import { parseBoundedJson } from '../../base/bounded-json.js';
+import { JsonTooLarge, parseBoundedJson, parseJsonLists } from '../../base/bounded-json.js';
 import { textOf } from '../../base/file-text.js';
 import type { Logger } from '../../base/logger.js';
 import { isLoopback } from '../http/callers.js';
@@ -76,7 +76,13 @@ export async function openManagementApp(options: ManagementAppOptions): Promise<
     if (request.is404 && request.url !== '/') return await refuse(reply, notFound());
   });
   app.get('/', async () => 'This port serves the management API of RabbitMQ below /api. For the dashboard, run: robust-ctl dashboard\n');
-  const routes = [
+  addRoutes(app, managementRoutes(node), options);
+  await app.ready();
+  return { onRequest: (request, response) => app.routing(request, response) };
+}
+
+export function managementRoutes(node: ManagedNode): readonly ManagementRoute[] {
+  return [
     ...nodeRoutes(node),
     ...healthRoutes(node),
     ...queueRoutes(node),
@@ -86,9 +92,6 @@ export async function openManagementApp(options: ManagementAppOptions): Promise<
     ...definitionRoutes(node),
     ...ACCESS_ROUTES,
   ];
-  addRoutes(app, routes, options);
-  await app.ready();
-  return { onRequest: (request, response) => app.routing(request, response) };
 }
 
 type Request = FastifyRequest<{ Params: Record<string, string>; Querystring: Record<string, string | string[]> }>;
@@ -117,7 +120,7 @@ function addRoutes(app: FastifyInstance, routes: readonly ManagementRoute[], { a
           const query = Object.fromEntries(Object.entries(request.query).map(([name, value]) => [name, [value].flat()[0]]));
           // The node answers in the form of the question.
           const ask = ((question, fields) => askNode(question.name, fields, `management ${ip} as ${user.name}`)) as Ask;
-          const answer = await route.answer({ user, params, query, headers, body: jsonOf(request), vhosts, ask });
+          const answer = await route.answer({ user, params, query, headers, body: await jsonOf(request, route), vhosts, ask });
           if (answer.location !== undefined) reply.header('location', answer.location);
           if (answer.body === undefined) return await reply.code(answer.status).send();
           const body = route.method === 'GET' ? await shapeBody(answer.body, query) : answer.body;
@@ -140,15 +143,16 @@ async function logIn({ headers, method, ip }: FastifyRequest, access: Management
   return user;
 }
 
-function jsonOf({ body, headers }: FastifyRequest): unknown {
+async function jsonOf({ body, headers }: FastifyRequest, { path }: ManagementRoute): Promise<unknown> {
   if (!(body instanceof Uint8Array) || body.length === 0) return {};
   if (headers['content-type']?.startsWith('multipart/') === true)
     throw badRequest('Send the JSON as the body of the request, not as a form');
   const isMarked = body[0] >= 0xfe;
   if (!isMarked && !isUtf8(body)) throw badRequest('The body is not UTF-8');
   try {
-    return parseBoundedJson(textOf(body));
+    return path.startsWith('/definitions') ? await parseJsonLists(textOf(body)) : parseBoundedJson(textOf(body));
   } catch (error) {
+    if (error instanceof JsonTooLarge) throw badRequest(`The body is ${error.message}`);
     throw badRequest(`The body is not valid JSON: ${error instanceof Error ? error.message : error}`);
   }
 }

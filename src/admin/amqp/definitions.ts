@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { z } from 'zod';
 import { BrokerError } from '../../base/errors.js';
 import { patternOfTenant } from '../../base/tenant-patterns.js';
@@ -45,36 +46,39 @@ const OF_THE_SOURCE: ReadonlySet<string> = new Set([
   'imported_definition_hash_value',
 ]);
 
-const entries = <Entry extends z.ZodType>(entry: Entry) => z.array(entry).default([]);
+const entries = <Entry extends z.ZodType>(entry: Entry) => z.array(entry).default(() => []);
 const inVhost = { vhost: z.string().min(1).optional() };
 const named = z.object({ ...inVhost, name: z.string() });
 const ofAccess = entries(z.looseObject({}));
 
-const DEFINITIONS = z.object(
-  {
-    users: ofAccess,
-    vhosts: ofAccess,
-    permissions: ofAccess,
-    topic_permissions: ofAccess,
-    global_parameters: entries(z.object({ name: z.string() })),
-    parameters: entries(named.extend({ component: z.string(), value: z.unknown() })),
-    policies: entries(named.and(POLICY_BODY)),
-    queues: entries(named.extend({ type: z.string().optional() }).and(QUEUE_BODY)),
-    exchanges: entries(named.and(EXCHANGE_BODY)),
-    bindings: entries(
-      z
-        .object({ ...inVhost, source: z.string(), destination: z.string(), destination_type: z.enum(['queue', 'exchange']) })
-        .and(BINDING_BODY),
-    ),
-  },
-  'expected a JSON object',
-);
+const DEFINITIONS = z.object({
+  users: ofAccess,
+  vhosts: ofAccess,
+  permissions: ofAccess,
+  topic_permissions: ofAccess,
+  global_parameters: entries(z.object({ name: z.string() })),
+  parameters: entries(named.extend({ component: z.string(), value: z.unknown() })),
+  policies: entries(named.and(POLICY_BODY)),
+  queues: entries(named.extend({ type: z.string().optional() }).and(QUEUE_BODY)),
+  exchanges: entries(named.and(EXCHANGE_BODY)),
+  bindings: entries(
+    z
+      .object({ ...inVhost, source: z.string(), destination: z.string(), destination_type: z.enum(['queue', 'exchange']) })
+      .and(BINDING_BODY),
+  ),
+});
+const KINDS = DEFINITIONS.keyof().options;
+const LIST = z.custom<unknown[]>(Array.isArray, 'expected array');
+/** The same object, with entries that are not checked yet. */
+const LISTS = z.object(Object.fromEntries(KINDS.map((kind) => [kind, LIST.optional()])), 'expected a JSON object');
+/** A longer name is no spelling of a known field. */
+const FIELD_LENGTH_MAX = 64;
 
 const plainName = (name: string): string => name.toLowerCase().replace(/[\s_-]/g, '');
 /** The lists, and the fields of their entries that have a default. */
 const FIELDS: ReadonlyMap<string, string> = new Map(
   [
-    ...Object.keys(DEFINITIONS.shape),
+    ...KINDS,
     ...'type durable auto_delete internal arguments routing_key priority apply-to tags limits password_hash hashing_algorithm'.split(' '),
   ].map((name) => [plainName(name), name]),
 );
@@ -117,29 +121,43 @@ function isPredeclared(exchange: string): boolean {
   return exchange === '' || exchange.startsWith('amq.');
 }
 
-/** Finds a field that would be ignored as unknown, though it is a known one in another spelling, such as `Queues` or `auto-delete`. */
-function misspeltField(json: unknown): string | null {
-  const inObject = (value: unknown, place: string): string[] =>
-    Object.keys(typeof value === 'object' && value !== null ? value : {}).flatMap((name) => {
-      const meant = FIELDS.get(plainName(name));
-      return meant === undefined || meant === name ? [] : [`${place}"${name}" must be written "${meant}"`];
-    });
-  const inLists = Object.entries(json ?? {}).flatMap(([kind, list]) =>
-    Array.isArray(list) ? list.flatMap((entry, at) => inObject(entry, `${kind}[${at}]: `)) : [],
-  );
-  return inObject(json, '')[0] ?? inLists[0] ?? null;
+/** Refuses a field that would be ignored as unknown, though it is a known one in another spelling, such as `Queues` or `auto-delete`. */
+function checkSpelling(value: unknown, place: string): void {
+  for (const name of Object.keys(typeof value === 'object' && value !== null ? value : {})) {
+    const meant = name.length > FIELD_LENGTH_MAX ? undefined : FIELDS.get(plainName(name));
+    if (meant !== undefined && meant !== name) throw invalid(`${place}"${name}" must be written "${meant}"`);
+  }
+}
+
+function invalid(why: string): BrokerError {
+  const cure = 'Use the JSON that `rabbitmqctl export_definitions` or GET /api/definitions writes';
+  return new BrokerError('RMQ-1036', `(definitions: ${why})`, { cure });
+}
+
+/** The lists may be very long, so each entry is checked in a turn of its own. The first faulty entry ends the check. */
+async function parseLists(json: unknown): Promise<Definitions> {
+  const { data: lists, error } = LISTS.safeParse(json);
+  if (error !== undefined) throw invalid(faultsOf(error));
+  checkSpelling(json, '');
+  const definitions = DEFINITIONS.parse({});
+  for (const kind of KINDS) {
+    const form: z.ZodType = DEFINITIONS.shape[kind].unwrap().element;
+    const checked: unknown[] = definitions[kind];
+    for (const [at, entry] of (lists[kind] ?? []).entries()) {
+      await nextTurn();
+      checkSpelling(entry, `${kind}[${at}]: `);
+      const result = form.safeParse(entry);
+      if (!result.success) throw invalid(faultsOf(result.error, [kind, at]));
+      checked.push(result.data);
+    }
+  }
+  return definitions;
 }
 
 /** Checks the form of everything before anything is changed. @throws BrokerError RMQ-1036. */
-function parse(json: unknown, vhost: string | null): Definitions {
-  const cure = 'Use the JSON that `rabbitmqctl export_definitions` or GET /api/definitions writes';
-  const misspelt = misspeltField(json);
-  if (misspelt !== null) throw new BrokerError('RMQ-1036', `(definitions: ${misspelt})`, { cure });
-  const { data, error } = DEFINITIONS.safeParse(json);
-  if (error !== undefined) throw new BrokerError('RMQ-1036', `(definitions: ${faultsOf(error)})`, { cure });
-  const kinds = Object.keys(DEFINITIONS.shape);
-  if (!kinds.some((kind) => Object.hasOwn(json as object, kind)))
-    throw new BrokerError('RMQ-1036', `(definitions: the object has none of ${kinds.join(', ')})`, { cure });
+async function parse(json: unknown, vhost: string | null): Promise<Definitions> {
+  const data = await parseLists(json);
+  if (!KINDS.some((kind) => Object.hasOwn(json as object, kind))) throw invalid(`the object has none of ${KINDS.join(', ')}`);
   for (const kind of ['parameters', 'policies', 'queues', 'exchanges', 'bindings'] as const) {
     const at = vhost === null ? data[kind].findIndex((entry) => entry.vhost === undefined) : -1;
     if (at >= 0)
@@ -155,8 +173,8 @@ function parse(json: unknown, vhost: string | null): Definitions {
  * @param vhost puts everything into this vhost, and leaves out users, vhosts and permissions. Null: each entry names its vhost.
  */
 export async function importDefinitions(ask: Ask, json: unknown, vhost: string | null): Promise<ImportReport> {
-  const all = parse(json, vhost);
-  const ofUsers = vhost === null ? planAccess(all) : [];
+  const all = await parse(json, vhost);
+  const ofUsers = vhost === null ? await planAccess(all) : [];
   const report: ImportReport = { imported: {}, kept: [], failed: [] };
   const each = async <Entry extends { readonly vhost?: string | undefined }>(
     kind: string,
@@ -229,7 +247,10 @@ async function importKind(ask: Ask, kind: string, steps: readonly AccessEntry[],
       (why.startsWith('inequivalent arg') ? report.kept : report.failed).push(`${what}: ${why}`);
     }
   };
-  for (let at = 0; at < steps.length; at += IN_FLIGHT_MAX) await Promise.all(steps.slice(at, at + IN_FLIGHT_MAX).map(importOne));
+  for (let at = 0; at < steps.length; at += IN_FLIGHT_MAX) {
+    await nextTurn(); // An entry may be refused without any wait.
+    await Promise.all(steps.slice(at, at + IN_FLIGHT_MAX).map(importOne));
+  }
 }
 
 async function importParameter(ask: Ask, { component, name, value }: Definitions['parameters'][number], tenant: string): Promise<void> {

@@ -31,9 +31,10 @@ export function bodyOf<Body>({ body }: ManagementCall, form: z.ZodType<Body>): B
   throw badRequest(faultsOf(error));
 }
 
-export function faultsOf({ issues }: z.ZodError): string {
+/** @param within the path of the value that was checked. */
+export function faultsOf({ issues }: z.ZodError, within: readonly PropertyKey[] = []): string {
   const texts = issues.slice(0, 5).map(({ path, message }) => {
-    const place = path.map((part) => (typeof part === 'number' ? `[${part}]` : `.${String(part)}`)).join('');
+    const place = [...within, ...path].map((part) => (typeof part === 'number' ? `[${part}]` : `.${String(part)}`)).join('');
     const said = message.replace(/^Invalid input: /, '').replace(/^expected \w+, received undefined$/, 'is missing');
     return place === '' ? said : `${place.replace(/^\./, '')}: ${said}`;
   });

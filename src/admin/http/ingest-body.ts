@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
+import { checkJsonSyntax, partsOfJson } from '../../base/bounded-json.js';
 import { systemCodeOf } from '../../base/errors.js';
 
 /* Cuts the body of a request into messages. They are slices of it, so numbers and everything else keep their bytes. */
@@ -66,28 +67,12 @@ function* linesOf(text: string): Generator<string> {
 function* elementsOf(json: string): Generator<string> {
   checkJson(json, 'the body');
   if (!json.startsWith('[')) return yield json;
-  let start = 1;
-  let depth = 0;
-  let isInString = false;
-  for (let at = 1; at < json.length - 1; at += 1) {
-    const character = json[at];
-    if (character === '\\') at += 1;
-    else if (character === '"') isInString = !isInString;
-    else if (isInString) continue;
-    else if (character === '[' || character === '{') depth += 1;
-    else if (character === ']' || character === '}') depth -= 1;
-    else if (character === ',' && depth === 0) {
-      yield json.slice(start, at).trim();
-      start = at + 1;
-    }
-  }
-  const last = json.slice(start, -1).trim();
-  if (last !== '') yield last;
+  for (const element of partsOfJson(json)) yield element.trim();
 }
 
 function checkJson(text: string, what: string): void {
   try {
-    JSON.parse(text);
+    checkJsonSyntax(text);
   } catch (error) {
     throw new IngestRefusal(400, `${what} is not JSON: ${error instanceof Error ? error.message : error}`);
   }

@@ -1,5 +1,6 @@
 import { stringify } from 'node:querystring';
 import { Agent, buildConnector, type Dispatcher, errors, request } from 'undici';
+import { PAYLOAD_VALUES_MAX, parseBoundedJson } from '../../base/bounded-json.js';
 import type { Clock } from '../../base/clock.js';
 import { systemCodeOf } from '../../base/errors.js';
 import type { HttpSettings } from '../../settings/auth-source-schema.js';
@@ -110,7 +111,7 @@ export class HttpSource implements Source {
   #judgementOf(text: string, facts: ConnectFacts): Judgement {
     let answer: unknown;
     try {
-      answer = JSON.parse(text);
+      answer = parseBoundedJson(text, PAYLOAD_VALUES_MAX);
     } catch (cause) {
       throw new SourceFault('the response is not valid JSON', { cause });
     }

@@ -7,6 +7,7 @@ import {
   type JWTVerifyGetKey,
 } from 'jose';
 import { Agent, request } from 'undici';
+import { parseBoundedJson } from '../../base/bounded-json.js';
 import type { Clock } from '../../base/clock.js';
 import { describeError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
@@ -92,7 +93,7 @@ export class RemoteKeys {
       });
       const text = await body.text();
       if (statusCode !== 200) throw new Error(`the server responded with status ${statusCode}`);
-      const answer: unknown = JSON.parse(text);
+      const answer: unknown = parseBoundedJson(text);
       if (!isKeySet(answer)) throw new Error('the response is not a JSON Web Key Set');
       this.#keyOf = createLocalJWKSet(answer);
       this.#fetchedMs = this.#clock.monotonicMs();

@@ -1,4 +1,5 @@
 import type { Redis } from 'ioredis';
+import { PAYLOAD_VALUES_MAX, parseBoundedJson } from '../../base/bounded-json.js';
 import type { RedisSettings } from '../../settings/auth-source-schema.js';
 import type { AccessRule, ConnectFacts } from '../ports.js';
 import { accountOfRow } from './account-row.js';
@@ -102,7 +103,7 @@ function keyOf(template: Template, facts: ConnectFacts): string | null {
 
 function parsed(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseBoundedJson(text, PAYLOAD_VALUES_MAX);
   } catch (cause) {
     throw new SourceFault('a rule is not valid JSON', { cause });
   }

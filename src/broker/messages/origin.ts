@@ -1,4 +1,5 @@
 import type { Identity } from '../../auth/ports.js';
+import { parseBoundedJson } from '../../base/bounded-json.js';
 import type { RecordOrigin } from '../../rules/ports.js';
 import type { Header, NewRecord } from '../records/ports.js';
 import { HEADER } from './header-names.js';
@@ -37,7 +38,7 @@ export function withOrigin(record: NewRecord, publisher: Publisher): NewRecord {
 export function decodeOrigin(text: string): RecordOrigin | null {
   let fields: unknown;
   try {
-    fields = JSON.parse(text);
+    fields = parseBoundedJson(text);
   } catch {
     return null;
   }

@@ -31,6 +31,8 @@ import type {
 
 const TEST_MS = 10_000;
 const LIST_MS = 5000;
+/** A shard stores the records of one push in one turn, so a longer request is stored in parts. */
+const PUSH_RECORDS_MAX = 2000;
 
 /** What operators ask of a connector thread. @param plans those of all connectors, wherever they run. */
 export function connectorCalls(site: ConnectorSite, plans: () => readonly ConnectorPlan[]): ConnectorCalls {
@@ -114,7 +116,9 @@ async function push(site: ConnectorSite, plan: ConnectorPlan, messages: readonly
     if (fault !== null) return `message ${index + 1}: ${fault}`;
   }
   const headers = headersOfConnector(plan.name);
-  const records = messages.map((message) => outgoingOf(message, headers));
-  await storeRecords(site, plan, records, () => site.ask('push', { owner: ownerOfPlan(site, plan), records }));
+  for (let at = 0; at < messages.length; at += PUSH_RECORDS_MAX) {
+    const records = messages.slice(at, at + PUSH_RECORDS_MAX).map((message) => outgoingOf(message, headers));
+    await storeRecords(site, plan, records, () => site.ask('push', { owner: ownerOfPlan(site, plan), records }));
+  }
   return null;
 }

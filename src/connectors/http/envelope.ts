@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { checkJsonSyntax } from '../../base/bounded-json.js';
 import { jsonOf } from '../../base/exact-json.js';
 import { BadValue, type Fields } from '../../base/values.js';
 import type { Row } from '../ports.js';
@@ -30,7 +31,7 @@ export function encodePayload(bytes: Uint8Array | null): EncodedPayload {
   if (!isUtf8(buffer)) return { encoding: 'base64', text: buffer.toString('base64') };
   const text = buffer.toString();
   try {
-    JSON.parse(text);
+    checkJsonSyntax(text);
     return { encoding: 'json', text };
   } catch {
     return { encoding: 'text', text };

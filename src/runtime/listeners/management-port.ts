@@ -1,10 +1,11 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { ManagementApp, ManagementAppOptions } from '../../admin/amqp/app.js';
 import { authorityOf } from '../../base/authority.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { AmqpManagementSettings } from '../../settings/amqp-schema.js';
 import type { TlsMaterial } from '../../transport/tls/material.js';
+import { GarbageWatch } from '../shard/garbage-watch.js';
 import { HTTP_DEADLINES, limitConnections } from './http-limits.js';
 import { placeOf } from './http-port.js';
 
@@ -112,9 +113,21 @@ export class ManagementPort {
       response.end(JSON.stringify({ error: 'unavailable', reason: 'The node is starting' }));
       return;
     }
-    this.#app ??= Promise.all([import('../../admin/amqp/app.js'), this.#load()]).then(([app, options]) => app.openManagementApp(options));
+    this.#app ??= Promise.all([import('../../admin/amqp/app.js'), this.#load()]).then(async ([app, options]) => {
+      const { onRequest } = await app.openManagementApp(options);
+      return { onRequest: withGarbageWatch(onRequest, options) };
+    });
     (await this.#app).onRequest(request, response);
   }
+}
+
+/** A body of 20 MiB leaves several copies of itself behind, which V8 would keep even when the process is near its memory limit. */
+function withGarbageWatch(onRequest: RequestListener, { node }: ManagementAppOptions): RequestListener {
+  const garbage = new GarbageWatch(1);
+  return (request, response) => {
+    response.once('close', () => garbage.look(node.memoryBytesMax));
+    onRequest(request, response);
+  };
 }
 
 function stop(bound: Bound | null): Promise<void> {

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { parseBoundedJson } from '../../base/bounded-json.js';
+import { JsonTooLarge, parseBoundedJson } from '../../base/bounded-json.js';
 import { SCHEMA_TYPES } from '../ports.js';
 import { type Candidate, LATEST } from './registry.js';
 import { RegistryError } from './registry-error.js';
@@ -59,7 +59,8 @@ export class ConfluentCall {
     let json: unknown;
     try {
       json = parseBoundedJson(this.#body.replace(/^\ufeff/, '') || '{}');
-    } catch {
+    } catch (error) {
+      if (error instanceof JsonTooLarge) throw new RegistryError('badRequest', `The request body is ${error.message}`);
       throw new RegistryError('badRequest', 'The request body is not JSON in UTF-8');
     }
     const parsed = form.safeParse(json);

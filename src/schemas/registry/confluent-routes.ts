@@ -159,7 +159,7 @@ const deleteVersion: Answer = async (registry, call) => (await registry.delete(c
 const referrers: Answer = (registry, call) =>
   call.page([...new Set(registry.schemas.referrersOf(named(registry, call)).map(({ id }) => id))]);
 
-const ROUTES: readonly ConfluentRoute[] = [
+export const CONFLUENT_ROUTES: readonly ConfluentRoute[] = [
   route('GET', '/', () => ({})),
   route('GET', '/contexts', () => ['.']),
   route('GET', '/schemas', listSchemas),
@@ -186,7 +186,7 @@ const ROUTES: readonly ConfluentRoute[] = [
 /** @param given are the decoded parts of the path. @throws RegistryError. */
 export function findRoute(method: string, given: readonly string[]): { route: ConfluentRoute; params: Record<string, string> } {
   const fits = (part: string, at: number): boolean => (part.startsWith(':') ? given[at] !== '' : part === given[at]);
-  const routes = ROUTES.filter(({ parts }) => parts.length === given.length && parts.every(fits));
+  const routes = CONFLUENT_ROUTES.filter(({ parts }) => parts.length === given.length && parts.every(fits));
   if (routes.length === 0) throw new RegistryError('notFound', 'HTTP 404 Not Found');
   const found = routes.find((one) => one.method === (method === 'HEAD' ? 'GET' : method));
   if (found === undefined) throw new RegistryError('methodNotAllowed', 'HTTP 405 Method Not Allowed');

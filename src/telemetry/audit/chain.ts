@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { isNestedTooDeeply } from '../../base/bounded-json.js';
+import { checkJsonBounds } from '../../base/bounded-json.js';
 
 /*
   Lines of the audit log. Each is a JSON object on one line, and its last two fields tie it to the line before:
@@ -50,7 +50,8 @@ export function lineOf(
 /** Fields come from requests, also from refused ones, so no value may make the writer or a later reader of the log throw. */
 function isWritable(value: unknown): boolean {
   try {
-    return !isNestedTooDeeply(JSON.stringify(value) ?? '');
+    checkJsonBounds(JSON.stringify(value) ?? '', Number.POSITIVE_INFINITY);
+    return true;
   } catch {
     return false;
   }

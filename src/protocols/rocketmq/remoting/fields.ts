@@ -3,8 +3,8 @@ import { CLIENT_ID_LENGTH_MAX } from '../model/clients.js';
 import { Refusal } from '../model/refusal.js';
 
 const JSON_BYTES_MAX = 2 ** 20;
-/** Arrays and objects take far longer to parse than texts of the same size. */
-const CONTAINERS_MAX = 65_536;
+/** A heartbeat has about a dozen values for each subscription. */
+const VALUES_MAX = 100_000;
 const ITEMS_MAX = 4096;
 const INTEGER = /^-?\d{1,19}$/;
 const I32_MAX = 2 ** 31 - 1;
@@ -15,9 +15,8 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
 
 /** @returns null unless the text is a JSON object. */
 export function parseObject(text: string): Readonly<Record<string, unknown>> | null {
-  if (text.length > CONTAINERS_MAX && text.split(/[[{]/, CONTAINERS_MAX).length === CONTAINERS_MAX) return null;
   try {
-    const value: unknown = parseBoundedJson(text);
+    const value: unknown = parseBoundedJson(text, VALUES_MAX);
     return isObject(value) ? value : null;
   } catch {
     return null;

@@ -93,6 +93,9 @@ const ANSWERS: readonly Answerer[] = [
 
 export const QUESTIONS: readonly AnyQuestion[] = ANSWERS.map(({ question }) => question);
 
+/** The faults that one refusal names. */
+const ISSUES_MAX = 20;
+
 const BY_NAME: ReadonlyMap<string, Answerer> = new Map(ANSWERS.map((answerer) => [answerer.question.name, answerer]));
 
 /** @throws BrokerError RMQ-1036 if it is no question, or not asked in its form. */
@@ -103,7 +106,7 @@ export async function answerQuestion(node: AskedNode, name: string, ask: unknown
       cure: '/api/openapi.json lists all operations by their operationId',
     });
   const checked = known.question.asks.safeParse(ask);
-  if (!checked.success) throw new BrokerError('RMQ-1036', `(${checked.error.issues.map(issueText).join('; ')})`);
+  if (!checked.success) throw new BrokerError('RMQ-1036', `(${checked.error.issues.slice(0, ISSUES_MAX).map(issueText).join('; ')})`);
   mustBePlain(checked.data);
   return await known.answer(node, checked.data);
 }

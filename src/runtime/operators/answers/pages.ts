@@ -1,4 +1,5 @@
 import type { Page, PageAsk } from '../../../admin/questions/question.js';
+import { parseBoundedJson } from '../../../base/bounded-json.js';
 import { BrokerError } from '../../../base/errors.js';
 import type { PlaceInOrder } from '../../../broker/operator/ports.js';
 
@@ -12,7 +13,7 @@ export function cursorOf(...parts: readonly string[]): string {
 export function partsOf(cursor: string, count: number): string[] {
   if (cursor === '') return new Array<string>(count).fill('');
   try {
-    const parts: unknown = JSON.parse(Buffer.from(cursor, 'base64url').toString());
+    const parts: unknown = parseBoundedJson(Buffer.from(cursor, 'base64url').toString());
     if (Array.isArray(parts) && parts.length === count && parts.every((part) => typeof part === 'string')) return parts;
   } catch (error) {
     throw notACursor(error);

@@ -2,6 +2,7 @@ import { Ajv, type ErrorObject, type Options, type Schema, type ValidateFunction
 import { Ajv2019 } from 'ajv/dist/2019.js';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import draft4 from 'ajv-draft-04';
+import { JsonTooLarge, parseBoundedJson } from '../../../base/bounded-json.js';
 import { type Codec, type SchemaSource, Unenforceable, type ValueTools } from '../codec.js';
 import { isObject, parseDocument } from '../plain-json.js';
 import { WorkMeter } from '../work-meter.js';
@@ -10,7 +11,6 @@ import { Patterns } from './patterns.js';
 
 const DECODER = new TextDecoder('utf-8', { fatal: true });
 const VALUES_MAX = 100_000;
-const [BACKSLASH, QUOTE, COMMA, BRACKET, BRACE] = Buffer.from('\\",[{');
 
 const OPTIONS: Options = {
   strict: false,
@@ -94,24 +94,12 @@ export function jsonCodec({ text, imports }: SchemaSource, tools: ValueTools): C
   };
 }
 
-/** `JSON.parse` cannot be interrupted, and its time follows the number of values. */
-function checkValueCount(bytes: Uint8Array): void {
-  let count = 0;
-  let isInString = false;
-  for (let at = 0; at < bytes.length && count <= VALUES_MAX; at += 1) {
-    const byte = bytes[at];
-    if (byte === BACKSLASH) at += 1;
-    else if (byte === QUOTE) isInString = !isInString;
-    else if (!isInString && (byte === COMMA || byte === BRACKET || byte === BRACE)) count += 1;
-  }
-  if (count > VALUES_MAX) throw new Error(`the payload has more than ${VALUES_MAX} values`);
-}
-
 function parsePayload(bytes: Uint8Array): unknown {
-  if (bytes.length > VALUES_MAX) checkValueCount(bytes);
   try {
-    return JSON.parse(DECODER.decode(bytes));
+    // Validation goes only as deep as the schema, and has a budget of its own.
+    return parseBoundedJson(DECODER.decode(bytes), VALUES_MAX, Number.POSITIVE_INFINITY);
   } catch (cause) {
+    if (cause instanceof JsonTooLarge) throw new Error(`the payload has more than ${VALUES_MAX} values`, { cause });
     throw new Error(`the payload is not JSON: ${(cause as Error).message}`, { cause });
   }
 }
