@@ -23,6 +23,7 @@ const SHARING_BROKERS_MAX = 8;
 const SLOW = [
   'test/admin/amqp/management-guards.test.ts',
   'test/admin/amqp/management.test.ts',
+  'test/admin/fuzz.test.ts',
   'test/auth/acl-matrix.test.ts',
   'test/auth/operations.test.ts',
   'test/schemas/formats/fuzz.test.ts',

@@ -153,7 +153,7 @@ export class DurableBroker {
   portOf(listener: string): number {
     const line = this.log.findLast(({ event, name }) => event === 'listener.ready' && name === listener);
     if (line?.url === undefined) throw new Error(`the broker does not listen on ${listener}`);
-    return Number(new URL(line.url).port);
+    return Number(new URL(line.url.includes('://') ? line.url : `tcp://${line.url}`).port);
   }
 
   get pid(): number {

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { DurableBroker } from '../durability/durable-broker.js';
 
 /*
-  The broker that the fuzzers of AMQP and RocketMQ send their frames to. It must stay below a memory cap, and keep its shards responsive.
+  The broker that the fuzzers of AMQP, RocketMQ and the APIs send their input to. It must stay below a memory cap, and stay responsive.
 
     AMQP_FUZZ_FRAMES=5000000   how many mutated frames; ROCKETMQ_FUZZ_FRAMES likewise
     FUZZ_SEED                  repeats the choices; the order in which connections are served differs from run to run
@@ -17,9 +17,16 @@ export const WHY_SKIPPED: string | false = existsSync('/proc/thread-self/schedst
 
 const PROBE = fileURLToPath(new URL('./kafka/fuzz/hold-probe.js', import.meta.url));
 const HELD_MS_MAX = 250;
-const MEMORY_BYTES_MAX = 2 ** 30;
 const MEMORY_LOOK_MS = 50;
 const PAGE_BYTES = 4096;
+
+export interface FuzzLimits {
+  readonly memoryBytesMax: number;
+  /** The names of the threads that may not be held. */
+  readonly threads: RegExp;
+}
+
+const PROTOCOL_LIMITS: FuzzLimits = { memoryBytesMax: 2 ** 30, threads: /shard/ };
 
 export class Findings {
   readonly faults: string[] = [];
@@ -52,6 +59,7 @@ export class FuzzedBroker {
   /** The most memory since the last `judge`. */
   residentBytes = 0;
   readonly #broker: DurableBroker;
+  readonly #limits: FuzzLimits;
 
   /** @param runRound sends frames to a fresh broker until the findings count `end` of them. */
   static async runRounds(
@@ -63,25 +71,36 @@ export class FuzzedBroker {
     const frames = Number(process.env[variable] ?? 5000);
     const findings = new Findings();
     do {
-      const fuzzed = new FuzzedBroker(findings, settings);
-      let timer: NodeJS.Timeout | undefined;
-      try {
-        await fuzzed.#broker.start();
-        timer = setInterval(() => fuzzed.lookAtMemory(), MEMORY_LOOK_MS);
-        await runRound(fuzzed, Math.min(frames, findings.mutatedFrames + roundFrames));
-      } finally {
-        clearInterval(timer);
-        await fuzzed.#broker.dispose();
-      }
+      const end = Math.min(frames, findings.mutatedFrames + roundFrames);
+      await FuzzedBroker.run(findings, settings, PROTOCOL_LIMITS, (fuzzed) => runRound(fuzzed, end));
       if (findings.mutatedFrames < frames) process.stderr.write(`${findings}\n`);
     } while (findings.mutatedFrames < frames);
     return findings;
   }
 
-  private constructor(findings: Findings, settings: readonly string[]) {
+  static async run(
+    findings: Findings,
+    settings: readonly string[],
+    limits: FuzzLimits,
+    use: (broker: FuzzedBroker) => Promise<void>,
+  ): Promise<void> {
+    const fuzzed = new FuzzedBroker(findings, settings, limits);
+    let timer: NodeJS.Timeout | undefined;
+    try {
+      await fuzzed.#broker.start();
+      timer = setInterval(() => fuzzed.lookAtMemory(), MEMORY_LOOK_MS);
+      await use(fuzzed);
+    } finally {
+      clearInterval(timer);
+      await fuzzed.#broker.dispose();
+    }
+  }
+
+  private constructor(findings: Findings, settings: readonly string[], limits: FuzzLimits) {
+    this.#limits = limits;
     this.findings = findings;
     this.#broker = new DurableBroker({
-      settings: ['runtime.shards=3', ...settings, `mqtt.overload.memory_max=${MEMORY_BYTES_MAX}`],
+      settings: ['runtime.shards=3', ...settings, `mqtt.overload.memory_max=${limits.memoryBytesMax}`],
       environment: { NODE_OPTIONS: `--import ${JSON.stringify(PROBE)}` },
       // As users run it. With --single-threaded-gc, the probe would charge a shard for work that other threads normally do.
       nodeFlags: [],
@@ -107,15 +126,15 @@ export class FuzzedBroker {
     for (const line of complaints.splice(0)) {
       const [, ms, thread] = /^held (\d+) (.*)$/.exec(line) ?? [];
       if (ms === undefined) findings.report(`${line} after ${cause}`);
-      else if (thread.includes('shard')) {
+      else if (this.#limits.threads.test(thread)) {
         if (Number(ms) > findings.longestHold.ms) findings.longestHold = { ms: Number(ms), cause };
-        if (Number(ms) >= HELD_MS_MAX) findings.report(`a shard was held for ${ms} ms by ${cause}`);
+        if (Number(ms) >= HELD_MS_MAX) findings.report(`${thread} was held for ${ms} ms by ${cause}`);
       }
     }
     for (const line of log.splice(0)) {
       if (line.level === 'error' || line.level === 'fatal') findings.report(`${JSON.stringify(line).slice(0, 1500)} after ${cause}`);
     }
-    if (this.residentBytes > MEMORY_BYTES_MAX) findings.report(`the broker took ${this.residentBytes} bytes with ${cause}`);
+    if (this.residentBytes > this.#limits.memoryBytesMax) findings.report(`the broker took ${this.residentBytes} bytes with ${cause}`);
     findings.residentBytesMax = Math.max(findings.residentBytesMax, this.residentBytes);
     this.residentBytes = 0;
   }
@@ -126,7 +145,7 @@ export class FuzzedBroker {
     const [, resident, shared] = existsSync(path) ? readFileSync(path, 'latin1').split(' ').map(Number) : [0, 0, 0];
     const bytes = (resident - shared) * PAGE_BYTES;
     this.residentBytes = Math.max(this.residentBytes, bytes);
-    if (bytes > MEMORY_BYTES_MAX) void this.#broker.kill();
+    if (bytes > this.#limits.memoryBytesMax) void this.#broker.kill();
     return bytes;
   }
 }
