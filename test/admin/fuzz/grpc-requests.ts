@@ -27,13 +27,13 @@ export function grpcRoutes(): GrpcRoute[] {
   const root = new protobuf.Root();
   root.resolvePath = (_origin, target) => join(PROTO, target);
   root.loadSync(readdirSync(PROTO, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.proto'))).resolveAll();
-  const services = root.define('robustmq.v1').nestedArray.filter((item) => item instanceof protobuf.Service);
-  const described = services.flatMap((service) =>
-    service.methodsArray.map(
+  const offers = root.define('robustmq.v1').nestedArray.filter((item) => item instanceof protobuf.Service);
+  const described = offers.flatMap((offer) =>
+    offer.methodsArray.map(
       ({ name, requestType }): GrpcRoute => ({
         listener: 'grpc',
-        path: `/robustmq.v1.${service.name}/${name}`,
-        request: service.lookupType(requestType),
+        path: `/robustmq.v1.${offer.name}/${name}`,
+        request: offer.lookupType(requestType),
       }),
     ),
   );
