@@ -1,15 +1,14 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { ManagementApp, ManagementAppOptions } from '../../admin/amqp/app.js';
 import { authorityOf } from '../../base/authority.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { AmqpManagementSettings } from '../../settings/amqp-schema.js';
 import type { TlsMaterial } from '../../transport/tls/material.js';
+import { GarbageWatch } from '../shard/garbage-watch.js';
+import { HTTP_DEADLINES, limitConnections } from './http-limits.js';
 import { placeOf } from './http-port.js';
 
-/** Sockets of this port, so that it cannot use up the descriptors of clients. */
-const CONNECTIONS_MAX = 1024;
-const REQUEST_MS_MAX = 30_000;
 const IDLE_MS_MAX = 120_000;
 
 export type LoadManagement = () => Promise<ManagementAppOptions>;
@@ -88,7 +87,8 @@ export class ManagementPort {
     if (settings === null) return null;
     const { host, port } = settings;
     const tls = settings.tls.enabled ? (await import('./https-server.js')).openTls(settings.tls) : null;
-    const server = tls?.server ?? createServer();
+    const server = tls?.server ?? createServer(HTTP_DEADLINES);
+    limitConnections(server);
     try {
       await new Promise<void>((resolve, reject) => server.once('error', reject).listen({ host, port, exclusive: true }, resolve));
     } catch (error) {
@@ -99,8 +99,6 @@ export class ManagementPort {
       this.#log.info('listener.left-out', `amqp.management is not open: ${told.message}`, { name: 'amqp.management', host, port });
       return null;
     }
-    server.maxConnections = CONNECTIONS_MAX;
-    server.requestTimeout = REQUEST_MS_MAX;
     server.timeout = IDLE_MS_MAX;
     server.on('error', (error) => this.#log.warn('listener.failed', 'the management port could not accept a connection', { error }));
     server.on('request', (request, response) => void this.#onRequest(request, response));
@@ -115,9 +113,21 @@ export class ManagementPort {
       response.end(JSON.stringify({ error: 'unavailable', reason: 'The node is starting' }));
       return;
     }
-    this.#app ??= Promise.all([import('../../admin/amqp/app.js'), this.#load()]).then(([app, options]) => app.openManagementApp(options));
+    this.#app ??= Promise.all([import('../../admin/amqp/app.js'), this.#load()]).then(async ([app, options]) => {
+      const { onRequest } = await app.openManagementApp(options);
+      return { onRequest: withGarbageWatch(onRequest, options) };
+    });
     (await this.#app).onRequest(request, response);
   }
+}
+
+/** A body of 20 MiB leaves several copies of itself behind, which V8 would keep even when the process is near its memory limit. */
+function withGarbageWatch(onRequest: RequestListener, { node }: ManagementAppOptions): RequestListener {
+  const garbage = new GarbageWatch(1);
+  return (request, response) => {
+    response.once('close', () => garbage.look(node.memoryBytesMax));
+    onRequest(request, response);
+  };
 }
 
 function stop(bound: Bound | null): Promise<void> {
