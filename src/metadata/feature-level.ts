@@ -33,6 +33,8 @@ export const LEVEL_TIERING = 2;
 export const LEVEL_AMQP = 3;
 export const LEVEL_ROCKETMQ = 4;
 export const LEVEL_CONNECTORS = 5;
+/** From this level on, the catalogue's stream between nodes needs the cluster's token beside a certificate. */
+export const LEVEL_PEER_TOKEN = 6;
 export const LEVEL_BATCHES = 6;
 /** The highest level that this build can do. */
 export const LEVEL_MAX: number = FIRST_VERSIONS.length;

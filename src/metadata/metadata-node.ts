@@ -8,6 +8,7 @@ import type { Entry, LogIndex, NodeId } from '../raft/messages.js';
 import { Catalogue } from './catalogue/catalogue.js';
 import type { CommandEnvelope, CommandOutcome } from './catalogue/commands.js';
 import type { Delta } from './catalogue/delta.js';
+import { LEVEL_PEER_TOKEN, levelOf } from './feature-level.js';
 import { faultOfLeaving, takeMembershipStep } from './membership.js';
 import { type MemberRow, membersOf, type NodeStatus, statusOf } from './node-status.js';
 import type { Refusal } from './peers/frames.js';
@@ -32,6 +33,8 @@ export interface MetadataNodeOptions {
   readonly firstPeers: ReadonlyMap<NodeId, string>;
   readonly self: Omit<SelfDescription, 'address'>;
   readonly tls: PeerTls | null;
+  /** The cluster's token, or the empty text. */
+  readonly token: string;
   readonly limits: DriverLimits;
   readonly votersMax: number;
   readonly drawBelow: (limit: number) => number;
@@ -84,6 +87,8 @@ export class MetadataNode {
       onUnreachable: (peer) => this.#driver.onUnreachable(peer),
       onForward: (_from, bytes, answer) => this.requests.onForwarded(bytes, answer),
       tls,
+      token: options.token,
+      demandsToken: () => levelOf(this.reader) >= LEVEL_PEER_TOKEN,
       clock,
       drawBelow,
       log,

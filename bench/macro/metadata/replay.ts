@@ -30,6 +30,7 @@ function open(snapshotEntries: number): { readonly store: MetadataStore; build()
       firstPeers: new Map(),
       self: { name: 'n1', roles: ['meta'], version: '0' },
       tls: null,
+      token: '',
       limits: { ...DRIVER_LIMITS, snapshotBytes: 2 ** 40, snapshotEntries },
       votersMax: 7,
       drawBelow: (limit) => random.below(limit),

@@ -1,5 +1,6 @@
 import { type ChannelCredentials, Client, credentials, Metadata } from '@grpc/grpc-js';
 import { assert } from '../../base/assert.js';
+import { channelTargetOf } from './name-resolver.js';
 
 /** Of an answer: a page has some MiB at most. */
 const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
@@ -38,7 +39,7 @@ export class Endpoints {
     const address = this.#addresses[this.#at];
     const known = this.#clients.get(address);
     if (known !== undefined) return known;
-    const client = new Client(address, this.#credentials, {
+    const client = new Client(channelTargetOf(address), this.#credentials, {
       'grpc.max_receive_message_length': ANSWER_BYTES_MAX,
       'grpc.initial_reconnect_backoff_ms': RECONNECT_MS_MIN,
       'grpc.max_reconnect_backoff_ms': RECONNECT_MS_MAX,

@@ -3,6 +3,7 @@ import { status } from '@grpc/grpc-js';
 import { NO_NODE } from '../../raft/messages.js';
 import { Guest, type GuestHost, type GuestOwner } from './guest.js';
 import { EXCHANGE_PATH } from './peer-link.js';
+import type { PeerToken } from './peer-token.js';
 
 /** Streams of peers. A cluster has fewer nodes; who has not greeted makes room. */
 const GUESTS_MAX = 64;
@@ -24,17 +25,26 @@ export const PEER_EXCHANGE: Definition = {
   },
 };
 
+export interface PeerAdmission {
+  /** A node must present a certificate that TLS has verified. */
+  readonly demandsCertificate: boolean;
+  readonly token: PeerToken;
+  readonly demandsToken: () => boolean;
+}
+
 /** Takes the streams of other nodes. */
 export class PeerAcceptor implements GuestHost {
   readonly #owner: GuestOwner;
-  readonly #demandsCertificate: boolean;
+  readonly #admission: PeerAdmission;
   readonly #guests = new Set<Guest>();
+  /** The streams that end as soon as the token is demanded. */
+  readonly #withoutToken = new Set<Guest>();
   readonly #onGuest: () => void;
 
-  /** @param demandsCertificate a node has to show one that TLS verified. The same port may serve others without. @param onGuest `onTick` is wanted. */
-  constructor(owner: GuestOwner, demandsCertificate: boolean, onGuest: () => void) {
+  /** @param onGuest `onTick` is wanted. */
+  constructor(owner: GuestOwner, admission: PeerAdmission, onGuest: () => void) {
     this.#owner = owner;
-    this.#demandsCertificate = demandsCertificate;
+    this.#admission = admission;
     this.#onGuest = onGuest;
   }
 
@@ -45,9 +55,19 @@ export class PeerAcceptor implements GuestHost {
   open(stream: PeerStream): void {
     const guest = new Guest(stream, this.#owner, this);
     // gRPC tells of a certificate only if it was verified.
-    if (this.#demandsCertificate && stream.getAuthContext().sslPeerCertificate === undefined) {
+    if (this.#admission.demandsCertificate && stream.getAuthContext().sslPeerCertificate === undefined) {
       this.#owner.log.warn('metadata.no-certificate', 'a node connected without a certificate', { from: stream.getPeer() });
       guest.turnAway(status.UNAUTHENTICATED, 'nodes must present a certificate');
+      return;
+    }
+    const token = this.#admission.token.check(stream.metadata);
+    const isRefused = token !== 'accepted' && this.#admission.demandsToken();
+    if (isRefused || token === 'wrong') {
+      const fields = { from: stream.getPeer(), isRefused };
+      this.#owner.log.warn('metadata.wrong-token', "a node connected without this node's metadata.token; all nodes need the same", fields);
+    }
+    if (isRefused) {
+      guest.turnAway(status.UNAUTHENTICATED, 'nodes must present the cluster token');
       return;
     }
     if (this.#guests.size >= GUESTS_MAX) this.#makeRoom();
@@ -56,11 +76,13 @@ export class PeerAcceptor implements GuestHost {
       return;
     }
     this.#guests.add(guest);
+    if (token !== 'accepted') this.#withoutToken.add(guest);
     this.#onGuest();
   }
 
   /** Ends the streams of nodes that are not admitted any more. */
   review(): void {
+    if (this.#admission.demandsToken()) for (const guest of [...this.#withoutToken]) guest.leave();
     for (const guest of [...this.#guests]) guest.review();
   }
 
@@ -79,6 +101,7 @@ export class PeerAcceptor implements GuestHost {
 
   onLeft(guest: Guest): void {
     this.#guests.delete(guest);
+    this.#withoutToken.delete(guest);
   }
 
   #makeRoom(): void {

@@ -4,6 +4,7 @@ import type { Logger } from '../../base/logger.js';
 import { encodedLengthOf, encodeMessages } from '../../raft/codec/message-codec.js';
 import type { Message, NodeId } from '../../raft/messages.js';
 import { WireViolation } from '../../wire/violation.js';
+import { channelTargetOf } from '../client/name-resolver.js';
 import { type ForwardDone, Forwards } from './forwards.js';
 import {
   decodeForwardAnswers,
@@ -17,6 +18,7 @@ import {
   type Refusal,
 } from './frames.js';
 import { FrameQueue, Outflow } from './outflow.js';
+import type { PeerToken } from './peer-token.js';
 
 /** What waits for a peer that does not read. More is dropped: Raft sends again what matters. */
 const MESSAGE_FRAMES_MAX = 4096;
@@ -61,6 +63,7 @@ type Phase = 'waiting' | 'greeting' | 'open' | 'closed';
 
 export interface PeerLinkOwner {
   readonly self: Hello;
+  readonly token: PeerToken;
   /** Whether the one that answered may be the one that is meant. */
   admit(hello: Hello): Refusal | null;
   onRefused(peer: NodeId, refusal: Refusal): void;
@@ -180,7 +183,7 @@ export class PeerLink {
     this.#onLife();
     const client = this.#open();
     if (client === null) return;
-    const stream = client.makeBidiStreamRequest(EXCHANGE_PATH, identity, identity);
+    const stream = client.makeBidiStreamRequest(EXCHANGE_PATH, identity, identity, this.#owner.token.headers());
     this.#client = client;
     this.#stream = stream;
     this.#outflow = new Outflow(stream, [this.#pings, this.#messages, this.#forwards, this.#chunks], (bytes) => this.#onWritten(bytes));
@@ -198,7 +201,7 @@ export class PeerLink {
   /** null: the address is none, as others told it. It is tried again: nobody else would say so. */
   #open(): Client | null {
     try {
-      return new Client(this.address, this.credentials, CHANNEL_OPTIONS);
+      return new Client(channelTargetOf(this.address), this.credentials, CHANNEL_OPTIONS);
     } catch (error) {
       this.#owner.log.warn('metadata.bad-address', 'another node has an invalid address', { peer: this.#peer, error });
       this.#backoffMs = BACKOFF_MS_MAX;

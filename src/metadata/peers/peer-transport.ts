@@ -8,6 +8,7 @@ import { encodeChunk, encodeChunkAnswer, type Hello, type Refusal } from './fram
 import type { GuestOwner } from './guest.js';
 import { PeerAcceptor } from './peer-acceptor.js';
 import { PeerLink } from './peer-link.js';
+import { PeerToken } from './peer-token.js';
 
 const TICK_MS = 50;
 /** What one tick adds to a silence at most: if this process did not run, the peer is not to blame. */
@@ -25,6 +26,10 @@ export interface PeerTransportOptions extends GuestOwner {
   onRefused(peer: NodeId, refusal: Refusal): void;
   onUnreachable(peer: NodeId): void;
   readonly tls: PeerTls | null;
+  /** The cluster's token, or the empty text. It is sent and checked only with TLS. */
+  readonly token: string;
+  /** False while the cluster may have nodes of a version that sends no token. */
+  readonly demandsToken: () => boolean;
   readonly clock: Clock;
   /** A number from 0 to `limit - 1`. */
   readonly drawBelow: (limit: number) => number;
@@ -35,6 +40,7 @@ export interface PeerTransportOptions extends GuestOwner {
 export class PeerTransport implements RaftTransport {
   readonly acceptor: PeerAcceptor;
   readonly #options: PeerTransportOptions;
+  readonly #token: PeerToken;
   #credentials: ChannelCredentials;
   readonly #links = new Map<NodeId, PeerLink>();
   /** Runs while there are others. */
@@ -43,10 +49,12 @@ export class PeerTransport implements RaftTransport {
   #isClosed = false;
 
   constructor(options: PeerTransportOptions) {
-    const { tls } = options;
+    const { tls, token, demandsToken } = options;
     this.#options = options;
     this.#credentials = tls === null ? credentials.createInsecure() : credentialsOf(tls);
-    this.acceptor = new PeerAcceptor(options, tls !== null, () => this.#keepTicking());
+    this.#token = new PeerToken(tls === null ? '' : token);
+    const admission = { demandsCertificate: tls !== null, token: this.#token, demandsToken };
+    this.acceptor = new PeerAcceptor(options, admission, () => this.#keepTicking());
   }
 
   /** Certificates of this node, for connections that begin from now on. */
@@ -108,6 +116,7 @@ export class PeerTransport implements RaftTransport {
     const { self, drawBelow, clock, log } = this.#options;
     return new PeerLink(peer, address, this.#credentials, {
       self,
+      token: this.#token,
       admit: (hello: Hello) => this.#options.admit(hello),
       onRefused: (from, refusal) => this.#options.onRefused(from, refusal),
       onUnreachable: (from) => this.#options.onUnreachable(from),

@@ -3,6 +3,7 @@ import { type AddressInfo, connect, createServer, isIP, type Server, type Socket
 import { connect as connectTls, createSecureContext, type SecureContext, Server as TlsServer } from 'node:tls';
 import { authorityOf } from '../../base/authority.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
+import { sharedLookup } from '../../base/host-lookups.js';
 import type { Logger } from '../../base/logger.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { ClusterPlan, PlanNode } from '../formation/ports.js';
@@ -146,8 +147,8 @@ export class Mesh {
     }
     const secureContext = this.#secureContext;
     const serverName = isIP(address.host) === 0 ? { servername: address.host } : {};
-    const socket =
-      secureContext === null ? connect(address) : connectTls({ ...address, ...serverName, secureContext, rejectUnauthorized: true });
+    const to = { ...address, lookup: sharedLookup };
+    const socket = secureContext === null ? connect(to) : connectTls({ ...to, ...serverName, secureContext, rejectUnauthorized: true });
     const attempt = new Greeting(socket, (outcome) => {
       target.attempt = null;
       if (outcome.kind === 'failed') this.#onDialFailed(node, target, outcome.why, outcome.isPassing);

@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
+import { lookUpAhead } from '../../metadata/client/name-resolver.js';
 import { ClusterService } from '../../metadata/grpc/generated/robustmq/v1/cluster.js';
 import type { PeerTls } from '../../metadata/peers/peer-transport.js';
 import type { SelfDescription } from '../../metadata/registration.js';
@@ -63,6 +64,8 @@ export async function discoverCluster(discovery: Discovery): Promise<Joined | nu
 
 /** @returns the reason, as text, if there is no cluster at the address. */
 async function findCluster(address: string, { token, tls, clock }: Discovery): Promise<FoundCluster | string> {
+  // A slow name server must not make a running cluster look absent.
+  await lookUpAhead(address);
   const client = clientOfMember({ address, token, tls, clock });
   try {
     const { clusterId } = await client.call(ClusterService.status, {}, ANSWER_MS_MAX);

@@ -357,7 +357,7 @@ export class MetadataHost {
     const { tls, clock } = this.#parts;
     const joined = await askToJoin({ address, token, ownToken, self, ownClusterId, uuid: randomUUID(), tls, clock });
     this.#hasJoined = true;
-    if (ownToken === '' && settings.roles.some((role) => role !== 'meta')) keepJoinToken(settings.data_path, token);
+    if (ownToken === '') keepJoinToken(settings.data_path, token);
     await this.#node.stop();
     await this.#parts.store.foundAnew({ kind: 'joins', identity: joined.identity });
     this.#take(buildNode(this.#parts, this.#handOver, joined.peers));

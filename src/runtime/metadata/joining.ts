@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { ResourceKind } from '../../metadata/catalogue/resources.js';
 import { MetadataClient } from '../../metadata/client/metadata-client.js';
+import { lookUpAhead } from '../../metadata/client/name-resolver.js';
 import { liveNodes } from '../../metadata/cluster-records.js';
 import { ClusterService, type JoinRequest as JoinCall } from '../../metadata/grpc/generated/robustmq/v1/cluster.js';
 import { NODE_ROLE } from '../../metadata/grpc/wire-words.js';
@@ -80,6 +81,7 @@ export function faultOfGoingOnAlone(node: MetadataNode, hasLostLanes: boolean): 
 
 /** Asks any node of the cluster; its leader allocates the number. @throws BrokerError RMQ-1029, RMQ-1032, RMQ-1034. */
 export async function askToJoin({ address, token, ownToken, self, ownClusterId, uuid, tls, clock }: JoinRequest): Promise<Joined> {
+  await lookUpAhead(address);
   const client = clientOfMember({ address, token, tls, clock });
   try {
     const there = await client.call(ClusterService.status, {});
@@ -87,7 +89,7 @@ export async function askToJoin({ address, token, ownToken, self, ownClusterId, 
       throw new BrokerError('RMQ-1034', `(${address} is this node itself, or a member of its cluster)`, {
         cure: 'Pass the address of a node in the cluster to join',
       });
-    if (ownToken !== '' && ownToken !== token && self.roles.some((role) => role !== 'meta'))
+    if (ownToken !== '' && ownToken !== token && (tls !== null || self.roles.some((role) => role !== 'meta')))
       throw new BrokerError(
         'RMQ-1034',
         '(metadata.token of this node is not the token of the cluster, so other nodes would refuse its links)',

@@ -14,6 +14,7 @@ import type { NodeId } from '../../raft/messages.js';
 import type { MetadataSettings } from '../../settings/metadata-schema.js';
 import { peersOf, VOTERS_MAX } from '../../settings/peers.js';
 import { StoreError } from '../../storage/ports.js';
+import { withJoinToken } from '../data-directory/join-token.js';
 import { PortLogger } from '../threads/port-logger.js';
 import { ThreadCells } from '../threads/thread-cells.js';
 import { type PeerFiles, readPeerFiles } from '../tls/read-material.js';
@@ -86,13 +87,14 @@ async function joinAtStart(
   return joined.peers;
 }
 
-/** @param firstPeers nodes that are known before the catalogue is there. @throws BrokerError RMQ-1027. */
+/** @param firstPeers nodes that are known before the catalogue is there. @throws BrokerError RMQ-1018, RMQ-1027. */
 export function buildNode(
   { store, log, clock, tls }: MetadataParts,
   handOver: MetadataHandOver,
   firstPeers: ReadonlyMap<NodeId, string>,
 ): MetadataNode {
   const { settings, version } = handOver;
+  const { token } = withJoinToken(settings).metadata;
   const random = new SystemRandom();
   try {
     return new MetadataNode({
@@ -100,6 +102,7 @@ export function buildNode(
       firstPeers,
       self: { name: settings.node.id, roles: settings.roles, version },
       tls,
+      token,
       limits: { ...DRIVER_LIMITS, snapshotBytes: settings.metadata.snapshot_bytes },
       votersMax: VOTERS_MAX,
       drawBelow: (limit) => random.below(limit),

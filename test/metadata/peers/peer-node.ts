@@ -37,18 +37,25 @@ export class PeerNode {
   /** An answer is never empty. */
   onForward: (request: Uint8Array, answer: (bytes: Uint8Array) => void) => void = (request, answer) =>
     answer(request.length === 0 ? Buffer.of(0) : request);
+  demandsToken = true;
   #server: Server | null = null;
   #port = 0;
   readonly #tls: PeerTls | null;
 
-  static async start(context: TestContext, id: NodeId, tls: PeerTls | null = null, clock: Clock = new SystemClock()): Promise<PeerNode> {
-    const node = new PeerNode(id, tls, clock);
+  static async start(
+    context: TestContext,
+    id: NodeId,
+    tls: PeerTls | null = null,
+    clock: Clock = new SystemClock(),
+    token = '',
+  ): Promise<PeerNode> {
+    const node = new PeerNode(id, tls, clock, token);
     context.after(() => node.end());
     await node.open();
     return node;
   }
 
-  private constructor(id: NodeId, tls: PeerTls | null, clock: Clock) {
+  private constructor(id: NodeId, tls: PeerTls | null, clock: Clock, token: string) {
     this.id = id;
     this.#tls = tls;
     const random = new SeededRandom(id);
@@ -71,6 +78,8 @@ export class PeerNode {
       },
       onForward: (_from, request, answer) => this.onForward(request, answer),
       tls,
+      token,
+      demandsToken: () => this.demandsToken,
       clock,
       drawBelow: (limit) => random.below(limit),
       log: this.log,

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
+import dns, { type LookupAddress } from 'node:dns';
 import { type TestContext, test } from 'node:test';
 import type { ServiceError as CallError } from '@grpc/grpc-js';
 import { Client, credentials, status } from '@grpc/grpc-js';
+import { ManualClock } from '../../../src/base/clock.js';
+import { HOST_LOOKUPS } from '../../../src/base/host-lookups.js';
 import type { ForwardOutcome } from '../../../src/metadata/peers/forwards.js';
 import type { PeerTls } from '../../../src/metadata/peers/peer-transport.js';
 import { eventually } from '../../resilience/deadline.js';
@@ -87,3 +90,58 @@ test(
     assert.equal(two.transport.acceptor.guestCount, 0);
   },
 );
+
+const TOKEN = 'the tökén of the cluster';
+
+test('peer TLS: a node with a valid certificate also needs the token', options, async (context) => {
+  const two = await PeerNode.start(context, 2, tlsOf('server'), undefined, TOKEN);
+  for (const token of ['', 'another token']) {
+    const one = await PeerNode.start(context, 1, tlsOf('client'), undefined, token);
+    await expectNoWay(context, one, two);
+    one.end();
+  }
+  assert.deepEqual(new Set(two.events()), new Set(['metadata.wrong-token']));
+  two.admit = () => null;
+  const member = await PeerNode.start(context, 1, tlsOf('client'), undefined, TOKEN);
+  await member.dial(2, two.address);
+});
+
+test('peer TLS: a stream without the token is served during an upgrade, and ends when the token is demanded', options, async (context) => {
+  const two = await PeerNode.start(context, 2, tlsOf('server'), new ManualClock(), TOKEN);
+  two.demandsToken = false;
+  const { ca, key, cert } = tlsOf('client');
+  const old = await new RawPeer(context, two.address, credentials.createSsl(ca, key, cert)).greet(1);
+  two.transport.acceptor.review();
+  assert.equal(two.transport.acceptor.guestCount, 1);
+  two.demandsToken = true;
+  two.transport.acceptor.review();
+  await eventually('the stream has ended', () => old.isOver);
+});
+
+test('peer TLS: a certificate must have the name that was dialled, not only its address', options, async (context) => {
+  context.mock.method(dns.promises, 'lookup', async () => [{ address: '127.0.0.1', family: 4 }]);
+  const [one, two] = [await PeerNode.start(context, 1, tlsOf('client')), await PeerNode.start(context, 2, tlsOf('server'))];
+  const wire = await BadWire.to(context, two.address);
+  one.transport.setPeers(new Map([[2, wire.address.replace('127.0.0.1', 'other.test')]]));
+  await eventually('it was tried a few times', () => wire.connections >= 3);
+  assert.ok(!one.transport.isConnected(2));
+  await one.dial(2, two.address.replace('127.0.0.1', 'localhost'));
+});
+
+test('peer names: a look-up that outlasts an attempt to connect serves the next attempt', async (context) => {
+  const answers: ((addresses: LookupAddress[]) => void)[] = [];
+  context.mock.method(dns.promises, 'lookup', () => new Promise((resolve) => answers.push(resolve)));
+  const attempts = context.mock.method(HOST_LOOKUPS, 'addressesOf');
+  const [one, two] = [await PeerNode.start(context, 1), await PeerNode.start(context, 2)];
+  const address = two.address.replace('127.0.0.1', 'slow.test');
+  for (const count of [1, 2]) {
+    one.transport.setPeers(new Map([[2, address]]));
+    await eventually('the attempt waits for the name', () => attempts.mock.callCount() >= count);
+    one.transport.setPeers(new Map());
+  }
+  assert.equal(answers.length, 1);
+  answers[0]([{ address: '127.0.0.1', family: 4 }]);
+  await HOST_LOOKUPS.addressesOf('slow.test');
+  await one.dial(2, address);
+  assert.equal(answers.length, 2, 'the node connected while the second look-up had no answer');
+});
