@@ -2,6 +2,7 @@ import { stringify } from 'node:querystring';
 import { Agent, buildConnector, type Dispatcher, errors, request } from 'undici';
 import type { Clock } from '../../base/clock.js';
 import { systemCodeOf } from '../../base/errors.js';
+import { sharedLookup } from '../../base/host-lookups.js';
 import type { HttpSettings } from '../../settings/auth-source-schema.js';
 import type { ConnectFacts } from '../ports.js';
 import { isTrue } from './account-row.js';
@@ -147,10 +148,10 @@ export class HttpSource implements Source {
 /** Connects as the authority is at that time. */
 function connectorOf(tls: TlsOfSource, timeout: number): buildConnector.connector {
   let known: SourceTls | null = null;
-  let connect = buildConnector({ timeout });
+  let connect = buildConnector({ timeout, lookup: sharedLookup });
   return (options, callback) => {
     const { now } = tls;
-    if (now !== known) connect = buildConnector({ ...now, timeout });
+    if (now !== known) connect = buildConnector({ ...now, timeout, lookup: sharedLookup });
     known = now;
     connect(options, callback);
   };

@@ -9,6 +9,7 @@ import {
 import { Agent, request } from 'undici';
 import type { Clock } from '../../base/clock.js';
 import { describeError } from '../../base/errors.js';
+import { sharedLookup } from '../../base/host-lookups.js';
 import type { Logger } from '../../base/logger.js';
 import type { JwtSettings } from '../../settings/auth-source-schema.js';
 import { SourceFault, SourceOutage } from './source.js';
@@ -44,7 +45,7 @@ export class RemoteKeys {
     this.#settings = settings;
     this.#clock = clock;
     this.#log = log;
-    this.#agent = new Agent({ connections: 1, maxResponseSize: ANSWER_BYTES_MAX });
+    this.#agent = new Agent({ connect: { lookup: sharedLookup }, connections: 1, maxResponseSize: ANSWER_BYTES_MAX });
   }
 
   /** Rejects with an error of jose if there is no such key, with SourceFault if perhaps there is by now, and with SourceOutage if no keys are known. */

@@ -1,4 +1,6 @@
+import { connect } from 'node:net';
 import { Client, ResultCodeError } from 'ldapts';
+import { sharedLookup } from '../../base/host-lookups.js';
 import type { LdapSettings } from '../../settings/auth-source-schema.js';
 import type { Connection } from './questions.js';
 import { SourceFault, SourceOutage } from './source.js';
@@ -31,7 +33,10 @@ export class LdapServer {
   open(dn: string, password: string): Connection<Client> {
     const { url } = this.#settings;
     const tls = { ...this.#tls.now, ...serverName(this.#host) };
-    const client = new Client({ url, strictDN: false, ...(url.startsWith('ldaps') ? { tlsOptions: tls } : {}) });
+    const transport = url.startsWith('ldaps')
+      ? { tlsOptions: { ...tls, lookup: sharedLookup } }
+      : { createConnection: (port: unknown) => connect({ host: this.#host || 'localhost', port: Number(port), lookup: sharedLookup }) };
+    const client = new Client({ url, strictDN: false, ...transport });
     return {
       ready: this.#logIn(client, tls, dn, password),
       isOpen: () => client.isConnected,

@@ -1,4 +1,5 @@
 import { MongoClient, MongoServerError } from 'mongodb';
+import { sharedLookup } from '../../base/host-lookups.js';
 import type { MongodbSettings } from '../../settings/auth-source-schema.js';
 import type { ConnectFacts } from '../ports.js';
 import { accountOfRow } from './account-row.js';
@@ -63,6 +64,7 @@ export function openDocuments({ url, database, tls, timeout, connections }: Mong
     ...{
       appName: 'robustmq',
       maxPoolSize: connections,
+      lookup: sharedLookup,
       connectTimeoutMS: timeout,
       serverSelectionTimeoutMS: Math.ceil(timeout * SELECTION_SHARE),
       socketTimeoutMS: timeout,

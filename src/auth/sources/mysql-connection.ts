@@ -1,5 +1,6 @@
 import { connect, type Socket } from 'node:net';
 import { type Connection as Client, createConnection } from 'mysql2/promise';
+import { sharedLookup } from '../../base/host-lookups.js';
 import type { MysqlSettings } from '../../settings/auth-source-schema.js';
 import type { Connection } from './questions.js';
 import type { SourceTls } from './tls-options.js';
@@ -18,7 +19,7 @@ export function openMysql(settings: MysqlSettings, tls: SourceTls | null): Conne
       // By default it trusts any certificate of the authority, whatever its host.
       ...(tls === null ? {} : { ssl: { ...tls, verifyIdentity: tls.rejectUnauthorized } }),
       stream: () => {
-        socket = connect(port, host).setNoDelay(true).once('close', onEnd);
+        socket = connect({ host, port, lookup: sharedLookup }).setNoDelay(true).once('close', onEnd);
         return socket;
       },
     });

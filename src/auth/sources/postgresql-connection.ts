@@ -1,6 +1,7 @@
 import { connect, Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import pg from 'pg';
+import { sharedLookup } from '../../base/host-lookups.js';
 import type { PostgresqlSettings } from '../../settings/auth-source-schema.js';
 import type { Connection } from './questions.js';
 import { type SourceTls, serverName } from './tls-options.js';
@@ -17,6 +18,9 @@ export function openPostgresql(
 ): Connection<pg.Client> {
   const { host, port, user, password, database } = settings;
   const socket = new Socket();
+  // The driver connects the socket itself, and has no option for the look-up. A host that begins with a slash is a Unix socket.
+  const connectWith = socket.connect.bind(socket);
+  if (!host.startsWith('/')) socket.connect = () => connectWith({ host, port, lookup: sharedLookup });
   const client = new pg.Client({
     ...{ host, port, user, password, database, application_name: 'robustmq' },
     ...{ ssl: tls ?? false, stream: () => socket },
@@ -52,7 +56,7 @@ export function openPostgresql(
 function cancel({ host, port }: PostgresqlSettings, tls: SourceTls | null, process: unknown, secret: unknown): Promise<void> {
   if (typeof process !== 'number' || typeof secret !== 'number') return Promise.resolve(); // It never said who answers.
   return new Promise((resolve) => {
-    const socket = connect(port, host);
+    const socket = connect({ host, port, lookup: sharedLookup });
     const timer = setTimeout(() => socket.destroy(), CANCEL_MS_MAX);
     socket
       .on('error', () => {})

@@ -1,4 +1,6 @@
-import { Redis } from 'ioredis';
+import { connect, type Socket } from 'node:net';
+import { AbstractConnector, Redis } from 'ioredis';
+import { sharedLookup } from '../../base/host-lookups.js';
 import type { RedisSettings } from '../../settings/auth-source-schema.js';
 import type { Connection } from './questions.js';
 import { SourceOutage } from './source.js';
@@ -17,7 +19,7 @@ export function openRedis(settings: RedisSettings, tls: SourceTls | null): Conne
     ...{ host, port, lazyConnect: true, connectTimeout: timeout, keepAlive: KEEP_ALIVE_MS },
     ...(user === '' ? {} : { username: user }),
     ...(password === '' ? {} : { password }),
-    ...(tls === null ? {} : { tls: { ...tls, ...serverName(host) } }),
+    ...(tls === null ? { Connector: plainConnectorTo(host, port) } : { tls: { ...tls, ...serverName(host), lookup: sharedLookup } }),
     enableReadyCheck: false, // It asks INFO, which a user who may only read accounts may not, and then writes to the console.
     retryStrategy: () => null, // The next question opens another connection.
   });
@@ -52,4 +54,20 @@ export function openRedis(settings: RedisSettings, tls: SourceTls | null): Conne
     return client;
   };
   return { ready: logIn(), isOpen: () => isOpen, end };
+}
+
+/** The driver's own connector passes the option `lookup` on only to a TLS socket. */
+function plainConnectorTo(host: string, port: number): new () => AbstractConnector {
+  return class extends AbstractConnector {
+    constructor() {
+      super(0); // The time that a disconnection waits for the server, in milliseconds.
+    }
+
+    override async connect(): Promise<Socket> {
+      this.stream = connect({ host, port, lookup: sharedLookup }).once('error', (error) => {
+        this.firstError = error;
+      });
+      return this.stream;
+    }
+  };
 }

@@ -1,8 +1,8 @@
-import { lookup } from 'node:dns/promises';
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve, sep } from 'node:path';
 import type { AllowedTarget } from '../../base/allowed-target.js';
 import { parseAllowedTarget } from '../../base/allowed-target.js';
+import { HOST_LOOKUPS } from '../../base/host-lookups.js';
 import type { IpNetwork } from '../../base/ip-network.js';
 import { containsAddress, parseAddress, parseNetwork } from '../../base/ip-network.js';
 import type { Reach } from '../ports.js';
@@ -21,7 +21,7 @@ export type LookUp = (host: string) => Promise<readonly string[]>;
 
 /** Servers that listen on one family mostly listen on IPv4. */
 const lookUpHost: LookUp = async (host) =>
-  (await lookup(host, { all: true })).sort((a, b) => a.family - b.family).map(({ address }) => address);
+  (await HOST_LOOKUPS.addressesOf(host)).toSorted((a, b) => a.family - b.family).map(({ address }) => address);
 
 /** @param entries gives the setting `connectors.allow` as it is now. Null: the connector may reach everything. */
 export function reachOf(entries: (() => readonly string[]) | null, lookUp: LookUp = lookUpHost): Reach {

@@ -3,6 +3,7 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { Clock } from '../../base/clock.js';
 import { systemCodeOf } from '../../base/errors.js';
+import { sharedLookup } from '../../base/host-lookups.js';
 import type { Carrier, WireClient } from '../../connectors/mqtt/wire-client.js';
 import type { BridgeSettings } from '../../settings/bridge-schema.js';
 import { CLOSE, type ConnectionId, type ConnectionOptions, type Transport, type VirtualSink } from '../../transport/ports.js';
@@ -23,7 +24,7 @@ export function openSocket(settings: BridgeSettings, client: WireClient, clock: 
   const { protocol, hostname, port } = new URL(settings.url);
   const isTls = protocol === 'mqtts:';
   const host = hostname.replace(/^\[|\]$/g, '');
-  const target = { host, port: port === '' ? (isTls ? PORT_TLS : PORT_PLAIN) : Number(port) };
+  const target = { host, port: port === '' ? (isTls ? PORT_TLS : PORT_PLAIN) : Number(port), lookup: sharedLookup };
   let socket: Socket;
   try {
     socket = isTls ? connectTls({ ...target, ...tlsOptions(settings, host) }) : connect(target);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Kind, MockServer, settingsOf } from './mock-servers.js';
+import { HOST_LOOKUPS } from '../../../src/base/host-lookups.js';
+import { KINDS, type Kind, MockServer, settingsOf } from './mock-servers.js';
 import { factsOf, openGuarded } from './real-server.js';
 
 /** A ClientHello, RFC 8446 §4.1.2, begins the first flight. */
@@ -24,5 +25,17 @@ test('sources: a proxy that finds servers by their names hears the name of the o
     const source = await openGuarded(context, { ...settingsOf(kind, server.port), ...at(server.port), timeout: 1000 });
     assert.equal((await source.judge(factsOf('alice', 'pw'))).kind, 'failed');
     assert.deepEqual([heard[0]?.[0], heard[0]?.includes('localhost')], [HANDSHAKE, true], kind);
+  }
+});
+
+test('sources: each kind uses the shared look-ups, which outlive the timeout of a login', async (context) => {
+  const lookups = context.mock.method(HOST_LOOKUPS, 'addressesOf', async () => [{ address: '127.0.0.1', family: 4 }]);
+  for (const kind of KINDS) {
+    lookups.mock.resetCalls();
+    const server = await MockServer.open(context, kind);
+    const named = JSON.parse(JSON.stringify(settingsOf(kind, server.port)).replaceAll('127.0.0.1', 'localhost'));
+    const source = await openGuarded(context, { ...named, ...('url' in named ? {} : { host: 'localhost' }), timeout: 20_000 });
+    assert.notEqual((await source.judge(factsOf('alice', 'pw'))).kind, 'failed', kind);
+    assert.ok(lookups.mock.callCount() > 0, kind);
   }
 });
