@@ -55,8 +55,10 @@ function partsOf(product, inputs) {
   const hosts = new Set([product.name, ...packages.map(({ name }) => name)]);
   const compiled = compiledParts
     .filter(({ within }) => hosts.has(within))
-    .map(({ name, license, within, github, texts, notice }) => {
-      return { name, license, within, purl: `pkg:github/${github.toLowerCase()}`, text: textOf(texts, notice) };
+    .map(({ name, license, within, github, versionFrom, tagPrefix, texts, notice }) => {
+      const version = versionFrom === undefined ? undefined : versionIn(versionFrom);
+      const tag = tagPrefix === undefined ? '' : `@${tagPrefix}${version}`;
+      return { name, version, license, within, purl: `pkg:github/${github.toLowerCase()}${tag}`, text: textOf(texts, notice) };
     });
   return [...packages, ...compiled];
 }
@@ -82,6 +84,13 @@ function cycloneDx(product, parts) {
       .map(({ name, purl }) => ({ ref: purl, dependsOn: parts.filter(({ within }) => within === name).map((part) => part.purl) }))
       .filter(({ dependsOn }) => dependsOn.length > 0),
   };
+}
+
+/** Reads the version of a compiled part from its package, so that it follows updates. The matches of the pattern are joined with dots. */
+function versionIn({ file, pattern }) {
+  const version = [...textOf([file]).matchAll(new RegExp(pattern, 'g'))].map((match) => match[1]).join('.');
+  if (!/^\d+\.\d+\.\d+$/.test(version)) throw new Error(`no version in ${file}: correct its pattern in bin/third-party/parts.json`);
+  return version;
 }
 
 function npmPurl(name, version) {

@@ -98,3 +98,14 @@ test('package: the binaries that npm installs have the versions that the bundled
     .filter(([name]) => /-linux-(x64|arm64)$/.test(name));
   assert.deepEqual(JSON.parse(read(ROOT, 'package.json')).optionalDependencies, Object.fromEntries(expected));
 });
+
+test('package: compiled parts have the versions that their packages state', () => {
+  for (const name of ['LMDB', 'LZ4', 'zstd'])
+    assert.match(sbom.components.find((part) => part.name === name)?.version ?? '', /^\d+\.\d+\.\d+$/, name);
+});
+
+test('package: every package of the lock file has a hash', () => {
+  const { packages } = JSON.parse(read(ROOT, 'package-lock.json'));
+  const unhashed = Object.keys(packages).filter((folder) => folder !== '' && packages[folder].integrity === undefined);
+  assert.deepEqual(unhashed, [], '`npm view NAME@VERSION dist.integrity` shows the hash');
+});
