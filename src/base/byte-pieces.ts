@@ -13,3 +13,10 @@ export function copyPieces(pieces: readonly Uint8Array[], target: Uint8Array, ta
     at += piece.length;
   }
 }
+
+/** The same bytes without a copy, in pieces of at most `bytesMax`. */
+export function slicesOf(pieces: readonly Uint8Array[], bytesMax: number): Uint8Array[] {
+  const slices: Uint8Array[] = [];
+  for (const piece of pieces) for (let at = 0; at < piece.length; at += bytesMax) slices.push(piece.subarray(at, at + bytesMax));
+  return slices;
+}

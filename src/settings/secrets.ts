@@ -6,6 +6,7 @@ import { shownPartOfUrl } from '../base/connector-url.js';
 const SECRET_PATHS: readonly string[] = [
   'metadata.token',
   'http.token',
+  'storage.remote.proxy',
   'storage.remote.secret_access_key',
   'storage.remote.token',
   'bootstrap.password',

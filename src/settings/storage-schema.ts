@@ -9,6 +9,10 @@ export interface RemoteSettings {
   readonly url: string;
   readonly endpoint: string;
   readonly region: string;
+  readonly addressing: 'auto' | 'path' | 'virtual';
+  readonly server_side_encryption: 'none' | 'AES256' | 'aws:kms' | 'aws:kms:dsse';
+  readonly kms_key_id: string;
+  readonly proxy: string;
   readonly access_key_id: string;
   readonly secret_access_key: string;
   readonly instance_credentials: boolean;
@@ -41,7 +45,19 @@ const REMOTE_SCHEMA = z.strictObject({
   url: text('Store for the history of tiered streams (s3://bucket/prefix, webhdfs://host:port/path or file:///path); empty: none'),
   endpoint: text('Address of an S3-compatible server, such as https://s3.example.com; empty: AWS'),
   region: text('Region of the S3 bucket; empty: taken from AWS_REGION, or us-east-1'),
+  addressing: z
+    .enum(['auto', 'path', 'virtual'])
+    .default('auto')
+    .describe('Whether the S3 bucket is named in the path or in the host name (virtual); auto: as the store demands'),
+  server_side_encryption: z
+    .enum(['none', 'AES256', 'aws:kms', 'aws:kms:dsse'])
+    .default('none')
+    .describe("Encryption that each upload asks of S3; none: the bucket's default"),
+  kms_key_id: text('ID or ARN of the KMS key for server_side_encryption; empty: the key that AWS manages'),
+  proxy: text('HTTP proxy for S3 and HDFS, such as http://proxy.example.com:3128, with an optional user and password; empty: none'),
+  proxy_file: secretFile('proxy'),
   access_key_id: text('S3 access key; empty: credentials are taken from the AWS variables and files'),
+  access_key_id_file: secretFile('access_key_id'),
   secret_access_key: text('Secret of the S3 access key'),
   secret_access_key_file: secretFile('secret_access_key'),
   instance_credentials: z.boolean().default(false).describe('Ask the metadata address of the instance for S3 credentials'),
@@ -74,5 +90,10 @@ export function faultsOfStorage({ remote }: StorageSettings): (readonly [path: s
     faults.push(['storage.remote.endpoint', 'must be a URL that begins with http:// or https://']);
   if ((remote.access_key_id === '') !== (remote.secret_access_key === ''))
     faults.push(['storage.remote.access_key_id', 'and secret_access_key must be set together']);
+  if (remote.proxy !== '' && !(/^http:\/\/[^/?#]+\/?$/.test(remote.proxy) && URL.canParse(remote.proxy)))
+    faults.push(['storage.remote.proxy', 'must have the form http://host:port, with an optional percent-encoded user and password']);
+  if (remote.kms_key_id !== '' && !remote.server_side_encryption.startsWith('aws:kms'))
+    faults.push(['storage.remote.kms_key_id', 'needs server_side_encryption = "aws:kms" or "aws:kms:dsse"']);
+  if (!/^[!-~]*$/.test(remote.kms_key_id)) faults.push(['storage.remote.kms_key_id', 'must be ASCII text without spaces']);
   return faults;
 }

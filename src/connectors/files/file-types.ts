@@ -21,6 +21,9 @@ export interface FileOptions {
 export interface S3Options extends FileOptions, TlsOptions {
   readonly endpoint: string;
   readonly region: string;
+  readonly addressing: 'auto' | 'path' | 'virtual';
+  readonly server_side_encryption: 'none' | 'AES256' | 'aws:kms' | 'aws:kms:dsse';
+  readonly kms_key_id: string;
   readonly credentials: 'keys' | 'environment' | 'instance';
   readonly access_key_id: string;
   readonly secret_access_key: string;
@@ -65,6 +68,13 @@ export const S3_SINK: SinkType<S3Options> = {
       ...FILE_FORMS,
       endpoint: textOption('', 'The URL of an S3-compatible server; the default is AWS'),
       region: textOption('', 'The region of the bucket; the default is us-east-1'),
+      addressing: choiceOption(['auto', 'path', 'virtual'], 'auto', 'Whether the bucket is named in the path or in the host name'),
+      server_side_encryption: choiceOption(
+        ['none', 'AES256', 'aws:kms', 'aws:kms:dsse'],
+        'none',
+        'The encryption that each upload asks for',
+      ),
+      kms_key_id: textOption('', 'The ID or ARN of the KMS key for that encryption'),
       credentials: choiceOption(
         ['keys', 'environment', 'instance'],
         'keys',
@@ -74,7 +84,11 @@ export const S3_SINK: SinkType<S3Options> = {
       secret_access_key: textOption('', 'The secret access key'),
       ...TLS_FORMS,
     })
-    .refine(hasUseForColumns, COLUMNS_NEED_PARQUET),
+    .refine(hasUseForColumns, COLUMNS_NEED_PARQUET)
+    .refine((options) => options.kms_key_id === '' || options.server_side_encryption.startsWith('aws:kms'), {
+      path: ['kms_key_id'],
+      error: 'this option needs server_side_encryption=aws:kms or aws:kms:dsse',
+    }),
   secretOptions: ['secret_access_key', ...TLS_SECRETS],
   batch: BATCH,
   open: async (target) => (await import('./open-bucket.js')).openBucket(target),

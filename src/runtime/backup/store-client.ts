@@ -27,7 +27,7 @@ export class StoreClient {
   }
 
   request<Result>(attempt: Attempt<Result>, bodyBytes = 0): Promise<Result> {
-    return this.#requests.retrying(this.#requests.begin(bodyBytes > 0 ? 'upload' : 'read'), attempt, bodyBytes);
+    return this.#requests.retrying(this.#requests.beginTransfer(bodyBytes > 0 ? 'upload' : 'read'), attempt, bodyBytes);
   }
 
   put(name: string, bytes: Uint8Array): Promise<void> {

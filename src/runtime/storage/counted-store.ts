@@ -2,8 +2,13 @@ import { lengthOf } from '../../base/byte-pieces.js';
 import type { ObjectStore } from '../../storage/objects/ports.js';
 import type { RequestKind, StoreCounts } from './status.js';
 
-/** Wraps a store, counts its requests and bytes, and reports each answer and each piece that arrives as progress. */
-export function countedStore(store: ObjectStore, counts: StoreCounts, onProgress: (receivedBytes: number) => void): ObjectStore {
+/** Wraps a store, counts its requests and bytes, and reports each answer and each piece that arrives or is sent as progress. */
+export function countedStore(
+  store: ObjectStore,
+  counts: StoreCounts,
+  onProgress: (receivedBytes: number) => void,
+  onSent: () => void,
+): ObjectStore {
   const counted = async <Result>(kind: RequestKind, bytesUp: number, request: Promise<Result>): Promise<Result> => {
     counts.requests[kind] += 1;
     const result = await request;
@@ -14,7 +19,7 @@ export function countedStore(store: ObjectStore, counts: StoreCounts, onProgress
   return {
     engine: store.engine,
     settleMs: store.settleMs,
-    put: (name, pieces, signal) => counted('put', lengthOf(pieces), store.put(name, pieces, signal)),
+    put: (name, pieces, signal) => counted('put', lengthOf(pieces), store.put(name, pieces, signal, onSent)),
     create: (name, bytes, signal) => counted('create', bytes.length, store.create(name, bytes, signal)),
     get: (name, range, take, signal) => {
       const takeCounted = (piece: Uint8Array): void => {

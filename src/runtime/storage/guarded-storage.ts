@@ -81,8 +81,9 @@ export class GuardedStorage implements Omit<RemoteStorage, 'settleMs'> {
     this.ownership.tick();
   }
 
-  upload(name: string, pieces: readonly Uint8Array[]): Promise<StoredObject> {
-    const call = this.#requests.begin('upload');
+  /** @param onExtended is called when progress has moved the deadline. `verify` and `read` have it too. */
+  upload(name: string, pieces: readonly Uint8Array[], onExtended?: () => void): Promise<StoredObject> {
+    const call = this.#requests.beginTransfer('upload', onExtended);
     const bytes = lengthOf(pieces);
     return this.#uploads.run(bytes, UPLOAD_WAIT_MS_MAX, async () => {
       await this.ownership.confirm();
@@ -105,9 +106,11 @@ export class GuardedStorage implements Omit<RemoteStorage, 'settleMs'> {
     }
   }
 
-  async verify(object: StoredObject): Promise<void> {
+  async verify(object: StoredObject, onExtended?: () => void): Promise<void> {
     try {
-      await this.#run(this.#wholeReads, 'read', (call) => this.#compare(call, object, (why, fault) => new ObjectError(fault, why)));
+      await this.#run(this.#wholeReads, this.#requests.beginTransfer('read', onExtended), (call) =>
+        this.#compare(call, object, (why, fault) => new ObjectError(fault, why)),
+      );
       this.#health.forget(object.name);
     } catch (error) {
       if (isFaultOfObject(error)) this.#health.onBadObject(object.name, null, error);
@@ -115,18 +118,20 @@ export class GuardedStorage implements Omit<RemoteStorage, 'settleMs'> {
     }
   }
 
-  read(name: string): Promise<Uint8Array | null> {
-    return this.#run(this.#wholeReads, 'read', (call) =>
+  read(name: string, onExtended?: () => void): Promise<Uint8Array | null> {
+    return this.#run(this.#wholeReads, this.#requests.beginTransfer('read', onExtended), (call) =>
       this.#requests.retrying(call, (store, signal) => readWholeObject(store, name, signal)),
     );
   }
 
   list(folder: string, next: string | null): Promise<ObjectPage> {
-    return this.#run(this.#small, 'list', (call) => this.#requests.retrying(call, (store, signal) => store.list(folder, next, signal)));
+    return this.#run(this.#small, this.#requests.begin('list'), (call) =>
+      this.#requests.retrying(call, (store, signal) => store.list(folder, next, signal)),
+    );
   }
 
   remove(name: string): Promise<void> {
-    return this.#run(this.#small, 'remove', async (call) => {
+    return this.#run(this.#small, this.#requests.begin('remove'), async (call) => {
       await this.ownership.confirm();
       await this.#requests.once(call, (store, signal) => store.delete(name, signal));
       this.#cache.dropObject(name);
@@ -134,8 +139,7 @@ export class GuardedStorage implements Omit<RemoteStorage, 'settleMs'> {
     });
   }
 
-  #run<Result>(gate: Gate, activity: Call['activity'], task: (call: Call) => Promise<Result>): Promise<Result> {
-    const call = this.#requests.begin(activity);
+  #run<Result>(gate: Gate, call: Call, task: (call: Call) => Promise<Result>): Promise<Result> {
     return gate.run(0, this.#requests.timeLeftMs(call), async () => {
       const result = await task(call);
       this.#requests.succeed(call);

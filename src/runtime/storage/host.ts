@@ -117,7 +117,7 @@ export class StorageHost {
   /** Any error but an ObjectError is a bug, and ends the thread. */
   async #answer(port: MessagePort, { id, call }: StorageRequest): Promise<void> {
     try {
-      const result = await this.#perform(call);
+      const result = await this.#perform(call, () => respond(port, { kind: 'extended', id }));
       respond(port, { kind: 'done', id, result }, result instanceof Uint8Array ? buffersOf([result]) : []);
     } catch (error) {
       if (!(error instanceof ObjectError)) throw error;
@@ -126,16 +126,16 @@ export class StorageHost {
     if (call.verb === 'upload') this.#sink.postMessage(null, buffersOf(call.pieces));
   }
 
-  #perform(call: StorageCall): Promise<unknown> {
+  #perform(call: StorageCall, onExtended: () => void): Promise<unknown> {
     switch (call.verb) {
       case 'upload':
-        return this.#storage.upload(call.name, call.pieces);
+        return this.#storage.upload(call.name, call.pieces, onExtended);
       case 'load':
         return this.#storage.load(call.range);
       case 'verify':
-        return this.#storage.verify(call.object);
+        return this.#storage.verify(call.object, onExtended);
       case 'read':
-        return this.#storage.read(call.name);
+        return this.#storage.read(call.name, onExtended);
       case 'list':
         return this.#storage.list(call.folder, call.next);
       case 'remove':

@@ -10,7 +10,7 @@ import type { StorageStatus } from './status.js';
       hand-over, config, cluster -->
       caller (with a port) -------->    ------------ opened ----------->
       <------- status, log              <----------- request -----------
-                                        --------- done, failed -------->
+                                        ---- extended, done, failed --->
 */
 
 /** Everything here can change while the thread runs, except for the URL. */
@@ -58,6 +58,8 @@ export interface StorageRequest {
 export type StorageResponse =
   /** The engine is loaded. */
   | { readonly kind: 'opened'; readonly settleMs: number }
+  /** The bytes of the call still flow, so its time begins again. */
+  | { readonly kind: 'extended'; readonly id: number }
   | { readonly kind: 'done'; readonly id: number; readonly result: unknown }
   | { readonly kind: 'failed'; readonly id: number; readonly fault: ObjectFault; readonly message: string };
 

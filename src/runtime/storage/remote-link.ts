@@ -12,7 +12,7 @@ const SETTLE_MS_UNKNOWN = 60 * 60_000;
 interface OpenCall {
   /** Null once it has been sent. */
   unsent: StorageCall | null;
-  readonly timer: NodeJS.Timeout;
+  timer: NodeJS.Timeout;
   resolve(result: unknown): void;
   reject(error: ObjectError): void;
 }
@@ -93,8 +93,16 @@ export class RemoteLink implements RemoteStorage {
 
   #onResponse(response: StorageResponse): void {
     if (response.kind === 'opened') this.settleMs = response.settleMs;
+    else if (response.kind === 'extended') this.#extend(response.id);
     else if (response.kind === 'done') this.#take(response.id)?.resolve(response.result);
     else this.#take(response.id)?.reject(new ObjectError(response.fault, response.message));
+  }
+
+  #extend(id: number): void {
+    const open = this.#open.get(id);
+    if (open === undefined) return;
+    clearTimeout(open.timer);
+    open.timer = setTimeout(() => this.#onTimeout(id), CALL_MS_MAX).unref();
   }
 
   #onTimeout(id: number): void {

@@ -7,12 +7,21 @@ import { countedStore } from './counted-store.js';
 import { type StoreCounts, zeroCounts } from './status.js';
 import type { Activity, StoreHealth } from './store-health.js';
 
-/** A call ends within this time, with all its waiting and all its attempts. */
+/** A call ends within this time, with all its waiting and all its attempts. For a transfer, it counts from the last progress. */
 const CALL_MS_MAX = 110_000;
+/** Even a transfer whose bytes flow ends within this time. An object of 32 MiB then needs 75 kbit/s. */
+const TRANSFER_MS_MAX = 60 * 60_000;
+/** The deadline of a transfer moves in steps of at least this, because each step is a message to the calling thread. */
+const EXTENSION_MS_MIN = 5000;
 /** A store that is silent for this long counts as failing, even if it answers before the request times out. */
 const SLOW_MS = 10_000;
-/** Engines report no progress while they send, so a request gets extra time for its body at this rate: 1 MiB/s. */
+/** A store shows no progress while it flushes a body, so a request gets extra time for its body at this rate: 1 MiB/s. */
 const SENT_BYTES_PER_MS = 1049;
+/**
+ * Linux takes more bytes only when a third of the socket's buffer is free, and the last bufferful leaves unseen. So a request also gets
+ * this multiple of the longest pause between its writes.
+ */
+const PAUSES_PER_BUFFER = 4;
 const ATTEMPTS_MAX = 4;
 const BACKOFF_MS = 100;
 /** All calls share one budget of retries, so that they cannot keep an overloaded store down. Time and successes refill it. */
@@ -24,7 +33,10 @@ const RETRIES_PER_SUCCESS = 0.2;
 export interface Call {
   readonly activity: Activity;
   /** By the monotonic clock. */
-  readonly deadlineMs: number;
+  deadlineMs: number;
+  /** Progress moves the deadline up to this time. */
+  readonly deadlineMsMax: number;
+  readonly onExtended?: (() => void) | undefined;
   wasSlow: boolean;
 }
 
@@ -51,7 +63,13 @@ export class StoreRequests {
   }
 
   begin(activity: Activity): Call {
-    return { activity, deadlineMs: this.#options.clock.monotonicMs() + CALL_MS_MAX, wasSlow: false };
+    const deadlineMs = this.#options.clock.monotonicMs() + CALL_MS_MAX;
+    return { activity, deadlineMs, deadlineMsMax: deadlineMs, wasSlow: false };
+  }
+
+  /** Begins a call that moves a whole object, and goes on while its bytes flow. @param onExtended is called when its deadline has moved. */
+  beginTransfer(activity: Activity, onExtended?: () => void): Call {
+    return { ...this.begin(activity), deadlineMsMax: this.#options.clock.monotonicMs() + TRANSFER_MS_MAX, onExtended };
   }
 
   timeLeftMs({ deadlineMs }: Call): number {
@@ -73,36 +91,52 @@ export class StoreRequests {
 
   /** Makes one attempt. It rejects only with an ObjectError. @param bodyBytes what the attempt sends. */
   async once<Result>(call: Call, attempt: Attempt<Result>, bodyBytes = 0): Promise<Result> {
-    const { store, timeoutMs, health } = this.#options;
+    const { store, timeoutMs, health, clock } = this.#options;
     const abort = new AbortController();
-    const sendingMs = bodyBytes / SENT_BYTES_PER_MS;
-    const silenceMs = timeoutMs() + sendingMs;
+    let timers: NodeJS.Timeout[] = [];
+    let sentAtMs: number | null = null;
+    let longestPauseMs = 0;
     let timeout: ObjectError | null = null;
     const giveUp = (error: ObjectError): void => {
       timeout ??= error;
       health.onFailure(call.activity, timeout); // The engine may be stuck in the kernel, and never settle.
       abort.abort();
     };
-    const becomeSlow = (): void => {
+    const becomeSlow = (silenceMs: number): void => {
       call.wasSlow = true;
-      health.onFailure(call.activity, silenceError(SLOW_MS + sendingMs));
+      health.onFailure(call.activity, silenceError(silenceMs));
     };
-    const silent = setTimeout(() => giveUp(silenceError(silenceMs)), silenceMs);
-    const slow = setTimeout(becomeSlow, SLOW_MS + sendingMs);
-    const late = setTimeout(() => giveUp(lateError()), Math.max(0, this.timeLeftMs(call)));
+    const restartTimers = (): void => {
+      const sendingMs = Math.ceil(bodyBytes / SENT_BYTES_PER_MS + PAUSES_PER_BUFFER * longestPauseMs);
+      const silenceMs = timeoutMs() + sendingMs;
+      for (const timer of timers) clearTimeout(timer);
+      timers = [
+        setTimeout(() => giveUp(silenceError(silenceMs)), silenceMs),
+        setTimeout(() => becomeSlow(SLOW_MS + sendingMs), SLOW_MS + sendingMs),
+        setTimeout(() => giveUp(lateError()), Math.max(0, this.timeLeftMs(call))),
+      ];
+    };
     const onProgress = (receivedBytes: number): void => {
+      if (timers.length === 0) return; // One of several parallel requests may outlive the attempt.
       this.#garbage.onReceived(receivedBytes);
-      silent.refresh();
-      slow.refresh();
+      this.#maybeExtend(call);
+      restartTimers();
     };
+    const onSent = (): void => {
+      const nowMs = clock.monotonicMs();
+      longestPauseMs = Math.max(longestPauseMs, nowMs - (sentAtMs ?? nowMs));
+      sentAtMs = nowMs;
+      onProgress(0);
+    };
+    restartTimers();
     try {
-      const result = await attempt(countedStore(await store(), this.counts, onProgress), abort.signal);
+      const result = await attempt(countedStore(await store(), this.counts, onProgress, onSent), abort.signal);
       this.#refill(RETRIES_PER_SUCCESS);
       return result;
     } catch (error) {
       throw this.fail(call, timeout ?? objectErrorOf(error));
     } finally {
-      for (const timer of [silent, slow, late]) clearTimeout(timer);
+      for (const timer of timers.splice(0)) clearTimeout(timer);
     }
   }
 
@@ -126,6 +160,13 @@ export class StoreRequests {
     this.#refill(RETRIES_PER_SECOND);
   }
 
+  #maybeExtend(call: Call): void {
+    const deadlineMs = Math.min(call.deadlineMsMax, this.#options.clock.monotonicMs() + CALL_MS_MAX);
+    if (deadlineMs - call.deadlineMs < EXTENSION_MS_MIN) return;
+    call.deadlineMs = deadlineMs;
+    call.onExtended?.();
+  }
+
   #refill(retries: number): void {
     this.#retries = Math.min(RETRIES_MAX, this.#retries + retries);
   }
@@ -146,5 +187,5 @@ function silenceError(silenceMs: number): ObjectError {
 }
 
 function lateError(): ObjectError {
-  return new ObjectError('timeout', `the store did not finish the request within ${CALL_MS_MAX / 1000} s`);
+  return new ObjectError('timeout', 'the store did not finish the request before its deadline');
 }

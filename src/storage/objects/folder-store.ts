@@ -1,5 +1,6 @@
 import { type FileHandle, link, mkdir, open, readdir, rename, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { slicesOf } from '../../base/byte-pieces.js';
 import { describeError, systemCodeOf } from '../../base/errors.js';
 import { assertFolderName, assertObjectName, isObjectName, temporaryNameOf } from './object-names.js';
 import { withPoolThread } from './pool-share.js';
@@ -33,8 +34,8 @@ export class FolderStore implements ObjectStore {
     this.#callsMax = Math.max(1, Math.floor((Number(UV_THREADPOOL_SIZE) || POOL_THREADS_DEFAULT) / 2));
   }
 
-  async put(name: string, pieces: readonly Uint8Array[], signal: AbortSignal): Promise<void> {
-    await this.#write(name, pieces, rename, signal);
+  async put(name: string, pieces: readonly Uint8Array[], signal: AbortSignal, onSent?: () => void): Promise<void> {
+    await this.#write(name, pieces, rename, signal, onSent);
   }
 
   /** A hard link fails if its name is taken, also on NFS. */
@@ -97,6 +98,7 @@ export class FolderStore implements ObjectStore {
     pieces: readonly Uint8Array[],
     publish: (from: string, to: string) => Promise<void>,
     signal: AbortSignal,
+    onSent?: () => void,
   ): Promise<boolean> {
     assertObjectName(name);
     return this.#attempt(`write ${name}`, signal, async () => {
@@ -108,7 +110,10 @@ export class FolderStore implements ObjectStore {
       try {
         const file = await open(temporary, 'wx');
         await closeAfter(file, async () => {
-          for (const piece of pieces) await file.writeFile(piece, { signal });
+          for (const piece of slicesOf(pieces, PIECE_BYTES)) {
+            await file.writeFile(piece, { signal });
+            onSent?.();
+          }
           await file.sync();
         });
         signal.throwIfAborted();

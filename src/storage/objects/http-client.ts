@@ -1,7 +1,10 @@
 import http, { type ClientRequest, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import type { Socket } from 'node:net';
+import { slicesOf } from '../../base/byte-pieces.js';
 import { describeError, systemCodeOf } from '../../base/errors.js';
+import { sharedLookup } from '../../base/host-lookups.js';
+import { HttpProxy } from './http-proxy.js';
 import { type Dial, ObjectError } from './ports.js';
 
 /*
@@ -26,6 +29,8 @@ export interface HttpRequest {
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: readonly Uint8Array[] | undefined;
+  /** Called whenever the kernel has taken more of the body. */
+  readonly onSent?: (() => void) | undefined;
   /** Chooses where the body goes; null collects it as text. It and the sink may throw an ObjectError to end the request. */
   readonly sinkFor?: ((head: HttpHead) => Sink | null) | undefined;
   /** Text beyond this size is not read, and the response counts as complete. Without it, a text that is too long is an error. */
@@ -41,17 +46,22 @@ const IDLE_CONNECTIONS_MAX = 64;
 const EXPECT_BYTES_MIN = 1024 * 1024;
 /** A server that ignores `Expect` gets the body after this time (RFC 9110, section 10.1.1). */
 const CONTINUE_MS_MAX = 1000;
+/** A body is written in slices of this size, so that its progress can be seen. */
+const SLICE_BYTES = 64 * 1024;
 const QUOTED_LENGTH_MAX = 300;
 
 export class HttpClient {
   readonly #plain: http.Agent;
   readonly #secure: https.Agent;
+  readonly #proxy: HttpProxy | null;
 
-  /** @param authorities PEM text, or the empty text for Node's own authorities. */
-  constructor(authorities: string, dial?: Dial) {
-    const options = { keepAlive: true, timeout: IDLE_MS_MAX, maxFreeSockets: IDLE_CONNECTIONS_MAX };
+  /** @param authorities PEM text, or the empty text for Node's own authorities. @param proxy a URL, or the empty text. */
+  constructor(authorities: string, dial?: Dial, proxy = '') {
+    const options = { keepAlive: true, timeout: IDLE_MS_MAX, maxFreeSockets: IDLE_CONNECTIONS_MAX, lookup: sharedLookup };
     this.#plain = new http.Agent(options);
     this.#secure = new https.Agent(authorities === '' ? options : { ...options, ca: authorities });
+    this.#proxy = proxy === '' || dial !== undefined ? null : new HttpProxy(proxy);
+    if (this.#proxy !== null) tunnelThrough(this.#proxy, this.#secure, authorities);
     if (dial === undefined) return;
     connectBy(dial, this.#plain, false);
     connectBy(dial, this.#secure, true);
@@ -72,7 +82,7 @@ export class HttpClient {
       const outgoing =
         url.protocol === 'https:'
           ? https.request(url, { method, headers, agent: this.#secure })
-          : http.request(url, { method, headers, agent: this.#plain });
+          : (this.#proxy?.request(url, method, headers, this.#plain) ?? http.request(url, { method, headers, agent: this.#plain }));
       return await complete(outgoing, request, expects, signal);
     } catch (cause) {
       if (cause instanceof ObjectError) throw cause;
@@ -86,6 +96,12 @@ export class HttpClient {
     this.#plain.destroy();
     this.#secure.destroy();
   }
+}
+
+/** Makes the agent open all its connections through the proxy. @returns the agent. */
+export function tunnelThrough(proxy: HttpProxy, agent: https.Agent, authorities: string): https.Agent {
+  connectBy((host, port) => proxy.connectTls(host, port, authorities), agent, true);
+  return agent;
 }
 
 function connectBy(dial: Dial, agent: http.Agent, isSecure: boolean): void {
@@ -104,11 +120,12 @@ function complete(outgoing: ClientRequest, request: HttpRequest, expects: boolea
       outgoing.destroy();
     };
     const abort = (): void => fail(signal.reason);
+    let isSending = false;
     const sendBody = (): void => {
       clearTimeout(timer);
-      if (outgoing.writableEnded || outgoing.destroyed) return;
-      for (const piece of request.body ?? []) outgoing.write(piece);
-      outgoing.end();
+      if (isSending || outgoing.destroyed) return;
+      isSending = true;
+      writeBody(outgoing, request);
     };
     const timer = expects ? setTimeout(sendBody, CONTINUE_MS_MAX) : undefined;
     signal.addEventListener('abort', abort);
@@ -135,6 +152,21 @@ function complete(outgoing: ClientRequest, request: HttpRequest, expects: boolea
     if (expects) outgoing.on('continue', sendBody).flushHeaders();
     else sendBody();
   });
+}
+
+function writeBody(outgoing: ClientRequest, { body = [], onSent }: HttpRequest): void {
+  const slices = slicesOf(body, SLICE_BYTES);
+  let next = 0;
+  const writeMore = (): void => {
+    for (let hasRoom = true; hasRoom && next < slices.length; next += 1) hasRoom = outgoing.write(slices[next]);
+    if (next === slices.length) outgoing.end();
+  };
+  outgoing.on('drain', () => {
+    if (outgoing.destroyed || outgoing.writableEnded) return;
+    onSent?.();
+    writeMore();
+  });
+  writeMore();
 }
 
 function receive(incoming: IncomingMessage, request: HttpRequest): Promise<HttpResponse> {

@@ -59,8 +59,11 @@ export interface ObjectStore {
   readonly engine: 's3' | 'webhdfs' | 'file';
   /** A stored object may not be on the store's disks for this long, so the local copy is kept meanwhile. */
   readonly settleMs: number;
-  /** Stores the pieces as one object, which appears whole or not at all. It may be repeated with the same bytes. */
-  put(name: string, pieces: readonly Uint8Array[], signal: AbortSignal): Promise<void>;
+  /**
+   * Stores the pieces as one object, which appears whole or not at all. It may be repeated with the same bytes.
+   * @param onSent is called whenever the kernel has taken more of the bytes.
+   */
+  put(name: string, pieces: readonly Uint8Array[], signal: AbortSignal, onSent?: () => void): Promise<void>;
   /** Stores the object unless one of that name exists. @returns false if one does. */
   create(name: string, bytes: Uint8Array, signal: AbortSignal): Promise<boolean>;
   /**
@@ -90,6 +93,13 @@ export interface ObjectStoreOptions {
   /** The address of an S3-compatible server. */
   readonly endpoint: string;
   readonly region: string;
+  /** Whether the bucket is in the path or in the host name. The default is `auto`: see s3/address.ts. */
+  readonly addressing?: 'auto' | 'path' | 'virtual';
+  /** The value of `x-amz-server-side-encryption`. The default is `none`, which leaves encryption to the bucket. */
+  readonly serverSideEncryption?: string;
+  readonly kmsKeyId?: string;
+  /** The URL of an HTTP proxy, which may contain a password. */
+  readonly proxy?: string;
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   /** Whether credentials may be asked of the instance's metadata address. */
@@ -101,7 +111,7 @@ export interface ObjectStoreOptions {
   readonly authorities: string;
   /** The process's environment variables whose names begin with `AWS_`, `HOME` and `UV_THREADPOOL_SIZE`. */
   readonly environment: Readonly<Record<string, string>>;
-  /** Opens every connection to S3. `authorities` is then not used. */
+  /** Opens every connection to S3. `authorities` and `proxy` are then not used. */
   readonly dial?: Dial;
 }
 
@@ -121,7 +131,10 @@ export interface ObjectRange extends ByteRange {
   readonly aheadTo: number;
 }
 
-/** Every call settles within two minutes. It rejects only with an ObjectError, and the caller may then try again. */
+/**
+ * Every call settles within two minutes, except that `upload`, `verify` and `read` go on for up to an hour while their bytes flow. A call
+ * rejects only with an ObjectError, and the caller may then try again.
+ */
 export interface RemoteStorage {
   /** See `ObjectStore.settleMs`. */
   readonly settleMs: number;

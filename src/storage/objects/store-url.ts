@@ -14,7 +14,7 @@ export type StoreLocation =
   | { readonly engine: 'file'; readonly path: string };
 
 const FORMS = 's3://bucket/prefix, webhdfs://host:port/path, swebhdfs://host:port/path or file:///path';
-const BUCKET = /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/;
+const BUCKET = /^[a-z0-9][a-z0-9._-]{1,61}[a-z0-9]$/;
 const HOST_AND_PORT = /^(?:[\w.-]+|\[[0-9a-fA-F:]+\]):\d{1,5}$/;
 /** These characters need no escaping in a URL, a signature or XML, so every vendor treats them alike. */
 const REMOTE_SEGMENT = /^[\w.=-]+$/;
@@ -42,7 +42,7 @@ export function parseStoreUrl(url: string): StoreLocation | string {
   if (!segments.every((segment) => REMOTE_SEGMENT.test(segment))) return 'the path may contain only letters, digits and . _ - = /';
   const prefix = segments.map((segment) => `${segment}/`).join('');
   if (scheme === 's3') {
-    if (!BUCKET.test(authority)) return 'the name of a bucket has 3 to 63 lower-case letters, digits, dots and hyphens';
+    if (!BUCKET.test(authority)) return 'the name of a bucket has 3 to 63 lower-case letters, digits, dots, hyphens and underscores';
     return { engine: 's3', bucket: authority, prefix };
   }
   const hosts = authority.split(',');

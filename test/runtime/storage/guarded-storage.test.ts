@@ -96,6 +96,30 @@ test('requests: a silent store is failing after 10 s, is given up at the timeout
   assert.equal(storage.status().state, 'ok');
 });
 
+test('requests: an upload goes on while its bytes flow, and is given up when they stop or after an hour', async (context) => {
+  context.mock.timers.enable({ apis: ['setTimeout'] });
+  const { storage, store, clock } = new StorageRig(context);
+  const onExtended = context.mock.fn();
+  const upload = (flowingSeconds: number, silentMs: number): Promise<unknown> => {
+    store.onRequest = ({ kind, signal }) => {
+      if (kind !== 'put') return;
+      for (let seconds = 0; seconds < flowingSeconds; seconds += 5) {
+        clock.advance(5000);
+        context.mock.timers.tick(5000);
+        store.onSent?.();
+      }
+      context.mock.timers.tick(silentMs);
+      signal.throwIfAborted();
+    };
+    return storage.upload('a', [HELLO], onExtended);
+  };
+  await upload(600, 0);
+  assert.deepEqual([storage.status().lastFault, onExtended.mock.callCount()], [null, 120]);
+  await upload(600, 45_000); // The kernel still sends what it has buffered.
+  await assert.rejects(upload(600, 51_000), { fault: 'timeout', message: /within 50 s/ });
+  await assert.rejects(upload(3610, 0), { fault: 'timeout', message: /deadline/ });
+});
+
 test('requests: the regular check notices an outage of an idle store, and its end', async (context) => {
   const rig = new StorageRig(context);
   const { storage, store } = rig;

@@ -31,3 +31,20 @@ test('remote link: a call settles within two minutes even if no thread answers',
   context.mock.timers.tick(120_000);
   await assert.rejects(call, { fault: 'timeout' });
 });
+
+test('remote link: a call outlasts two minutes while the thread reports progress', async (context) => {
+  context.mock.timers.enable({ apis: ['setTimeout'] });
+  const link = new RemoteLink();
+  context.after(() => link.close());
+  const { port1, port2 } = new MessageChannel();
+  link.connect(port1);
+  const call = link.read('a');
+  const [{ id }] = await once(port2, 'message');
+  for (let round = 0; round < 3; round += 1) {
+    context.mock.timers.tick(100_000);
+    port2.postMessage({ kind: 'extended', id });
+    await once(port1, 'message');
+  }
+  port2.postMessage({ kind: 'done', id, result: null });
+  assert.equal(await call, null);
+});

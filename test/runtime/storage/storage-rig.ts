@@ -35,8 +35,11 @@ export class FaultyStore implements ObjectStore {
   /** Runs before each piece of an answer, and may throw, wait or change it. */
   onPiece: (piece: Uint8Array, position: number) => unknown = () => {};
   losesPuts = false;
+  /** Reports progress of the latest put. */
+  onSent: (() => void) | undefined;
 
-  async put(name: string, pieces: readonly Uint8Array[], signal: AbortSignal): Promise<void> {
+  async put(name: string, pieces: readonly Uint8Array[], signal: AbortSignal, onSent?: () => void): Promise<void> {
+    this.onSent = onSent;
     await this.#begin('put', name, signal);
     if (!this.losesPuts) this.objects.set(name, Buffer.concat(pieces));
   }

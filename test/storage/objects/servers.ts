@@ -39,7 +39,7 @@ export const NO_HDFS: string | false = !TEST_WEBHDFS && 'TEST_WEBHDFS is not set
 export function storeOptions(given: Partial<ObjectStoreOptions> & { readonly url: string }): ObjectStoreOptions {
   const { url, endpoint = '', region = '', accessKeyId = '', secretAccessKey = '', asksInstance = false } = given;
   const { user = '', token = '', authorities = '', environment = {} } = given;
-  return { url, endpoint, region, accessKeyId, secretAccessKey, asksInstance, user, token, authorities, environment };
+  return { ...given, url, endpoint, region, accessKeyId, secretAccessKey, asksInstance, user, token, authorities, environment };
 }
 
 /** The given server if there is one, and otherwise moto. Skip the test with NO_S3. `storeOptions(server)` opens it. */

@@ -11,6 +11,7 @@ test('store URL: each form gives its location', () => {
   assert.deepEqual(parseStoreUrl('swebhdfs://a:1,[::1]:2/x/y'), { engine: 'webhdfs', nameNodes, path: '/x/y/' });
   assert.deepEqual(parseStoreUrl('file:///my%20share/x/'), { engine: 'file', path: '/my share/x' });
   assert.equal(faultOfStoreUrl('s3://bucket/prefix'), null);
+  assert.equal(faultOfStoreUrl('s3://my_bucket'), null);
 });
 
 test('store URL: a wrong one is explained without being repeated', async (t) => {

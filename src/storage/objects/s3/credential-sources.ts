@@ -1,9 +1,12 @@
+import https from 'node:https';
 import { join } from 'node:path';
 import { fromHttp } from '@aws-sdk/credential-provider-http';
 import { fromIni } from '@aws-sdk/credential-provider-ini';
 import { fromTokenFile, fromWebToken } from '@aws-sdk/credential-provider-web-identity';
 import { parseKnownFiles } from '@smithy/core/config';
 import { fromInstanceMetadata } from '@smithy/credential-provider-imds';
+import { tunnelThrough } from '../http-client.js';
+import { HttpProxy } from '../http-proxy.js';
 import type { ObjectStoreOptions } from '../ports.js';
 
 /*
@@ -33,11 +36,12 @@ const LOGIN_KEYS = ['sso_session', 'sso_start_url', 'sso_account_id', 'sso_regio
 export async function findCredentials(options: ObjectStoreOptions, region: string): Promise<Credentials> {
   const { environment } = options;
   const endpoint = environment.AWS_ENDPOINT_URL_STS || environment.AWS_ENDPOINT_URL;
+  const viaProxy = options.proxy ? { httpsAgent: tunnelThrough(new HttpProxy(options.proxy), new https.Agent(), '') } : {};
   const clientConfig = {
     region,
     defaultsMode: 'standard',
     maxAttempts: 1,
-    requestHandler: { connectionTimeout: REQUEST_MS_MAX, requestTimeout: REQUEST_MS_MAX, throwOnRequestTimeout: true },
+    requestHandler: { connectionTimeout: REQUEST_MS_MAX, requestTimeout: REQUEST_MS_MAX, throwOnRequestTimeout: true, ...viaProxy },
     ...(endpoint ? { endpoint } : {}),
   };
   const fromFiles = await readProfile(options, clientConfig);

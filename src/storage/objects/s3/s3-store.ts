@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { systemCodeOf } from '../../../base/errors.js';
 import { checksum } from '../../checksum.js';
-import type { HttpHead, Sink } from '../http-client.js';
+import type { HttpHead, HttpRequest, Sink } from '../http-client.js';
 import { assertFolderName, assertObjectName } from '../object-names.js';
 import { type ByteRange, ObjectError, type ObjectListing, type ObjectPage, type ObjectStore, type ObjectStoreOptions } from '../ports.js';
 import { addressOf, type BucketAddress } from './address.js';
@@ -16,13 +16,23 @@ import { SignedClient } from './signed-client.js';
 type Headers = Readonly<Record<string, string>>;
 type Digest = (pieces: readonly Uint8Array[]) => Headers;
 
+interface BucketRequest extends Omit<HttpRequest, 'url'> {
+  /** The key or the query that follows the address of the bucket. */
+  readonly target: string;
+}
+
+/** The codes with which Alibaba's OSS and Tencent's COS refuse a bucket in the path. */
+const PATH_STYLE_REFUSALS = ['SecondLevelDomainForbidden', 'PathStyleDomainForbidden'];
+
 export class S3Store implements ObjectStore {
   readonly engine = 's3';
   readonly settleMs = 0;
   readonly #bucket: string;
   readonly #prefix: string;
-  readonly #address: BucketAddress;
   readonly #client: SignedClient;
+  readonly #encryption: Headers;
+  /** It changes to its fallback for good if the vendor refuses a bucket in the path. */
+  #address: BucketAddress;
   /** It changes to MD5 for good if the vendor rejects the CRC-32C header. */
   #digest: Digest = crc32cHeader;
 
@@ -30,11 +40,12 @@ export class S3Store implements ObjectStore {
     this.#bucket = location.bucket;
     this.#prefix = location.prefix;
     this.#address = addressOf(location.bucket, options);
+    this.#encryption = encryptionHeaders(options);
     this.#client = new SignedClient(options, this.#address.region);
   }
 
-  async put(name: string, pieces: readonly Uint8Array[], signal: AbortSignal): Promise<void> {
-    const response = await this.#put(name, pieces, {}, signal).catch((error: unknown) => this.#explainReset(error, name, signal));
+  async put(name: string, pieces: readonly Uint8Array[], signal: AbortSignal, onSent?: () => void): Promise<void> {
+    const response = await this.#put(name, pieces, {}, signal, onSent).catch((error: unknown) => this.#explainReset(error, name, signal));
     if (response.status !== 200) throw this.#errorOf(response, 'write', name);
   }
 
@@ -65,17 +76,17 @@ export class S3Store implements ObjectStore {
       return count;
     };
     const headers = range === null ? {} : { range: `bytes=${range.offset}-${range.offset + range.length - 1}` };
-    const response = await this.#client.send({ method: 'GET', url: this.#urlOf(name), headers, sinkFor }, signal);
+    const response = await this.#send({ method: 'GET', target: this.#keyOf(name), headers, sinkFor }, signal);
     if (response.status !== 200 && response.status !== 206) throw this.#errorOf(response, 'read', name);
     if (range !== null && received < range.length) throw this.#malformed('read', name);
   }
 
   async head(name: string, signal: AbortSignal): Promise<ObjectListing | null> {
-    const url = this.#urlOf(name);
-    let response = await this.#client.send({ method: 'HEAD', url, headers: {} }, signal);
+    const target = this.#keyOf(name);
+    let response = await this.#send({ method: 'HEAD', target, headers: {} }, signal);
     if (response.status >= 300 && response.status < 500) {
       // The answer to HEAD has no body, so only a GET tells a missing key from a missing bucket, or an expired token from a missing right.
-      response = await this.#client.send({ method: 'GET', url, headers: { range: 'bytes=0-0' } }, signal);
+      response = await this.#send({ method: 'GET', target, headers: { range: 'bytes=0-0' } }, signal);
       if (response.code === 'NoSuchKey') return null;
     }
     if (response.status !== 200 && response.status !== 206) throw this.#errorOf(response, 'look up', name);
@@ -88,8 +99,8 @@ export class S3Store implements ObjectStore {
   async list(folder: string, next: string | null, signal: AbortSignal): Promise<ObjectPage> {
     assertFolderName(folder);
     const token = next === null ? '' : `continuation-token=${encodeURIComponent(next)}&`;
-    const url = new URL(`${this.#address.base}?${token}delimiter=%2F&list-type=2&prefix=${encodeURIComponent(this.#prefix + folder)}`);
-    const response = await this.#client.send({ method: 'GET', url, headers: {} }, signal);
+    const target = `?${token}delimiter=%2F&list-type=2&prefix=${encodeURIComponent(this.#prefix + folder)}`;
+    const response = await this.#send({ method: 'GET', target, headers: {} }, signal);
     if (response.status !== 200) throw this.#errorOf(response, 'list', folder);
     const page = parsePage(response.text, this.#prefix, folder);
     if (page === null) throw this.#malformed('list', folder);
@@ -97,13 +108,13 @@ export class S3Store implements ObjectStore {
   }
 
   async delete(name: string, signal: AbortSignal): Promise<void> {
-    const response = await this.#client.send({ method: 'DELETE', url: this.#urlOf(name), headers: {} }, signal);
+    const response = await this.#send({ method: 'DELETE', target: this.#keyOf(name), headers: {} }, signal);
     if (response.status >= 300 && response.code !== 'NoSuchKey') throw this.#errorOf(response, 'delete', name);
   }
 
   async refusesWrongChecksum(name: string, signal: AbortSignal): Promise<boolean> {
-    const headers = this.#digest([Buffer.from('right')]);
-    const response = await this.#client.send({ method: 'PUT', url: this.#urlOf(name), headers, body: [Buffer.from('wrong')] }, signal);
+    const headers = { ...this.#encryption, ...this.#digest([Buffer.from('right')]) };
+    const response = await this.#send({ method: 'PUT', target: this.#keyOf(name), headers, body: [Buffer.from('wrong')] }, signal);
     if (response.status === 200) return false;
     if (response.status === 400) return true;
     throw this.#errorOf(response, 'write', name);
@@ -113,11 +124,25 @@ export class S3Store implements ObjectStore {
     this.#client.close();
   }
 
-  async #put(name: string, body: readonly Uint8Array[], conditions: Headers, signal: AbortSignal): Promise<S3Response> {
-    const url = this.#urlOf(name);
+  async #send(request: BucketRequest, signal: AbortSignal): Promise<S3Response> {
+    const { base, fallback, region } = this.#address;
+    const response = await this.#client.send({ ...request, url: new URL(base + request.target) }, signal);
+    if (fallback === null || !PATH_STYLE_REFUSALS.includes(response.code)) return response;
+    this.#address = { base: fallback, fallback: null, region };
+    return this.#send(request, signal);
+  }
+
+  async #put(
+    name: string,
+    body: readonly Uint8Array[],
+    conditions: Headers,
+    signal: AbortSignal,
+    onSent?: () => void,
+  ): Promise<S3Response> {
+    const target = this.#keyOf(name);
     const send = (digest: Digest): Promise<S3Response> => {
-      const headers = { 'content-type': 'application/octet-stream', ...conditions, ...digest(body) };
-      return this.#client.send({ method: 'PUT', url, headers, body }, signal);
+      const headers = { 'content-type': 'application/octet-stream', ...this.#encryption, ...conditions, ...digest(body) };
+      return this.#send({ method: 'PUT', target, headers, body, onSent }, signal);
     };
     const digest = this.#digest;
     const first = await send(digest);
@@ -148,9 +173,9 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  #urlOf(name: string): URL {
+  #keyOf(name: string): string {
     assertObjectName(name);
-    return new URL(this.#address.base + this.#prefix.replaceAll('=', '%3D') + name);
+    return this.#prefix.replaceAll('=', '%3D') + name;
   }
 
   #failure(action: string, name: string): string {
@@ -176,6 +201,14 @@ function extentOf({ status, headers }: HttpHead): ByteRange & { readonly total: 
 function mayRejectChecksumHeader(response: S3Response): boolean {
   if (response.status === 501) return true;
   return response.status === 400 && faultOf(response) === 'unavailable' && /checksum|crc32c|header/i.test(response.message);
+}
+
+/** Only writes may have these headers: S3 refuses a GET or a HEAD with them. */
+function encryptionHeaders({ serverSideEncryption = 'none', kmsKeyId = '' }: ObjectStoreOptions): Headers {
+  return {
+    ...(serverSideEncryption !== 'none' && { 'x-amz-server-side-encryption': serverSideEncryption }),
+    ...(kmsKeyId !== '' && { 'x-amz-server-side-encryption-aws-kms-key-id': kmsKeyId }),
+  };
 }
 
 function crc32cHeader(pieces: readonly Uint8Array[]): Headers {

@@ -19,7 +19,7 @@ export class SignedClient {
 
   constructor(options: ObjectStoreOptions, region: string) {
     this.#credentials = new CredentialCache(options, region);
-    this.#http = new HttpClient(options.authorities, options.dial);
+    this.#http = new HttpClient(options.authorities, options.dial, options.proxy);
     this.#region = region;
   }
 

@@ -3,7 +3,7 @@ import { HttpClient, type HttpRequest, type HttpResponse } from '../http-client.
 import { ObjectError, type ObjectStoreOptions } from '../ports.js';
 import { isFromStandby } from './responses.js';
 
-export interface Operation extends Pick<HttpRequest, 'method' | 'body' | 'sinkFor'> {
+export interface Operation extends Pick<HttpRequest, 'method' | 'body' | 'onSent' | 'sinkFor'> {
   /** An absolute path in HDFS. */
   readonly path: string;
   readonly query: Readonly<Record<string, string>>;
@@ -13,6 +13,8 @@ export interface Operation extends Pick<HttpRequest, 'method' | 'body' | 'sinkFo
 const HEADERS = { 'x-xsrf-header': 'robustmq', 'content-type': 'application/octet-stream' };
 /** After these errors the request has certainly not arrived. */
 const NOT_CONNECTED = ['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN'];
+/** A proxy answers with these statuses when the name node is down. */
+const GATEWAY_FAILURES = [502, 503, 504];
 
 /** Sends an operation to the active name node, and follows its redirect to a data node. */
 export class NameNodes {
@@ -22,16 +24,16 @@ export class NameNodes {
   /** The index of the name node that is asked first. */
   #active = 0;
 
-  constructor(origins: readonly string[], { user, token, authorities }: ObjectStoreOptions) {
+  constructor(origins: readonly string[], { user, token, authorities, proxy }: ObjectStoreOptions) {
     this.#origins = origins;
     if (token !== '') this.#identity = { delegation: token };
     else this.#identity = user === '' ? {} : { 'user.name': user };
-    this.#http = new HttpClient(authorities);
+    this.#http = new HttpClient(authorities, undefined, proxy);
   }
 
   /** The body goes only to the address that the name node redirects to. */
   async send(operation: Operation, signal: AbortSignal): Promise<HttpResponse> {
-    const { method, body, sinkFor } = operation;
+    const { method, body, onSent, sinkFor } = operation;
     const response = await this.#askActive(operation, signal);
     if (response.status !== 307) {
       if (body !== undefined && response.status < 300) throw new ObjectError('unavailable', 'The name node did not name a data node.');
@@ -43,7 +45,7 @@ export class NameNodes {
     if (url === null || !allowed.includes(url.protocol)) {
       throw new ObjectError('unavailable', `The name node redirected to an address that does not begin with ${allowed.join(' or ')}.`);
     }
-    return this.#http.send({ method, url, headers: HEADERS, body, sinkFor }, signal);
+    return this.#http.send({ method, url, headers: HEADERS, body, onSent, sinkFor }, signal);
   }
 
   close(): void {
@@ -60,7 +62,7 @@ export class NameNodes {
       try {
         const response = await this.#http.send({ method, url: new URL(this.#origins[at] + target), headers: HEADERS, sinkFor }, signal);
         if (isFromStandby(response) && !isLast) continue;
-        this.#active = at;
+        this.#active = GATEWAY_FAILURES.includes(response.status) ? (at + 1) % this.#origins.length : at;
         return response;
       } catch (error) {
         this.#active = (at + 1) % this.#origins.length;

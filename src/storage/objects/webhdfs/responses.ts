@@ -49,9 +49,9 @@ export function parseBoolean(text: string): boolean | null {
   return parse(BOOLEAN, text)?.boolean ?? null;
 }
 
-/** A standby that is shown a token wraps its refusal in a SecurityException. */
+/** A standby that is shown a token wraps its refusal in a SecurityException. An observer is a standby that refuses only writes. */
 export function isFromStandby(response: HttpResponse): boolean {
-  return response.status >= 400 && response.text.includes('StandbyException');
+  return response.status >= 400 && /StandbyException|ObserverRetryOnActiveException/.test(response.text);
 }
 
 export function faultOf(response: HttpResponse): ObjectFault {
@@ -65,7 +65,9 @@ export function faultOf(response: HttpResponse): ObjectFault {
 export function errorOf(response: HttpResponse, failure: string, token: string): ObjectError {
   const remote = parse(EXCEPTION, response.text)?.RemoteException;
   const detail = remote === undefined ? '' : ` (${quotable(`${remote.exception}: ${remote.message ?? ''}`, [token])})`;
-  return new ObjectError(faultOf(response), `${failure}: HDFS answered ${response.status}${detail}.`);
+  const fault = faultOf(response);
+  const cure = fault === 'credentials' && token !== '' ? ' Write a new delegation token to storage.remote.token_file.' : '';
+  return new ObjectError(fault, `${failure}: HDFS answered ${response.status}${detail}.${cure}`);
 }
 
 function parse<Shape>(schema: z.ZodType<Shape>, text: string): Shape | undefined {

@@ -27,9 +27,9 @@ export class WebHdfsStore implements ObjectStore {
     this.#nodes = new NameNodes(location.nameNodes, options);
   }
 
-  async put(name: string, pieces: readonly Uint8Array[], signal: AbortSignal): Promise<void> {
+  async put(name: string, pieces: readonly Uint8Array[], signal: AbortSignal, onSent?: () => void): Promise<void> {
     // HttpFS ignores the option and keeps an existing file. That file is from an earlier attempt with the same bytes.
-    const existing = await this.#write(name, pieces, { renameoptions: 'OVERWRITE' }, signal);
+    const existing = await this.#write(name, pieces, { renameoptions: 'OVERWRITE' }, signal, onSent);
     if (existing !== null && existing.bytes !== pieces.reduce((sum, piece) => sum + piece.length, 0)) {
       throw new ObjectError('damaged', `${this.#failure('write', name)}: a file of another size has that name.`);
     }
@@ -101,13 +101,14 @@ export class WebHdfsStore implements ObjectStore {
     body: readonly Uint8Array[],
     renaming: Operation['query'],
     signal: AbortSignal,
+    onSent?: () => void,
   ): Promise<ObjectListing | null> {
     assertObjectName(name);
     await this.#requireRoot(signal);
     const path = this.#root + temporaryNameOf(name);
     let isRenamed = false;
     try {
-      const created = await this.#nodes.send({ method: 'PUT', path, query: { op: 'CREATE', overwrite: 'false' }, body }, signal);
+      const created = await this.#nodes.send({ method: 'PUT', path, query: { op: 'CREATE', overwrite: 'false' }, body, onSent }, signal);
       if (created.status !== 201) throw this.#writeErrorOf(created, name);
       const query = { op: 'RENAME', destination: this.#root + name, ...renaming };
       const renamed = await this.#nodes.send({ method: 'PUT', path, query }, signal);

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import dns from 'node:dns';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type TestContext, test } from 'node:test';
 import type { ObjectStore } from '../../../../src/storage/objects/ports.js';
@@ -25,6 +27,11 @@ test('S3 address: the bucket is in the host for AWS, and in the path for others'
   const environment = { AWS_ENDPOINT_URL: 'http://all', AWS_ENDPOINT_URL_S3: 'http://s3:9000/' };
   assert.equal(baseOf('b', { environment }), 'http://s3:9000/b/');
   assert.equal(baseOf('b', { environment, endpoint: 'https://own/below' }), 'https://own/below/b/');
+  assert.equal(baseOf('b_c', {}), 'https://s3.us-east-1.amazonaws.com/b_c/');
+  assert.equal(baseOf('b', { addressing: 'path' }), 'https://s3.us-east-1.amazonaws.com/b/');
+  assert.equal(baseOf('b', { addressing: 'virtual', environment }), 'http://b.s3:9000/');
+  for (const endpoint of ['http://127.0.0.1', 'http://[::1]'])
+    assert.throws(() => baseOf('b', { addressing: 'virtual', endpoint }), /host name/);
   for (const endpoint of ['host:9000', 'http://a:b@host', 'ftp://host']) assert.throws(() => baseOf('b', { endpoint }), /endpoint must/);
   assert.throws(() => baseOf('b', { region: 'a/b' }), /region must/);
 });
@@ -123,4 +130,50 @@ test('S3: connections are reused, and a request ends when the store is closed', 
   for (let round = 0; round < 20; round += 1) await read(store, 'a');
   assert.ok(new Set(requests.map(({ socket }) => socket)).size < 10);
   await failsWith(read(store, 'last'), 'unavailable');
+});
+
+test('S3: a store that refuses the bucket in the path gets it in the host name from then on', async (t) => {
+  t.mock.method(dns.promises, 'lookup', async () => [{ address: '127.0.0.1', family: 4 }]);
+  for (const code of ['SecondLevelDomainForbidden', 'PathStyleDomainForbidden']) {
+    const server = await mockServer(t, ({ headers }, response) =>
+      headers.host?.startsWith('bucket.') ? response.end() : refuseAsS3(response, 403, code),
+    );
+    const endpoint = server.endpoint.replace('127.0.0.1', 'localhost');
+    const store = await openStore(t, { ...KEYS, endpoint });
+    await store.put('a', [Buffer.from('bytes')], patient());
+    await read(store, 'b');
+    assert.deepEqual(
+      server.requests.map(({ url }) => url),
+      ['/bucket/p/a', '/p/a', '/p/b'],
+    );
+    await failsWith(read(await openStore(t, { ...KEYS, endpoint, addressing: 'path' }), 'a'), 'denied');
+  }
+});
+
+test('S3: every write has the signed encryption headers, and no read has them', async (t) => {
+  const { endpoint, requests } = await mockServer(t, ({ method }, response) =>
+    method === 'PUT' ? response.end() : refuseAsS3(response, 404, 'NoSuchKey'),
+  );
+  const store = await openStore(t, { ...KEYS, endpoint, serverSideEncryption: 'aws:kms', kmsKeyId: 'alias/mq' });
+  await store.put('a', [Buffer.from('bytes')], patient());
+  await store.create('b', Buffer.from('bytes'), patient());
+  await store.refusesWrongChecksum?.('c', patient());
+  assert.deepEqual(
+    requests.map(({ method }) => method),
+    ['PUT', 'HEAD', 'GET', 'PUT', 'PUT'],
+  );
+  const name = 'x-amz-server-side-encryption';
+  for (const { method, headers } of requests) {
+    const sent = [headers[name], headers[`${name}-aws-kms-key-id`], headers.authorization?.includes(name)];
+    assert.deepEqual(sent, method === 'PUT' ? ['aws:kms', 'alias/mq', true] : [undefined, undefined, false]);
+  }
+});
+
+test('S3: an upload reports its progress, and arrives whole', async (t) => {
+  const pieces = [3, 0, 2 ** 21 + 1, 70_000].map((length) => randomBytes(length));
+  const { endpoint } = await mockServer(t, (_, response, body) => response.writeHead(body.equals(Buffer.concat(pieces)) ? 200 : 500).end());
+  const store = await openStore(t, { ...KEYS, endpoint });
+  const onSent = t.mock.fn();
+  await store.put('a', pieces, patient(), onSent);
+  assert.ok(onSent.mock.callCount() >= 16);
 });

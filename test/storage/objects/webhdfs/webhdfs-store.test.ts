@@ -74,3 +74,11 @@ test('WebHDFS: a server that repeats its first page does not cause an endless li
   const { host } = await mockServer(t, (_, response) => response.end(JSON.stringify(page)));
   await failsWith(namesIn(await openStore(t, { url: `webhdfs://${host}/store` }), ''), 'unavailable');
 });
+
+test('WebHDFS: a write that an observer refuses goes to the active name node, as do later requests', async (t) => {
+  const observer = await mockServer(t, (_, response) => refuse(response, 403, 'ObserverRetryOnActiveException'));
+  const active = await mockServer(t, (_, response) => response.end('{"boolean":true}'));
+  const store = await openStore(t, { url: `webhdfs://${observer.host},${active.host}/store` });
+  for (const name of ['a', 'b']) await store.delete(name, patient());
+  assert.deepEqual([observer.requests.length, active.requests.length], [1, 2]);
+});
