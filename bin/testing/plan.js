@@ -171,6 +171,7 @@ const SLOW = [
   'test/runtime/listeners/http-port.test.ts',
   'test/runtime/process-end.test.ts',
   'test/storage/objects/manual.test.ts',
+  'test/launcher/server-process.test.ts',
   'test/runtime/replacement.test.ts',
   'test/runtime/storage/storage-node.test.ts',
   'test/runtime/tls/tls-keys.test.ts',

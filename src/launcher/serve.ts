@@ -5,6 +5,7 @@ import type { Logger } from '../base/logger.js';
 import { changesBetween, type SettingChange, settingAt, threadsOf, withLiveChanges } from '../settings/changes.js';
 import { type LoadedSettings, loadSettings, notifySocket, type SettingsInput, settingsFileOf } from '../settings/parse.js';
 import type { Settings } from '../settings/schema.js';
+import { rotationsBetween, secretFilesOf } from '../settings/secret-rotation.js';
 import { shownSetting } from '../settings/secrets.js';
 import { LogOutput, openLog } from '../telemetry/log.js';
 import { banner } from './banner.js';
@@ -14,6 +15,7 @@ import type { OtherSettings } from './control-wire.js';
 import { type DataLock, lockDataDirectory } from './data-lock.js';
 import { otherSettings } from './other-settings.js';
 import type { RunningNode, SendDatagram, StartNode } from './ports.js';
+import { SECRET_LOOK_MS, SecretWatch } from './secret-watch.js';
 import type { ReloadReport, ShownChange, StatusReport } from './status-page.js';
 import { SystemdNotifier } from './systemd-notifier.js';
 
@@ -41,6 +43,7 @@ export class ServerProcess {
   readonly #logOutput: LogOutput;
   readonly #lock: DataLock;
   readonly #systemd: SystemdNotifier;
+  readonly #secrets: SecretWatch;
   /** What `reload` reads. */
   #input: SettingsInput;
   #loaded: LoadedSettings;
@@ -65,6 +68,7 @@ export class ServerProcess {
     });
     this.#log = openLog(this.#logOutput);
     this.#systemd = new SystemdNotifier(notifySocket(), options.sendDatagram, this.#log);
+    this.#secrets = new SecretWatch(secretFilesOf(loaded.settings), () => this.#rotateSecrets(), this.#log);
   }
 
   /** Runs the server until it is told to stop. @returns the exit code. Throws BrokerError if it does not start; nothing stays open then. */
@@ -103,7 +107,9 @@ export class ServerProcess {
       node.onFatal = (error) => this.#fail(error);
       node.onAskOrigins(() => ({ sources: this.#loaded.sources, waiting: this.#waiting }));
       this.#announce(node);
+      const secretTimer = setInterval(() => void this.#secrets.look(), SECRET_LOOK_MS);
       await stopAsked;
+      clearInterval(secretTimer);
       await this.#drain(node);
       return this.#exitCode;
     } finally {
@@ -244,6 +250,24 @@ export class ServerProcess {
     return report;
   }
 
+  /** Applies the new contents of secret files, in turn with the reloads. It applies no other change of the settings. */
+  #rotateSecrets(): Promise<void> {
+    const rotated = this.#reloading.then(async () => {
+      const changes = rotationsBetween(this.#loaded.settings, loadSettings(this.#input).settings);
+      if (changes.length === 0 || this.#state !== 'ready') return;
+      const settings = withLiveChanges(this.#loaded.settings, changes);
+      const applied = changes.filter(({ isHot }) => isHot).map(({ path }) => path);
+      const needRestart = changes.filter(({ isHot }) => !isHot).map(({ path }) => path);
+      if (applied.length > 0) await this.#node?.takeSettings(settings, threadsOf(changes));
+      this.#loaded = { ...this.#loaded, settings };
+      const report: ReloadReport = { applied, needRestart, refused: [], changes: changes.map(shownChange), otherFile: '' };
+      this.#node?.noteReload('secret file', report);
+      this.#log.info('settings.rotated', 'secret files have changed', { applied, needRestart });
+    });
+    this.#reloading = rotated.catch(() => {});
+    return rotated;
+  }
+
   async #takeSettings(other?: OtherSettings): Promise<ReloadReport> {
     const input = this.#inputWith(other);
     const wanted = loadSettings(input);
@@ -259,6 +283,7 @@ export class ServerProcess {
     const sources = new Map(this.#loaded.sources);
     for (const { path } of live) sources.set(path, wanted.sources.get(path) ?? { kind: 'default', where: '' });
     this.#loaded = { settings, sources, files: wanted.files, warnings: wanted.warnings };
+    this.#secrets.follow(secretFilesOf(settings));
     const otherFile = other?.config != null && other.config !== resolve(settingsFileOf(this.#input) ?? '') ? other.config : '';
     this.#input = { ...this.#input, configPath: input.configPath }; // What --set said holds until the next reload.
     this.#waiting = changes.filter(({ isHot }) => !isHot).map(shownChange);

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { eventually } from '../resilience/deadline.js';
 
 const STUB = fileURLToPath(new URL('./stub-server.js', import.meta.url));
 /** The program itself, for what starts no node: it is there much sooner. */
@@ -195,4 +196,22 @@ test('server: restart stops nothing if it would lose a setting from the environm
   context.after(() => run('stop', ...at));
   assert.match((await run('restart', ...at)).err, /^RMQ-1002 .*would lose .*ROBUST_MQ_SERVER_SECURITY_PROFILE/);
   assert.equal((await run('status', ...at)).code, 0);
+});
+
+test('server: a rotated secret file applies by itself, while an edited setting waits for a reload', async (context) => {
+  const write = (secret: string, user: string): void => {
+    writeFileSync(join(directory, 'rotated.toml'), `${PORTS}storage.remote = { token_file = "hdfs.token", user = "${user}" }`);
+    writeFileSync(join(directory, 'hdfs.token'), secret);
+  };
+  write('hunter1', 'ann');
+  const server = await startForeground('rotated', 'rotated.toml');
+  context.after(() => server.child.kill('SIGKILL'));
+  write('hunter22', 'bob');
+  await eventually('the secret is applied', () => server.output().includes('"settings.rotated"'), 30_000);
+  assert.match(server.output(), /"by":"secret file","applied":\["storage.remote.token"\]/);
+  await run('reload', '--set', 'data_path=rotated');
+  server.child.kill('SIGTERM');
+  const { out } = await server.ended;
+  assert.match(out, /"by":"control socket","applied":\["storage.remote.user"/);
+  assert.doesNotMatch(out, /"control socket".*storage.remote.token|hunter/);
 });

@@ -1,12 +1,12 @@
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
+import { WatchedFiles } from '../../base/watched-files.js';
 import { isTlsKind, type ListenerDefinition } from '../../settings/listeners.js';
 import type { GrpcTlsSettings } from '../../settings/metadata-schema.js';
 import { checkMaterial, type KeyPair, type TlsMaterial, type TlsRules } from '../../transport/tls/material.js';
 import { type CertificateTerm, termsOf, warnOf } from './certificate-terms.js';
 import { authorityPathOf, developmentPair, renewalOf } from './development-authority.js';
 import { type PeerFiles, readMaterial, readPeerFiles } from './read-material.js';
-import { WatchedFiles } from './watched-files.js';
 
 /** Name of the listener in `reload` and metrics. */
 const GRPC = 'grpc.tls';
