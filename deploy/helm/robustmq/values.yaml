@@ -48,10 +48,14 @@ tls:
   nodeSecret: ""
 
 protocols: { mqtt: true, kafka: true, amqp: true, rocketmq: true }
+# Opens RabbitMQ's management API inside Kubernetes, as the Service NAME-management. It uses HTTPS if tls.required is set.
+amqpManagement: false
 
 # The Service NAME leads to all ready brokers.
 service:
   type: ClusterIP
+  # Local keeps the addresses of clients, which bans and login delays need. It does not apply to the type ClusterIP.
+  externalTrafficPolicy: Cluster
   annotations: {}
 
 # The host that a pod tells Kafka and RocketMQ clients, such as "{pod}.mq.example.com". Empty: its name inside Kubernetes.
@@ -60,6 +64,7 @@ advertisedHost: ""
 podServices:
   enabled: false
   type: LoadBalancer
+  externalTrafficPolicy: Cluster
   annotations: {}
 
 disruptionBudget:

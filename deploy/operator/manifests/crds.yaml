@@ -264,6 +264,8 @@ spec:
                       type: boolean
                     rocketmq:
                       type: boolean
+                amqpManagement:
+                  type: boolean
                 service:
                   type: object
                   properties:
@@ -273,6 +275,11 @@ spec:
                         - ClusterIP
                         - NodePort
                         - LoadBalancer
+                    externalTrafficPolicy:
+                      type: string
+                      enum:
+                        - Cluster
+                        - Local
                     annotations:
                       type: object
                       additionalProperties:
@@ -291,6 +298,11 @@ spec:
                       enum:
                         - ClusterIP
                         - LoadBalancer
+                    externalTrafficPolicy:
+                      type: string
+                      enum:
+                        - Cluster
+                        - Local
                     annotations:
                       type: object
                       additionalProperties:

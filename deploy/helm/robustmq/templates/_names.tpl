@@ -64,3 +64,11 @@ ports:
   {{- end }}
   {{- end }}
 {{- end }}
+
+{{/* Kubernetes refuses a traffic policy for the type ClusterIP, and Cluster is its default. */}}
+{{- define "robustmq.serviceType" -}}
+type: {{ .type }}
+{{- if and (ne .type "ClusterIP") (eq (toString .externalTrafficPolicy) "Local") }}
+externalTrafficPolicy: Local
+{{- end }}
+{{- end }}

@@ -34,6 +34,15 @@ http.metrics: anybody
 {{- end }}
 {{- if not $values.protocols.amqp }}
 amqp.management.enabled: false
+{{- else if $values.amqpManagement }}
+amqp.management.enabled: true
+amqp.management.host: 0.0.0.0
+amqp.management.port: 15672
+{{- if $values.tls.required }}
+amqp.management.tls.enabled: true
+amqp.management.tls.cert: /secrets/client/tls.crt
+amqp.management.tls.key: /secrets/client/tls.key
+{{- end }}
 {{- end }}
 {{- range include "robustmq.listeners" .root | fromYamlArray }}
 {{ .section }}.enabled: {{ .open }}

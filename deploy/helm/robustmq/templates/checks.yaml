@@ -11,6 +11,9 @@
 {{- if not (has true (values .Values.protocols)) }}
   {{- fail "at least one of protocols must be true" }}
 {{- end }}
+{{- if and .Values.amqpManagement (not .Values.protocols.amqp) }}
+  {{- fail "amqpManagement needs protocols.amqp" }}
+{{- end }}
 {{- with (fromToml .Values.settings).Error }}
   {{- fail (print "settings is not valid TOML: " .) }}
 {{- end }}

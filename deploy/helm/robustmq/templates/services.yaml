@@ -22,11 +22,25 @@ metadata:
   {{- include "robustmq.metadata" . | nindent 2 }}
   annotations: {{ toJson .Values.service.annotations }}
 spec:
-  type: {{ .Values.service.type }}
+  {{- include "robustmq.serviceType" .Values.service | nindent 2 }}
   selector:
     {{- include "robustmq.selector" . | nindent 4 }}
     robustmq.io/broker: "true"
   {{- include "robustmq.clientPorts" . | nindent 2 }}
+{{- if .Values.amqpManagement }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-management
+  {{- include "robustmq.metadata" . | nindent 2 }}
+spec:
+  selector:
+    {{- include "robustmq.selector" . | nindent 4 }}
+    robustmq.io/broker: "true"
+  ports:
+    - { name: management, port: 15672, targetPort: 15672 }
+{{- end }}
 {{- range $pool := include "robustmq.pools" . | fromJsonArray }}
 {{- if and $.Values.podServices.enabled (has "broker" .roles) }}
 {{- range until (int .replicas) }}
@@ -39,7 +53,7 @@ metadata:
   {{- include "robustmq.metadata" $ | nindent 2 }}
   annotations: {{ toJson $.Values.podServices.annotations | replace "{pod}" $pod }}
 spec:
-  type: {{ $.Values.podServices.type }}
+  {{- include "robustmq.serviceType" $.Values.podServices | nindent 2 }}
   # The cluster sends Kafka clients to a node before its readiness probe has passed.
   publishNotReadyAddresses: true
   selector:
