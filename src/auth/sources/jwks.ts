@@ -10,6 +10,7 @@ import { Agent, request } from 'undici';
 import { parseBoundedJson } from '../../base/bounded-json.js';
 import type { Clock } from '../../base/clock.js';
 import { describeError } from '../../base/errors.js';
+import { sharedLookup } from '../../base/host-lookups.js';
 import type { Logger } from '../../base/logger.js';
 import type { JwtSettings } from '../../settings/auth-source-schema.js';
 import { SourceFault, SourceOutage } from './source.js';
@@ -45,7 +46,7 @@ export class RemoteKeys {
     this.#settings = settings;
     this.#clock = clock;
     this.#log = log;
-    this.#agent = new Agent({ connections: 1, maxResponseSize: ANSWER_BYTES_MAX });
+    this.#agent = new Agent({ connect: { lookup: sharedLookup }, connections: 1, maxResponseSize: ANSWER_BYTES_MAX });
   }
 
   /** Rejects with an error of jose if there is no such key, with SourceFault if perhaps there is by now, and with SourceOutage if no keys are known. */
