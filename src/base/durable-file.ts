@@ -20,8 +20,11 @@ export function flushPath(path: string): void {
   }
 }
 
-/** Creates a directory and its missing parents. An existing one is flushed too: the process that created it may have been killed. */
-export function makeDurableDirectory(path: string, mode = 0o777): void {
+/**
+ * Creates a directory and its missing parents, by default for their owner alone. An existing one is flushed too: the process that created
+ * it may have been killed.
+ */
+export function makeDurableDirectory(path: string, mode = 0o700): void {
   const target = resolve(path);
   const topmost = mkdirSync(target, { recursive: true, mode }) ?? target;
   for (let directory = target; directory.length >= topmost.length && directory !== dirname(directory); directory = dirname(directory)) {

@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import picocolors from 'picocolors';
 import { BrokerError, describeError } from '../base/errors.js';
 import type { Logger } from '../base/logger.js';
+import { makeDataFoldersPrivate } from '../runtime/data-directory/private-folders.js';
 import { changesBetween, type SettingChange, settingAt, threadsOf, withLiveChanges } from '../settings/changes.js';
 import { type LoadedSettings, loadSettings, notifySocket, type SettingsInput, settingsFileOf } from '../settings/parse.js';
 import type { Settings } from '../settings/schema.js';
@@ -97,6 +98,7 @@ export class ServerProcess {
     try {
       this.#log.info('server.starting', 'starting', { version: this.#options.version, pid: process.pid, nodeVersion: process.version });
       this.#warnOf(this.#loaded);
+      makeDataFoldersPrivate(this.#loaded.settings.data_path, this.#log);
       this.#systemd.starting();
       const node = await this.#options.startNode(this.#loaded.settings, this.#log);
       this.#node = node;
