@@ -72,6 +72,7 @@ const SLOW = [
   'test/cluster/bootstrap.test.ts',
   'test/cluster/demo.test.ts',
   'test/cluster/discovery.test.ts',
+  'test/cluster/encryption.test.ts',
   'test/cluster/faults/crashes.test.ts',
   'test/cluster/faults/direct.test.ts',
   'test/cluster/faults/membership.test.ts',

@@ -1,21 +1,35 @@
+import { encryptionKeyIdOf } from './encrypted-text.js';
+
 /*
   RocketMQ's clients sign their requests with a secret key, and a signature can only be checked with the key itself. For a user who needs
   that, the password is therefore kept in a form that can be read back, in the same list as the user's SCRAM keys:
 
     SECRET-KEY$<the password in base64>
+
+  With an encryption key, the part after the prefix is stored encrypted (encrypted-text.ts).
 */
 
-const PREFIX = 'SECRET-KEY$';
+export const SECRET_KEY_PREFIX = 'SECRET-KEY$';
 
 export function secretKeyText(password: string): string {
-  return PREFIX + Buffer.from(password).toString('base64');
+  return SECRET_KEY_PREFIX + Buffer.from(password).toString('base64');
 }
 
+/** Returns the part after the prefix, or null for a SCRAM key. */
+export function storedSecretKeyOf(key: string): string | null {
+  return key.startsWith(SECRET_KEY_PREFIX) ? key.slice(SECRET_KEY_PREFIX.length) : null;
+}
+
+export function includesSecretKey(keys: readonly string[]): boolean {
+  return keys.some((key) => key.startsWith(SECRET_KEY_PREFIX));
+}
+
+/** Also returns null for a key that this node could not decrypt: its ciphertext must never pass for the password. */
 export function secretKeyIn(keys: readonly string[]): Uint8Array | null {
-  const text = keys.find((key) => key.startsWith(PREFIX));
-  return text === undefined ? null : Buffer.from(text.slice(PREFIX.length), 'base64');
+  const text = keys.map(storedSecretKeyOf).find((stored) => stored !== null);
+  return text === undefined || encryptionKeyIdOf(text) !== null ? null : Buffer.from(text, 'base64');
 }
 
 export function withoutSecretKey(keys: readonly string[]): string[] {
-  return keys.filter((key) => !key.startsWith(PREFIX));
+  return keys.filter((key) => !key.startsWith(SECRET_KEY_PREFIX));
 }

@@ -13,6 +13,7 @@ import type { CatalogueReader } from './ports.js';
     of a node         formation.profile    what the node says of itself
                       formation.holdings   its answer to the census
                       formation.drained    it is leaving, and no lane has a copy on it any more
+                      formation.keys       the ids of its encryption keys
 
   A union and a profile name their cluster. They are void after `cluster begin-anew`, which gives the cluster another id.
 */
@@ -24,6 +25,7 @@ const UNION_KEY = { scope: 0, key: `${PREFIX}union` };
 const profileKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}profile` });
 const holdingsKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}holdings` });
 const drainedKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}drained` });
+const keyIdsKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}keys` });
 
 /** The numbers that are fixed when nodes become one broker. */
 export interface Layout {
@@ -107,6 +109,16 @@ export function isDraining(reader: CatalogueReader, node: ResourceRecord<'node'>
 /** The record counts only for this revision of the node, so it is void if the departure is cancelled. */
 export function putDrained({ id, revision }: ResourceRecord<'node'>): Command {
   return put(drainedKey(id), { nodeRevision: revision }, null);
+}
+
+/** Returns null if the node has not announced its encryption keys. */
+export function keyIdsOf(reader: CatalogueReader, node: number): string[] | null {
+  const { ids } = fieldsOf(reader, keyIdsKey(node));
+  return Array.isArray(ids) ? ids.map(String) : null;
+}
+
+export function putKeyIds(node: number, ids: readonly string[]): Command {
+  return put(keyIdsKey(node), { ids }, null);
 }
 
 function put(key: ResourceKey<'setting'>, fields: object, expected: Expected): Command {

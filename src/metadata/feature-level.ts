@@ -16,6 +16,7 @@ import type { CatalogueReader } from './ports.js';
     4   RocketMQ: lanes have leases, held records and its consumer groups, and shards ask each other about them
     5   connectors: lanes have the positions of sinks and sources; the catalogue has secrets and the schema registry
     6   batches: retained messages travel in batches, in outboxes and in requests
+        encryption: the secrets of the catalogue may be encrypted
 */
 
 /** The first version of each level from 1 on, as major and minor number. */
@@ -34,6 +35,7 @@ export const LEVEL_AMQP = 3;
 export const LEVEL_ROCKETMQ = 4;
 export const LEVEL_CONNECTORS = 5;
 export const LEVEL_BATCHES = 6;
+export const LEVEL_ENCRYPTION = 6;
 /** The highest level that this build can do. */
 export const LEVEL_MAX: number = FIRST_VERSIONS.length;
 

@@ -8,6 +8,7 @@ import type { Entry, LogIndex, NodeId } from '../raft/messages.js';
 import { Catalogue } from './catalogue/catalogue.js';
 import type { CommandEnvelope, CommandOutcome } from './catalogue/commands.js';
 import type { Delta } from './catalogue/delta.js';
+import { SecretEncryption } from './encryption/secret-encryption.js';
 import { faultOfLeaving, takeMembershipStep } from './membership.js';
 import { type MemberRow, membersOf, type NodeStatus, statusOf } from './node-status.js';
 import type { Refusal } from './peers/frames.js';
@@ -25,6 +26,7 @@ const TICK_MS = 100;
 const KEEP_TICKS = 5;
 /** How long a node that stops waits for another to lead. */
 const HAND_OVER_MS_MAX = 1500;
+const ENCRYPTION_STEP_MS_MAX = 5000;
 
 export interface MetadataNodeOptions {
   readonly store: MetadataStore;
@@ -45,6 +47,7 @@ export interface MetadataNodeOptions {
  */
 export class MetadataNode {
   readonly requests: Requests;
+  readonly encryption: SecretEncryption;
   /** The gRPC server offers its service to peers. */
   readonly peers: PeerTransport;
   /** What each batch changed, in order, from `begin` on. */
@@ -66,6 +69,7 @@ export class MetadataNode {
   #termSeen = 0;
   #appliedTold: LogIndex = 0;
   #isStopped = false;
+  #isEncryptionStepPending = false;
 
   /** The store has an identity. @throws StoreError corrupt. */
   constructor(options: MetadataNodeOptions) {
@@ -74,6 +78,7 @@ export class MetadataNode {
     this.#options = options;
     this.#identity = store.identity;
     this.#catalogue = new Catalogue({ onDelta: (delta) => this.#onDelta(delta) });
+    this.encryption = new SecretEncryption(this.#catalogue, this.#identity.nodeId);
     this.peers = new PeerTransport({
       self: this.#identity,
       admit: (hello) => refusalOf(hello, this.#identity, this.#driver.configuration, this.reader),
@@ -153,7 +158,9 @@ export class MetadataNode {
   }
 
   propose(envelopes: readonly CommandEnvelope[], deadlineMs: number, done: (answer: ProposeAnswer) => void): void {
-    this.requests.propose(envelopes, deadlineMs, done);
+    const encrypted = this.encryption.encrypt(envelopes);
+    if (typeof encrypted === 'string') done({ kind: 'invalid', why: encrypted });
+    else this.requests.propose(encrypted, deadlineMs, done);
   }
 
   status(): NodeStatus {
@@ -243,6 +250,18 @@ export class MetadataNode {
     if (this.#ticks % KEEP_TICKS !== 0) return;
     this.#updatePeers();
     if (this.#driver.isLeader) takeMembershipStep(this, this.#driver, this.#options);
+    this.#takeEncryptionStep();
+  }
+
+  /** A step that fails is computed again at a later tick. */
+  #takeEncryptionStep(): void {
+    if (this.#isEncryptionStepPending || this.leader === 0 || !this.#catalogue.isReporting) return;
+    const envelopes = this.encryption.nextCommands(this.hasCommittedOwnTerm).map((command) => ({ command, requestId: null }));
+    if (envelopes.length === 0) return;
+    this.#isEncryptionStepPending = true;
+    this.requests.propose(envelopes, ENCRYPTION_STEP_MS_MAX, () => {
+      this.#isEncryptionStepPending = false;
+    });
   }
 
   #onLeader(leader: NodeId, term: number): void {
@@ -261,6 +280,7 @@ export class MetadataNode {
   }
 
   #onDelta(delta: Delta): void {
+    this.encryption.onDelta(delta);
     this.onDelta(delta);
   }
 

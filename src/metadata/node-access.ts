@@ -49,7 +49,7 @@ export class NodeAccess implements MetadataAccess {
   }
 
   propose(envelopes: readonly CommandEnvelope[], deadlineMs: number, done: (answer: ProposeAnswer) => void): void {
-    this.node.requests.propose(envelopes, deadlineMs, done);
+    this.node.propose(envelopes, deadlineMs, done);
   }
 
   read(deadlineMs: number, done: (answer: ReadAnswer) => void): void {

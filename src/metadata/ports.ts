@@ -26,6 +26,17 @@ export type CatalogueOutcome = CommandOutcome;
 
 export type StoredSchema = ResourceRecord<'schema'>;
 
+/** The encryption of stored secrets, as one node sees it. It has only the ids of keys, which are not secret. */
+export interface EncryptionStatus {
+  /** The key with which this node encrypts. Null if it does not. */
+  readonly keyId: string | null;
+  readonly plainSecrets: number;
+  /** The keys that a node has or a secret needs. `missingOn` has names of nodes. */
+  readonly keys: readonly { readonly id: string; readonly secrets: number; readonly missingOn: readonly string[] }[];
+  /** Why this node cannot decrypt all secrets, or cannot encrypt although it has a key. */
+  readonly fault: string | null;
+}
+
 /** What is asked of a list. Order is by key text (catalogue/keys.ts). */
 export interface ListQuery {
   /** Only of this tenant. No effect on kinds that belong to none. */

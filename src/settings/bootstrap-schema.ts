@@ -35,7 +35,7 @@ const password = z
 const secretKey = z
   .boolean()
   .default(false)
-  .describe('Also store the password in a readable form, so that RocketMQ clients can sign with it');
+  .describe('Also store the password in a recoverable form, so that RocketMQ clients can sign with it');
 
 export const BOOTSTRAP_SCHEMA: z.ZodType<BootstrapSettings, Partial<Record<keyof BootstrapSettings, unknown>>> = z.strictObject({
   user: name.default('admin').describe('Name of a superuser for clients of all protocols, which is created once'),

@@ -30,6 +30,7 @@ export const LIVE_RULES: ReadonlyMap<string, LiveRule> = new Map([
   ['streams', taken('main')],
   ['http', taken('main')],
   ['security', taken('authentication', 'shards')],
+  ['encryption', taken('main')],
   ['journal.streams_max', taken('main', 'shards')],
   ['journal.partitions_max', taken('main', 'shards')],
   ['journal.segment_bytes', taken('shards')],

@@ -8,6 +8,7 @@ import { BOOTSTRAP_SCHEMA, type BootstrapSettings } from './bootstrap-schema.js'
 import { BRIDGES_SCHEMA, type BridgeSettings } from './bridge-schema.js';
 import { CLUSTER_SCHEMA, type ClusterSettings } from './cluster-schema.js';
 import { CONNECTORS_SCHEMA, type ConnectorsSection } from './connectors-schema.js';
+import { ENCRYPTION_SCHEMA, type EncryptionSettings } from './encryption-schema.js';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
 import { host } from './hosts.js';
 import { HTTP_SCHEMA, type HttpSettings } from './http-schema.js';
@@ -80,6 +81,7 @@ export interface Settings {
   readonly runtime: { readonly shards: number; readonly transport: 'auto' | 'native' | 'node'; readonly descriptors_reserved: number };
   readonly log: { readonly level: LogLevel; readonly format: 'auto' | 'pretty' | 'json' };
   readonly security: { readonly profile: 'local' | 'hardened' | 'open' };
+  readonly encryption: EncryptionSettings;
   readonly journal: JournalSettings;
   /** Streams that are there in any case, and the topics that are bound to them. */
   readonly streams: readonly StreamSettings[];
@@ -204,6 +206,7 @@ export const SETTINGS_SCHEMA: z.ZodType<Settings> = z.strictObject({
         .describe('Who may connect without credentials; local: clients on this machine, open: all clients, hardened: none'),
     })
     .prefault({}),
+  encryption: ENCRYPTION_SCHEMA.prefault({}),
   journal: JOURNAL_SCHEMA.prefault({}),
   streams: STREAMS_SCHEMA,
   storage: STORAGE_SCHEMA.prefault({}),

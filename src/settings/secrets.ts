@@ -4,6 +4,7 @@ import { shownPartOfUrl } from '../base/connector-url.js';
 
 /** Settings that nobody is shown. */
 const SECRET_PATHS: readonly string[] = [
+  'encryption.key',
   'metadata.token',
   'http.token',
   'storage.remote.secret_access_key',

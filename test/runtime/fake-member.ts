@@ -73,6 +73,7 @@ export class FakeMember {
       watch: this.watch,
       dashboardLink: () => ({ url: '', endsAtMs: 0 }),
       about: () => ({
+        encryption: { keyId: null, plainSecrets: 0, keys: [], fault: null },
         settings: this.settings,
         origins: null,
         protocols: ['mqtt'],

@@ -116,6 +116,7 @@ export const OVERVIEW = {
       'connections-high': 'Connection limit is near',
       'descriptors-short': 'No file descriptors left',
       'certificate-expiring': 'Certificate is expiring',
+      'encryption-key-missing': 'An encryption key is missing',
       'authentication-source-down': 'Authentication source is down',
       'store-failing': 'Remote store is failing',
       'store-foreign': 'Remote store belongs to another cluster',

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import type { ConnectorDefinition, ConnectorName } from '../../connectors/control/ports.js';
+import type { EncryptionStatus } from '../../metadata/ports.js';
 import { SECRET_NAME } from '../../settings/connector-names.js';
 import { CONFINED_ASK, NAME_ASK, ORIGIN, TENANT_LIST_ASK, type TenantListAsk } from './connector-forms.js';
 import { DONE, type Done, type Page, pageOf, type Question, tenantAsk } from './question.js';
@@ -35,6 +36,19 @@ export const SECRET_LIST: Question<TenantListAsk, Page<SecretRow>> = {
     }),
   ),
   http: { method: 'GET', path: '/secrets' },
+};
+
+export const SECRET_STATUS: Question<object, EncryptionStatus> = {
+  name: 'secret-status',
+  summary: 'Shows with which keys the stored secrets are encrypted, and which nodes lack a key',
+  asks: z.strictObject({}),
+  answers: z.looseObject({
+    keyId: z.string().nullable(),
+    plainSecrets: z.number(),
+    keys: z.array(z.looseObject({ id: z.string(), secrets: z.number(), missingOn: z.array(z.string()) })),
+    fault: z.string().nullable(),
+  }),
+  http: { method: 'GET', path: '/encryption' },
 };
 
 export const SECRET_SET: Question<SecretAsk, Done> = {

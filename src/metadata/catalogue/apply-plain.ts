@@ -1,4 +1,6 @@
 import { ACCESS_ACTIONS, thingOf } from '../../base/access-actions.js';
+import { storedLengthMax } from '../../base/encrypted-text.js';
+import { storedSecretKeyOf } from '../../base/secret-keys.js';
 import { faultOfAmqpUser, faultOfPermission, faultOfVhost } from './apply-amqp.js';
 import type { CommandOutcome, Expected, PlainKind, Refused } from './commands.js';
 import { type Edit, faultOfExpected, refuse } from './edit.js';
@@ -63,7 +65,9 @@ const CHECKS: { readonly [K in PlainKind]: Check<K> } = {
   secret: (edit, value) =>
     edit.faultOfTenant(value.tenant) ??
     faultOfName('name', value.name) ??
-    (value.value === '' ? refuse('invalid', 'value is empty') : faultOfLength('value', value.value, SECRET_LENGTH_MAX)) ??
+    (value.value === ''
+      ? refuse('invalid', 'value is empty')
+      : faultOfLength('value', value.value, storedLengthMax(value.value, SECRET_LENGTH_MAX))) ??
     faultOfLength('endpoint', value.endpoint, PATTERN_LENGTH_MAX) ??
     faultOfLength('owner', value.owner, NAME_LENGTH_MAX),
   'client-quota': (edit, value) =>
@@ -161,7 +165,7 @@ function faultOfSet(field: string, values: readonly (string | number)[]): Refuse
 function faultOfScram(keys: readonly string[]): Refused | null {
   if (keys.length > SCRAM_KEYS_MAX) return refuse('limit', `scram: has ${keys.length} keys; the limit is ${SCRAM_KEYS_MAX}`);
   for (const key of keys) {
-    const fault = faultOfLength('scram', key, PASSWORD_HASH_LENGTH_MAX);
+    const fault = faultOfLength('scram', key, storedLengthMax(storedSecretKeyOf(key) ?? '', PASSWORD_HASH_LENGTH_MAX));
     if (fault !== null) return fault;
   }
   return null;

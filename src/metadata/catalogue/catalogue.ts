@@ -15,6 +15,8 @@ import { ResourceTables } from './resource-tables.js';
 import type { ResourceKind, ResourceRecord } from './resources.js';
 import { applyCommand } from './rules.js';
 
+type RecordConversion = <K extends ResourceKind>(kind: K, record: ResourceRecord<K>) => ResourceRecord<K>;
+
 export interface CatalogueOptions {
   /** Told what each batch changed, in order, while `isReporting`. Within `apply` and `restore`: it must not call back. */
   readonly onDelta: (delta: Delta) => void;
@@ -83,9 +85,14 @@ export class Catalogue implements StateMachine<readonly CommandOutcome[]> {
     return encodeState({ ...this.#captured(RESOURCE_KINDS), requests: this.#requests.capture() });
   }
 
+  /** Returns all records of a kind, without the cost of sorting them. */
+  recordsOf<K extends ResourceKind>(kind: K): readonly ResourceRecord<K>[] {
+    return this.#edit.tables.capture(kind);
+  }
+
   /** What a copy of these kinds begins with (view.ts); without the answered requests. */
-  encodeFull(kinds: Iterable<ResourceKind>): IterableIterator<Uint8Array> {
-    return encodeState({ ...this.#captured(kinds), requests: [] });
+  encodeFull(kinds: Iterable<ResourceKind>, convert?: RecordConversion): IterableIterator<Uint8Array> {
+    return encodeState({ ...this.#captured(kinds, convert), requests: [] });
   }
 
   /** @throws WireViolation, NewerVersion: then the state is as it was. */
@@ -124,11 +131,15 @@ export class Catalogue implements StateMachine<readonly CommandOutcome[]> {
     return outcome;
   }
 
-  #captured(kinds: Iterable<ResourceKind>): Omit<CapturedState, 'requests'> {
+  #captured(kinds: Iterable<ResourceKind>, convert?: RecordConversion): Omit<CapturedState, 'requests'> {
     const { tables, counters, atMs } = this.#edit;
     const wanted = new Set(kinds);
     const records: CapturedRecords[] = [];
-    for (const kind of RESOURCE_KINDS) if (wanted.has(kind)) records.push(capturedRecords(kind, tables.capture(kind)));
+    for (const kind of RESOURCE_KINDS) {
+      if (!wanted.has(kind)) continue;
+      const stored = tables.capture(kind);
+      records.push(capturedRecords(kind, convert === undefined ? stored : stored.map((record) => convert(kind, record))));
+    }
     return { head: { revision: tables.revision, index: tables.index, atMs, ...counters }, records };
   }
 }

@@ -2,7 +2,7 @@
 export interface SecretValue {
   readonly tenant: string;
   readonly name: string;
-  /** It is never shown. */
+  /** It is never shown, and may be encrypted (base/encrypted-text.ts). */
   readonly value: string;
   /** The only server that may get it, as `postgresql://db:5432`. It is empty until the secret is first used. */
   readonly endpoint: string;

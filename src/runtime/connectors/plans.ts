@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { serverOf } from '../../base/connector-url.js';
+import { faultOfDecryption } from '../../base/encrypted-text.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import type { ConnectorDefinition, ConnectorKind, ConnectorPlan } from '../../connectors/control/ports.js';
 import { RECORDS_MAX } from '../../metadata/catalogue/limits.js';
@@ -64,6 +65,8 @@ export function planOf(reader: CatalogueReader, kind: ConnectorKind, record: Con
   for (const [key, secretName] of Object.entries(stored.secrets)) {
     const secret = reader.get('secret', { tenant, name: secretName });
     if (secret === null) return broken(`the secret "${secretName}" does not exist`);
+    const unreadable = faultOfDecryption(secret.value);
+    if (unreadable !== null) return broken(`the secret "${secretName}" ${unreadable}`);
     if (secret.endpoint !== endpoint) return broken(`the secret "${secretName}" was not given for ${endpoint}; give it again`);
     if (key === 'url' && (serverOf(secret.value) === null || endpointOf(secret.value, stored.options) !== endpoint))
       return broken(`the secret "${secretName}" is not a URL of ${endpoint}`);

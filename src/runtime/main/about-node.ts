@@ -26,6 +26,7 @@ export function aboutNode(node: KnownParts): AboutNode {
       return (node.supervisor.statusOf(shard)?.bridges ?? []).map((report) => ({ shard, report }));
     }),
     sources: node.auth.status?.sources ?? {},
+    encryption: node.metadata.encryption,
     testSource: (name, facts) => node.auth.testSource(name, facts),
     page: () => ({
       ...pageOf(settings, listeners.certificates.expiries),

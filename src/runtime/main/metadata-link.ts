@@ -6,6 +6,7 @@ import { PRODUCT_VERSION } from '../../base/version.js';
 import type { Command, CommandOutcome } from '../../metadata/catalogue/commands.js';
 import type { MqttCall } from '../../metadata/grpc/ports.js';
 import type { NodeStatus } from '../../metadata/node-status.js';
+import type { EncryptionStatus } from '../../metadata/ports.js';
 import type { NodeIdentity } from '../../metadata/store/identity.js';
 import type { Settings } from '../../settings/schema.js';
 import type { WitnessedChange } from '../audit/audited-changes.js';
@@ -61,6 +62,8 @@ export class MetadataLink {
   /** The whole catalogue has come once. */
   hasFull = false;
   status: NodeStatus | null = null;
+  /** It is at most a second old. */
+  encryption: EncryptionStatus = { keyId: null, plainSecrets: 0, keys: [], fault: null };
   /** Null until the thread serves. It changes when the node joins a cluster or begins anew. */
   identity: NodeIdentity | null = null;
   /** The thread serves, and `identity` may have changed. */
@@ -171,6 +174,13 @@ export class MetadataLink {
     };
   }
 
+  /** Applies the encryption keys of a reload. */
+  takeEncryption({ encryption }: Settings): void {
+    if (encryption.key === this.#handOver.settings.encryption.key) return;
+    this.#handOver = { ...this.#handOver, settings: { ...this.#handOver.settings, encryption } };
+    this.#thread.post({ kind: 'encryption-key', key: encryption.key });
+  }
+
   /** `onFull` is called with it; a thread that is started again sends it by itself. */
   wantFull(): void {
     this.#thread.post({ kind: 'want-full' });
@@ -225,6 +235,11 @@ export class MetadataLink {
         return;
       case 'status':
         this.status = notice.status;
+        return;
+      case 'encryption':
+        if (notice.status.fault !== null && notice.status.fault !== this.encryption.fault)
+          this.#log.warn('encryption.key-missing', notice.status.fault);
+        this.encryption = notice.status;
         return;
       case 'fatal':
         if (!this.#hasServed || notice.fault.code !== 'RMQ-1019') this.#becomeFatal(errorOf(notice.fault));

@@ -129,6 +129,7 @@ export class MetadataOnlyNode {
     this.#settings = settings;
     if (this.#served !== null) this.#http = await HttpPort.replace(this.#http, http, this.#served);
     applySecurity();
+    this.#metadata.takeEncryption(settings);
   }
 
   /** It has no audit log. */
@@ -151,6 +152,7 @@ export class MetadataOnlyNode {
     const { name, isWell, sentence } = leaderCheck(this.#metadata.status);
     return {
       ...{ settings, origins: this.#origins(), protocols: [], bridges: [], sources: {} },
+      encryption: this.#metadata.encryption,
       testSource: () => Promise.reject(noShards()),
       page: () => ({
         ...pageOf(settings, this.certificates.expiries),

@@ -148,6 +148,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     cluster,
     descriptors,
     storage,
+    encryptionFault: () => metadata.encryption.fault,
     connectorReports: () => connectors.reports,
     certificates: () => listeners.certificates.expiries,
     sources: () => auth.status?.sources ?? {},

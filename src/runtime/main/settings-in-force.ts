@@ -75,6 +75,7 @@ export class SettingsInForce {
     this.#wanted = given.mqtt.connections_max;
     ports.commit();
     applySecurity();
+    metadata.takeEncryption(settings);
     const { listeners: handOvers, tls } = listeners.handOver();
     supervisor.postToAll({ kind: 'settings', settings, listeners: handOvers, tls });
     if (storageConfig !== null) storage?.takeConfig(storageConfig);

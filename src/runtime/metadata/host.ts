@@ -3,15 +3,15 @@ import { BrokerError } from '../../base/errors.js';
 import { CATCH_ALL } from '../../broker/streams/definition.js';
 import type { Command, CommandEnvelope } from '../../metadata/catalogue/commands.js';
 import type { Delta } from '../../metadata/catalogue/delta.js';
-import { encodeDelta } from '../../metadata/catalogue/delta-codec.js';
-import { RESOURCE_KINDS } from '../../metadata/catalogue/record-forms.js';
-import { type ResourceKind, TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
+import { TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
 import { faultOfVersion } from '../../metadata/feature-level.js';
 import type { MetadataNode } from '../../metadata/metadata-node.js';
 import { hashOfToken, NodeAccess } from '../../metadata/node-access.js';
 import { seedSetting, topicIdSeedOf } from '../../metadata/topic-id-seed.js';
+import { encryptionKeysIn } from '../../settings/encryption-schema.js';
 import { keepJoinToken } from '../data-directory/join-token.js';
 import { faultOf } from '../threads/fault.js';
+import { deltaNotice, fullNotice } from './catalogue-notices.js';
 import { catchUp, snapshotOf } from './catalogue-snapshot.js';
 import { answerCluster } from './cluster-answers.js';
 import { firstCommands } from './first-commands.js';
@@ -22,9 +22,6 @@ import { OutsideCalls } from './outside-calls.js';
 import { buildNode, firstPeersOf, type MetadataParts, openMetadata, peerTlsOf } from './parts.js';
 import { WitnessedAccess } from './witnessed-access.js';
 
-/** Positions of consumers change all the time: they are asked for when they are needed. */
-const KINDS_OF_MAIN: ReadonlySet<ResourceKind> = new Set(RESOURCE_KINDS.filter((kind) => kind !== 'offset' && kind !== 'group'));
-const KINDS_OF_THREADS: ReadonlySet<ResourceKind> = new Set([...KINDS_OF_MAIN].filter((kind) => kind !== 'secret'));
 const STATUS_MS = 1000;
 const LOOK_MS = 10;
 const FIRST_COMMANDS_MS_MAX = 10_000;
@@ -46,6 +43,7 @@ export class MetadataHost {
   readonly #timer: NodeJS.Timeout;
   readonly #access: NodeAccess;
   #node: MetadataNode;
+  #encryptionKeys: readonly string[];
   #isStopping = false;
   /** See `ThreadCatalogue.isConfirmed`. */
   #isConfirmed = false;
@@ -91,8 +89,9 @@ export class MetadataHost {
     this.#calls = calls;
     this.#access = access;
     this.#node = access.node;
+    this.#encryptionKeys = encryptionKeysIn(handOver.settings.encryption.key);
     this.#take(access.node);
-    this.#timer = setInterval(() => post({ kind: 'status', status: this.#node.status() }), STATUS_MS);
+    this.#timer = setInterval(() => this.#postStatus(), STATUS_MS);
   }
 
   onOrder(order: MetadataOrder): void {
@@ -117,6 +116,11 @@ export class MetadataHost {
       case 'grpc-token':
         this.#grpc.requireToken(order.token);
         return;
+      case 'encryption-key':
+        this.#encryptionKeys = encryptionKeysIn(order.key);
+        this.#node.encryption.setKeys(this.#encryptionKeys);
+        if (this.#node.catalogue.isReporting) this.#postFull();
+        return;
       case 'want-full':
         this.#postFull();
         return;
@@ -128,6 +132,7 @@ export class MetadataHost {
   #take(node: MetadataNode): void {
     this.#node = node;
     this.#access.node = node;
+    node.encryption.setKeys(this.#encryptionKeys);
     node.address = addressOf(this.#handOver.settings, this.#grpc);
     node.onFatal = (error) => this.#post({ kind: 'fatal', fault: faultOf(error, 'RMQ-1027') });
     node.onDelta = (delta) => this.#onDelta(delta);
@@ -286,19 +291,20 @@ export class MetadataHost {
   }
 
   #postFull(): void {
-    const { catalogue } = this.#node;
-    const withSecrets = catalogue.reader.count('secret') > 0 ? [...catalogue.encodeFull(KINDS_OF_MAIN)] : null;
-    this.#post({ kind: 'full', chunks: [...catalogue.encodeFull(KINDS_OF_THREADS)], withSecrets, isConfirmed: this.#isConfirmed });
+    this.#post(fullNotice(this.#node, this.#isConfirmed));
+    this.#post({ kind: 'encryption', status: this.#node.encryption.status() });
+  }
+
+  #postStatus(): void {
+    this.#post({ kind: 'status', status: this.#node.status() });
+    if (this.#node.catalogue.isReporting) this.#post({ kind: 'encryption', status: this.#node.encryption.status() });
   }
 
   #onDelta(delta: Delta): void {
     if (this.#refusesLevel()) return;
     this.#access.onDelta(delta);
     if (delta.type === 'reset') this.#postFull();
-    else {
-      const withSecrets = delta.changes.some(({ kind }) => kind === 'secret') ? encodeDelta(delta, KINDS_OF_MAIN) : null;
-      this.#post({ kind: 'delta', bytes: encodeDelta(delta, KINDS_OF_THREADS), withSecrets });
-    }
+    else this.#post(deltaNotice(this.#node, delta));
   }
 
   #propose(ticket: number, commands: readonly Command[], deadlineMs: number): void {

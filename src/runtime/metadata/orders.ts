@@ -2,6 +2,7 @@ import type { JournalShape } from '../../journal/placement.js';
 import type { Command, CommandOutcome } from '../../metadata/catalogue/commands.js';
 import type { MqttCall, StreamDefaults } from '../../metadata/grpc/ports.js';
 import type { NodeStatus } from '../../metadata/node-status.js';
+import type { EncryptionStatus } from '../../metadata/ports.js';
 import type { RequestFailure } from '../../metadata/requests.js';
 import type { NodeIdentity } from '../../metadata/store/identity.js';
 import type { Settings } from '../../settings/schema.js';
@@ -75,6 +76,8 @@ export type MetadataOrder =
   | { readonly kind: 'tls'; readonly files: PeerFiles }
   /** The token that gRPC calls need after a reload; empty: none. */
   | { readonly kind: 'grpc-token'; readonly token: string }
+  /** The value of `encryption.key` after a reload. */
+  | { readonly kind: 'encryption-key'; readonly key: string }
   /** Answered by `full`. */
   | { readonly kind: 'want-full' }
   | { readonly kind: 'stop' };
@@ -106,6 +109,7 @@ export type MetadataNotice =
   | { readonly kind: 'changed'; readonly changes: readonly WitnessedChange[] }
   | { readonly kind: 'mqtt-call'; readonly ticket: number; readonly call: MqttCall }
   | { readonly kind: 'status'; readonly status: NodeStatus }
+  | { readonly kind: 'encryption'; readonly status: EncryptionStatus }
   /** The node cannot go on; its process ends. */
   | { readonly kind: 'fatal'; readonly fault: Fault }
   | ThreadNotice;

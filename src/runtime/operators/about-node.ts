@@ -3,6 +3,7 @@ import type { SourceTested } from '../../auth/chain/test-source.js';
 import type { ConnectFacts } from '../../auth/ports.js';
 import type { ShardId } from '../../broker/model.js';
 import type { BridgeReport } from '../../connectors/mqtt/bridge.js';
+import type { EncryptionStatus } from '../../metadata/ports.js';
 import type { Settings } from '../../settings/schema.js';
 import type { SettingOrigins } from '../../settings/setting-rows.js';
 import type { SourceStatus } from '../auth/orders.js';
@@ -19,6 +20,7 @@ export interface AboutNode {
   readonly bridges: readonly { readonly shard: ShardId; readonly report: BridgeReport }[];
   /** Authentication sources that are in use, by name. */
   readonly sources: Readonly<Record<string, SourceStatus>>;
+  readonly encryption: EncryptionStatus;
   /** Asks one about a user. Null: it is not in use. @throws BrokerError RMQ-1024. */
   testSource(name: string, facts: ConnectFacts): Promise<SourceTested | null>;
   page(): NodePage;

@@ -12,6 +12,7 @@ export type AlarmName =
   | 'connections-high'
   | 'descriptors-short'
   | 'certificate-expiring'
+  | 'encryption-key-missing'
   | 'authentication-source-down'
   | 'shard-restarted'
   | 'store-failing'
@@ -85,6 +86,12 @@ export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
   'certificate-expiring': {
     summary: 'A certificate or a certificate revocation list expires soon, or is not valid now.',
     advice: 'Replace the files and run `robust-server reload`. Open connections are not interrupted.',
+  },
+  'encryption-key-missing': {
+    summary: 'This node cannot decrypt some stored secrets, or cannot encrypt secrets because another node lacks its key.',
+    advice:
+      'Run `robust-ctl secret status` to see which key is missing on which node. Add it to `encryption.key` or its file, and reload. ' +
+      'Until then, connectors with such a secret wait, and RocketMQ users with one cannot log in.',
   },
   'authentication-source-down': {
     summary: 'An authentication source does not answer, so its users may be unable to connect.',

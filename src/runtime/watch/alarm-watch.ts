@@ -41,6 +41,7 @@ export interface WatchedNode {
   readonly shards: readonly WatchedShard[];
   readonly publishes: readonly PublishCount[];
   readonly certificates: readonly CertificateTerm[];
+  readonly encryptionFault?: string | null;
   /** Sources of authentication, by their names in the settings. */
   readonly sources: readonly { readonly name: string; readonly isDown: boolean }[];
 }
@@ -124,7 +125,16 @@ export class AlarmWatch {
 
   #lookAtNode(nowMs: number): void {
     const alarms = this.#alarms;
-    const { connections, connectionsMax, isShortOfDescriptors, shards, publishes, certificates, sources } = this.#node();
+    const {
+      connections,
+      connectionsMax,
+      isShortOfDescriptors,
+      shards,
+      publishes,
+      certificates,
+      sources,
+      encryptionFault = null,
+    } = this.#node();
     const { connections_high, certificate_expires_within } = this.#settings();
     const share = (connections * 100) / connectionsMax;
     const isFull = shareState(share, connections_high);
@@ -148,6 +158,7 @@ export class AlarmWatch {
       const message = (): string => `${subject}${fault === null ? ` expires at ${new Date(term.notAfterMs).toISOString()}` : `: ${fault}`}`;
       alarms.look('certificate-expiring', subject, stateOf(isNear), message, nowMs);
     }
+    alarms.look('encryption-key-missing', '', stateOf(encryptionFault !== null), () => encryptionFault ?? '', nowMs);
     for (const { name, isDown } of sources)
       alarms.look('authentication-source-down', name, stateOf(isDown), () => `authentication source ${name} does not answer`, nowMs);
   }

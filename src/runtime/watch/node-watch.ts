@@ -63,6 +63,8 @@ export interface WatchHost {
   certificates(): readonly CertificateTerm[];
   /** The sinks and sources that run on this node. */
   connectorReports?(): readonly ConnectorReport[];
+  /** Why stored secrets cannot be decrypted or encrypted; null if they can. */
+  encryptionFault?(): string | null;
   /** Absent or null without `storage.remote.url`. */
   readonly storage?: Pick<NodeStorage, 'status' | 'checkpoints'> | null;
 }
@@ -272,6 +274,7 @@ export class NodeWatch {
           isJournalFull: status?.isJournalFull ?? false,
         };
       }),
+      encryptionFault: this.#host.encryptionFault?.() ?? null,
       certificates: this.#host.certificates(),
       sources: Object.entries(this.#host.sources()).map(([name, { isDown }]) => ({ name, isDown })),
     };

@@ -1,6 +1,7 @@
 import { Option } from 'commander';
-import { SECRET_DELETE, SECRET_LIST, SECRET_SET } from '../../../admin/questions/secrets.js';
+import { SECRET_DELETE, SECRET_LIST, SECRET_SET, SECRET_STATUS } from '../../../admin/questions/secrets.js';
 import { BrokerError } from '../../../base/errors.js';
+import { tableText } from '../answer-text.js';
 import { tellDone } from '../pages.js';
 import { questionVerb } from '../question-verb.js';
 import { type TenantFlag, tenant, type VerbGroup, verb } from '../verb.js';
@@ -30,6 +31,17 @@ const SET_VERB = verb<TenantFlag & { readonly file?: string; readonly for: strin
   },
 });
 
+const STATUS_VERB = questionVerb('secret status', SECRET_STATUS, {
+  text: ({ keyId, plainSecrets, keys, fault }) =>
+    [
+      `Key for new secrets: ${keyId ?? 'none'}\n`,
+      `Unencrypted secrets: ${plainSecrets}\n`,
+      keys.length === 0 ? '' : tableText(keys, [['KEY', 'id'], 'secrets', 'missingOn']),
+      fault === null ? '' : `Problem: ${fault}\n`,
+    ].join(''),
+  hasFailed: ({ fault }) => fault !== null,
+});
+
 export const SECRET_VERBS: VerbGroup = {
   topic: 'secret',
   summary: 'Passwords, tokens and keys of sinks and sources',
@@ -37,5 +49,6 @@ export const SECRET_VERBS: VerbGroup = {
     SET_VERB,
     questionVerb('secret list', SECRET_LIST, { columns: ['name', 'tenant', ['FOR', 'endpoint'], 'origin', 'usedBy'] }),
     questionVerb('secret delete', SECRET_DELETE),
+    STATUS_VERB,
   ],
 };

@@ -4,7 +4,7 @@ import type { Done } from '../../../admin/questions/question.js';
 import type { Kept } from '../../../admin/questions/resources.js';
 import type { Credentials } from '../../../auth/passwords/credentials.js';
 import { BrokerError } from '../../../base/errors.js';
-import { secretKeyIn, secretKeyText, withoutSecretKey } from '../../../base/secret-keys.js';
+import { includesSecretKey, secretKeyText, withoutSecretKey } from '../../../base/secret-keys.js';
 import { parseStoredPassword, whyUnsupported } from '../../../base/stored-password.js';
 import type { ResourceRecord } from '../../../metadata/catalogue/resources.js';
 import { reachesOtherTenants } from '../../../metadata/ports.js';
@@ -29,7 +29,7 @@ async function putUser(node: AskedNode, ask: UserPutAsk): Promise<Done> {
     tenant,
     name,
     passwordHash,
-    scram: withSecretKey(scram, ask, secretKeyIn(known?.scram ?? []) !== null),
+    scram: withSecretKey(scram, ask, includesSecretKey(known?.scram ?? [])),
     isSuperuser: ask.isSuperuser ?? known?.isSuperuser ?? false,
     comment: ask.comment ?? known?.comment ?? '',
   };
@@ -43,7 +43,7 @@ async function putUser(node: AskedNode, ask: UserPutAsk): Promise<Done> {
 function withSecretKey(keys: readonly string[], { password, hasSecretKey }: UserPutAsk, hadOne: boolean): readonly string[] {
   if (!(hasSecretKey ?? hadOne)) return withoutSecretKey(keys);
   if (password !== null && password !== '') return [...keys, secretKeyText(password)];
-  if (hasSecretKey === true && secretKeyIn(keys) === null) throw new BrokerError('RMQ-1036', '(a secret key needs the password itself)');
+  if (hasSecretKey === true && !includesSecretKey(keys)) throw new BrokerError('RMQ-1036', '(a secret key needs the password itself)');
   return keys;
 }
 
@@ -90,7 +90,7 @@ export async function credentialsOf(password: string): Promise<Credentials> {
 }
 
 function rowOf({ passwordHash, scram, ...user }: ResourceRecord<'user'>): Kept<UserRow> {
-  return { ...user, hasPassword: passwordHash !== '', ...(secretKeyIn(scram) === null ? {} : { hasSecretKey: true }) };
+  return { ...user, hasPassword: passwordHash !== '', ...(includesSecretKey(scram) ? { hasSecretKey: true } : {}) };
 }
 
 export const USER_ANSWERS: readonly Answerer[] = [

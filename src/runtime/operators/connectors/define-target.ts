@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { ConnectorAsk } from '../../../admin/questions/connectors.js';
 import { isOwnUrl, serverOf } from '../../../base/connector-url.js';
+import { faultOfDecryption } from '../../../base/encrypted-text.js';
 import type { ConnectorDefinition, TypeDescription } from '../../../connectors/control/ports.js';
 import type { SecretValue } from '../../../metadata/catalogue/secret-resource.js';
 import { endpointOf } from '../../connectors/endpoint.js';
@@ -73,8 +74,9 @@ function takeUrl(draft: Draft, kept: string, ask: ConnectorAsk, names: Map<strin
   const text = ask.url || kept;
   const secretName = ask.secrets?.url ?? null;
   if (secretName !== null) {
-    const server = serverOf(findSecret(draft, 'url', secretName).value);
-    if (server === null) throw invalid(`the secret "${secretName}" is not a URL`);
+    const { value } = findSecret(draft, 'url', secretName);
+    const server = serverOf(value);
+    if (server === null) throw invalid(`the secret "${secretName}" ${faultOfDecryption(value) ?? 'is not a URL'}`);
     if (ask.url && ask.url !== server) throw invalid('url is given both as a value and as the name of a secret');
     return server;
   }

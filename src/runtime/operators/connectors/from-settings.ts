@@ -1,3 +1,4 @@
+import { faultOfDecryption } from '../../../base/encrypted-text.js';
 import { BrokerError, ERROR_TABLE } from '../../../base/errors.js';
 import type { Logger } from '../../../base/logger.js';
 import type { ConnectorName, ConnectorPlan, InputFindings } from '../../../connectors/control/ports.js';
@@ -9,7 +10,7 @@ import { adviceFor, withEventsStream } from './advice.js';
 import { type ConnectorWish, defineConnector } from './define-connector.js';
 import { Draft } from './draft.js';
 import { readUrl } from './given-url.js';
-import { type ConnectorGround, checkTenant, connectorsOf, invalid, recordsOf, withDefinition } from './ground.js';
+import { type ConnectorGround, checkTenant, connectorsOf, invalid, recordsOf, refused, withDefinition } from './ground.js';
 import { checkRule } from './rule-answers.js';
 
 /* Brings the catalogue in line with the sinks, sources, rules and secrets of the settings. Only what differs is inspected and written. */
@@ -64,6 +65,11 @@ async function prepareTenant(ground: ConnectorGround, draft: Draft, wanted: Conn
       const endpoint = server === '' ? kept : endpointOf(readUrl(server, false).shown, {});
       draft.put('secret', { tenant, name, value, endpoint, owner: '', isFromSettings: true });
     });
+  // A missing key is no mistake in the definitions. It must prevent neither the start nor the reload that brings the key.
+  for (const name of givenAgain) {
+    const fault = faultOfDecryption(draft.reader.get('secret', { tenant: draft.tenant, name })?.value ?? '');
+    if (fault !== null) throw refused(`the secret "${name}" ${fault}`, 'Add the key, and run `robust-server reload`');
+  }
   for (const rule of wanted.rules) draft.put('rule', ruleValue(rule, 'settings'));
   const plans: ConnectorPlan[] = [];
   for (const wish of connectors.map((connector) => wishOf(draft, connector)))

@@ -1,6 +1,6 @@
 import type { TenantListAsk } from '../../../admin/questions/connector-forms.js';
 import type { Done, Page } from '../../../admin/questions/question.js';
-import { SECRET_DELETE, SECRET_LIST, SECRET_SET, type SecretAsk, type SecretRow } from '../../../admin/questions/secrets.js';
+import { SECRET_DELETE, SECRET_LIST, SECRET_SET, SECRET_STATUS, type SecretAsk, type SecretRow } from '../../../admin/questions/secrets.js';
 import { BrokerError } from '../../../base/errors.js';
 import type { ConnectorName, ConnectorPlan } from '../../../connectors/control/ports.js';
 import { endpointOf } from '../../connectors/endpoint.js';
@@ -61,6 +61,7 @@ async function remove(node: AskedNode, key: ConnectorName): Promise<Done> {
 
 export const SECRET_ANSWERS: readonly Answerer[] = [
   answerer(SECRET_LIST, list),
+  answerer(SECRET_STATUS, async (node) => node.about().encryption),
   answerer(SECRET_SET, set),
   answerer(SECRET_DELETE, remove),
 ];

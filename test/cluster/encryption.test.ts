@@ -1,0 +1,118 @@
+import assert from 'node:assert/strict';
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { RemotingCalls } from '../../src/clients/rocketmq/remoting-calls.js';
+import { askControl } from '../../src/launcher/control-client.js';
+import { KeyRing } from '../../src/metadata/encryption/key-ring.js';
+import { read, run, said } from '../clients/run-ctl.js';
+import { runServer } from '../durability/restore-runs.js';
+import { eventually } from '../resilience/deadline.js';
+import { Receiver } from '../runtime/operators/connectors/receiver.js';
+import { DEADLINE_MS, LocalNode } from './local-node.js';
+
+const [OLD, NEW] = ['old-key-'.repeat(4), 'new-key-'.repeat(4)];
+const [OLD_ID, NEW_ID] = new KeyRing([OLD, NEW]).ids;
+const PASSWORD = 'planted-password';
+const SECRET_NAME = 'name-of-the-secret';
+const OPTIONS = { timeout: 2 * DEADLINE_MS };
+const folder = mkdtempSync(join(tmpdir(), 'robustmq-encryption-'));
+after(() => rmSync(folder, { recursive: true, force: true }));
+
+function file(name: string, text: string): string {
+  writeFileSync(join(folder, name), `${text}\n`);
+  return join(folder, name);
+}
+
+function filesWith(path: string, text: string): string[] {
+  const paths = readdirSync(path, { recursive: true, encoding: 'utf8' }).map((name) => join(path, name));
+  return paths.filter((one) => statSync(one).isFile() && readFileSync(one).includes(text));
+}
+
+async function reloadWith(node: LocalNode, keyFile: string, keys: string): Promise<void> {
+  file(keyFile, keys);
+  await askControl(node.dataPath, { verb: 'reload' }, DEADLINE_MS);
+}
+
+function untilSays(node: LocalNode, command: string, pattern: string): Promise<void> {
+  const matches = async (): Promise<boolean> => new RegExp(pattern).test((await run(node, ...command.split(' '))).out);
+  return eventually(`${command} shows ${pattern}`, matches, DEADLINE_MS);
+}
+
+/** Makes a RocketMQ request that is signed with the user's secret key. */
+async function sign(node: LocalNode): Promise<void> {
+  const url = (await node.status()).listeners.find(({ name }) => name === 'rocketmq.broker')?.url ?? '';
+  const calls = new RemotingCalls({
+    host: '127.0.0.1',
+    port: Number(url.split(':').at(-1)),
+    login: { userName: 'ann', password: PASSWORD },
+  });
+  await calls.ask('maxOffset', { topic: 'events', queueId: 0 }).finally(() => calls.close());
+}
+
+test('encryption: no file has a secret, a cluster rotates its key, and a restored node waits for the key', OPTIONS, async (context) => {
+  const receiver = await Receiver.start(context);
+  const [store, backups] = [join(folder, 'store'), join(folder, 'backups')];
+  for (const path of [store, backups]) mkdirSync(path);
+  const prepare = (name: string, ...settings: string[]): Promise<LocalNode> =>
+    LocalNode.prepare(context, name, `encryption.key_file=${file(name, OLD)}`, ...settings);
+  const first = await prepare(
+    'n1',
+    `storage.remote.url=file://${store}`,
+    'storage.remote.checkpoint_interval=1s',
+    'storage.remote.upload_interval=1s',
+  );
+  const second = await prepare('n2', 'roles=meta');
+  await Promise.all([first.start(), second.start()]);
+  const passwordFile = file('password', PASSWORD);
+  await said(first, 'secret', 'set', SECRET_NAME, '--file', passwordFile);
+  await said(first, 'user', 'add', 'ann', '--secret-key', '--password-file', passwordFile);
+  await said(first, 'stream', 'create', 'events', '--tier', 'behind');
+  await said(first, 'sink', 'create', 'hook', '--to', receiver.url, '--filter', 'hook', '--secret', `header.X-Key=${SECRET_NAME}`);
+  assert.equal(receiver.last.headers['x-key'], PASSWORD);
+  await sign(first);
+  await said(first, 'backup', join(backups, 'one'));
+  await said(first, 'mqtt', 'publish', 'events', 'checkpoints begin with the first upload', '--qos', '1');
+  const hasCheckpoint = (): boolean =>
+    readdirSync(store, { recursive: true }).some((name) => /checkpoints\/catalogue\/.+(?<!\.tmp)$/.test(String(name)));
+  await eventually('the store has a checkpoint of the catalogue', hasCheckpoint, DEADLINE_MS);
+
+  await second.join(first);
+  await reloadWith(first, 'n1', `${NEW},${OLD}`);
+  await untilSays(second, 'secret status', `${NEW_ID} +0 +n2`);
+  await reloadWith(second, 'n2', `${NEW},${OLD}`);
+  for (const node of [first, second]) await untilSays(node, 'secret status', `${NEW_ID} +2`);
+  await Promise.all([first.stop(), second.stop()]);
+  for (const path of [first.dataPath, second.dataPath, store, backups]) {
+    assert.notDeepEqual(filesWith(path, SECRET_NAME), [], `the search finds plain text in ${path}`);
+    for (const text of [PASSWORD, btoa(PASSWORD), OLD, NEW]) assert.deepEqual(filesWith(path, text), []);
+  }
+  assert.doesNotMatch(first.output + second.output, /planted|(old|new)-key-/);
+
+  mkdirSync(`${store}-new`);
+  const newStore = `storage.remote.url=file://${store}-new`;
+  const restored = await prepare('m1', newStore);
+  const { code, err } = await runServer([`data_path=${restored.dataPath}`, 'runtime.shards=1', newStore], 'restore', join(backups, 'one'));
+  assert.equal(code, 0, err);
+  for (const name of ['metadata', 'journal']) chmodSync(join(restored.dataPath, name), 0o755);
+  file('m1', NEW);
+  const sinkOfSettings = `[[connectors.sinks]]\nname = "filed"\nfilters = ["filed"]\nurl = "${receiver.url}"
+    secrets = { "header.X-Key" = "${SECRET_NAME}" }`;
+  await restored.start({ ROBUST_MQ_CONFIG: file('server.toml', `alarms.hold = "0s"\n${sinkOfSettings}`) });
+  for (const { dataPath } of [first, restored])
+    for (const name of ['metadata', 'journal']) assert.equal(statSync(join(dataPath, name)).mode & 0o777, 0o700, name);
+  assert.match(restored.output, new RegExp(`need the key ${OLD_ID}`));
+  await said(restored, 'mqtt', 'publish', 'hook', '{}', '--qos', '1');
+  await untilSays(restored, 'alarm list', 'encryption-key-missing');
+  assert.match((await read(restored, 'sink', 'show', 'hook')).lastError.text, new RegExp(`needs the key ${OLD_ID}`));
+  await assert.rejects(sign(restored), /login failed/);
+  assert.equal(receiver.rows.length, 0);
+
+  await reloadWith(restored, 'm1', `${NEW},${OLD}`);
+  await receiver.until(1);
+  assert.equal(receiver.last.headers['x-key'], PASSWORD);
+  await untilSays(restored, 'secret status', `${NEW_ID} +2`);
+  await untilSays(restored, 'sink list', 'filed');
+  await sign(restored);
+});

@@ -1,0 +1,167 @@
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { test } from 'node:test';
+import { encryptedBodyOf, encryptedText, encryptionKeyIdOf } from '../../src/base/encrypted-text.js';
+import { secretKeyIn, secretKeyText } from '../../src/base/secret-keys.js';
+import { Catalogue } from '../../src/metadata/catalogue/catalogue.js';
+import { encodeBatch } from '../../src/metadata/catalogue/command-codec.js';
+import type { Command } from '../../src/metadata/catalogue/commands.js';
+import { SECRET_LENGTH_MAX } from '../../src/metadata/catalogue/limits.js';
+import { KeyRing } from '../../src/metadata/encryption/key-ring.js';
+import { SecretEncryption } from '../../src/metadata/encryption/secret-encryption.js';
+import { examineSettings } from '../../src/settings/parse.js';
+
+const [OLD, NEW] = ['a'.repeat(32), 'b'.repeat(32)];
+const [OLD_ID, NEW_ID] = new KeyRing([OLD, NEW]).ids;
+/** The value "planted" of the secret "db" under OLD. */
+const GOLDEN = '\0aes-256-gcm$13dc3ab6ec33e412$AAECAwQFBgcICQoLnJUzUEyhIaNEHBkOn9KLiMJsMs/XrCo=';
+const DB = { tenant: 'default', name: 'db' };
+
+function putSecret(value: string, name = 'db'): Command {
+  return { kind: 'put-secret', value: { ...DB, name, value, endpoint: '', owner: '', isFromSettings: false }, expected: null };
+}
+
+/** Nodes that share one catalogue. The first is the leader. */
+class Cluster {
+  readonly nodes: SecretEncryption[] = [];
+  readonly catalogue = new Catalogue({
+    onDelta: (delta) => {
+      for (const node of this.nodes) node.onDelta(delta);
+    },
+  });
+
+  constructor(keys: readonly (readonly string[])[], version = '0.10.0') {
+    this.catalogue.isReporting = true;
+    this.apply([{ kind: 'initialise-cluster', id: randomUUID(), name: 'test', tokenHash: '', firstVoters: keys.length }]);
+    for (const [at, own] of keys.entries()) {
+      const id = at + 1;
+      this.apply([{ kind: 'register-node', id, uuid: randomUUID(), name: `n${id}`, address: `n${id}:1`, roles: ['meta'], version }]);
+      this.nodes.push(new SecretEncryption(this.catalogue, id));
+      this.nodes[at].setKeys(own);
+    }
+  }
+
+  apply(commands: readonly Command[], isAccepted = true): void {
+    const data = encodeBatch({ atMs: 0, envelopes: commands.map((command) => ({ command, requestId: null })) });
+    for (const outcome of this.catalogue.apply({ type: 'normal', term: 1, index: this.catalogue.reader.index + 1, data }))
+      assert.equal(outcome.isOk, isAccepted, JSON.stringify(outcome));
+  }
+
+  propose(command: Command, at = 0): void {
+    const envelopes = this.nodes[at].encrypt([{ command, requestId: null }]);
+    if (typeof envelopes === 'string') throw new Error(envelopes);
+    this.apply([envelopes[0].command]);
+  }
+
+  settle(): void {
+    for (let step = 0; step < 20; step += 1) {
+      const commands = this.nodes.flatMap((node, at) => node.nextCommands(at === 0));
+      if (commands.length === 0) return;
+      this.apply(commands);
+    }
+    assert.fail('the nodes keep writing');
+  }
+
+  get storedKeyId(): string | null {
+    return encryptionKeyIdOf(this.catalogue.reader.get('secret', DB)?.value ?? '');
+  }
+
+  read(at = 0): string {
+    return this.nodes[at].decryptRecord('secret', this.catalogue.reader.get('secret', DB) ?? assert.fail()).value;
+  }
+}
+
+test('encryption: the golden ciphertext opens, but not in another record', () => {
+  const cluster = new Cluster([[OLD]]);
+  cluster.apply([putSecret(GOLDEN), putSecret(GOLDEN, 'copy')]);
+  assert.equal(cluster.read(), 'planted');
+  assert.match(cluster.nodes[0].status().fault ?? '', /are damaged \(1\)/);
+  assert.throws(() => cluster.propose(putSecret(GOLDEN, 'other')), /reserved form/);
+});
+
+test('encryption: equal values give different ciphertexts, and every altered or shortened one is refused', () => {
+  const ring = new KeyRing([OLD]);
+  const text = ring.encrypt(OLD_ID, 'planted', '');
+  assert.notEqual(ring.encrypt(OLD_ID, 'planted', ''), text);
+  for (let at = 0; at < encryptedBodyOf(text).length; at += 1) {
+    const body = encryptedBodyOf(text);
+    body[at] ^= 1;
+    for (const damaged of [body, body.subarray(0, at)]) assert.equal(ring.decrypt(encryptedText(OLD_ID, damaged), ''), null);
+  }
+});
+
+test('encryption: a new cluster encrypts its first secret, with the length limit of plain text', () => {
+  const cluster = new Cluster([[OLD], [OLD]]);
+  const longest = '€'.repeat(SECRET_LENGTH_MAX);
+  cluster.propose(putSecret(longest));
+  assert.deepEqual([cluster.storedKeyId, cluster.read(1)], [OLD_ID, longest]);
+  assert.throws(() => cluster.propose(putSecret(`${longest}x`)), /too long/);
+});
+
+test('encryption: it waits for older nodes and for a shared key, and says so', () => {
+  for (const [cluster, reason] of [
+    [new Cluster([[OLD], [OLD]], '0.9.0'), /upgrade these nodes/],
+    [new Cluster([[OLD], []]), /no encryption.key in common/],
+    [new Cluster([[OLD], [NEW]]), /no encryption.key in common/],
+  ] as const) {
+    cluster.settle();
+    cluster.propose(putSecret('planted'));
+    cluster.settle();
+    assert.deepEqual([cluster.storedKeyId, cluster.read(1)], [null, 'planted']);
+    assert.match(cluster.nodes[0].status().fault ?? '', reason);
+  }
+});
+
+test('encryption: keys are introduced and rotated node by node, and every node can read at each step', () => {
+  const cluster = new Cluster([[], [], []]);
+  cluster.apply([...Array.from({ length: 600 }, (_, at) => putSecret('other', `s${at}`)), putSecret('planted')]);
+  assert.deepEqual(cluster.nodes[0].nextCommands(true), []);
+  const used: (string | null)[] = [];
+  for (const keys of [[OLD], [NEW, OLD], [NEW]])
+    for (const node of cluster.nodes) {
+      node.setKeys(keys);
+      cluster.settle();
+      used.push(cluster.storedKeyId);
+      for (const at of cluster.nodes.keys()) assert.equal(cluster.read(at), 'planted');
+    }
+  assert.deepEqual(used, [null, null, OLD_ID, OLD_ID, OLD_ID, NEW_ID, NEW_ID, NEW_ID, NEW_ID]);
+  assert.deepEqual(cluster.nodes[2].status().keys, [{ id: NEW_ID, secrets: 601, missingOn: [] }]);
+});
+
+test('encryption: re-encryption does not overwrite a concurrent change', () => {
+  const cluster = new Cluster([[OLD]]);
+  cluster.settle();
+  cluster.apply([putSecret('before')]);
+  const step = cluster.nodes[0].nextCommands(true);
+  cluster.propose(putSecret('after'));
+  cluster.apply(step, false);
+  assert.equal(cluster.read(), 'after');
+});
+
+test('encryption: a node that lost its key names it, stores no plain text, and keeps the ciphertext', () => {
+  const cluster = new Cluster([[OLD], [OLD]]);
+  const password = 'p'.repeat(750);
+  const user = { ...DB, passwordHash: '', isSuperuser: false, comment: '', scram: [secretKeyText(password)] };
+  const userOn = (at: number) => cluster.nodes[at].decryptRecord('user', cluster.catalogue.reader.get('user', DB) ?? assert.fail());
+  cluster.propose({ kind: 'put-user', value: user, expected: 0 });
+  cluster.nodes[1].setKeys([]);
+  cluster.settle();
+  assert.match(cluster.nodes[1].status().fault ?? '', new RegExp(OLD_ID));
+  assert.equal(secretKeyIn(userOn(1).scram), null);
+  assert.throws(() => cluster.propose(putSecret('planted'), 1), new RegExp(OLD_ID));
+  cluster.propose({ kind: 'put-user', value: { ...userOn(1), comment: 'changed' }, expected: null }, 1);
+  assert.deepEqual(secretKeyIn(userOn(0).scram), Buffer.from(password));
+  cluster.propose(putSecret('planted'));
+  assert.deepEqual(cluster.nodes[0].status().keys, [{ id: OLD_ID, secrets: 2, missingOn: ['n2'] }]);
+});
+
+test('encryption: keys come from the environment, and a short one is refused without being shown', () => {
+  const examine = (key: string) =>
+    examineSettings({ configPath: null, assignments: [], environment: { ROBUST_MQ_SERVER_ENCRYPTION_KEY: key } });
+  for (const key of [`${NEW}, ${OLD}\n`, '1'.repeat(64)]) assert.deepEqual(examine(key).problems, []);
+  for (const key of ['planted', `${OLD},planted`, `planted${OLD},`]) {
+    const problems = JSON.stringify(examine(key).problems);
+    assert.match(problems, /32 to 256/);
+    assert.doesNotMatch(problems, /planted/);
+  }
+});
