@@ -13,7 +13,7 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   stop_grace_period: 35s
-  secrets: [admin-password, operator-password, api-token, cluster-token, store-key, ca.pem, node.pem, node.key]
+  secrets: [admin-password, operator-password, api-token, encryption-key, cluster-token, store-key, ca.pem, node.pem, node.key]
   depends_on:
     store: { condition: service_healthy }
 
@@ -22,6 +22,7 @@ x-settings: &settings
   ROBUST_MQ_SERVER_BOOTSTRAP_PASSWORD_FILE: /run/secrets/admin-password
   ROBUST_MQ_SERVER_BOOTSTRAP_OPERATOR_PASSWORD_FILE: /run/secrets/operator-password
   ROBUST_MQ_SERVER_HTTP_TOKEN_FILE: /run/secrets/api-token
+  ROBUST_MQ_SERVER_ENCRYPTION_KEY_FILE: /run/secrets/encryption-key
   ROBUST_MQ_SERVER_RUNTIME_SHARDS: 2 # the nodes share one machine
   ROBUST_MQ_SERVER_METADATA_PEERS: n1=n1:1228,n2=n2:1228,n3=n3:1228
   ROBUST_MQ_SERVER_METADATA_TOKEN_FILE: /run/secrets/cluster-token
@@ -132,6 +133,7 @@ secrets:
   admin-password: { file: secrets/admin-password }
   operator-password: { file: secrets/operator-password }
   api-token: { file: secrets/api-token }
+  encryption-key: { file: secrets/encryption-key }
   cluster-token: { file: secrets/cluster-token }
   store-key: { file: secrets/store-key }
   store.json: { file: secrets/store.json }

@@ -18,7 +18,8 @@ services:
       ROBUST_MQ_SERVER_BOOTSTRAP_PASSWORD_FILE: /run/secrets/admin-password
       ROBUST_MQ_SERVER_BOOTSTRAP_OPERATOR_PASSWORD_FILE: /run/secrets/operator-password
       ROBUST_MQ_SERVER_HTTP_TOKEN_FILE: /run/secrets/api-token
-    secrets: [admin-password, operator-password, api-token]
+      ROBUST_MQ_SERVER_ENCRYPTION_KEY_FILE: /run/secrets/encryption-key
+    secrets: [admin-password, operator-password, api-token, encryption-key]
     volumes: ["data:/data"]
     ports:
       - ${ROBUSTMQ_BIND:-127.0.0.1}:1883:1883 # MQTT
@@ -37,3 +38,4 @@ secrets:
   admin-password: { file: secrets/admin-password }
   operator-password: { file: secrets/operator-password }
   api-token: { file: secrets/api-token }
+  encryption-key: { file: secrets/encryption-key }

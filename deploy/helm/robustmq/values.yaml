@@ -36,6 +36,7 @@ secretMounts: []
 
 auth:
   # A Secret with the keys cluster-token, api-token, client-password and dashboard-password. Empty: NAME-auth is generated.
+  # With the optional key encryption-key, stored secrets are encrypted; see docs/encryption.md.
   existingSecret: ""
   allowAnonymous: false
 

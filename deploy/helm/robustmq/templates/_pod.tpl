@@ -49,6 +49,9 @@ containers:
       - name: POD_ZONE
         valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
       - { name: ROBUST_MQ_CONFIG, value: /etc/robustmq/server.toml }
+      # This is a variable and not a file, because the Secret may lack the key.
+      - name: ROBUST_MQ_SERVER_ENCRYPTION_KEY
+        valueFrom: { secretKeyRef: { name: {{ quote $secrets.auth }}, key: encryption-key, optional: true } }
       - name: ROBUST_MQ_SERVER_METADATA_JOIN
         valueFrom: { configMapKeyRef: { name: {{ .root.Release.Name }}-discovery, key: join } }
       {{- if eq .pool.name "main" }}

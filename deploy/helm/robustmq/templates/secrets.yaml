@@ -13,6 +13,10 @@ data:
   {{- range list "cluster-token" "api-token" "client-password" "dashboard-password" }}
   {{ . }}: {{ dig "data" . (randAlphaNum 32 | b64enc) $existing | quote }}
   {{- end }}
+  {{- /* An upgrade adds no encryption key, because a rollback would delete it. */}}
+  {{- if or (not $existing) (dig "data" "encryption-key" "" $existing) }}
+  encryption-key: {{ dig "data" "encryption-key" (randAlphaNum 48 | b64enc) $existing | quote }}
+  {{- end }}
 {{- end }}
 {{- if not .Values.tls.nodeSecret }}
 {{- $name := include "robustmq.nodeSecret" . }}

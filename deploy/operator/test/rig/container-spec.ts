@@ -51,7 +51,12 @@ export async function commandOf(pod: Pod, ctlArgs?: readonly string[]): Promise<
   for (const { name, value = '', valueFrom } of container.env ?? []) {
     if (valueFrom === undefined) env[name] = expand(value);
     else if (valueFrom.fieldRef) env[name] = fieldOf(pod, valueFrom.fieldRef.fieldPath);
-    else {
+    else if (valueFrom.secretKeyRef) {
+      const source = valueFrom.secretKeyRef;
+      const found = (await admin.get('Secret', pod.metadata.namespace, source.name ?? ''))?.data?.[source.key];
+      if (found !== undefined) env[name] = Buffer.from(found, 'base64').toString();
+      else assert.ok(source.optional, 'CreateContainerConfigError');
+    } else {
       const source = valueFrom.configMapKeyRef ?? assert.fail(`the source of ${name} is not supported`);
       const found = (await admin.get('ConfigMap', pod.metadata.namespace, source.name ?? ''))?.data?.[source.key];
       if (found !== undefined) env[name] = found;
