@@ -41,7 +41,8 @@ export function NewRule({ tenant, onCreated }: { readonly tenant: string; readon
     const preview = await get<typeof RULE_PUT_TEST>(path, ask);
     const allowsRest = fields.has('others');
     // An operator who submits faster than the preview appears must still see it.
-    const isRisky = impactOf(preview, allowsRest).affected > 0 || (preview.isFirst && !allowsRest);
+    const { affected, queues } = impactOf(preview, allowsRest);
+    const isRisky = affected + queues.affected > 0 || (preview.isFirst && !allowsRest);
     if (isRisky && link.shownUrl !== urlOf(path, ask)) {
       link.onEdit();
       throw new Problem(1, t.rules.review);

@@ -32,7 +32,7 @@ export function RuleImpact({ preview, allowsRest = false }: RuleImpactProps): JS
 
 function Findings({ preview, impact }: { readonly preview: RuleTestAnswer; readonly impact: Impact }): JSX.Element {
   const { connected, idle, isLast } = preview;
-  const { affected, items } = impact;
+  const { affected, items, queues } = impact;
   return (
     <>
       <Silent of={preview} />
@@ -64,6 +64,12 @@ function Findings({ preview, impact }: { readonly preview: RuleTestAnswer; reado
             ]}
           />
         </>
+      )}
+      {queues.affected > 0 && (
+        <p class="notice bad">
+          {t.rules.cutsOffQueues(count(queues.affected))}{' '}
+          <ForeignText of={queues.items.map(({ queue }) => queue).join(', ')} lengthMax={200} />
+        </p>
       )}
       {isLast && <p class="notice warning">{t.rules.last}</p>}
       <p class="quiet">

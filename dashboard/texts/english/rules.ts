@@ -85,6 +85,7 @@ export const RULES = {
     impact: 'Effect on connected clients',
     cutsOff: (affected: number, connected: number, protocols: string) =>
       `This would cut off ${affected.toLocaleString('en-GB')} of ${clients(connected)} (${protocols}).`,
+    cutsOffQueues: (queues: string) => `AMQP queues that would miss MQTT messages (${queues}):`,
     aloneCutsOff: (affected: number, connected: number, protocols: string) =>
       `Without the second rule, this would cut off ${affected.toLocaleString('en-GB')} of ${clients(connected)} (${protocols}).`,
     harmless: (connected: number) => `No client would lose access to anything that it uses now (${clients(connected)} checked).`,

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { ACCESS_ACTION_WORDS } from '../../base/access-actions.js';
-import type { AffectedClient } from '../../broker/operator/ports.js';
+import type { AffectedClient, QueueImpact } from '../../broker/operator/ports.js';
 import { USE_ACTION } from './clients.js';
 import type { AclRule } from './mqtt-access.js';
 import { type Question, tenantAsk } from './question.js';
@@ -28,6 +28,7 @@ export interface Impact {
   readonly byProtocol: Readonly<Record<string, number>>;
   /** The first of them, with some of every protocol. */
   readonly items: readonly AffectedClient[];
+  readonly queues: QueueImpact;
 }
 
 export interface RuleTestAnswer extends Impact {
@@ -47,6 +48,12 @@ export interface RuleTestAnswer extends Impact {
 const impact = {
   affected: z.int(),
   byProtocol: z.record(z.string(), z.int()),
+  queues: z
+    .looseObject({
+      affected: z.int(),
+      items: z.array(z.looseObject({ queue: z.string(), filter: z.string(), users: z.array(z.string()) })),
+    })
+    .default({ affected: 0, items: [] }),
   items: z.array(
     z.looseObject({
       clientId: z.string(),

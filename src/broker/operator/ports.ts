@@ -203,3 +203,10 @@ export interface TopicClient extends Pick<ClientSummary, 'clientId' | 'protocol'
   /** Null if the rate for this topic alone is not known. */
   readonly messagesRate: number | null;
 }
+
+/** The queues that a change of access rules would cut off from MQTT topics. */
+export interface QueueImpact {
+  readonly affected: number;
+  /** The first of them, each with a filter that it would lose wholly or in part, and with the users who declared it. */
+  readonly items: readonly { readonly queue: string; readonly filter: string; readonly users: readonly string[] }[];
+}

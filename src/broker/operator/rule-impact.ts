@@ -3,7 +3,8 @@ import { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { type ConnectionUse, usesOf, verdictOn } from './connection-uses.js';
 import { ANY_CLIENT, type ClientConnection, clientKeyOf, forEachConnection } from './matching-connections.js';
-import type { AffectedClient, LostUse } from './ports.js';
+import type { AffectedClient, LostUse, QueueImpact } from './ports.js';
+import { predictQueueImpact } from './queue-impact.js';
 
 /*
   Predicts what a change of access rules does to the connected clients. The rights of each client are compiled twice, with the present
@@ -40,6 +41,8 @@ export interface RuleImpact {
   readonly examples: readonly (readonly [key: string, client: AffectedClient])[];
   /** Keys of the clients without a session that have done something here: they are not idle, whatever other shards say. */
   readonly active: Set<string>;
+  /** Nodes before version 0.10 do not send it. */
+  readonly queues?: QueueImpact;
 }
 
 export async function predictRuleImpact(context: ShardContext, { tenant, deleted, written, limit }: RuleImpactAsk): Promise<RuleImpact> {
@@ -65,7 +68,7 @@ export async function predictRuleImpact(context: ShardContext, { tenant, deleted
     examplesOf.set(protocol, described + 1);
     examples.push([clientKeyOf(client), { clientId, protocol, tenant, user: identity.user, address: identity.address, losses }]);
   });
-  return { ...impact, examples };
+  return { ...impact, examples, queues: await predictQueueImpact(context, tenant, compileChanged, limit) };
 }
 
 function usesWithWill(context: ShardContext, { connection }: ClientConnection): ConnectionUse[] {

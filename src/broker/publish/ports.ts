@@ -1,3 +1,4 @@
+import type { Identity } from '../../auth/ports.js';
 import type { GroupLog } from '../../journal/ports.js';
 import type { PendingRun } from '../clients/pending-runs.js';
 import type { Sifted } from '../intake/verdicts.js';
@@ -84,6 +85,14 @@ export interface TopicFeed {
   takeLogged(log: GroupLog, topic: FedTopic, frames: FedFrames): void;
   /** Passes the messages on as well as it can. @returns whether they are wanted. */
   takeUnlogged(topic: FedTopic, frames: FedFrames): boolean;
+  subscriptions(tenant: string): Iterable<QueueSubscription>;
+}
+
+/** A binding of a queue to MQTT topics. The queue gets the messages that one of the identities may receive. */
+export interface QueueSubscription {
+  readonly queue: string;
+  readonly filter: string;
+  readonly identities: readonly Identity[];
 }
 
 export interface KnownProducer {

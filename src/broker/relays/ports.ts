@@ -1,3 +1,4 @@
+import type { QueueSubscription } from '../publish/ports.js';
 import type { QueueMessage, QueueName } from '../queues/ports.js';
 import type { Destination, NewRecord, SharedFields } from '../records/ports.js';
 
@@ -34,6 +35,8 @@ export interface RelayRouter {
   hasBindings(): boolean;
   /** Whether the topic may have a destination. @param topic null for any topic of the tenant. */
   wants(tenant: string, topic: string | null): boolean;
+  /** Lists the direct bindings of queues to topics, for the preview of a change of access rules. */
+  subscriptions(tenant: string): Iterable<QueueSubscription>;
   onTopicMessage(message: TopicMessage, to: Forwarder): void;
   onDue(bytes: Uint8Array, to: Forwarder): void;
 }

@@ -5,7 +5,7 @@ import { frameLength } from '../../wire/frame/frame.js';
 import type { ShardContext } from '../context.js';
 import { homeOf } from '../leadership/ports.js';
 import type { Call, RequestKind } from '../peers/ports.js';
-import type { FedFrames, FedTopic, TopicFeed } from '../publish/ports.js';
+import type { FedFrames, FedTopic, QueueSubscription, TopicFeed } from '../publish/ports.js';
 import type { QueueName } from '../queues/ports.js';
 import { groupOfQueue } from '../queues/requests.js';
 import type { ShardQueues } from '../queues/shard-queues.js';
@@ -111,6 +111,10 @@ export class ShardRelays implements Relays, TopicFeed {
     if (this.#router?.isReady !== true) return;
     this.#hasBindings = this.#router.hasBindings();
     this.#context.feed = this.#hasBindings || this.#isAnyArmed ? this : null;
+  }
+
+  subscriptions(tenant: string): Iterable<QueueSubscription> {
+    return this.#router?.isReady === true ? this.#router.subscriptions(tenant) : [];
   }
 
   arm(done: () => void): void {

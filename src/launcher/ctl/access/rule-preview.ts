@@ -30,7 +30,7 @@ export async function showPreview({ form, terminal }: RunCall, preview: RuleTest
     ...(preview.isFirst ? ['This would be the first rule of its kind, so everything that no rule allows would be denied.\n'] : []),
     ...(preview.isLast ? ['This is the last rule of its kind, so without it all clients would be allowed again.\n'] : []),
   ];
-  await terminal.out(form === 'json' ? json(preview) : `${notes.join('')}${impactText(preview)}`);
+  await terminal.out(form === 'json' ? json(preview) : `${notes.join('')}${impactText(preview)}${queuesText(preview)}`);
   return warnOfSilence(terminal, preview) ? EXIT.failure : EXIT.ok;
 }
 
@@ -38,7 +38,7 @@ export async function showPreview({ form, terminal }: RunCall, preview: RuleTest
 export async function warningOf(preview: Promise<RuleTestAnswer>): Promise<string> {
   try {
     const answer = await preview;
-    return answer.affected === 0 ? '' : impactText(answer);
+    return (answer.affected === 0 ? '' : impactText(answer)) + queuesText(answer);
   } catch (error) {
     if (!(error instanceof RemoteError)) throw error;
     return error.code === 'RMQ-1024' ? 'The effect on connected clients is unknown, because a shard did not answer.\n' : '';
@@ -81,4 +81,12 @@ function impactText({ affected, connected, idle, byProtocol, items }: RuleTestAn
   ]);
   const more = affected > items.length ? `and ${numberText(affected - items.length)} more\n` : '';
   return `This change cuts off ${numberText(affected)} of ${counted(connected, 'connected client')} (${protocols.join(', ')}):\n${table}${more}${unknown}`;
+}
+
+function queuesText({ queues: { affected, items } }: RuleTestAnswer): string {
+  if (affected === 0) return '';
+  const table = tableText(items, ['queue', 'filter', ['DECLARED BY', 'users']]);
+  const more = affected > items.length ? `and ${numberText(affected - items.length)} more\n` : '';
+  const advice = 'To prevent that, first declare each queue again as a user who keeps the right to subscribe.\n';
+  return `This change keeps MQTT messages from ${counted(affected, 'AMQP queue')}:\n${table}${more}${advice}`;
 }

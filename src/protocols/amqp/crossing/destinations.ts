@@ -13,7 +13,7 @@ export interface TopicPart {
   readonly topic: string;
   readonly isPublished: boolean;
   /** The rights of its sender. Null if it needs none. */
-  readonly grants: Grants | null;
+  readonly grants: Pick<Grants, 'mayStore'> | null;
 }
 
 /** The streams and the topic that get a record of a message. No stream and no MQTT subscriber gets it twice. */

@@ -1,3 +1,4 @@
+import type { QueueSubscription } from '../../../broker/publish/ports.js';
 import type { Forwarder, RelayRouter, TopicMessage } from '../../../broker/relays/ports.js';
 import type { Vhost } from '../access/ports.js';
 import { openKeysOf } from '../message/dead-letter.js';
@@ -10,10 +11,10 @@ import { decodeProperties, encodeProperties } from '../wire/properties.js';
 import { decodeDelayed, delayKeyOf, encodeDelayed, recordDestinations } from './destinations.js';
 import { messageOfTopic, propertiesOfTopicMessage } from './from-records.js';
 import type { CrossingParts } from './parts.js';
-import type { Principals } from './principals.js';
+import { identitiesIn, type Principals } from './principals.js';
 import { streamNameOf } from './stream-queues.js';
 import type { Converter } from './to-records.js';
-import { keyOfTopic, TOPIC_EXCHANGE } from './topic-names.js';
+import { filterOfBindingKey, keyOfTopic, TOPIC_EXCHANGE } from './topic-names.js';
 
 const ROUTES_MAX = 8192;
 /** Longer topics are not remembered. */
@@ -69,6 +70,17 @@ export class AmqpRelayRouter implements RelayRouter {
     if (bound === undefined || topic === null) return bound !== undefined;
     const routing = this.#routingOf(bound, topic);
     return routing === null || routing.queues.length > 0;
+  }
+
+  *subscriptions(tenant: string): Iterable<QueueSubscription> {
+    const bound = this.#boundVhosts().get(tenant);
+    if (bound === undefined) return;
+    const view = this.#parts.topology.view(bound.vhost.id);
+    for (const { destinationKind, destination, routingKey } of view.bindingsFrom(TOPIC_EXCHANGE)) {
+      const declaredBy = destinationKind === 'queue' ? view.queue(destination)?.declaredBy : undefined;
+      const filter = filterOfBindingKey(routingKey);
+      if (declaredBy !== undefined && filter !== null) yield { queue: destination, filter, identities: identitiesIn(declaredBy) };
+    }
   }
 
   onTopicMessage(from: TopicMessage, to: Forwarder): void {
@@ -150,10 +162,10 @@ export class AmqpRelayRouter implements RelayRouter {
       to.toQueues(toQueueMessage(message, 0, expiration === undefined ? null : Math.abs(Number(expiration))), targets);
   }
 
-  /** A queue gets the MQTT messages that whoever declared it may receive. */
+  /** A queue gets the MQTT messages that one of its declarers may receive. */
   #mayReceive(queue: QueueEntry, topic: string): boolean {
     if (this.#principals.grantsOfQueue(queue)?.mayReceive(topic) !== false) return true;
-    this.#parts.relays.drop('the access rules do not let the user who declared the queue receive its topic', { queue: queue.name });
+    this.#parts.relays.drop('the access rules let no user who declared the queue receive its topic', { queue: queue.name });
     return false;
   }
 

@@ -107,7 +107,8 @@ export class QueueRequests {
     };
     this.mayOwnQueues ||= spec.isExclusive;
     const declaredBy = crossing.principalOf(access);
-    topology.change(access.vhost, { kind: 'declare-queue', queue: spec, isServerNamed, owner, declaredBy }, (result) => {
+    const mayRead = access.check('read', 'queue', spec.name, true) === null;
+    topology.change(access.vhost, { kind: 'declare-queue', queue: spec, isServerNamed, owner, declaredBy, mayRead }, (result) => {
       if (result instanceof Refusal) return done(result);
       topology.whenReady(() => {
         const queue = topology.view(access.vhost.id).queue(spec.name);

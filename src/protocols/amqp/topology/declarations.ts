@@ -1,6 +1,7 @@
 import type { Vhost } from '../access/ports.js';
 import { Refusal, resourceText } from '../message/refusal.js';
 import { fieldOf, textOf } from '../wire/fields.js';
+import { withDeclarer } from './declarers.js';
 import { DELAYED, type Exchange, type Graph, policyKey, Queue } from './graph.js';
 import type { BindingSpec, Change, ExchangeSpec, OwnerId, QueueEntry } from './ports.js';
 import { COMPARED_ARGUMENTS, checkNewQueue, completeQueue, moduleOf, typeIn } from './queue-arguments.js';
@@ -121,8 +122,18 @@ function judgeQueue(graph: Graph, vhost: VhostFacts, change: Extract<Change, { k
     compareProperty(resource, 'durable', spec.isDurable, current.isDurable) ??
     compareProperty(resource, 'auto_delete', spec.isAutoDelete, current.isAutoDelete) ??
     compareArguments(resource, COMPARED_ARGUMENTS[current.type], spec.arguments, current.arguments) ??
-    'unchanged'
+    (declarersAfter(graph, change) === null ? 'unchanged' : 'needed')
   );
+}
+
+/** Returns the new `declaredBy` of a queue that is declared again, or null if it stays. */
+export function declarersAfter(graph: Graph, change: Extract<Change, { kind: 'declare-queue' }>): string | null {
+  const queue = graph.queues.get(change.queue.name);
+  if (queue?.entry.declaredBy === undefined || change.declaredBy === undefined || change.mayRead !== true) return null;
+  const { type, settings, declaredBy } = queue.entry;
+  const mayGetTopics = queue.inbound !== undefined && (graph.exchanges.get('amq.topic')?.bindings.size ?? 0) > 0;
+  // Many users may take turns at declaring a queue. That must not cause writes if the queue has no use for their rights.
+  return withDeclarer(declaredBy, change.declaredBy, mayGetTopics || type === 'stream' || settings.deadLetterExchange !== null);
 }
 
 function judgeBinding(graph: Graph, vhost: string, kind: 'bind' | 'unbind', spec: BindingSpec, owner: OwnerId | null): Verdict {

@@ -1,6 +1,6 @@
 import { assert } from '../../../base/assert.js';
 import type { GroupLog, StateTable } from '../../../journal/ports.js';
-import type { VhostFacts } from './declarations.js';
+import { declarersAfter, type VhostFacts } from './declarations.js';
 import { type Few, itemsOf, withItem, withoutItem } from './few.js';
 import { type Binding, type Exchange, type Graph, isPredeclared, NO_ROW, policyKey, type Queue } from './graph.js';
 import { memoryOf } from './limits.js';
@@ -19,6 +19,7 @@ import {
   queueRow,
   REVISION_KEY,
   type Row,
+  readApplied,
   storageOf,
   TABLE,
   textOfApplied,
@@ -87,6 +88,12 @@ export class Edits {
       case 'delete-exchange':
         return yield* this.deleteExchange(existing(graph.exchanges.get(change.name)));
       case 'declare-queue': {
+        const declaredBy = declarersAfter(graph, change);
+        if (declaredBy !== null) {
+          const { id, entry, applied } = existing(graph.queues.get(change.queue.name));
+          this.#put(id, queueRow(vhost.id, { ...entry, declaredBy }, readApplied(applied)));
+          return;
+        }
         const owner = change.queue.isExclusive ? change.owner : null;
         return yield* this.#declareQueue(vhost.id, { ...completeQueue(vhost, change.queue), owner, declaredBy: change.declaredBy });
       }

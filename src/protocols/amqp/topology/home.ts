@@ -153,6 +153,15 @@ export class TopologyHome implements GroupRole {
     const { vhost } = request;
     const change = withArguments(JSON.parse(request.change), decodeTable(request.arguments));
     const verdict = this.#judge(vhost, change);
+    if (this.#addsDeclarer(vhost, change)) {
+      // The queue exists, so its declaration succeeds even without room for the declarer.
+      if (!this.#canStore(change)) {
+        call.answer('unchanged');
+        return undefined;
+      }
+      if (verdict === 'needed') yield* this.#edits.apply(vhost, change);
+      return ['answer', () => call.answer('unchanged')];
+    }
     if (verdict instanceof Refusal) return ['answer', () => call.answer({ reply: verdict.reply, text: verdict.text })];
     if (verdict === 'needed' && !this.#canStore(change)) {
       // Earlier changes may be waiting for room, and this answer does not depend on them.
@@ -169,6 +178,12 @@ export class TopologyHome implements GroupRole {
     const { state, bytes } = this.#edits;
     const verdict = judge(state, vhost, change);
     return verdict === 'needed' ? (checkRoom(LIMITS, state, bytes, vhost, change) ?? verdict) : verdict;
+  }
+
+  #addsDeclarer(vhost: VhostFacts, change: Change): boolean {
+    const { state } = this.#edits;
+    if (change.kind !== 'declare-queue' || !state.graphOf(vhost.id).queues.has(change.queue.name)) return false;
+    return judge(state, vhost, change) === 'needed';
   }
 
   /** An addition that cannot complete would hold up all later changes. A deletion is never refused, and waits for room. */

@@ -66,6 +66,8 @@ export function checkRoom(limits: TopologyLimits, state: TopologyState, bytes: n
   };
   switch (change.kind) {
     case 'declare-queue': {
+      // A further declarer of an existing queue takes only memory.
+      if (graph.queues.has(change.queue.name)) return check('add a declarer', 'queue limit', 0, limits.queues);
       const action = `declare queue '${change.queue.name}'`;
       return (
         check(action, `queue limit in vhost '${vhost.name}'`, graph.queues.size, vhost.queuesMax ?? Number.POSITIVE_INFINITY) ??

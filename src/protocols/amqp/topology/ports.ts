@@ -65,7 +65,7 @@ export interface QueueEntry extends QueueSpec {
   /** Its name in the broker's queues. A queue that is declared again gets another. A stream has one too, but no such queue. */
   readonly storage: QueueName;
   readonly owner: OwnerId | null;
-  /** The same as in the change that created it. */
+  /** The users who have declared it (declarers.ts). */
   readonly declaredBy?: string | undefined;
   readonly settings: QueueSettings;
   /** The names of the policies that apply. */
@@ -130,6 +130,8 @@ export type Change =
       readonly owner: OwnerId | null;
       /** It is stored with a new queue, and is not compared. */
       readonly declaredBy?: string | undefined;
+      /** The declarer may read the queue, and is therefore added to the declarers of an existing one. */
+      readonly mayRead?: boolean;
     }
   /** Removes the entry with its bindings, and the broker's queue if that still exists. */
   | { readonly kind: 'delete-queue'; readonly storage: QueueName }

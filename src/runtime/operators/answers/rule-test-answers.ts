@@ -42,9 +42,9 @@ async function testPut(node: AskedNode, ask: RulePutTestAsk): Promise<RuleTestAn
     rest === null ? null : predict(node, tenant, [], [rule, rest], limit),
   ]);
   if (rest === null || together === null) return { ...alone, isFirst, isLast, rest: null };
-  const { affected, byProtocol, items } = together;
+  const { affected, byProtocol, items, queues } = together;
   const widensAccess = thing === 'stream' && hasRuleAbout(node, tenant, 'topic');
-  return { ...alone, isFirst, isLast, rest: { affected, byProtocol, items, rule: rest, widensAccess } };
+  return { ...alone, isFirst, isLast, rest: { affected, byProtocol, items, queues, rule: rest, widensAccess } };
 }
 
 async function testDelete(node: AskedNode, { tenant, name, limit }: RuleDeleteTestAsk): Promise<RuleTestAnswer> {
@@ -109,6 +109,7 @@ async function predict(
       impacts.flatMap(({ examples }) => examples),
       limit,
     ),
+    queues: impacts.find(({ queues }) => (queues?.affected ?? 0) > 0)?.queues ?? { affected: 0, items: [] },
     connected: sumOf(countByProtocol(impacts.map(({ connected }) => connected))),
     idle: sumOf(countByProtocol(idle)),
     silent,

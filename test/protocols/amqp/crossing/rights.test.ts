@@ -3,6 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { PERMISSION_PUT } from '../../../../src/admin/questions/amqp-access.js';
 import { USER_PUT } from '../../../../src/admin/questions/mqtt-access.js';
 import { SLOW_LIST } from '../../../../src/admin/questions/mqtt-slow.js';
+import { RULE_PUT_TEST } from '../../../../src/admin/questions/rule-tests.js';
 import type { AccessRule } from '../../../../src/auth/ports.js';
 import { Operator } from '../../../auth/operator.js';
 import { connectInbox, urlOf } from '../../../clients/running-broker.js';
@@ -77,6 +78,42 @@ test('crossing rights: a binding is a subscription, and a later rule keeps messa
   await queue.until(1);
   await client.publishAsync('staff/lunch', 'last', { qos: 1 });
   assert.deepEqual(await queue.upTo('last'), ['open', 'last']);
+});
+
+test('crossing rights: a queue also has the rights of its later declarers, and a preview names it before it is cut off', async (context) => {
+  const { broker, channel, client, inbox } = await stage(context);
+  const operator = new Operator(broker.node);
+  const table = { 'x-dead-letter-exchange': 'amq.topic', 'x-dead-letter-routing-key': 'site-dead' };
+  const declareAs = async (name: string, read: string, isSuperuser = false) => {
+    await operator.ask(USER_PUT, { name, password: name, isSuperuser });
+    await operator.ask(PERMISSION_PUT, { vhost: '/', user: name, configure: '.*', write: '.*', read });
+    await operator.ask(SLOW_LIST, {});
+    const own = await broker.channel(context, { username: name, password: name });
+    assert.equal((await own.assertQueue('readings', { arguments: table })).messageCount, 1);
+    return own;
+  };
+  const cutOffBy = async (principal: string) => {
+    const rule = { name: 'preview', permission: 'deny', filter: 'site/1', order: 1, principalKind: 'user', principal } as const;
+    return (await operator.ask(RULE_PUT_TEST, rule)).queues.items;
+  };
+  const untilHolds = (count: number) =>
+    eventually(`the queue has ${count}`, async () => (await channel.checkQueue('readings')).messageCount === count);
+  await boundQueue(channel, 'readings', 'site.#', table);
+  await client.publishAsync('site/1', 'before', { qos: 1 });
+  await untilHolds(1);
+  await declareAs('producer', '^$');
+  await declareAs('root', '.*', true);
+  assert.deepEqual(await cutOffBy('guest'), [{ queue: 'readings', filter: 'site/#', users: ['guest'] }]);
+
+  const successor = await declareAs('app-2', '.*');
+  for (const user of ['guest', 'app-2']) assert.deepEqual(await cutOffBy(user), []);
+  await deny(context, broker, '#', 'subscribe', 'publish');
+  assert.deepEqual(await cutOffBy('app-2'), [{ queue: 'readings', filter: 'site/#', users: ['guest', 'app-2'] }]);
+  await client.publishAsync('site/1', 'after', { qos: 1 });
+  await untilHolds(2);
+  await client.subscribeAsync('site-dead', { qos: 1 });
+  successor.reject((await successor.get('readings')) || assert.fail('the queue is empty'), false);
+  assert.equal((await inbox.until(1))[0].topic, 'site-dead');
 });
 
 test('crossing rights: the rules for streams decide on reading, writing, binding and deleting', async (context) => {
