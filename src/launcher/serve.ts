@@ -2,7 +2,6 @@ import { resolve } from 'node:path';
 import picocolors from 'picocolors';
 import { BrokerError, describeError } from '../base/errors.js';
 import type { Logger } from '../base/logger.js';
-import { makeDataFoldersPrivate } from '../runtime/data-directory/private-folders.js';
 import { changesBetween, type SettingChange, settingAt, threadsOf, withLiveChanges } from '../settings/changes.js';
 import { type LoadedSettings, loadSettings, notifySocket, type SettingsInput, settingsFileOf } from '../settings/parse.js';
 import type { Settings } from '../settings/schema.js';
@@ -15,6 +14,7 @@ import type { OtherSettings } from './control-wire.js';
 import { type DataLock, lockDataDirectory } from './data-lock.js';
 import { otherSettings } from './other-settings.js';
 import type { RunningNode, SendDatagram, StartNode } from './ports.js';
+import { makeDataFoldersPrivate } from './private-folders.js';
 import type { ReloadReport, ShownChange, StatusReport } from './status-page.js';
 import { SystemdNotifier } from './systemd-notifier.js';
 

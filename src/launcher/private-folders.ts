@@ -1,7 +1,7 @@
 import { chmodSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemCodeOf } from '../../base/errors.js';
-import type { Logger } from '../../base/logger.js';
+import { systemCodeOf } from '../base/errors.js';
+import type { Logger } from '../base/logger.js';
 
 /** Folders that older versions created with the process's umask. */
 const DATA_FOLDER = /^(?:metadata|journal|journal\.set-aside-\d+)$/;
