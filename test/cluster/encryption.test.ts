@@ -93,6 +93,7 @@ test('encryption: no file has a secret, a cluster rotates its key, and a restore
   mkdirSync(`${store}-new`);
   const newStore = `storage.remote.url=file://${store}-new`;
   const restored = await prepare('m1', newStore);
+  // One shard: the local node that opens the directory has one.
   const { code, err } = await runServer([`data_path=${restored.dataPath}`, 'runtime.shards=1', newStore], 'restore', join(backups, 'one'));
   assert.equal(code, 0, err);
   for (const name of ['metadata', 'journal']) chmodSync(join(restored.dataPath, name), 0o755);
