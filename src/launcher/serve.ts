@@ -15,6 +15,7 @@ import type { OtherSettings } from './control-wire.js';
 import { type DataLock, lockDataDirectory } from './data-lock.js';
 import { otherSettings } from './other-settings.js';
 import type { RunningNode, SendDatagram, StartNode } from './ports.js';
+import { makeDataFoldersPrivate } from './private-folders.js';
 import { SECRET_LOOK_MS, SecretWatch } from './secret-watch.js';
 import type { ReloadReport, ShownChange, StatusReport } from './status-page.js';
 import { SystemdNotifier } from './systemd-notifier.js';
@@ -101,6 +102,7 @@ export class ServerProcess {
     try {
       this.#log.info('server.starting', 'starting', { version: this.#options.version, pid: process.pid, nodeVersion: process.version });
       this.#warnOf(this.#loaded);
+      makeDataFoldersPrivate(this.#loaded.settings.data_path, this.#log);
       this.#systemd.starting();
       const node = await this.#options.startNode(this.#loaded.settings, this.#log);
       this.#node = node;
