@@ -26,7 +26,7 @@ export class Damage {
     return this.isTableDamaged || this.segments.size > 0;
   }
 
-  /** As a leader, the copy must not serve. With lost segments it waits however long that takes. */
+  /** Whether a leader with this copy must not serve. If segments are lost, the lane waits without a time limit. */
   get isBlocking(): boolean {
     if (this.isTableDamaged || this.lost.size > 0) return true;
     return this.isFound && !this.isTolerated && this.#members().voters.length > 1;

@@ -34,7 +34,7 @@ export class LmdbFile {
     }
   }
 
-  /** What is in it, in order, checked; until `visit` returns false. @param after skips the keys up to this one. @throws StoreError corrupt. */
+  /** Checks and visits rows in order until `visit` returns false. @param after skips the keys up to this one. @throws StoreError corrupt. */
   walk(visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): void {
     if (this.meta !== null) this.#walkMain(new PageTrees(this.path, this.#file, this.meta), this.meta, visit, after);
   }

@@ -6,7 +6,7 @@ export interface LmdbStoreOptions {
   readonly directory: string;
   /** A write that is not flushed by then is taken for one that never will be. */
   readonly flushDeadlineMs: number;
-  /** Of the thread that the store is on. */
+  /** The idle time of the thread that runs the store. */
   readonly spareTime?: SpareTime;
   readonly log?: Logger;
   /** The store is corrupt if its write-ahead log is lost or damaged. By default it opens with what can be read. */
